@@ -6,15 +6,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/cli/console"
 )
 
 // TestBackupArguments checks that an argument in the wrong place is refused before the command does anything.
 func TestBackupArguments(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if err := os.MkdirAll("data/snap", 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.MkdirAll("data/snap", 0o700))
 	for line, want := range map[string]string{
 		"create":                                   "name a folder",
 		"create 10.0.0.1:2181":                     "10.0.0.1:2181 is a server; name a folder first",

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 )
 
@@ -13,9 +15,7 @@ import (
 func TestCertRenews(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "tls")
 	nodes := filepath.Join(t.TempDir(), "nodes.txt")
-	if err := os.WriteFile(nodes, []byte("4 10.0.0.4 1 2 3\n5 zk5 1 2 3\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(nodes, []byte("4 10.0.0.4 1 2 3\n5 zk5 1 2 3\n"), 0o600))
 	status, _, stderr := run("", "cert", "--dir", dir, "--nodes", nodes, "--host", "balancer", "--client", "anna")
 	if status != 0 || !strings.Contains(stderr, "a new certificate authority") {
 		t.Fatalf("got %d, %s", status, stderr)
@@ -47,9 +47,7 @@ func TestCertRenews(t *testing.T) {
 	if after["server-1.pem"] != "" {
 		t.Error("a server that does not exist got a certificate")
 	}
-	if err := os.Remove(filepath.Join(dir, "ca-key.pem")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(filepath.Join(dir, "ca-key.pem")))
 	if status, _, stderr = run("", "cert", "--dir", dir); status != 1 || !strings.Contains(stderr, "run this where the authority was created") {
 		t.Errorf("on a machine without the authority's key: got %d, %s", status, stderr)
 	}

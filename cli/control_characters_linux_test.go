@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -21,16 +22,11 @@ func openTerminal(t *testing.T) (user, program *os.File) {
 		t.Skipf("no terminals here: %v", err)
 	}
 	t.Cleanup(func() { _ = user.Close() })
-	if err := unix.IoctlSetPointerInt(int(user.Fd()), unix.TIOCSPTLCK, 0); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, unix.IoctlSetPointerInt(int(user.Fd()), unix.TIOCSPTLCK, 0))
 	n, err := unix.IoctlGetInt(int(user.Fd()), unix.TIOCGPTN)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if program, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	program, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0)
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = program.Close() })
 	return user, program
 }
@@ -41,15 +37,10 @@ func TestDataCannotControlTheTerminal(t *testing.T) {
 	const data = "first\n\tsecond\x1b]0;title\x07\x9b2J"
 	_, addr := newServer(t)
 	c, err := client.Dial(t.Context(), client.Options{Servers: []string{addr}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Create(t.Context(), "/x", []byte(data), client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	_, err = c.Create(t.Context(), "/x", []byte(data), client.CreateOptions{})
+	require.NoError(t, err)
+	require.NoError(t, c.Close(t.Context()))
 	if _, stdout, _ := run("", "cli", addr, "get", "/x"); stdout != data+"\n" {
 		t.Errorf("piped: got %q, want it unchanged", stdout)
 	}
@@ -72,9 +63,7 @@ func TestNamesStayInTheirLine(t *testing.T) {
 	_, addr := newServer(t)
 	_, other := newServer(t)
 	c, err := client.Dial(t.Context(), client.Options{Servers: []string{addr}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer func() { _ = c.Close(t.Context()) }()
 	const name = "\x1b[31mvm:1\nvm:2"
 	for _, n := range []struct {
@@ -84,9 +73,8 @@ func TestNamesStayInTheirLine(t *testing.T) {
 		{"/el", []client.ACL{{Perms: client.PermAll, ID: client.ID{Scheme: "digest", ID: "\x1b[31mvm\nvm:hash"}}}},
 		{"/el/" + strings.Repeat("a", 32) + "__lock__0000000000", client.OpenACL()},
 	} {
-		if _, err := c.Create(t.Context(), n.path, []byte(name), client.CreateOptions{ACL: n.acl}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.Create(t.Context(), n.path, []byte(name), client.CreateOptions{ACL: n.acl})
+		require.NoError(t, err)
 	}
 	if status, stdout, stderr := run("", "elect", "--server", addr, "--list", "/el"); stdout != "\uFFFD[31mvm:1\uFFFDvm:2 leads\n" {
 		t.Errorf("elect --list: %d, %q, %s", status, stdout, stderr)

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // TestEndlessFiles: every file has a limit, also one that reports no size.
@@ -22,9 +24,7 @@ func TestEndlessFiles(t *testing.T) {
 		"password.toml":    "[tls]\nunified = true\ncertificate = '/dev/null'\npassword_file = '/dev/zero'",
 	} {
 		file := filepath.Join(dir, name)
-		if err := os.WriteFile(file, []byte("data = '"+dir+"/data'\nclient_address = '127.0.0.1:0'\n"+text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte("data = '"+dir+"/data'\nclient_address = '127.0.0.1:0'\n"+text), 0o600))
 		lines = append(lines, "config check --config "+file)
 	}
 	for _, line := range lines {

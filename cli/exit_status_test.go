@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/embedded"
@@ -61,9 +62,7 @@ func TestMistypedArgumentsAreRefused(t *testing.T) {
 func TestMistypedFilesAreRefused(t *testing.T) {
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
 	t.Chdir(t.TempDir())
-	if err := os.WriteFile("input.txt", nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile("input.txt", nil, 0o600))
 	for line, want := range map[string]string{
 		"import /var/lib/zookeper":       "there is no file or directory /var/lib/zookeper",
 		"import exprot.json":             "there is no file or directory exprot.json",
@@ -111,13 +110,9 @@ func TestIgnoredInputIsNamed(t *testing.T) {
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
 	file := filepath.Join(t.TempDir(), "input")
 	for text, warned := range map[string]bool{"": false, "data": true} {
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		in, err := os.Open(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		var stdout, stderr bytes.Buffer
 		Execute([]string{"create", "-s", "/k"}, in, &stdout, &stderr)
 		_ = in.Close()

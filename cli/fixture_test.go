@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
@@ -15,9 +17,7 @@ func newServer(t *testing.T) (*clienttest.Server, string) {
 	t.Helper()
 	s := clienttest.New()
 	addr, stop, err := s.Listen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(stop)
 	return s, addr
 }
@@ -54,16 +54,11 @@ func cleanAddress(t *testing.T) string {
 		return addr
 	}
 	c, err := client.Dial(t.Context(), client.Options{Servers: strings.Split(real, ",")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	root, err := c.Create(t.Context(), "/cli-test-", nil, client.CreateOptions{Mode: client.ModePersistentSequential})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err = c.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	err = c.Close(t.Context())
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		if status, _, errs := run("", "cli", real, "deleteall", root); status != 0 {
 			t.Errorf("clean up %s: %s", root, errs)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -20,26 +22,18 @@ func writeLog(t *testing.T, transactions ...tree.Transaction) string {
 	t.Helper()
 	data := t.TempDir()
 	l, _, err := wal.Open(vfs.OS{}, wal.Options{Dir: filepath.Join(data, "log"), SegmentBytes: 1 << 20, Create: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	add := func(z zxid.Zxid, kind record.Kind, body []byte) {
 		r, err := record.Decode(record.Append(nil, l.LastChain(), z, kind, body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := l.Append([]record.Record{r}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		require.NoError(t, l.Append([]record.Record{r}))
 		l.NoteCommitted(z)
 	}
 	add(zxid.New(1, 0), record.Epoch, nil)
 	for i := range transactions {
 		add(zxid.New(1, uint32(i+1)), record.Transaction, tree.AppendTransaction(nil, &transactions[i]))
 	}
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.Close())
 	return data
 }
 

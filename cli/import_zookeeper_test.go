@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
 
@@ -23,9 +25,7 @@ func TestImportOfASeparateLog(t *testing.T) {
 				err = os.WriteFile(filepath.Join(dir, name), b, 0o600)
 			}
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	for _, c := range []struct {
 		args   []string

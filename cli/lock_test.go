@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
@@ -18,9 +21,7 @@ import (
 func TestLockPassesTheStatusOn(t *testing.T) {
 	_, addr := newServer(t)
 	notes := filepath.Join(t.TempDir(), "notes")
-	if err := os.WriteFile(notes, []byte("text"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(notes, []byte("text"), 0o644))
 	for _, test := range []struct {
 		command []string
 		status  int
@@ -59,14 +60,10 @@ func TestNamesArePrintable(t *testing.T) {
 func TestLockTaken(t *testing.T) {
 	_, addr := newServer(t)
 	c, err := client.Dial(t.Context(), client.Options{Servers: []string{addr}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close(t.Context())
 	reader, err := recipes.NewRWLock(c, "/l", recipes.LockOptions{Identifier: "anna"}).Read().Acquire(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, test := range []struct {
 		flags  string
 		status int
@@ -90,9 +87,7 @@ func TestLockTaken(t *testing.T) {
 	if status, stdout, _ := run("", "elect", "--list", "--server", addr, "/l"); status != 0 || stdout != "anna leads\n" {
 		t.Errorf("got %d %q, want the holder", status, stdout)
 	}
-	if err := reader.Release(t.Context()); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, reader.Release(t.Context()))
 	if status, _, stderr := run("", "lock", "--server", addr, "-n", "2", "/s", "true"); status != 0 {
 		t.Errorf("semaphore: got %d %s", status, stderr)
 	}
@@ -107,9 +102,7 @@ func TestLockTaken(t *testing.T) {
 func runWithFile(t *testing.T, args ...string) (status int, stdout, stderr string) {
 	t.Helper()
 	errs, err := os.Create(filepath.Join(t.TempDir(), "errors"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer errs.Close()
 	var out bytes.Buffer
 	status = Execute(args, strings.NewReader(""), &out, errs)
@@ -121,9 +114,7 @@ func expireWhen(t *testing.T, s *clienttest.Server, file string) {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	file, err := filepath.Abs(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	go func() {
 		for _, err := os.Stat(file); err != nil; _, err = os.Stat(file) {
 			if t.Context().Err() != nil {

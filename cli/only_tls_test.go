@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
@@ -19,17 +21,11 @@ import (
 func listenWithTLS(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}))
 	certs, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "own.pem")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	plain, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { plain.Close() })
 	l := certs.Listener(plain, false)
 	go func() {

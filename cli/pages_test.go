@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // commandInText matches a command within a sentence or a table.
@@ -32,18 +34,14 @@ func TestPagesMentionCommandsThatExist(t *testing.T) {
 	var pages []string
 	for _, pattern := range []string{"../docs/*.md", "../docs/*/[a-z]*.md"} { // without the numbered decision records
 		found, err := filepath.Glob(pattern)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		pages = append(pages, found...)
 	}
 	_, all, _ := run("", "--help") // also for a command that does not exist
 	n := 0
 	for _, page := range append(pages, "../README.md", "../CONTRIBUTING.md", "../SECURITY.md") {
 		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, m := range commandInText.FindAllStringSubmatch(string(text), -1) {
 			command, _, _ := strings.Cut(strings.ReplaceAll(m[1], "'", ""), " -- ")
 			if passesArguments.MatchString(command) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 )
@@ -26,9 +27,7 @@ func TestReferenceOfCommands(t *testing.T) {
 	const file = "../docs/reference/commands.md"
 	want := referencePage(newRootCommand(&cluster.Environment{Cluster: &cluster.Flags{}}))
 	if *update {
-		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(want), 0o644))
 	}
 	if got, err := os.ReadFile(file); err != nil || string(got) != want {
 		t.Errorf("%s is out of date (%v); run go test ./cli -run TestReferenceOfCommands -update", file, err)

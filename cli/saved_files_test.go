@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
 )
 
@@ -20,20 +21,14 @@ func TestSavedFiles(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			addr := cleanAddress(t)
 			script, err := save("create /notes\r\nappend /notes Grüße\r\nread /notes\r\n")
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if status, stdout, stderr := run(script, "cli", addr); status != 0 || stdout != "Created /notes\nGrüße\n" {
 				t.Errorf("script: %d, %s%s", status, stdout, stderr)
 			}
 			nodes, err := save("{\"path\":\"/\"}\r\n{\"path\":\"/more\",\"text\":\"Grüße\"}\r\n")
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			file := filepath.Join(t.TempDir(), "export.json")
-			if err := os.WriteFile(file, []byte(nodes), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(file, []byte(nodes), 0o600))
 			if status, _, stderr := run("", "import", file, addr); status != 0 {
 				t.Errorf("import FILE: %d, %s", status, stderr)
 			}

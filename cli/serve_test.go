@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -29,12 +31,8 @@ func TestZooKeeperDataIsNotIgnored(t *testing.T) {
 	dir := t.TempDir()
 	write := func(text string, path ...string) string {
 		file := filepath.Join(append([]string{dir}, path...)...)
-		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o700))
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		return file
 	}
 	snapshot := write("ZKSN", "old", "version-2", "snapshot.5f")
@@ -44,9 +42,7 @@ func TestZooKeeperDataIsNotIgnored(t *testing.T) {
 	write("", "mixed", "identity")
 	write("1", "old", "myid")
 	taken := embedded.Start(t)
-	if err := os.CopyFS(filepath.Join(dir, "whole", "version-2"), os.DirFS("../migration/files/testdata/3.9.6")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(filepath.Join(dir, "whole", "version-2"), os.DirFS("../migration/files/testdata/3.9.6")))
 	write("1", "whole", "myid")
 	_, port, _ := strings.Cut(taken, ":")
 	cfg := func(data, logs, servers string) string {
@@ -94,9 +90,7 @@ func TestZooKeeperDataIsNotIgnored(t *testing.T) {
 // TestEmptyServerAmongZooKeepers: a server without data cannot take the place of a ZooKeeper while others run.
 func TestEmptyServerAmongZooKeepers(t *testing.T) {
 	other, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer other.Close()
 	go func() {
 		for {
@@ -113,9 +107,7 @@ func TestEmptyServerAmongZooKeepers(t *testing.T) {
 	text := fmt.Sprintf("dataDir=%s/data\nserver.1=127.0.0.1:%d:%d;127.0.0.1:%d\nserver.2=127.0.0.1:1:2;%s\n", dir, ports[0], ports[1], ports[2], other.Addr())
 	zoocfg := filepath.Join(dir, "zoo.cfg")
 	err = errors.Join(os.WriteFile(zoocfg, []byte(text), 0o600), os.Mkdir(filepath.Join(dir, "data"), 0o700), os.WriteFile(filepath.Join(dir, "data/myid"), []byte("1"), 0o600))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, command := range [][]string{{"config", "check"}, {"serve"}} {
 		status, _, stderr := run("", append(command, "--zoocfg", zoocfg)...)
 		if status == 0 || !strings.Contains(stderr, "Run ZooKeeper here until it has copied the data") {

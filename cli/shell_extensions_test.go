@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
@@ -20,13 +22,9 @@ func newNode(t *testing.T) (address string) {
 	t.Helper()
 	n, err := node.Open(node.Options{ID: 1, DataDir: t.TempDir(), Members: []engine.Member{{ID: 1, Voter: true}},
 		ClientAddress: "127.0.0.1:0", Version: "test", Log: zerolog.Nop(), SegmentBytes: 1 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
-		if err := n.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, n.Close())
 	})
 	return n.ClientAddr().String()
 }
@@ -135,18 +133,15 @@ func TestMoreChildrenThanAReplyHolds(t *testing.T) {
 	// With the race detector on a busy machine, such a list takes longer than the default.
 	const longTimeout = "--timeout=3m"
 	zk, err := client.Dial(t.Context(), client.Options{Servers: []string{addr}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer func() { _ = zk.Close(t.Context()) }()
 	for i := range children + 1 {
 		path := "/wide/" + strings.Repeat(string(rune('a'+i)), nameBytes)
 		if i == children {
 			path = "/wide/b/leaf"
 		}
-		if _, err = zk.Create(t.Context(), path, nil, client.CreateOptions{Parents: true}); err != nil {
-			t.Fatal(err)
-		}
+		_, err = zk.Create(t.Context(), path, nil, client.CreateOptions{Parents: true})
+		require.NoError(t, err)
 	}
 	if _, err = zk.Children(t.Context(), "/wide"); !errors.Is(err, client.ErrReplyTooLarge) {
 		t.Errorf("the whole list in one reply: %v", err)

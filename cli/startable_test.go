@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/server"
@@ -23,17 +24,11 @@ import (
 func TestCheckTriesToStart(t *testing.T) {
 	dir := t.TempDir()
 	for name, validity := range map[string]time.Duration{"good.pem": time.Hour, "expired.pem": -time.Hour} {
-		if err := certificates.Make(dir, validity, []certificates.Request{{File: name, Name: "a", Hosts: []string{"a"}}}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, certificates.Make(dir, validity, []certificates.Request{{File: name, Name: "a", Hosts: []string{"a"}}}))
 	}
-	if err := os.Symlink("unmounted", filepath.Join(dir, "link")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink("unmounted", filepath.Join(dir, "link")))
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer taken.Close()
 	_, port, _ := net.SplitHostPort(taken.Addr().String())
 	for _, test := range []struct{ lines, want string }{
@@ -51,9 +46,7 @@ func TestCheckTriesToStart(t *testing.T) {
 		zoocfg := filepath.Join(dir, "zoo.cfg")
 		text := "dataDir=" + dir + "/data\nclientPortAddress=127.0.0.1\nclientPort=" +
 			strconv.Itoa(processes.FreePorts(t, 1)[0]) + "\n" + test.lines + "\n"
-		if err := os.WriteFile(zoocfg, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(zoocfg, []byte(text), 0o600))
 		status, stdout, stderr := run("", "config", "check", "--zoocfg", zoocfg)
 		if isOK := test.want == "OK" || strings.Contains("the port is in use, this user cannot create", test.want); isOK != (status == 0) || !strings.Contains(stdout+stderr, test.want) {
 			t.Errorf("%s\ngot %d, %s%s\nwant %s", test.lines, status, stdout, stderr, test.want)

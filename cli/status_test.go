@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 const srvr = `Zookeeper version: 3.9
@@ -72,9 +74,7 @@ func TestStatusOfANodeTable(t *testing.T) {
 	s.Word("srvr", answerSrvr("1", "standalone"))
 	_, port, _ := strings.Cut(addr, ":")
 	table := filepath.Join(t.TempDir(), "nodes.txt")
-	if err := os.WriteFile(table, []byte("7 127.0.0.1 1001 1002 "+port+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(table, []byte("7 127.0.0.1 1001 1002 "+port+"\n"), 0o600))
 	status, stdout, stderr := run("", "status", "--nodes", table)
 	if status != 0 || !strings.Contains(stdout, "7 "+addr+"  standalone  1") {
 		t.Errorf("got %d, %s%s", status, stdout, stderr)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
@@ -24,9 +26,7 @@ func TestTexts(t *testing.T) {
 	t.Setenv("HOME", "/home/anna")
 	settings := filepath.Join(t.TempDir(), "server.toml")
 	mistakes := "min_session_timeout = \"1h\"\nmax_session_timeout = \"1s\"\ntick_tme = \"2s\"\n"
-	if err := os.WriteFile(settings, []byte(mistakes), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(settings, []byte(mistakes), 0o600))
 	run("create /config x\ncreate /parent\ncreate /parent/child\n", "cli")
 	hold(t, addr, "/taken")
 
@@ -47,9 +47,7 @@ func TestTexts(t *testing.T) {
 	}
 	got := strings.NewReplacer(addr, "SERVER", settings, "server.toml").Replace(b.String())
 	if *update {
-		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(got), 0o644))
 		return
 	}
 	want := strings.Split(text, "\n")
@@ -65,13 +63,10 @@ func TestTexts(t *testing.T) {
 func hold(t *testing.T, addr, path string) {
 	t.Helper()
 	c, err := client.Dial(t.Context(), client.Options{Servers: []string{addr}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close(t.Context()) })
 	for _, p := range []string{path, path + "/x__lock__0000000000"} {
-		if _, err := c.Create(t.Context(), p, nil, client.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.Create(t.Context(), p, nil, client.CreateOptions{})
+		require.NoError(t, err)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/node/top"
@@ -14,17 +16,12 @@ import (
 func TestTopShowsWhatClientsWroteAsText(t *testing.T) {
 	server := embedded.Start(t)
 	zk, err := client.Dial(t.Context(), client.Options{Servers: []string{server}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = zk.Close(t.Context()) })
 	const name, path = "eve\x1b[2J\n\t\u009b\u202e", "/lock\u202e\u200f"
-	if err := zk.AddAuth(t.Context(), "digest", []byte(name+":secret")); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := zk.Create(t.Context(), path, nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, zk.AddAuth(t.Context(), "digest", []byte(name+":secret")))
+	_, err = zk.Create(t.Context(), path, nil, client.CreateOptions{Mode: client.ModeEphemeral})
+	require.NoError(t, err)
 	ask := func(args ...string) string {
 		t.Helper()
 		status, stdout, stderr := run("", append(args, "--server", server, "--timeout", "1m")...)

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
@@ -16,9 +18,7 @@ import (
 func TestWords(t *testing.T) {
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
 	file := filepath.Join(t.TempDir(), "value")
-	if err := os.WriteFile(file, []byte("from a file"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte("from a file"), 0o600))
 	for _, tt := range []struct {
 		line, stdin    string
 		status         int
@@ -126,9 +126,7 @@ func TestEdit(t *testing.T) {
 	run("", "create", "/x", "one")
 	editor := filepath.Join(t.TempDir(), "editor")
 	edit := func(script string) (int, string, string) {
-		if err := os.WriteFile(editor, []byte("#!/bin/sh\n"+script), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(editor, []byte("#!/bin/sh\n"+script), 0o700))
 		t.Setenv("EDITOR", editor)
 		return run("", "edit", "/x")
 	}
@@ -164,9 +162,7 @@ func TestAScriptEndsWithoutServers(t *testing.T) {
 	withShortTimeout(t, func(timeout string) (bool, string) {
 		s, addr := newServer(t)
 		in, out, err := os.Pipe()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer in.Close()
 		go func() {
 			defer out.Close()

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // asLink runs the shell under the name zkCli.sh, without the settings of this machine.
@@ -68,9 +70,7 @@ func TestLinkWithOlderForms(t *testing.T) {
 func TestLinkNamesWhatItCannotDo(t *testing.T) {
 	_, address := newServer(t)
 	jaas := filepath.Join(t.TempDir(), "jaas.conf")
-	if err := os.WriteFile(jaas, []byte(`Client { com.sun.security.auth.module.Krb5LoginModule required useTicketCache=true; };`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(jaas, []byte(`Client { com.sun.security.auth.module.Krb5LoginModule required useTicketCache=true; };`), 0o600))
 	const login = "-Djava.security.auth.login.config="
 	for options, want := range map[string]string{
 		login + jaas: "$CLIENT_JVMFLAGS",
@@ -99,9 +99,7 @@ func TestLinkWithScriptsThatCannotBeEvaluated(t *testing.T) {
 		"eval x\n # JVMFLAGS=-Dzookeeper.client.secure=true":     true,
 		"eval x\nCLIENT_JVMFLAGS=-Dzookeeper.client.secure=true": false,
 	} {
-		if err := os.WriteFile(filepath.Join(dir, "zookeeper-env.sh"), []byte(script), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "zookeeper-env.sh"), []byte(script), 0o600))
 		status, _, stderr := run("", "zkCli.sh", "--config", dir, "-server", address, "ls", "/")
 		if (status == 0) != works || !strings.Contains(stderr, "zookeeper-env.sh:1") {
 			t.Errorf("%s: got %d, %s", script, status, stderr)

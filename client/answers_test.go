@@ -11,6 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -70,12 +73,9 @@ func TestSessionIsResumedOnTheNextServer(t *testing.T) {
 				return clientEnd, nil
 			}
 			c, err := Dial(t.Context(), Options{Servers: []string{"a:1"}, ReadOnly: true, Dialer: dialer})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if _, _, err := c.Exists(t.Context(), "/a"); err != nil {
-				t.Error(err)
-			}
+			require.NoError(t, err)
+			_, _, err = c.Exists(t.Context(), "/a")
+			assert.NoError(t, err)
 			first, next := <-hellos, <-hellos
 			want := int64(7)
 			if readOnly {

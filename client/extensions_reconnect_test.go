@@ -11,6 +11,9 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -90,9 +93,7 @@ func TestExtensionsAreAskedForOnEveryConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, ctx := &changingServer{t: t}, t.Context()
 		c, err := client.Dial(ctx, client.Options{Servers: []string{"a:1"}, Dialer: s.Dial})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if n, err := c.DeleteRecursive(ctx, "/x", client.AnyVersion, 0); err != nil || n != 1 {
 			t.Errorf("got %d, %v, want the request sent", n, err)
 		}
@@ -101,9 +102,7 @@ func TestExtensionsAreAskedForOnEveryConnection(t *testing.T) {
 		if _, err := c.DeleteRecursive(ctx, "/x", client.AnyVersion, 0); !errors.Is(err, client.ErrUnsupported) {
 			t.Errorf("on the next connection: got %v, want %v", err, client.ErrUnsupported)
 		}
-		if err := c.Close(ctx); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, c.Close(ctx))
 		s.served.Wait()
 	})
 }
@@ -115,20 +114,14 @@ func TestCredentialsGoBeforeTheProbe(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s, ctx := &changingServer{t: t}, t.Context()
 			c, err := client.Dial(ctx, client.Options{Servers: []string{"a:1"}, Dialer: s.Dial, ReplyBytesMax: limit})
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			synctest.Wait()
-			if err = c.AddAuth(ctx, "digest", []byte("bob:secret")); err != nil {
-				t.Error(err)
-			}
-			if err = c.Delete(ctx, "/x", client.AnyVersion); err != nil {
-				t.Error(err)
-			}
+			err = c.AddAuth(ctx, "digest", []byte("bob:secret"))
+			assert.NoError(t, err)
+			err = c.Delete(ctx, "/x", client.AnyVersion)
+			assert.NoError(t, err)
 			synctest.Wait()
-			if err := c.Close(ctx); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, c.Close(ctx))
 			s.served.Wait()
 			want := []wire.OpCode{wire.OpAuth, wire.OpGetData, wire.OpDelete, wire.OpSetReplyLimit, wire.OpCloseSession}
 			if limit > 0 {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
@@ -23,13 +25,9 @@ func startNode(t *testing.T) (address string) {
 	n, err := node.Open(node.Options{ID: 1, DataDir: t.TempDir(), Members: []engine.Member{{ID: 1, Voter: true}},
 		ClientAddress: "127.0.0.1:0",
 		Version:       "test", Log: zerolog.Nop(), SegmentBytes: 1 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
-		if err := n.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, n.Close())
 	})
 	return n.ClientAddr().String()
 }
@@ -40,9 +38,7 @@ func dialNode(t *testing.T, o client.Options) *client.Client {
 		o.Servers = []string{startNode(t)}
 	}
 	c, err := client.Dial(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close(t.Context()) })
 	return c
 }
@@ -170,9 +166,7 @@ func TestExtensionsWithAChroot(t *testing.T) {
 		t.Errorf("seen from the root: %q, %v", data, err)
 	}
 	_, a, err := app.Get(ctx, "/a")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	res, err := app.Multi(ctx, new(client.Ops).CheckCzxid("/a", a.Czxid, 0).DeleteRecursive("/a", 0, 2).
 		CheckNotExists("/a").
 		Create("/c/d", nil, client.CreateOptions{Parents: true}))
@@ -203,9 +197,8 @@ func TestManyChildrenInPages(t *testing.T) {
 	c, ctx := dialNode(t, client.Options{}), t.Context()
 	const size = 3000
 	var want []string
-	if _, err := c.Create(ctx, "/many", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.Create(ctx, "/many", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	for i := 0; i < size; {
 		var ops client.Ops
 		for range 500 {
@@ -214,9 +207,8 @@ func TestManyChildrenInPages(t *testing.T) {
 			ops.Create("/many/"+name, []byte(name), client.CreateOptions{})
 			i++
 		}
-		if _, err := c.Multi(ctx, &ops); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.Multi(ctx, &ops)
+		require.NoError(t, err)
 	}
 	slices.Sort(want)
 	for _, o := range []client.PageOptions{{}, {Limit: 999}, {Limit: 1000, Stats: true},
@@ -246,9 +238,8 @@ func TestReplyLimitAppliesToEveryConnection(t *testing.T) {
 		t.Errorf("a limit of 1000: got %v", err)
 	}
 	c, ctx := dialNode(t, client.Options{ReplyBytesMax: 4096}), t.Context()
-	if _, err := c.Create(ctx, "/big", make([]byte, 5000), client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.Create(ctx, "/big", make([]byte, 5000), client.CreateOptions{})
+	require.NoError(t, err)
 	if _, _, err := dialNode(t, client.Options{Servers: []string{c.Server()}, ReplyBytesMax: 4096}).
 		Get(ctx, "/big"); !errors.Is(err, client.ErrReplyTooLarge) {
 		t.Errorf("the first request of a connection: got %v, want %v", err, client.ErrReplyTooLarge)

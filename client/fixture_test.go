@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
@@ -46,21 +48,14 @@ func withFixture(t *testing.T, o client.Options, body func(w *fixture)) {
 func (w *fixture) dial(o client.Options) *client.Client {
 	w.Helper()
 	c, err := client.Dial(w.Context(), o)
-	w.must(err)
+	require.NoError(w, err)
 	return c
-}
-
-func (w *fixture) must(err error) {
-	w.Helper()
-	if err != nil {
-		w.Fatal(err)
-	}
 }
 
 func (w *fixture) create(path, data string) {
 	w.Helper()
 	_, err := w.client.Create(w.Context(), path, []byte(data), client.CreateOptions{})
-	w.must(err)
+	require.NoError(w, err)
 }
 
 func (w *fixture) changes() []client.StateChange {

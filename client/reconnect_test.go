@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -64,9 +66,9 @@ func TestExpiryIsFinal(t *testing.T) {
 		ctx, c := w.Context(), w.client
 		w.create("/a", "")
 		_, _, changed, err := c.GetW(ctx, "/a")
-		w.must(err)
+		require.NoError(w, err)
 		persistent, err := c.AddWatch(ctx, "/", client.Recursive)
-		w.must(err)
+		require.NoError(w, err)
 		w.server.Expire()
 		<-c.Done()
 		for _, events := range []<-chan client.Event{changed, persistent.Events()} {
@@ -80,7 +82,7 @@ func TestExpiryIsFinal(t *testing.T) {
 				t.Errorf("get: got %v, want %v", err, client.ErrSessionExpired)
 			}
 		}
-		w.must(persistent.Close(ctx))
+		require.NoError(w, persistent.Close(ctx))
 		if got := w.changes()[len(w.changes())-1].State; got != client.StateExpired || c.State() != got {
 			t.Errorf("got last state %v and %v, want %v", got, c.State(), client.StateExpired)
 		}
@@ -196,9 +198,7 @@ func TestCloseWithoutAServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := clienttest.New()
 		c, err := client.Dial(t.Context(), client.Options{Servers: []string{"a:1"}, Dialer: s.Dial})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		s.Close()
 		if err = c.Close(t.Context()); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("close: got %v, want %v", err, context.DeadlineExceeded)
@@ -217,7 +217,7 @@ func TestCloseWhoseAnswerIsLost(t *testing.T) {
 			}
 			return clienttest.Answer
 		})
-		w.must(w.client.Close(w.Context()))
+		require.NoError(w, w.client.Close(w.Context()))
 		if n := w.server.Sessions(); n != 0 {
 			t.Errorf("got %d sessions after close, want 0", n)
 		}
@@ -264,9 +264,7 @@ func TestHostileServer(t *testing.T) {
 				}
 				c, err := client.Dial(t.Context(), client.Options{Servers: []string{"a:1"}, Dialer: dialer,
 					OnState: func(s client.StateChange) { stateErrs = append(stateErrs, s.Err) }})
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				time.Sleep(10 * time.Millisecond)
 				synctest.Wait()
 				if len(stateErrs) < 2 || !errors.Is(stateErrs[1], client.ErrProtocol) {
@@ -338,7 +336,7 @@ func TestHangUpsAreNotRetriedAtOnce(t *testing.T) {
 			began := time.Now() // fake time
 			for range 100 {
 				if answered {
-					w.must(w.client.Sync(w.Context(), "/"))
+					require.NoError(w, w.client.Sync(w.Context(), "/"))
 				}
 				if err := w.client.Delete(w.Context(), "/a", 0); !errors.Is(err, client.ErrConnectionLoss) {
 					w.Fatalf("got %v, want a lost connection", err)

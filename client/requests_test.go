@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
@@ -49,7 +52,7 @@ func TestZnodes(t *testing.T) {
 		if err := c.Delete(ctx, "/a", client.AnyVersion); !errors.Is(err, client.ErrNotEmpty) {
 			t.Errorf("delete: got %v, want %v", err, client.ErrNotEmpty)
 		}
-		w.must(c.Sync(ctx, "/a"))
+		require.NoError(w, c.Sync(ctx, "/a"))
 	})
 }
 
@@ -92,7 +95,7 @@ func TestMulti(t *testing.T) {
 		root := w.dial(client.Options{Servers: []string{"a:1"}, Dialer: w.server.Dial})
 		defer root.Close(ctx)
 		_, err := root.Create(ctx, "/app", nil, client.CreateOptions{})
-		w.must(err)
+		require.NoError(w, err)
 
 		res, err := c.Multi(ctx, new(client.Ops).Create("/a", []byte("x"), client.CreateOptions{}).
 			Create("/a/b", nil, client.CreateOptions{Mode: client.ModeContainer}).
@@ -131,12 +134,12 @@ func TestACLAndAuth(t *testing.T) {
 		w.create("/a", "")
 		acl := []client.ACL{{Perms: client.PermRead, ID: client.ID{Scheme: "ip", ID: "10.0.0.0/8"}}}
 		stat, err := c.SetACL(ctx, "/a", acl, 0)
-		w.must(err)
+		require.NoError(w, err)
 		got, _, err := c.GetACL(ctx, "/a")
 		if err != nil || !slices.Equal(got, acl) || stat.Aversion != 1 {
 			t.Errorf("got ACL %v, version %d, %v, want %v, 1", got, stat.Aversion, err, acl)
 		}
-		w.must(c.AddAuth(ctx, "digest", []byte("bob:secret")))
+		require.NoError(w, c.AddAuth(ctx, "digest", []byte("bob:secret")))
 		w.server.Drop()
 		ids, err := c.WhoAmI(ctx)
 		for errors.Is(err, client.ErrConnectionLoss) {
@@ -161,9 +164,8 @@ func TestManyGoroutinesShareAConnection(t *testing.T) {
 		for i := range 50 {
 			all.Go(func() {
 				path := fmt.Sprintf("/n/%d", i)
-				if _, err := w.client.Create(w.Context(), path, []byte(path), client.CreateOptions{}); err != nil {
-					t.Error(err)
-				}
+				_, err := w.client.Create(w.Context(), path, []byte(path), client.CreateOptions{})
+				assert.NoError(t, err)
 				if data, _, err := w.client.Get(w.Context(), path); err != nil || string(data) != path {
 					t.Errorf("get %s: got %q, %v", path, data, err)
 				}
@@ -192,7 +194,7 @@ func TestChroot(t *testing.T) {
 			t.Errorf("create of the chroot: got %q, %v, want /", path, err)
 		}
 		_, _, created, err := c.ExistsW(ctx, "/x")
-		w.must(err)
+		require.NoError(w, err)
 		if path, err := c.Create(ctx, "/x", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil ||
 			path != "/x" {
 			t.Errorf("create: got %q, %v, want /x", path, err)

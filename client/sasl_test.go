@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -19,9 +21,7 @@ var bob = map[string]string{"bob": "pw"}
 func saslUsers(ctx context.Context, t *testing.T, c *client.Client) []string {
 	t.Helper()
 	ids, err := c.WhoAmI(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var users []string
 	for _, id := range ids {
 		if id.Scheme == "sasl" {
@@ -45,9 +45,7 @@ func TestLoginFromTheStart(t *testing.T) {
 		})
 		o := client.Options{Servers: []string{"x:1"}, Dialer: s.Dial, SASL: &client.SASL{User: "bob", Password: "pw"}}
 		c, err := client.Dial(t.Context(), o)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if got := saslUsers(t.Context(), t, c); first != wire.OpSASL || !slices.Equal(got, []string{"bob"}) {
 			t.Errorf("got first request %v and users %q, want a login of bob", first, got)
 		}
@@ -75,7 +73,7 @@ func TestLoginLater(t *testing.T) {
 		if err := w.client.AddAuth(w.Context(), "sasl", []byte("bob")); !errors.Is(err, client.ErrOptions) {
 			t.Errorf("no password: %v", err)
 		}
-		w.must(w.client.AddAuth(w.Context(), "sasl", []byte("bob:pw")))
+		require.NoError(w, w.client.AddAuth(w.Context(), "sasl", []byte("bob:pw")))
 		for range 2 {
 			if got := saslUsers(w.Context(), w.T, w.client); !slices.Equal(got, []string{"bob"}) {
 				t.Errorf("users: %q", got)

@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -22,12 +24,12 @@ import (
 func TestRenewedSession(t *testing.T) {
 	withFixture(t, client.Options{RenewSession: true}, func(w *fixture) {
 		ctx, c := w.Context(), w.client
-		w.must(c.AddAuth(ctx, "digest", []byte("anna:secret")))
+		require.NoError(w, c.AddAuth(ctx, "digest", []byte("anna:secret")))
 		w.create("/a", "")
 		_, _, oneShot, err := c.GetW(ctx, "/a")
-		w.must(err)
+		require.NoError(w, err)
 		persistent, err := c.AddWatch(ctx, "/", client.Recursive)
-		w.must(err)
+		require.NoError(w, err)
 		old := c.SessionID()
 		pinned, renews := c.PinSession(ctx)
 		if _, again := c.PinSession(pinned); !renews || again {
@@ -53,7 +55,7 @@ func TestRenewedSession(t *testing.T) {
 			removed.CompareAndSwap(false, r.Op == wire.OpRemoveWatches)
 			return clienttest.Answer
 		})
-		if w.must(persistent.Close(pinned)); !removed.Load() {
+		if require.NoError(w, persistent.Close(pinned)); !removed.Load() {
 			t.Error("a closed watch stays on the server")
 		}
 		ids, err := c.WhoAmI(ctx)
@@ -92,13 +94,9 @@ func TestServersWithOlderData(t *testing.T) {
 					}
 					return nc, err
 				}})
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			defer c.Close(t.Context())
-			if err := c.Sync(t.Context(), "/"); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, c.Sync(t.Context(), "/"))
 			if restored.Store(true); keepsSessions {
 				s.Drop()
 			} else {
@@ -123,8 +121,8 @@ func TestLongOutageIsLoggedAndSurvived(t *testing.T) {
 		w.server.Drop()
 		time.Sleep(time.Minute)
 		w.server.Refuse(false)
-		w.must(c.Sync(w.Context(), "/"))
-		w.must(c.Close(w.Context()))
+		require.NoError(w, c.Sync(w.Context(), "/"))
+		require.NoError(w, c.Close(w.Context()))
 	})
 	if text := log.String(); strings.Count(text, "connection refused") != 2 {
 		t.Errorf("logged %q, want the reason twice in a minute", text)
@@ -145,9 +143,7 @@ func TestSlowServersAreReached(t *testing.T) {
 					return nil, ctx.Err()
 				}
 			}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer c.Close(t.Context())
 		s.Drop()
 		synctest.Wait()
@@ -165,7 +161,7 @@ func TestConfirmCountsOnlyReportedRequests(t *testing.T) {
 		for range 50 {
 			time.Sleep(timeout / 7)
 			until, err := w.client.Confirm(w.Context(), "/")
-			w.must(err)
+			require.NoError(w, err)
 			if left := time.Until(until); left < timeout/2 {
 				t.Fatalf("the session is said to live for %v", left)
 			}
@@ -190,7 +186,7 @@ func TestStopWatch(t *testing.T) {
 		})
 		watch := func() <-chan client.Event {
 			_, _, events, err := w.client.ExistsW(w.Context(), "/a")
-			w.must(err)
+			require.NoError(w, err)
 			return events
 		}
 		first, second := watch(), watch()

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/catchup"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -29,9 +31,7 @@ func TestRepliesAndPingsAdvanceThePosition(t *testing.T) {
 	for name, xid := range map[string]int32{"reply": 1, "ping": wire.XidPing} {
 		c := newWatchingClient()
 		c.sent.push(&request{xid: 1})
-		if err := c.receive(wire.ReplyHeader{Xid: xid, Zxid: 20}.Append(nil)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, c.receive(wire.ReplyHeader{Xid: xid, Zxid: 20}.Append(nil)))
 		if renewal := c.initialRequests()[0]; !asksForEventsAfter(renewal, 20) {
 			t.Errorf("after a %s with zxid 20, the renewal is %x", name, renewal.frame)
 		}

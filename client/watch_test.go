@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -30,13 +32,13 @@ func TestOneShotWatches(t *testing.T) {
 		w.expect(created, client.EventCreated, "/a")
 		w.expectEnd(created)
 		_, _, changed, err := c.GetW(ctx, "/a")
-		w.must(err)
+		require.NoError(w, err)
 		_, _, children, err := c.ChildrenW(ctx, "/a")
-		w.must(err)
+		require.NoError(w, err)
 		w.create("/a/b", "")
 		w.expect(children, client.EventChildrenChanged, "/a")
 		_, err = c.Set(ctx, "/a", nil, -1)
-		w.must(err)
+		require.NoError(w, err)
 		w.expect(changed, client.EventDataChanged, "/a")
 	})
 }
@@ -51,16 +53,16 @@ func TestWatchesAreRegisteredAgain(t *testing.T) {
 		}
 		watch := func(path string) <-chan client.Event {
 			_, _, ch, err := c.GetW(ctx, path)
-			w.must(err)
+			require.NoError(w, err)
 			return ch
 		}
 		quiet, changed, deleted := watch("/quiet"), watch("/changed"), watch("/deleted")
 		_, _, parent, err := c.ChildrenW(ctx, "/parent")
-		w.must(err)
+		require.NoError(w, err)
 		_, _, missing, err := c.ExistsW(ctx, "/missing")
-		w.must(err)
+		require.NoError(w, err)
 		persistent, err := c.AddWatch(ctx, "/", client.Persistent)
-		w.must(err)
+		require.NoError(w, err)
 
 		// Delay the new connection of this client, but not the other one's.
 		hold := make(chan struct{})
@@ -73,11 +75,11 @@ func TestWatchesAreRegisteredAgain(t *testing.T) {
 		w.server.Drop()
 		synctest.Wait()
 		_, err = other.Set(ctx, "/changed", nil, -1)
-		w.must(err)
-		w.must(other.Delete(ctx, "/deleted", -1))
+		require.NoError(w, err)
+		require.NoError(w, other.Delete(ctx, "/deleted", -1))
 		for _, p := range []string{"/parent/x", "/missing"} {
 			_, err = other.Create(ctx, p, nil, client.CreateOptions{})
-			w.must(err)
+			require.NoError(w, err)
 		}
 		close(hold)
 		w.expect(changed, client.EventDataChanged, "/changed")
@@ -86,10 +88,10 @@ func TestWatchesAreRegisteredAgain(t *testing.T) {
 		w.expect(missing, client.EventCreated, "/missing")
 		w.expect(persistent.Events(), client.EventResync, "/")
 		_, err = other.Create(ctx, "/later", nil, client.CreateOptions{})
-		w.must(err)
+		require.NoError(w, err)
 		w.expect(persistent.Events(), client.EventChildrenChanged, "/")
 		_, err = other.Set(ctx, "/quiet", nil, -1)
-		w.must(err)
+		require.NoError(w, err)
 		w.expect(quiet, client.EventDataChanged, "/quiet")
 	})
 }
@@ -98,9 +100,8 @@ func TestManyWatchesNeedSeveralFrames(t *testing.T) {
 	withFixture(t, client.Options{}, func(w *fixture) {
 		long := strings.Repeat("x", 1000)
 		for i := range 400 {
-			if _, _, _, err := w.client.ExistsW(w.Context(), fmt.Sprintf("/%d%s", i, long)); err != nil {
-				t.Fatal(err)
-			}
+			_, _, _, err := w.client.ExistsW(w.Context(), fmt.Sprintf("/%d%s", i, long))
+			require.NoError(t, err)
 		}
 		frames, paths := 0, 0
 		w.server.Decide(func(r clienttest.Request) clienttest.Action {
@@ -118,7 +119,7 @@ func TestManyWatchesNeedSeveralFrames(t *testing.T) {
 		})
 		w.server.Drop()
 		synctest.Wait()
-		w.must(w.client.Sync(w.Context(), "/"))
+		require.NoError(w, w.client.Sync(w.Context(), "/"))
 		if frames != 4 || paths != 400 {
 			t.Errorf("got %d paths in %d frames, want 400 in 4", paths, frames)
 		}
@@ -147,10 +148,10 @@ func TestClientReconnectsIfItsWatchesAreRefused(t *testing.T) {
 			return refusedRenewals{nc, &refused}, err
 		}
 		c, err := client.Dial(w.Context(), client.Options{Servers: []string{"a:1"}, Dialer: dial})
-		w.must(err)
-		defer func() { w.must(c.Close(w.Context())) }()
+		require.NoError(w, err)
+		defer func() { require.NoError(w, c.Close(w.Context())) }()
 		_, _, events, err := c.ExistsW(w.Context(), "/a")
-		w.must(err)
+		require.NoError(w, err)
 		w.server.Drop()
 		synctest.Wait()
 		w.create("/a", "")
@@ -165,11 +166,11 @@ func TestPersistentWatches(t *testing.T) {
 	withFixture(t, client.Options{}, func(w *fixture) {
 		ctx, c := w.Context(), w.client
 		recursive, err := c.AddWatch(ctx, "/", client.Recursive)
-		w.must(err)
+		require.NoError(w, err)
 		first, err := c.AddWatch(ctx, "/a", client.Persistent)
-		w.must(err)
+		require.NoError(w, err)
 		second, err := c.AddWatch(ctx, "/a", client.Persistent)
-		w.must(err)
+		require.NoError(w, err)
 		w.create("/a", "")
 		w.create("/a/b", "")
 		w.expect(recursive.Events(), client.EventCreated, "/a")
@@ -178,17 +179,17 @@ func TestPersistentWatches(t *testing.T) {
 			w.expect(x.Events(), client.EventCreated, "/a")
 			w.expect(x.Events(), client.EventChildrenChanged, "/a")
 		}
-		w.must(first.Close(ctx))
-		w.must(first.Close(ctx))
+		require.NoError(w, first.Close(ctx))
+		require.NoError(w, first.Close(ctx))
 		w.expectEnd(first.Events())
 		_, err = c.Set(ctx, "/a", nil, -1)
-		w.must(err)
+		require.NoError(w, err)
 		w.expect(second.Events(), client.EventDataChanged, "/a")
-		w.must(second.Close(ctx))
+		require.NoError(w, second.Close(ctx))
 		if err = c.RemoveWatches(ctx, "/a", client.WatcherPersistent); !errors.Is(err, client.ErrNoWatcher) {
 			t.Errorf("remove after close: got %v, want %v", err, client.ErrNoWatcher)
 		}
-		w.must(c.RemoveWatches(ctx, "/", client.WatcherAny))
+		require.NoError(w, c.RemoveWatches(ctx, "/", client.WatcherAny))
 		w.expect(recursive.Events(), client.EventDataChanged, "/a")
 		w.expect(recursive.Events(), client.EventRemoved, "/")
 		w.expectEnd(recursive.Events())
@@ -198,7 +199,7 @@ func TestPersistentWatches(t *testing.T) {
 func TestSlowReaderGetsAResync(t *testing.T) {
 	withFixture(t, client.Options{WatchEventsMax: 3}, func(w *fixture) {
 		watch, err := w.client.AddWatch(w.Context(), "/", client.Recursive)
-		w.must(err)
+		require.NoError(w, err)
 		for i := range 10 {
 			w.create(fmt.Sprintf("/%d", i), "")
 		}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/access"
 )
 
@@ -15,9 +17,7 @@ func accessRulesOf(t *testing.T, text string) (*access.Rules, error) {
 	c := Defaults()
 	c.SASL.Enabled = true
 	c.AccessFile = filepath.Join(t.TempDir(), "access.toml")
-	if err := os.WriteFile(c.AccessFile, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(c.AccessFile, []byte(text), 0o600))
 	return c.AccessRules()
 }
 
@@ -83,14 +83,10 @@ func TestOldPasswordsInBothFiles(t *testing.T) {
 		"server.toml": "[sasl]\njaas_file = 'jaas.conf'\nusers = { a = 'new' }\n[sasl.old_passwords]\na = 'one'\n",
 		"jaas.conf":   "Server { " + digestLoginModule + ` required user_b="new" old_user_b="two"; };`,
 	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	c, err := Load(filepath.Join(dir, "server.toml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if old := c.SASL.OldPasswords; len(c.SASL.Users) != 2 || old["a"] != "one" || old["b"] != "two" {
 		t.Errorf("users %v, old passwords %v", c.SASL.Users, old)
 	}
@@ -116,13 +112,9 @@ func TestWhoMayJoinWithAZooCfg(t *testing.T) {
 		dir := t.TempDir()
 		file := filepath.Join(dir, "zoo.cfg")
 		text := "dataDir=" + dir + "\nclientPort=2181\ninitLimit=10\nsyncLimit=5\n" + more
-		if err := errors.Join(os.WriteFile(file, []byte(text), 0o600), os.WriteFile(filepath.Join(dir, "myid"), []byte("1"), 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(os.WriteFile(file, []byte(text), 0o600), os.WriteFile(filepath.Join(dir, "myid"), []byte("1"), 0o600)))
 		c, _, _, err := LoadZooCfg(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if c.JoinWithoutToken != want {
 			t.Errorf("%q: join_without_token is %v", more, c.JoinWithoutToken)
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 const jaasFile = "Server {\n" + digestLoginModule + " required\nuser_bob=\"pw\";\n};\n"
@@ -20,14 +22,10 @@ func TestAuthenticationInTOML(t *testing.T) {
 		"jaas_file = \"jaas.conf\"\n[sasl.users]\n" +
 		"al = \"x\"\n\"with.dot\" = \"y\"\n[x509]\nenabled = true\nsuper_user = \"CN=admin\"\n"
 	for name, content := range map[string]string{path: text, filepath.Join(dir, "jaas.conf"): jaasFile} {
-		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(name, []byte(content), 0o600))
 	}
 	c, err := Load(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if want := map[string]string{"al": "x", "with.dot": "y", "bob": "pw", "super": "s"}; !maps.Equal(c.SASL.Passwords(),
 		want) {
 		t.Errorf("users %q, want %q", c.SASL.Passwords(), want)
@@ -37,16 +35,13 @@ func TestAuthenticationInTOML(t *testing.T) {
 		t.Errorf("got %+v", c)
 	}
 	// The message must name the JAAS file, which has the mistake.
-	if err := os.WriteFile(filepath.Join(dir, "jaas.conf"), []byte("Server {\n x"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "jaas.conf"), []byte("Server {\n x"), 0o600))
 	if _, err := Load(path); err == nil || !strings.Contains(err.Error(), filepath.Join(dir, "jaas.conf")+":2: ") {
 		t.Errorf("a broken JAAS file: got %v", err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, "jaas.conf"), []byte(strings.Replace(jaasFile, "bob", "al", 1)),
-		0o600); err != nil {
-		t.Fatal(err)
-	}
+	err = os.WriteFile(filepath.Join(dir, "jaas.conf"), []byte(strings.Replace(jaasFile, "bob", "al", 1)),
+		0o600)
+	require.NoError(t, err)
 	if _, err := Load(path); err == nil || !strings.Contains(err.Error(),
 		`"user_al": this user is also in sasl.users; remove one`) {
 		t.Errorf("a user in two places: got %v", err)

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestSessionsAndThrottlesFromZooCfg(t *testing.T) {
@@ -18,9 +20,7 @@ func TestSessionsAndThrottlesFromZooCfg(t *testing.T) {
 		"connection_throttle_local_session_weight=2\n" +
 		"connection_throttle_renew_session_weight=3\nrequestThrottleStallTime=10\n"
 	c, _, warnings, err := parseZooCfg("zoo.cfg", []byte(text), readerOf(nil))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if c.LocalSessions != (LocalSessions{true, true}) || !c.ReadOnlyMode {
 		t.Errorf("sessions %+v, read-only %v", c.LocalSessions, c.ReadOnlyMode)
 	}

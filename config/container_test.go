@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // fromContainer translates an environment and parses the result.
@@ -13,9 +15,7 @@ func fromContainer(t *testing.T, environment ...string) (*Container, *Config, *T
 	t.Helper()
 	secrets := readerOf(map[string]string{"/run/secrets/passwords": "one,t\"wo\n"})
 	box, err := FromEnvironment(environment, false, secrets)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	flags, _, _ := javaFlags(box.File, nil, environment...)
 	all := map[string]string{box.JAASFile: box.JAAS}
 	if box.Number != "" {
@@ -101,9 +101,7 @@ func TestVariablesWithoutEffect(t *testing.T) {
 		}
 	}
 	box, err := FromEnvironment([]string{"ZOO_CFG_EXTRA=skipACL=true"}, false, readerOf(nil))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, _, warnings, err := parseZooCfg("/data/zoo.cfg", []byte(box.Text), readerOf(nil))
 	if err != nil || len(warnings) != 1 {
 		t.Fatalf("got %v, %v, want one warning", warnings, err)
@@ -143,9 +141,7 @@ func TestServerZero(t *testing.T) {
 func TestOwnAddressIsLearned(t *testing.T) {
 	parse := func(text string) *Table {
 		table, err := parseTable("t", []byte(text))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return table
 	}
 	first, second := parse("1 0.0.0.0 1 2 3\n2 b 1 2 3\n"), parse("1 a 1 2 3\n2 0.0.0.0 1 2 3\n")
@@ -259,9 +255,7 @@ func TestOwnLogOutsideOfVolumes(t *testing.T) {
 func TestVolumeThatIsAddedLater(t *testing.T) {
 	for variable, volume := range map[string]string{"ZOOKEEPER_CLIENT_PORT=2181": "/var/lib/zookeeper", "ALLOW_ANONYMOUS_LOGIN=yes": "/bitnami"} {
 		first, err := ChooseContainer([]string{variable}, volumes("/data", "/datalog"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		_, err = ChooseContainer([]string{variable}, afterStart(first, "/data", "/datalog", volume))
 		if err == nil || !strings.Contains(err.Error(), "the data is in /data") {
 			t.Errorf("%s: got %v", variable, err)
@@ -289,9 +283,7 @@ func TestExtraSettingsWithLeftovers(t *testing.T) {
 func TestLeftoverThatIsAddedLater(t *testing.T) {
 	variables := []string{"ZOOKEEPER_CLIENT_PORT=22181"}
 	first, err := ChooseContainer(variables, volumes("/data", "/datalog"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	second, err := ChooseContainer(append(variables, "ALLOW_ANONYMOUS_LOGIN=yes"), afterStart(first, "/data", "/datalog"))
 	if err != nil || second.Text != first.Text {
 		t.Errorf("got %+v, %v", second, err)
@@ -311,9 +303,7 @@ func TestLoginStaysRequiredWithALeftover(t *testing.T) {
 		variables := strings.Fields(test.variables)
 		mounts := strings.Fields(test.mounts)
 		first, err := ChooseContainer(variables, volumes(mounts...))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		second, err := ChooseContainer(append(variables, test.added), afterStart(first, mounts...))
 		if err != nil || second.Data != first.Data || !securityVariable.MatchString(second.Text) {
 			t.Errorf("%+v: got %+v, %v", test, second, err)
@@ -324,9 +314,7 @@ func TestLoginStaysRequiredWithALeftover(t *testing.T) {
 // TestVariablesAreRewritten: once the variables with which a server has begun are gone, those of its directory's image apply.
 func TestVariablesAreRewritten(t *testing.T) {
 	first, err := ChooseContainer([]string{"ZOOKEEPER_CLIENT_PORT=22181"}, volumes("/data", "/datalog"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	later := afterStart(first, "/data", "/datalog")
 	second, err := ChooseContainer([]string{"ZOO_TICK_TIME=500", "ALLOW_ANONYMOUS_LOGIN=yes"}, later)
 	if err != nil || !strings.Contains(second.Text, "\ntickTime=500\n") {
@@ -357,9 +345,7 @@ func TestZooCfgStillAppliesAfterARestart(t *testing.T) {
 		}
 		// Versions up to 0.4.0 have ignored the file, and their servers go on as before.
 		earlier, err := FromEnvironment(variables, false, container.Read)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		texts[earlier.Data+"/"+earlier.File] = "dataDir=" + earlier.Data
 		if c, err := ChooseContainer(variables, container); err != nil || c.Own != earlier.Own {
 			t.Errorf("%+v, after an upgrade: got %+v, %v", test, c, err)
@@ -372,9 +358,7 @@ func TestLeftoverThatNamesTheData(t *testing.T) {
 	for _, own := range []string{"ZOO_PORT_NUMBER=2182", "ALLOW_ANONYMOUS_LOGIN=yes ZOO_CFG_EXTRA=clientPort=2182"} {
 		variables := strings.Fields(own + " ZOOKEEPER_DATA_DIR=/data")
 		first, err := ChooseContainer(variables, volumes("/data", "/datalog"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		second, err := ChooseContainer(variables, afterStart(first, "/data", "/datalog"))
 		if err != nil || !strings.Contains(second.Text, "\nclientPort=2182\n") {
 			t.Errorf("%s: got %+v, %v", own, second, err)

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 func javaFlags(zoocfg string, scripts map[string]string, environment ...string) (all []property, warnings, mistakes Problems) {
@@ -151,9 +153,7 @@ func TestUnreadableJavaEnv(t *testing.T) {
 func TestStartScriptVariable(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("ZOOCFGDIR", dir)
-	if err := os.WriteFile(filepath.Join(dir, "zookeeper-env.sh"), []byte("A=/run\nexport ZOOPIDFILE=$A/pid\nZOO_LOG_DIR=$(pwd)"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "zookeeper-env.sh"), []byte("A=/run\nexport ZOOPIDFILE=$A/pid\nZOO_LOG_DIR=$(pwd)"), 0o600))
 	if value, err := StartScriptVariable("zoo.cfg", "ZOOPIDFILE"); value != "/run/pid" || err != nil {
 		t.Errorf("got %q, %v", value, err)
 	}
@@ -181,9 +181,7 @@ func TestUnneededOptionsDoNotPreventAStart(t *testing.T) {
 		dir := t.TempDir()
 		t.Setenv("ZOOCFGDIR", dir)
 		for name, text := range map[string]string{"zoo.cfg": "dataDir=/d\nclientPort=1\n" + c.lines, "java.env": c.script} {
-			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 		}
 		_, _, warnings, err := LoadZooCfg(filepath.Join(dir, "zoo.cfg"))
 		if (err == nil) != (c.mistake == "") || err != nil && !strings.Contains(err.Error(), c.mistake) {

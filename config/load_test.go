@@ -11,15 +11,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
 )
 
 // TestSampleHasTheDefaults: the file must contain every key with its default.
 func TestSampleHasTheDefaults(t *testing.T) {
 	got, err := parse("sample.toml", Sample)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if want := Defaults(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
@@ -64,13 +64,9 @@ func TestLoad(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "zabkeeper.toml")
 	text := "id = 3\nnodes = \"nodes.table\"\ntick_time = \"1500ms\"\nfour_letter_words = [\"*\"]\ntiming.ping = " +
 		"\"20ms\"\n[log]\nformat = \"json\"\n[admin_tls]\ntrusted = \"ca.pem\"\n"
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	got, err := Load(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	want := Defaults()
 	want.Numbered = true
 	want.ID, want.Nodes, want.TickTime, want.FourLetterWords = 3, filepath.Join(filepath.Dir(path),
@@ -163,9 +159,7 @@ f:4: "foo": unknown key; remove it`
 
 func TestValidate(t *testing.T) {
 	table, err := ParseTable("nodes", []byte("1 a 1 2 3\n2 b 1 2 3\n3 c 1 2 3\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	tests := []struct {
 		change func(*Config)
 		want   string
@@ -234,9 +228,7 @@ func TestInclude(t *testing.T) {
 	load := func(included string) (*Config, error) {
 		for name, text := range map[string]string{"more.toml": included,
 			"server.toml": "include = \"more.toml\"\nenforce_auth = [\"sasl\"]\nreap_max = 1\nvoters_min = 3"} {
-			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 		}
 		return Load(filepath.Join(dir, "server.toml"))
 	}
@@ -262,14 +254,10 @@ func TestIncludeAddsUsers(t *testing.T) {
 		"server.toml": "include = \"more.toml\"\n[sasl.users]\nanna = \"kept\"\nbob = \"old\"",
 		"more.toml":   "[sasl.users]\nbob = \"new\"",
 	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	c, err := Load(filepath.Join(dir, "server.toml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if users := c.SASL.Users; users["anna"] != "kept" || users["bob"] != "new" {
 		t.Errorf("got %v", users)
 	}

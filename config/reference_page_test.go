@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 const referenceBegin = `# Settings
@@ -34,9 +36,7 @@ func TestReferenceOfSettings(t *testing.T) {
 		}
 	}
 	if *update {
-		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(want), 0o644))
 	}
 	if got, err := os.ReadFile(file); err != nil || string(got) != want {
 		t.Errorf("%s is out of date (%v); run go test ./config -run TestReferenceOfSettings -update", file, err)

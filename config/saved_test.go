@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
 )
 
@@ -14,9 +15,7 @@ func TestSavedTables(t *testing.T) {
 	const want = "1 10.0.0.1 7101 7201 2181\n2 10.0.0.2 7101 7201 2181 role=observer\n"
 	table := "# number  IP  server_port  leader_port  client_port\r\n1 10.0.0.1 7101 7201 2181\r\n2 10.0.0.2 7101 7201 2181 role=observer\r\n"
 	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(table)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for name, text := range map[string]string{
 		"Windows": table, "Notepad": "\ufeff" + table, "PowerShell": wide,
 		"old Mac":    "1 10.0.0.1 7101 7201 2181\r2 10.0.0.2 7101 7201 2181 role=observer\r",
@@ -25,9 +24,7 @@ func TestSavedTables(t *testing.T) {
 		"commas":     "\"# number\",\"IP\"\n\"1\",\"10.0.0.1\",\"7101\",\"7201\",\"2181\",\"\"\n2,10.0.0.2,7101,7201,2181,role=observer\n,,,,,\n",
 	} {
 		file := filepath.Join(t.TempDir(), "nodes.txt")
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		got, err := LoadTable(file)
 		if err != nil || got.Text() != want {
 			t.Errorf("%s: got %+v, %v", name, got, err)
@@ -42,9 +39,7 @@ func TestFilesOfAnotherKind(t *testing.T) {
 		"--zoocfg": "tickTime=2000\ndataDir=/x\nclientPort=2181\n"}
 	for is, text := range texts {
 		file := filepath.Join(dir, is)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		_, config := Load(file)
 		_, nodes := LoadTable(file)
 		_, _, _, zoocfg := LoadZooCfg(file)

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 var update = flag.Bool("update", false, "write the pages of settings again")
@@ -244,9 +246,7 @@ func TestSettingsPage(t *testing.T) {
 	const file = "../docs/zookeeper-settings.md"
 	want := settingsPage()
 	if *update {
-		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(want), 0o644))
 	}
 	if got, err := os.ReadFile(file); err != nil || string(got) != want {
 		t.Errorf("%s is out of date (%v); run go test ./config -run TestSettingsPage -update", file, err)

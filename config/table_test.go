@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
 
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -22,9 +24,7 @@ const three = `# our servers
 
 func TestParseTable(t *testing.T) {
 	got, err := ParseTable("nodes", []byte(three))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	want := "1 10.0.0.1 5000 6000 2181 group=2\n2 10.0.0.2 5000 6000 2181 role=observer admin=8080\n" +
 		"3 host-3.example.com 5000 6000 2181 weight=2 group=1\n4 ::1 5000 6000 - group=1\n"
 	if got.Text() != want {
@@ -116,9 +116,7 @@ func TestDifferences(t *testing.T) {
 func TestChanges(t *testing.T) {
 	table, _ := ParseTable("mine", []byte("1 a 1 2 3\n2 b 1 2 3\n4 d 1 2 3\n"))
 	members, err := wire.ParseEnsemble("server.1=a:2:1;3\nserver.2=old:2:1;3\nserver.3=c:2:1;3")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	want := []string{`mine:2: "2 b 1 2 3": the cluster has server.2=old:2:1:participant;3; restart the servers with this table to change it`,
 		`mine:3: "4 d 1 2 3": server 4 is not a member of the cluster; restart the servers with this table to add it`,
 		`mine: "server.3=c:2:1:participant;3": this member of the cluster is missing; add it to this table if it is to stay`}
@@ -172,9 +170,7 @@ func TestNumberOfThisMachine(t *testing.T) {
 	table, err := ParseTable("t",
 		[]byte("1 zk-0.servers.example 1 2 3\n2 zk-1.servers.example 1 2 3\n3 10.0.0.3 1 2 3\n4 10.0.0.4 1 2 3\n5 "+
 			"10.0.0.4 4 5 6\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for hosts, want := range map[string]uint32{"zk-1": 2, "ZK-1.servers.example": 2, "other 10.0.0.3": 3, "zk": 0,
 		"10": 0, "10.0.0.4": 0, "zk-0 10.0.0.3": 0} {
 		if got := table.NumberOf(strings.Fields(hosts)); got != want {

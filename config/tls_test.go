@@ -5,15 +5,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // TestZooCfgWithTLS: keys that ask for encryption must never be ignored.
 func TestZooCfgWithTLS(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{"k.p12", "t.jks", "pw"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte("secret\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("secret\n"), 0o600))
 	}
 	file := filepath.Join(dir, "zoo.cfg")
 	const three = "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\n"
@@ -24,9 +24,7 @@ func TestZooCfgWithTLS(t *testing.T) {
 		"portUnification=true\nssl.quorum.keyStore.location=k.p12\n" +
 		"ssl.quorum.trustStore.location=t.jks\nserverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n"
 	c, _, warnings, err := parseZooCfg(file, []byte(text), myid)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	own, trusted, err := c.TLS.Passwords()
 	if err != nil || own != "secret" || trusted != "x" {
 		t.Errorf("passwords %q and %q, %v", own, trusted, err)

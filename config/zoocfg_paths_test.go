@@ -5,14 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // ZooKeeper finds files from its working directory. A file beside the zoo.cfg comes first, as in 0.3.0.
 func TestRelativePathsInZooCfg(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if err := os.Mkdir("conf", 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir("conf", 0o700))
 	for name, text := range map[string]string{
 		"conf/zoo.cfg": "dataDir=data\nsecureClientPort=2281\ndynamicConfigFile=conf/dynamic\n" +
 			"ssl.keyStore.location=conf/key.pem\nssl.trustStore.location=ca.pem\n",
@@ -20,14 +20,10 @@ func TestRelativePathsInZooCfg(t *testing.T) {
 		"conf/key.pem": "", "conf/ca.pem": "", "ca.pem": "",
 		"file.cfg": "dataDir=ca.pem\nclientPort=2181\n",
 	} {
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
 	c, table, _, err := LoadZooCfg("conf/zoo.cfg")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got := filepath.ToSlash(c.DynamicFile + " " + c.TLS.Certificate + " " + c.TLS.Trusted)
 	if want := "conf/dynamic conf/key.pem conf/ca.pem"; got != want || len(table.Rows) != 1 {
 		t.Errorf("got %s and %d servers, want %s and 1", got, len(table.Rows), want)

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 // TestValuesMeanWhatZooKeeperReads: values are interpreted as ZooKeeper's source code does, even where the operator may have
@@ -68,9 +70,7 @@ ulimit -n 65536
 	}
 	c, _, warnings, err := parseZooCfg("z", []byte("dataDir=/data\nclientPort=1\nenforceQuota=false\njute.maxbuffer=3000000\n"),
 		readerOf(map[string]string{"jaas.conf": jaasFile}), flags...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if c.SASL.Users["bob"] != "pw" || c.FrameBytesMax != 5000000 || c.EnforceQuota || c.TickTime == 9*time.Millisecond || c.SkipACL {
 		t.Errorf("got %+v", c)
 	}

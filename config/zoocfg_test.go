@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
 )
 
@@ -51,9 +53,7 @@ func readerOf(all map[string]string) func(string) ([]byte, error) {
 // covers: G02
 func TestZooCfgEnsemble(t *testing.T) {
 	c, table, warnings, err := parseZooCfg("zoo.cfg", []byte(ensemble), readerOf(map[string]string{"/data/myid": "1\n"}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	want := Defaults()
 	want.ReconfigEnabled, want.VotersMin, want.JoinWithoutToken = false, 2, true
 	want.ID, want.Data, want.TickTime, want.ClientAddress = 1, "/data", 2500*time.Millisecond, ":2181"
@@ -94,10 +94,9 @@ func TestZooCfgEnsemble(t *testing.T) {
 func TestZooCfgStandalone(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "zoo.cfg")
-	if err := os.WriteFile(path, []byte("dataDir="+dir+"\nclientPort=2191\nclientPortAddress=127.0.0.1\n"),
-		0o600); err != nil {
-		t.Fatal(err)
-	}
+	err := os.WriteFile(path, []byte("dataDir="+dir+"\nclientPort=2191\nclientPortAddress=127.0.0.1\n"),
+		0o600)
+	require.NoError(t, err)
 	c, table, warnings, err := LoadZooCfg(path)
 	if err != nil || len(warnings) != 0 || c.ClientAddress != "127.0.0.1:2191" ||
 		table.Text() != "1 127.0.0.1 - - 2191\n" {
@@ -192,9 +191,7 @@ func TestZooCfgOfProduction(t *testing.T) {
 		"server.1=a:1:2;2181;2281\nserver.2=b:1:2;2181;b:2281\nserver.3=c:1:2;;2281\ngroup.1=1:2:3\nweight.1=5\n" +
 		"weight.2=5\nweight.3=5\n"
 	keys := filepath.Join(t.TempDir(), "k.pem")
-	if err := os.WriteFile(keys, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(keys, nil, 0o600))
 	text += "ssl.keyStore.location=" + keys + "\n"
 	for id, want := range map[string][2]string{"1": {":2181", ":2281"}, "2": {":2181", "b:2281"}, "3": {":2281", ""}} {
 		c, table, warnings, err := parseZooCfg("z", []byte(text), readerOf(map[string]string{"/data/myid": id}))
@@ -245,9 +242,7 @@ func TestAdminServerInZooCfg(t *testing.T) {
 // TestHTTPSInZooCfg: the admin server has the servers' certificates, and metrics have their own.
 func TestHTTPSInZooCfg(t *testing.T) {
 	store := filepath.Join(t.TempDir(), "store.pem")
-	if err := os.WriteFile(store, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(store, nil, 0o600))
 	quorum := "admin.enableServer=true\nssl.quorum.keyStore.location=" + store + "\n"
 	metrics := "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider\nmetricsProvider.ssl.keyStore.location=" + store + "\n"
 	for lines, want := range map[string][5]string{ // plain and encrypted, of each, and whose certificates the last one wants

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
@@ -16,13 +17,9 @@ func TestCloseKeepsExactlyTheAcknowledgedWrites(t *testing.T) {
 	dir := t.TempDir()
 	open := func() (*embedded.Server, *zk.Conn) {
 		s, err := embedded.New(embedded.Options{Dir: dir})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		conn, _, err := zk.Connect([]string{s.Address()}, 30*time.Second, zk.WithLogInfo(false))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(func() { conn.Close(); _ = s.Close() })
 		return s, conn
 	}
@@ -42,9 +39,7 @@ func TestCloseKeepsExactlyTheAcknowledgedWrites(t *testing.T) {
 	if writers.Wait(); acknowledged.Load() < 100 {
 		t.Fatalf("only %d writes succeeded", acknowledged.Load())
 	}
-	if err := <-closed; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-closed)
 	_, conn = open()
 	if _, stat, err := conn.Get("/"); err != nil || stat.Version != acknowledged.Load() {
 		t.Errorf("%d writes were acknowledged, but the server has %+v, %v", acknowledged.Load(), stat, err)

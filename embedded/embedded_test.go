@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/internal/process"
@@ -16,9 +19,7 @@ import (
 
 func TestStart(t *testing.T) {
 	c, err := client.Dial(t.Context(), client.Options{Servers: []string{embedded.Start(t)}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close(t.Context())
 	if path, err := c.Create(t.Context(), "/a/b", nil, client.CreateOptions{Parents: true}); err != nil ||
 		path != "/a/b" {
@@ -29,17 +30,11 @@ func TestStart(t *testing.T) {
 func TestTheProgramMayChangeItsDirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
 	s, err := embedded.New(embedded.Options{Dir: "data"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	first, err := filepath.Abs("data")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Chdir(t.TempDir())
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	if _, err := os.Stat(filepath.Join(first, "stopped")); err != nil {
 		t.Errorf("the server has lost its directory: %v", err)
 	}
@@ -50,47 +45,33 @@ func TestADirectoryKeepsTheData(t *testing.T) {
 	o := embedded.Options{Dir: filepath.Join(t.TempDir(), "data")}
 	for round := range 2 {
 		s, err := embedded.New(o)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		c, err := client.Dial(t.Context(), client.Options{Servers: []string{s.Address()}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if _, found, err := c.Exists(t.Context(), "/kept"); found != (round == 1) || err != nil {
 			t.Errorf("round %d: got %v, %v", round, found, err)
 		}
 		if round == 0 {
-			if _, err := c.Create(t.Context(), "/kept", nil, client.CreateOptions{}); err != nil {
-				t.Error(err)
-			}
+			_, err := c.Create(t.Context(), "/kept", nil, client.CreateOptions{})
+			assert.NoError(t, err)
 		}
-		if err := c.Close(t.Context()); err != nil {
-			t.Error(err)
-		}
-		if err := s.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, c.Close(t.Context()))
+		assert.NoError(t, s.Close())
 	}
 }
 
 // TestClientOutlivesAServerInMemory: the new server has never seen the client's last transaction.
 func TestClientOutlivesAServerInMemory(t *testing.T) {
 	ports, err := process.FreeHighPorts(1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	o := embedded.Options{Address: fmt.Sprint("127.0.0.1:", ports[0])}
 	var c *client.Client
 	for round := range 2 {
 		s, err := embedded.New(o)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if round == 0 {
-			if c, err = client.Dial(t.Context(), client.Options{Servers: []string{o.Address}, SessionTimeout: time.Second, RenewSession: true}); err != nil {
-				t.Fatal(err)
-			}
+			c, err = client.Dial(t.Context(), client.Options{Servers: []string{o.Address}, SessionTimeout: time.Second, RenewSession: true})
+			require.NoError(t, err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		for written := 0; written < 20 && ctx.Err() == nil; {

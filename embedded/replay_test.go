@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/embedded"
@@ -44,9 +46,7 @@ func connectThrough(t *testing.T, r *route) *client.Client {
 	t.Helper()
 	c, err := client.Dial(t.Context(), client.Options{Servers: []string{"route:1"}, Dialer: r.dial, SessionTimeout: time.Minute,
 		WatchEventsMax: 8, OnState: func(client.StateChange) {}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close(context.Background()) })
 	return c
 }
@@ -54,9 +54,7 @@ func connectThrough(t *testing.T, r *route) *client.Client {
 func replayedEvents(t *testing.T, c *client.Client) <-chan client.Event {
 	t.Helper()
 	w, err := c.AddWatchWith(t.Context(), "/", client.Recursive, client.WatchOptions{Replay: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return w.Events()
 }
 
@@ -71,9 +69,7 @@ func TestWatchCatchesUpAtAnotherServer(t *testing.T) {
 		var paths []string
 		for i := range 30 {
 			path, err := writer.Create(t.Context(), fmt.Sprintf("/%d-%d", round, i), nil, client.CreateOptions{})
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			paths = append(paths, path)
 		}
 		r.setAddress(server)
@@ -89,9 +85,7 @@ func TestWatchCatchesUpAtAnotherServer(t *testing.T) {
 func TestServerWithoutReplayCausesResync(t *testing.T) {
 	t.Parallel()
 	address, stop, err := clienttest.New().Listen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(stop)
 	r := &route{address: address}
 	events := replayedEvents(t, connectThrough(t, r))

@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
@@ -22,12 +25,9 @@ import (
 func TestFailedHandOver(t *testing.T) {
 	from := copierFor(t, embedded.Start(t))
 	clusterClient, err := from.dial(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := clusterClient.Create(t.Context(), "/kept", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	_, err = clusterClient.Create(t.Context(), "/kept", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	acl := wire.NewACLs(wire.WorldAnyone(wire.PermAll))
 	leader := &learner.Leader{Log: t.Logf,
 		Ensemble: []wire.EnsembleServer{{Number: 1, Host: "h", QuorumPort: 1, ElectionPort: 2}},
@@ -39,9 +39,7 @@ func TestFailedHandOver(t *testing.T) {
 		}}
 	leader.Begin(1)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	served, stop := context.WithCancel(t.Context())
 	var all sync.WaitGroup
 	all.Go(func() { leader.Serve(served, listener) })
@@ -74,9 +72,8 @@ func TestFailedHandOver(t *testing.T) {
 func TestInterruptedHandOver(t *testing.T) {
 	address := embedded.Start(t)
 	from := copierFor(t, address)
-	if _, err := from.do(&wire.MirrorRequest{Step: wire.MirrorHandOver}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := from.do(&wire.MirrorRequest{Step: wire.MirrorHandOver})
+	require.NoError(t, err)
 	leader := &learner.Leader{Log: t.Logf, Ensemble: []wire.EnsembleServer{{Number: 1}}} // which never follows
 	leader.Begin(1)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -86,9 +83,7 @@ func TestInterruptedHandOver(t *testing.T) {
 	if err == nil {
 		_, err = clusterClient.Create(t.Context(), "/served", nil, client.CreateOptions{})
 	}
-	if err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, err)
 	if cancel(); <-ended == nil {
 		t.Error("the hand-over succeeded without a ZooKeeper server")
 	}
@@ -98,9 +93,7 @@ func TestInterruptedHandOver(t *testing.T) {
 func TestAnnouncement(t *testing.T) {
 	read := func(text string) []wire.EnsembleServer {
 		servers, err := wire.ParseEnsemble(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return servers
 	}
 	members := read("server.1=new1:2888:3888;new1:2181")

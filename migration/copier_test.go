@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -25,42 +28,31 @@ func copierFor(t *testing.T, servers ...string) *Copier {
 func TestCopiersDoNotInterruptEachOther(t *testing.T) {
 	address := embedded.Start(t)
 	first, second, third := copierFor(t, address), copierFor(t, address), copierFor(t, address)
-	if err := first.Begin(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, first.Begin())
 	secondResult := make(chan error, 1)
 	go func() { secondResult <- second.Begin() }()
 	for i := range 50 {
 		n := wire.MirrorNode{Path: fmt.Appendf(nil, "/%d", i), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll))}
-		if err := errors.Join(first.Node(&n), first.Flush()); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(first.Node(&n), first.Flush()))
 	}
-	if err := first.Copied(7); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, first.Copied(7))
 	if err := <-secondResult; err != nil && !errors.Is(err, errCopied) { // nil if it began after the first had finished
 		t.Errorf("the second one: %v", err)
 	}
 
 	// A copy that its program has abandoned does not block a new one.
-	if err := errors.Join(first.Begin(), third.Begin()); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, errors.Join(first.Begin(), third.Begin()))
 }
 
 // TestCopyOfAFuzzySnapshot: a znode gets the ACL that the snapshot lacks from the transaction that creates it.
 func TestCopyOfAFuzzySnapshot(t *testing.T) {
 	c := copierFor(t, embedded.Start(t))
 	create := zookeeper.Change{Op: wire.OpCreate, Path: []byte("/a"), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermRead)), Created: 1}
-	if err := errors.Join(c.Begin(), c.Node(&wire.MirrorNode{Path: create.Path, ACL: zookeeper.PlaceholderACL(), ACLLost: true}), c.Copied(1),
-		c.Transaction(2, zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Zxid: 2}, []zookeeper.Change{create})), c.TakeOver(2)); err != nil {
-		t.Fatal(err)
-	}
+	err := errors.Join(c.Begin(), c.Node(&wire.MirrorNode{Path: create.Path, ACL: zookeeper.PlaceholderACL(), ACLLost: true}), c.Copied(1),
+		c.Transaction(2, zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Zxid: 2}, []zookeeper.Change{create})), c.TakeOver(2))
+	require.NoError(t, err)
 	k, err := c.dial(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = k.Close(t.Context()) }) // the server ends with the test
 	if _, stat, err := k.Get(t.Context(), "/a"); err != nil || stat.Aversion != 0 {
 		t.Errorf("got %+v, %v", stat, err)

@@ -6,6 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
@@ -17,33 +20,27 @@ func TestDiffWhileInUse(t *testing.T) {
 		for i := range clusters {
 			server := clienttest.New()
 			c, err := client.Dial(t.Context(), client.Options{Servers: []string{"server"}, Dialer: server.Dial})
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			defer func() {
-				if err := c.Close(t.Context()); err != nil {
-					t.Error(err)
-				}
+				assert.NoError(t, c.Close(t.Context()))
 				server.Close()
 			}()
 			clusters[i] = c
 		}
 		write := func(i int, path string) {
-			if _, err := clusters[i].Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
-				t.Error(err)
-			}
+			_, err := clusters[i].Create(t.Context(), path, nil, client.CreateOptions{})
+			assert.NoError(t, err)
 		}
 		write(0, "/late")
 		write(0, "/missing")
 		time.AfterFunc(attemptPause*3/2, func() { write(1, "/late") })
 		var found []string
 		c := Comparison{A: clusters[0], B: clusters[1]}
-		if err := c.Run(t.Context(), func(d Difference) error {
+		err := c.Run(t.Context(), func(d Difference) error {
 			found = append(found, d.Path+": "+d.What)
 			return nil
-		}); err != nil {
-			t.Fatal(err)
-		}
+		})
+		require.NoError(t, err)
 		if got := strings.Join(found, "; "); got != "/: children only in the first cluster: missing" {
 			t.Errorf("got %q", got)
 		}

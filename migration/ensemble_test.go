@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -22,9 +24,7 @@ func TestLearnerChoosesItsServerNumber(t *testing.T) {
 		{"server.1=a:1:2\nserver.254=b:1:2", 255},
 	} {
 		members, err := wire.ParseEnsemble(c.text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		var l learner.Learner
 		if Complete(&l, members); l.Number != c.want {
 			t.Errorf("%q: joins as server %d, want %d", c.text, l.Number, c.want)
@@ -35,9 +35,7 @@ func TestLearnerChoosesItsServerNumber(t *testing.T) {
 // TestAddressesOfAMember checks which hosts are tried for a server whose line has the address 0.0.0.0.
 func TestAddressesOfAMember(t *testing.T) {
 	members, err := wire.ParseEnsemble("server.1=0.0.0.0:1:2;2181\nserver.2=zk2:1:2|zk2b:3:4\nserver.3=zk3:1:2")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, c := range []struct {
 		server int
 		named  string

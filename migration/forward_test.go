@@ -6,6 +6,9 @@ import (
 	"net"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -17,27 +20,19 @@ func TestForward(t *testing.T) {
 	original, copied := embedded.Start(t), embedded.Start(t)
 	to := copierFor(t, copied)
 	to.Forward = []string{"127.0.0.1:1", original} // the first one is down
-	if err := to.Begin(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, to.Begin())
 	dial := func(server string) *client.Client {
 		forwarded, err := client.Dial(t.Context(), client.Options{Servers: []string{server}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(func() { _ = forwarded.Close(t.Context()) }) // the servers end with the test
 		return forwarded
 	}
 	forwarded := dial(copied)
-	if _, err := forwarded.Create(t.Context(), "/written", make([]byte, 100_000), client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(to.Copied(0), to.TakeOver(0)); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := forwarded.Set(t.Context(), "/written", []byte("again"), client.AnyVersion); err != nil {
-		t.Error(err)
-	}
+	_, err := forwarded.Create(t.Context(), "/written", make([]byte, 100_000), client.CreateOptions{})
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(to.Copied(0), to.TakeOver(0)))
+	_, err = forwarded.Set(t.Context(), "/written", []byte("again"), client.AnyVersion)
+	assert.NoError(t, err)
 	if data, _, err := dial(original).Get(t.Context(), "/written"); string(data) != "again" {
 		t.Errorf("the original has %d bytes, %v", len(data), err)
 	}
@@ -51,16 +46,12 @@ func TestClientsWaitForTheTakeOver(t *testing.T) {
 	copied := embedded.Start(t)
 	to := copierFor(t, copied)
 	endedOriginal, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer func() { _ = endedOriginal.Close() }()
 	to.Forward = []string{endedOriginal.Addr().String()}
 	const id = 1<<56 | 5
 	s := wire.MirrorSession{ID: id, TimeoutMs: 20_000, Password: zookeeper.SessionPassword(id)}
-	if err := errors.Join(to.Begin(), to.Session(&s), to.Copied(0)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(to.Begin(), to.Session(&s), to.Copied(0)))
 	session := make(chan error, 1)
 	go func() {
 		got, err := tryReconnect(copied, id)
@@ -81,10 +72,6 @@ func TestClientsWaitForTheTakeOver(t *testing.T) {
 		}
 		defer func() { _ = conn.Close() }()
 	}
-	if err := to.TakeOver(0); err != nil {
-		t.Fatal(err)
-	}
-	if err := <-session; err != nil {
-		t.Error(err)
-	}
+	require.NoError(t, to.TakeOver(0))
+	assert.NoError(t, <-session)
 }

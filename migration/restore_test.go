@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -16,13 +18,10 @@ import (
 func TestRestoreEndsSessionsAndRaisesZxids(t *testing.T) {
 	ctx, servers := t.Context(), []string{embedded.Start(t)}
 	holder, err := client.Dial(ctx, client.Options{Servers: servers, SessionTimeout: 30 * time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer holder.Close(ctx)
-	if _, err := holder.Create(ctx, "/leader", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = holder.Create(ctx, "/leader", nil, client.CreateOptions{Mode: client.ModeEphemeral})
+	require.NoError(t, err)
 	c := copierFor(t, servers...)
 	c.Replace = true
 	var messages []string
@@ -31,9 +30,7 @@ func TestRestoreEndsSessionsAndRaisesZxids(t *testing.T) {
 		Fill: func(to zookeeper.Receiver) error {
 			return to.Node(&wire.MirrorNode{Path: []byte("/old"), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll))})
 		}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if len(messages) != 1 || !strings.Contains(messages[0], "up to 30s") {
 		t.Errorf("the restore said %q", messages)
 	}
@@ -44,9 +41,7 @@ func TestRestoreEndsSessionsAndRaisesZxids(t *testing.T) {
 		t.Errorf("the holder's session: %v", err)
 	}
 	next, err := client.Dial(ctx, client.Options{Servers: servers})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer next.Close(ctx)
 	if _, stat, err := next.Create2(ctx, "/old/leader", nil, client.CreateOptions{}); err != nil || stat.Czxid <= seen {
 		t.Errorf("the next token is 0x%x, after 0x%x: %v", stat.Czxid, seen, err)
@@ -66,9 +61,7 @@ func TestRestoreKeepsASessionWithTheIDOfItsOwn(t *testing.T) {
 		t.Fatal(err)
 	}
 	k, err := c.dial(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer k.Close(ctx)
 	if _, found, err := k.Exists(ctx, "/lock"); !found {
 		t.Errorf("the session has lost its znode: %v", err)

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
@@ -26,18 +28,15 @@ func TestSessionsContinue(t *testing.T) {
 		s := wire.MirrorSession{ID: id, TimeoutMs: 20_000, Password: zookeeper.SessionPassword(id)}
 		err = errors.Join(err, to.Session(&s))
 	}
-	if err = errors.Join(err, to.Copied(0)); err != nil {
-		t.Fatal(err)
-	}
+	err = errors.Join(err, to.Copied(0))
+	require.NoError(t, err)
 	reconnect(t, address, 0) // a new session can read the copy
 	for _, server := range servers {
 		if _, err := tryReconnect(address, server<<56|5); err == nil {
 			t.Errorf("a session of server %d leaves the original", server)
 		}
 	}
-	if err := to.TakeOver(0); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, to.TakeOver(0))
 	for _, server := range servers {
 		id := server<<56 | 5
 		if got := reconnect(t, address, id); got != id {

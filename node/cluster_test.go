@@ -7,6 +7,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -102,9 +103,7 @@ func (c *cluster) connect(addresses ...string) *zk.Conn {
 		addresses = c.addresses()
 	}
 	conn, _, err := zk.Connect(addresses, 10*time.Second, zk.WithLogInfo(false))
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, err)
 	c.t.Cleanup(conn.Close)
 	return conn
 }
@@ -115,9 +114,8 @@ func TestClusterServesAndFailsOver(t *testing.T) {
 	c := newCluster(t, 3)
 	c.awaitServing()
 	conn := c.connect()
-	if _, err := conn.Create("/a", []byte("one"), 0, zk.WorldACL(zk.PermAll)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := conn.Create("/a", []byte("one"), 0, zk.WorldACL(zk.PermAll))
+	require.NoError(t, err)
 	for i := range c.nodes {
 		if c.nodes[i].engine.Role().Mode == "leader" {
 			c.stop(i)

@@ -5,6 +5,8 @@ import (
 	"os"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -19,9 +21,7 @@ func TestRolledBackVolume(t *testing.T) {
 	i := (c.leaderIndex() + 1) % 3
 	c.stop(i)
 	volume, older := c.opts[i].DataDir, t.TempDir()
-	if err := os.CopyFS(older, os.DirFS(volume)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(older, os.DirFS(volume)))
 	c.start(i)
 	c.awaitServing()
 	c.stop((i + 1) % 3) // so that the write needs this server
@@ -37,9 +37,7 @@ func TestRolledBackVolume(t *testing.T) {
 			_, err = dir.Boot()
 			err = errors.Join(err, dir.Close())
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	c.start(i)
 	processes.Eventually(t, "the server stops", func() bool { return c.nodes[i].failure.Load() != nil })

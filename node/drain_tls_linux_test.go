@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
@@ -62,9 +63,7 @@ func (s *tlsServer) dial(t *testing.T) *tlsClient {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	nc, err := s.certs.Dial(ctx, "tcp", s.SecureAddr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { nc.Close() })
 	nc.SetDeadline(time.Now().Add(time.Minute))
 	c := &tlsClient{t: t, tls: nc.(*tls.Conn), serverEnd: <-s.accepted}
@@ -75,17 +74,14 @@ func (s *tlsServer) dial(t *testing.T) *tlsClient {
 func (c *tlsClient) newSession() wire.ConnectResponse {
 	c.t.Helper()
 	answer, err := frames.New(c.tls, frames.BufferMin).Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)})
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, err)
 	return answer
 }
 
 func (c *tlsClient) send(b []byte) {
 	c.t.Helper()
-	if _, err := c.tls.Write(b); err != nil {
-		c.t.Fatal(err)
-	}
+	_, err := c.tls.Write(b)
+	require.NoError(c.t, err)
 }
 
 func (c *tlsClient) sendWrite() {
@@ -104,17 +100,13 @@ func (c *tlsClient) becomeUnreachable() {
 	c.t.Helper()
 	processes.Eventually(c.t, "all output is acknowledged", func() bool { return socket.Undelivered(c.serverEnd) == 0 })
 	raw, err := c.tcp.SyscallConn()
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, err)
 	// The server sends with a lower time to live. A packet filter would need root on some kernels.
 	const highestTTL = 255
 	raw.Control(func(fd uintptr) {
 		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_MINTTL, highestTTL)
 	})
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, err)
 	c.tcp.SetLinger(0) // so that the socket does not outlive the test
 }
 
@@ -139,9 +131,7 @@ func TestDrainLeavesTLSClientThatHasItsAnswer(t *testing.T) {
 	c := s.dial(t)
 	c.newSession()
 	c.sendWrite()
-	if err := c.read(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.read())
 	c.becomeUnreachable()
 	if !s.drainCompletes(t) {
 		t.Error("the drain has waited to its limit for a client that has its answer")
@@ -175,9 +165,7 @@ func TestNoAttachForTLSClientThatLeft(t *testing.T) {
 	defer proceed()
 	departed := s.dial(t)
 	departed.send(attach)
-	if err := errors.Join(departed.tls.CloseWrite(), departed.tcp.CloseWrite()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(departed.tls.CloseWrite(), departed.tcp.CloseWrite()))
 	processes.Eventually(t, "the end arrives", func() bool { return socket.HungUp(departed.serverEnd) })
 	proceed()
 	if answer, _ := io.ReadAll(departed.tls); len(answer) > 0 {

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -20,9 +22,7 @@ func (c *cluster) dial(o client.Options) *client.Client {
 	}
 	o.SessionTimeout = 10 * time.Second
 	conn, err := client.Dial(c.t.Context(), o)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, err)
 	c.t.Cleanup(func() { _ = conn.Close(c.t.Context()) })
 	return conn
 }
@@ -51,16 +51,13 @@ func TestExtensionsOnThreeServers(t *testing.T) {
 		t.Fatalf("multi: got %+v, %v", res, err)
 	}
 	_, stat, err := first.Linearizable().Get(ctx, "/a")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if _, err = first.Multi(ctx, new(client.Ops).CheckCzxid("/a", stat.Czxid, 0).CheckNotExists("/a")); !errors.Is(err, client.ErrNodeExists) {
 		t.Errorf("multi of checks: got %v", err)
 	}
 	for i := range 40 {
-		if _, err := first.Create(ctx, fmt.Sprintf("/list/%02d/leaf", i), nil, client.CreateOptions{Parents: true}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := first.Create(ctx, fmt.Sprintf("/list/%02d/leaf", i), nil, client.CreateOptions{Parents: true})
+		require.NoError(t, err)
 	}
 	for i := range c.nodes {
 		other := c.dialServer(i)
@@ -70,9 +67,7 @@ func TestExtensionsOnThreeServers(t *testing.T) {
 		}
 		var names []string
 		for child, err := range other.AllChildren(ctx, "/list", client.PageOptions{Limit: 7}) {
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			names = append(names, child.Name)
 		}
 		if len(names) != 40 || !slices.IsSorted(names) {
@@ -124,9 +119,8 @@ func TestLinearizableReads(t *testing.T) {
 	for i := range 150 {
 		path := fmt.Sprintf("/n%d", i)
 		writer, reader := clients[i%3], clients[(i/3+i+1)%3]
-		if _, err := writer.Create(ctx, path, nil, client.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := writer.Create(ctx, path, nil, client.CreateOptions{})
+		require.NoError(t, err)
 		if _, found, err := reader.Linearizable().Exists(ctx, path); !found || err != nil {
 			t.Fatalf("%s, which was created: got %v, %v", path, found, err)
 		}
@@ -148,9 +142,8 @@ func TestRepliesAboveTheLimit(t *testing.T) {
 	c.awaitServing()
 	ctx := t.Context()
 	conn := c.dial(client.Options{ReplyBytesMax: wire.ReplyLimitMin})
-	if _, err := conn.Create(ctx, "/a", []byte(strings.Repeat("x", large)), client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := conn.Create(ctx, "/a", []byte(strings.Repeat("x", large)), client.CreateOptions{})
+	require.NoError(t, err)
 	if _, _, err := conn.Get(ctx, "/a"); !errors.Is(err, client.ErrReplyTooLarge) {
 		t.Errorf("above the announced limit: got %v", err)
 	}

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -61,9 +63,8 @@ func TestStandaloneServerGrows(t *testing.T) {
 	if self := c.nodes[0].word("self"); strings.Contains(self, `"members"`) {
 		t.Errorf("a standalone server has an address that others can see: %s", self)
 	}
-	if _, err := c.dial(client.Options{}).Create(t.Context(), "/kept", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.dial(client.Options{}).Create(t.Context(), "/kept", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	c.stop(0)
 	c.opts[0].Members, c.opts[0].TableHash = table, 1
 	c.start(0)

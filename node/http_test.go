@@ -14,6 +14,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -23,18 +24,12 @@ import (
 func fetch(t *testing.T, n *Node, path string) (int, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+n.HTTPAddr().String()+path, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer func() { _ = resp.Body.Close() }()
 	b, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return resp.StatusCode, string(b)
 }
 
@@ -44,9 +39,7 @@ func TestClientCertificatesOverHTTP(t *testing.T) {
 	certs := newCertManager(t, nil)
 	address := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
 	listeners, err := ListenHTTP(address, HTTPS{Address: address, Wrap: certs.Listener})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	go ServeHTTP(listeners[0], http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := "no certificate"
 		if r.TLS != nil {
@@ -56,13 +49,9 @@ func TestClientCertificatesOverHTTP(t *testing.T) {
 	}), zerolog.Nop(), t.Context().Done())
 	for url, want := range map[string]string{"https://" + address: "all", "http://" + address: "no certificate"} {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		resp, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: certs.Client("127.0.0.1")}}).Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		got, err := io.ReadAll(resp.Body)
 		if _ = resp.Body.Close(); err != nil || string(got) != want {
 			t.Errorf("%s: the server saw %q, %v, want %q", url, got, err, want)
@@ -78,25 +67,21 @@ func TestZooKeepersMetrics(t *testing.T) {
 	c.awaitServing()
 	client := c.connect(c.addresses()[0])
 	for _, node := range []string{"/a", "/zookeeper/quota/a", "/zookeeper/quota/a/zookeeper_limits"} {
-		if _, err := client.Create(node, []byte("count=5,bytes=-1,countHardLimit=1"), 0, zk.WorldACL(zk.PermAll)); err != nil {
-			t.Fatal(err)
-		}
+		_, err := client.Create(node, []byte("count=5,bytes=-1,countHardLimit=1"), 0, zk.WorldACL(zk.PermAll))
+		require.NoError(t, err)
 	}
 	if _, err := client.Create("/a/b", nil, 0, zk.WorldACL(zk.PermAll)); err == nil {
 		t.Error("the quota is not enforced")
 	}
-	if _, _, err := client.Get("/a"); err != nil {
-		t.Fatal(err)
-	}
+	_, _, err := client.Get("/a")
+	require.NoError(t, err)
 	var metrics strings.Builder
 	for _, n := range c.nodes {
 		_, text := fetch(t, n, "/metrics")
 		metrics.WriteString(text)
 	}
 	docs, err := os.ReadFile("../docs/operate/monitoring.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, missing, _ := strings.Cut(string(docs), "### ZooKeeper's metrics that are missing")
 	missing, _, _ = strings.Cut(missing, "\n## ")
 	var patterns []string
@@ -106,9 +91,7 @@ func TestZooKeepersMetrics(t *testing.T) {
 		}
 	}
 	names, err := os.ReadFile("testdata/zookeeper_metrics.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for line := range strings.Lines(string(names)) {
 		name, _, _ := strings.Cut(line, " ")
 		documented := slices.ContainsFunc(patterns, func(p string) bool { ok, _ := path.Match(p, name); return ok })
@@ -122,9 +105,7 @@ func TestZooKeepersMetrics(t *testing.T) {
 func TestHTTPConnectionsAreLimited(t *testing.T) {
 	t.Parallel()
 	listeners, err := ListenHTTP("127.0.0.1:0", HTTPS{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	go ServeHTTP(listeners[0], http.NotFoundHandler(), zerolog.Nop(), t.Context().Done())
 	address := listeners[0].Addr().String()
 	ask := func() error {
@@ -146,9 +127,7 @@ func TestHTTPConnectionsAreLimited(t *testing.T) {
 	var silent []net.Conn
 	for range 2 * httpConnectionsMax {
 		c, err := net.Dial("tcp", address)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		silent = append(silent, c)
 	}
 	if _, err := silent[len(silent)-1].Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {

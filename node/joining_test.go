@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -20,9 +22,7 @@ func (c *cluster) invite() *replica.Token {
 	c.t.Helper()
 	var token replica.Token
 	_, _ = rand.Read(token[:]) // never fails
-	if err := inviteFor(c, token, time.Hour); err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, inviteFor(c, token, time.Hour))
 	return &token
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/frames"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
@@ -89,21 +90,16 @@ func TestTLSSessionsUseTheEstimatedMemory(t *testing.T) {
 	// open returns only the socket, so that the client's side of TLS is not measured.
 	open := func(requestBytes int) net.Conn {
 		nc, err := certs.Dial(t.Context(), "tcp", n.SecureAddr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		_ = nc.SetDeadline(time.Now().Add(time.Minute))
 		conn := frames.New(nc, 128)
-		if _, err := conn.Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)}); err != nil {
-			t.Fatal(err)
-		}
+		_, err = conn.Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)})
+		require.NoError(t, err)
 		path := append([]byte("/"), bytes.Repeat([]byte("x"), requestBytes)...)
-		if _, err := conn.Write(frames.AppendRequest(nil, 1, wire.OpExists, &wire.PathWatchRequest{Path: path})); err != nil {
-			t.Fatal(err)
-		}
-		if _, _, err := conn.Reply(); err != nil {
-			t.Fatal(err)
-		}
+		_, err = conn.Write(frames.AppendRequest(nil, 1, wire.OpExists, &wire.PathWatchRequest{Path: path}))
+		require.NoError(t, err)
+		_, _, err = conn.Reply()
+		require.NoError(t, err)
 		return nc.(interface{ NetConn() net.Conn }).NetConn()
 	}
 	counted := func() int64 { return n.clients.Memory()[clients.PartSessions].Bytes }

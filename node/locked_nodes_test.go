@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -16,9 +17,7 @@ func TestNodesWithPlaceholderACLAreLogged(t *testing.T) {
 	t.Parallel()
 	l := tree.NewLoader()
 	for path, list := range map[string]wire.ACLs{"/lost": zookeeper.PlaceholderACL(), "/open": wire.NewACLs(wire.WorldAnyone(wire.PermAll))} {
-		if err := l.Node(&wire.MirrorNode{Path: []byte(path), ACL: list}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.Node(&wire.MirrorNode{Path: []byte(path), ACL: list}))
 	}
 	var log bytes.Buffer
 	if logLockedNodes(l.Tree(), zerolog.New(&log)); !strings.Contains(log.String(), `"znodes":["/lost"],"total":1`) {

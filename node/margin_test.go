@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/faults"
@@ -26,9 +28,7 @@ func TestRollCallFindsAnIdleDiskThatHangs(t *testing.T) {
 			return false
 		}
 		var s wire.ServerStatus
-		if err := json.Unmarshal([]byte(c.nodes[leader].word("roll")), &s); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, json.Unmarshal([]byte(c.nodes[leader].word("roll")), &s))
 		margin = s.Margin
 		return margin != nil
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/go-zookeeper/zk"
+	"github.com/stretchr/testify/require"
 )
 
 // TestStatusWarnsOfMemory, because that is where an operator looks first. The name of the subtree stays text.
@@ -18,9 +19,8 @@ func TestStatusWarnsOfMemory(t *testing.T) {
 	if answer := n.word("srvr"); strings.Contains(answer, "Warning") {
 		t.Errorf("an empty server warns: %s", answer)
 	}
-	if _, err := c.connect().Create("/a\u202eb", make([]byte, 850_000), 0, zk.WorldACL(zk.PermAll)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.connect().Create("/a\u202eb", make([]byte, 850_000), 0, zk.WorldACL(zk.PermAll))
+	require.NoError(t, err)
 	for _, word := range []string{"srvr", "self"} {
 		if answer := n.word(word); !strings.Contains(answer, "the memory for the tree is 8") {
 			t.Errorf("%s does not warn: %s", word, answer)

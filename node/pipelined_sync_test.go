@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/frames"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -41,14 +43,11 @@ func TestWritesAfterSync(t *testing.T) {
 		add(wire.OpDelete, &remove, wire.ErrNoNode)
 		add(wire.OpExists, &exists, wire.ErrNoNode)
 	}
-	if _, err := conn.nc.Write(out); err != nil {
-		t.Fatal(err)
-	}
+	_, err := conn.nc.Write(out)
+	require.NoError(t, err)
 	for i, code := range want {
 		h, _, err := conn.nc.Reply()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if h.Xid != int32(i+1) || h.Err != code {
 			t.Fatalf("reply %d: got xid %d, %v; want %v", i+1, h.Xid, h.Err, code)
 		}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/engine"
 )
 
@@ -15,9 +17,7 @@ func TestServerWithoutATableKeepsItsPorts(t *testing.T) {
 	ownRow := func(dir string) string {
 		n, err := Open(Options{ID: 1, Standalone: true, Members: []engine.Member{{ID: 1, Voter: true}}, DataDir: dir,
 			ClientAddress: "127.0.0.1:0"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer n.Close()
 		return n.self.ServerAddress + " " + n.self.LeaderAddress
 	}

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
@@ -19,9 +21,7 @@ func TestClientInReadOnlyMode(t *testing.T) {
 	o := client.Options{Servers: []string{c.opts[survivor].ClientAddress}, SessionTimeout: 20 * time.Second, ReadOnly: true,
 		OnState: func(s client.StateChange) { states <- s.State }}
 	session, err := client.Dial(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer func() { _ = session.Close(t.Context()) }()
 	if s := session.State(); s != client.StateConnectedReadOnly || s.String() != "CONNECTEDREADONLY" {
 		t.Errorf("state %v", s)
@@ -56,9 +56,7 @@ func TestClientLeavesReadOnlyServer(t *testing.T) {
 	o := client.Options{Servers: []string{c.opts[survivor].ClientAddress, alone.opts[0].ClientAddress}, ReadOnly: true,
 		OnState: func(s client.StateChange) { states <- s }}
 	session, err := client.Dial(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer func() { _ = session.Close(t.Context()) }()
 	for s := range states {
 		if s.State == client.StateConnected && s.Server == alone.opts[0].ClientAddress {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+	"github.com/stretchr/testify/require"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -25,9 +26,7 @@ func TestReaping(t *testing.T) {
 	acl := zk.WorldACL(zk.PermAll)
 	must := func(_ string, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	must(conn.CreateContainer("/used", nil, zk.FlagContainer, acl))
 	must(conn.CreateContainer("/unused", nil, zk.FlagContainer, acl))

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -71,9 +73,7 @@ func TestReconfigIsRefused(t *testing.T) {
 		}
 	}
 	_, stat, err := session.GetConfig(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	text, err := reconfig(t, session, client.Reconfig{Leaving: []string{"9"}, IfConfig: stat.Mzxid})
 	if err != nil || !strings.Contains(text, "server.3=") {
 		t.Errorf("an empty change with the right version: %q, %v", text, err)
@@ -95,13 +95,9 @@ func TestReconfigNeedsPermission(t *testing.T) {
 	if _, err := reconfig(t, session, client.Reconfig{Leaving: []string{third}, IfConfig: client.AnyConfig}); !errors.Is(err, client.ErrNoAuth) {
 		t.Errorf("got %v, want no permission", err)
 	}
-	if err := session.AddAuth(t.Context(), "digest", []byte("super:test")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, session.AddAuth(t.Context(), "digest", []byte("super:test")))
 	_, _, changed, err := session.GetConfigW(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if text, err := reconfig(t, session, client.Reconfig{Leaving: []string{third}, IfConfig: client.AnyConfig}); err != nil || strings.Contains(text, "server."+third+"=") {
 		t.Errorf("as super user: %q, %v", text, err)
 	}

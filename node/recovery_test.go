@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -51,9 +53,7 @@ func TestStoppingServerReplacesDeletedFiles(t *testing.T) {
 			c.stop(0)
 			older, _ := filepath.Glob(filepath.Join(c.opts[0].DataDir, "log", "log.*"))
 			for _, file := range older[:len(older)-1] { // as the server trims them
-				if err := os.Remove(file); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, os.Remove(file))
 			}
 			c.opts[0].finalSnapshotRecords = 1 << 30
 			c.start(0)
@@ -82,9 +82,7 @@ func TestStoppingServerReplacesAnOlderLogFile(t *testing.T) {
 		if len(files) < 3 {
 			t.Fatalf("the log has only the files %q", files)
 		}
-		if err := os.Remove(files[deleted]); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Remove(files[deleted]))
 		c.stop(0)
 		c.start(0)
 		c.awaitServing()
@@ -101,9 +99,7 @@ func TestStoppingServerSavesTheDataOfALostLogVolume(t *testing.T) {
 	createRandom(t, c, "/n", 1)
 	log := filepath.Join(c.opts[0].DataDir, "log")
 	removeAtomically(t, log)
-	if err := os.Symlink(filepath.Join(t.TempDir(), "gone", "log"), log); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink(filepath.Join(t.TempDir(), "gone", "log"), log))
 	c.stop(0)
 	if found, _ := filepath.Glob(filepath.Join(c.opts[0].DataDir, "snap", "snapshot.*")); len(found) == 0 {
 		t.Error("the server has stopped without a snapshot")
@@ -113,9 +109,7 @@ func TestStoppingServerSavesTheDataOfALostLogVolume(t *testing.T) {
 // removeAtomically removes a file or a folder in one step. os.RemoveAll would fail if the server added a spare file in the meantime.
 func removeAtomically(t *testing.T, name string) {
 	t.Helper()
-	if err := os.Rename(name, filepath.Join(t.TempDir(), "taken")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Rename(name, filepath.Join(t.TempDir(), "taken")))
 }
 
 // createRandom creates znodes that each fill most of a small segment, although the log compresses them.
@@ -127,8 +121,7 @@ func createRandom(t *testing.T, c *cluster, prefix string, znodes int) {
 	for i := range znodes {
 		data := make([]byte, 3000)
 		_, _ = rand.Read(data)
-		if _, err := session.Create(t.Context(), fmt.Sprint(prefix, i), data, client.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := session.Create(t.Context(), fmt.Sprint(prefix, i), data, client.CreateOptions{})
+		require.NoError(t, err)
 	}
 }

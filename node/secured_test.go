@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/frames"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -28,19 +30,13 @@ func TestCertificateIsIdentity(t *testing.T) {
 	})
 	c.awaitServing()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "bob"}, NotAfter: time.Now().Add(time.Hour),
 		IsCA: true, BasicConstraintsValid: true, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	leaf, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	pool := x509.NewCertPool()
 	pool.AddCert(leaf)
 	own := []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}
@@ -52,16 +48,12 @@ func TestCertificateIsIdentity(t *testing.T) {
 	defer func() { _ = nc.Close() }()
 	_ = nc.SetDeadline(time.Now().Add(time.Minute))
 	conn := frames.New(nc, frames.BufferMin)
-	if _, err := conn.Connect(&wire.ConnectRequest{TimeoutMs: 10_000, Password: make([]byte, wire.PasswordBytes)}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := conn.Write(frames.AppendRequest(nil, 1, wire.OpWhoAmI, nil)); err != nil {
-		t.Fatal(err)
-	}
+	_, err = conn.Connect(&wire.ConnectRequest{TimeoutMs: 10_000, Password: make([]byte, wire.PasswordBytes)})
+	require.NoError(t, err)
+	_, err = conn.Write(frames.AppendRequest(nil, 1, wire.OpWhoAmI, nil))
+	require.NoError(t, err)
 	h, body, err := conn.Reply()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var ids wire.WhoAmIResponse
 	r := wire.NewReader(body)
 	ids.Decode(&r)

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/frames"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -34,18 +36,15 @@ func TestPipelinedReadsWithTLS(t *testing.T) {
 	c.awaitServing()
 	n := c.nodes[0]
 	value := bytes.Repeat([]byte("v"), 1000)
-	if _, err := c.dial(client.Options{}).Create(t.Context(), "/a", value, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.dial(client.Options{}).Create(t.Context(), "/a", value, client.CreateOptions{})
+	require.NoError(t, err)
 	for range idleClients {
 		startRawSession(t, n.ConnectInternal())
 	}
 	var sessions []*frames.Conn
 	for range readers {
 		nc, err := certs.Dial(t.Context(), "tcp", n.SecureAddr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		sessions = append(sessions, startRawSession(t, nc))
 	}
 
@@ -72,9 +71,8 @@ func startRawSession(t *testing.T, nc net.Conn) *frames.Conn {
 	t.Cleanup(func() { _ = nc.Close() })
 	_ = nc.SetDeadline(time.Now().Add(time.Minute))
 	session := frames.New(nc, frames.BufferMin)
-	if _, err := session.Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := session.Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)})
+	require.NoError(t, err)
 	return session
 }
 

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/frames"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -17,14 +19,11 @@ func TestEachReplyHasItsOwnRecord(t *testing.T) {
 	c := newCluster(t, 1, func(o *Options) { o.TLS = TLS{Config: certs.Server(), Address: "127.0.0.1:0"} })
 	c.awaitServing()
 	nc, err := certs.Dial(t.Context(), "tcp", c.nodes[0].SecureAddr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer nc.Close()
 	_ = nc.SetDeadline(time.Now().Add(time.Minute))
-	if _, err := frames.New(nc, frames.BufferMin).Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = frames.New(nc, frames.BufferMin).Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)})
+	require.NoError(t, err)
 	var requests []byte
 	for range pings {
 		requests = frames.AppendRequest(requests, wire.XidPing, wire.OpPing, nil)

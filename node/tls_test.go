@@ -20,6 +20,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
@@ -38,17 +39,13 @@ func newCertManagerFor(t *testing.T, host string, change func(*certificates.Opti
 	t.Helper()
 	dir := t.TempDir()
 	err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "all", Hosts: []string{host}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	o := certificates.Options{Certificate: filepath.Join(dir, "own.pem"), Trusted: filepath.Join(dir, certificates.AuthorityFile), ClientAuth: tls.RequireAndVerifyClientCert}
 	if change != nil {
 		change(&o)
 	}
 	certs, err := certificates.New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return certs
 }
 
@@ -145,9 +142,7 @@ func TestCertificatesForOtherHosts(t *testing.T) {
 		logs := t.TempDir()
 		c := newCluster(t, 2, func(o *Options) {
 			log, err := os.Create(filepath.Join(logs, fmt.Sprint(o.ID)))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			o.Log = zerolog.New(log)
 			o.DialPeer, o.PeerListener = certs.Dial, func(l net.Listener) net.Listener { return certs.Listener(l, false) }
 		})
@@ -263,9 +258,7 @@ func clientHello(t *testing.T) []byte {
 	go func() { _ = tls.Client(near, &tls.Config{ServerName: "127.0.0.1"}).HandshakeContext(t.Context()) }()
 	b := make([]byte, 4096)
 	n, err := far.Read(b)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_ = far.Close()
 	return b[:n]
 }
@@ -300,9 +293,7 @@ func TestOnlyFailedHandshakesCount(t *testing.T) {
 	failures := &c.nodes[0].clients.Counters.BadHandshakes
 	dial := func() *net.TCPConn {
 		nc, err := net.Dial("tcp", c.nodes[0].ClientAddr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(func() { _ = nc.Close() })
 		return nc.(*net.TCPConn)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node/auth"
@@ -37,9 +38,7 @@ func (c *cluster) openSession(o client.Options, login string, ephemerals ...stri
 	defer cancel()
 	o.Servers = []string{"127.0.0.1:1"} // the dialer decides
 	session, err := client.Dial(ctx, o)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, err)
 	c.t.Cleanup(func() {
 		ended, cancel := context.WithCancel(context.Background())
 		cancel()

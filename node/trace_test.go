@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -20,9 +21,7 @@ func TestWriteIsTracedAtAFollower(t *testing.T) {
 	logs := t.TempDir()
 	c := newCluster(t, 3, func(o *Options) {
 		log, err := os.Create(filepath.Join(logs, fmt.Sprint(o.ID)))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(func() { _ = log.Close() })
 		o.Log = zerolog.New(log)
 	})
@@ -36,13 +35,10 @@ func TestWriteIsTracedAtAFollower(t *testing.T) {
 		}
 	}
 	conn := c.connect(c.opts[follower-1].ClientAddress)
-	if _, err := conn.Create("/private-name", []byte("private-data"), 0, zk.WorldACL(zk.PermAll)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := conn.Create("/private-name", []byte("private-data"), 0, zk.WorldACL(zk.PermAll))
+	require.NoError(t, err)
 	_, stat, err := conn.Get("/private-name")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	type message struct {
 		Message                  string
 		From, To, Epoch, Counter int

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -27,9 +29,7 @@ func TestServersSayWhatTheyWaitFor(t *testing.T) {
 		for errors.Is(err, client.ErrConnectionLoss) {
 			res, err = operator.Mirror(t.Context(), req)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return res
 	}
 	step(&wire.MirrorRequest{Step: wire.MirrorClear, Copy: step(&wire.MirrorRequest{Step: wire.MirrorBegin}).Zxid})

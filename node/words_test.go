@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/node/engine"
@@ -21,9 +23,8 @@ func TestServerStatsAreReset(t *testing.T) {
 	c.awaitServing()
 	session := c.dial(client.Options{})
 	for range 50 {
-		if _, _, err := session.Get(t.Context(), "/"); err != nil {
-			t.Fatal(err)
-		}
+		_, _, err := session.Get(t.Context(), "/")
+		require.NoError(t, err)
 	}
 	received := func() (n int) {
 		for line := range strings.Lines(c.nodes[0].word("srvr")) {
@@ -79,9 +80,7 @@ func TestCertificatesThatExpire(t *testing.T) {
 		t.Errorf("got %s", answer)
 	}
 	resp, err := http.Get("http://" + c.opts[0].HTTPAddress + "/metrics") //nolint:noctx // on loopback
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer resp.Body.Close()
 	text, _ := io.ReadAll(resp.Body)
 	for _, want := range []string{`certificate_renewal_due{file="a.pem"} 1`, `certificate_renewal_due{file="b.pem"} 0`, `certificate_not_after_seconds{file="a.pem"} `} {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 )
 
 // TestLocalOnly: a site whose name leads to this machine gets nothing, even with a login.
@@ -30,9 +31,7 @@ func TestAddressOfTheWebPage(t *testing.T) {
 	dir := t.TempDir()
 	nodes, settings := filepath.Join(dir, "nodes.txt"), filepath.Join(dir, "server.toml")
 	for file, text := range map[string]string{nodes: "1 127.0.0.1 1 2 3 admin=8081\n", settings: "[admin]\naddress = \":8082\"\n"} {
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	}
 	for want, f := range map[string]Flags{
 		"localhost:8081": {Nodes: nodes},

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
@@ -26,9 +27,8 @@ func podOfOneReplica(t *testing.T, pod string, api http.HandlerFunc) (*statefulS
 	t.Cleanup(server.Close)
 	s := &statefulSet{url: server.URL, tokenFile: filepath.Join(t.TempDir(), "token"), log: zerolog.Nop()}
 	table, err := config.ParseTable("nodes.txt", []byte("1 zk-0.zk-servers 3888 2888 2181\n"))
-	if err = errors.Join(err, os.WriteFile(s.tokenFile, nil, 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	err = errors.Join(err, os.WriteFile(s.tokenFile, nil, 0o600))
+	require.NoError(t, err)
 	c := config.Defaults()
 	c.ID, c.Data, c.StatefulSet = max(1, addPod(table, "zk", []string{pod})), t.TempDir(), "zk"
 	return s, c, table
@@ -54,9 +54,7 @@ func TestEmptyPodFoundsWithAllPods(t *testing.T) {
 	} {
 		s, c, table := podOfOneReplica(t, test.pod, scaleOf(test.wanted, test.running))
 		table, err := s.foundingTable(t.Context(), c, table)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		o := (&Plan{Config: c, Table: table}).nodeOptions(zerolog.Nop())
 		last := fmt.Sprintf("zk-%d.zk-servers:3888", test.founders-1)
 		if len(o.Members) != test.founders || o.Members[len(o.Members)-1].ServerAddress != last || (o.Joining.ID != 0) != test.joins {
@@ -72,15 +70,11 @@ func TestOnlyEmptyPodsWaitForKubernetes(t *testing.T) {
 		var log strings.Builder
 		s.log = zerolog.New(&log).Hook(zerolog.HookFunc(func(*zerolog.Event, zerolog.Level, string) { cancel() }))
 		dir, err := datadir.Open(vfs.OS{}, c.Data, datadir.Options{ServerID: 1}) // it has started before, but found no cluster
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if _, err := s.foundingTable(ctx, c, table); !errors.Is(err, context.Canceled) || !strings.Contains(log.String(), "waiting until Kubernetes") {
 			t.Errorf("%s: an empty pod: %v; its log: %s", name, err, &log)
 		}
-		if err := errors.Join(dir.BindCluster([16]byte{1}), dir.Close()); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(dir.BindCluster([16]byte{1}), dir.Close()))
 		if got, err := s.foundingTable(ctx, c, table); got != table || err != nil {
 			t.Errorf("%s: a pod with data: %v", name, err)
 		}

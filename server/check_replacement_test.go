@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -32,15 +34,11 @@ func TestCheckNamesLongLists(t *testing.T) {
 		_, err := w.Write(zookeeper.AppendEnd(nodes))
 		return err
 	})
-	if err := errors.Join(err, os.MkdirAll("data/version-2", 0o700), os.WriteFile("data/version-2/snapshot.1", snapshot.Bytes(), 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(err, os.MkdirAll("data/version-2", 0o700), os.WriteFile("data/version-2/snapshot.1", snapshot.Bytes(), 0o600)))
 	for options, named := range map[string]bool{"": true, "-Djute.maxbuffer=20000000": false} {
 		t.Setenv("JVMFLAGS", options)
 		found, err := resolveZooCfg(t, "dataDir=data\n").rehearse()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if warnings := replacementWarnings(found); strings.Contains(warnings.Error(), `"/queue": its list of children`) != named {
 			t.Errorf("with the options %q: got the warnings %q", options, warnings)
 		}

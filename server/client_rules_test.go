@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -30,13 +32,9 @@ func TestJoiningServersKeepTheClustersRules(t *testing.T) {
 		{certificates, "[tls]\nrequired = true\nclients = \"need\"", dir, ""},
 	} {
 		file := filepath.Join(dir, "server.toml")
-		if err := os.WriteFile(file, []byte(c.own+"\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(c.own+"\n"), 0o600))
 		own, err := config.Load(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		Flags{TLS: c.flag}.useTLS(own, nil)
 		err = Flags{}.checkClientRules(*own, &remote.Self{ServerStatus: wire.ServerStatus{Clients: c.theirs}})
 		if (err == nil) != (c.missing == "") || !strings.Contains(fmt.Sprint(err), c.missing) {

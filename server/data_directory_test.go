@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
@@ -23,25 +24,17 @@ func TestLogInItsOwnDirectory(t *testing.T) {
 	c := config.Defaults()
 	c.Data, c.DataLogDir = filepath.Join(dir, "data"), filepath.Join(dir, "volume")
 	lock, err := setUpLog(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(c.Data, "log", "x"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(c.Data, "log", "x"), nil, 0o600))
 	if _, err := os.Stat(filepath.Join(dir, "volume", "zabkeeper", "log", "x")); err != nil {
 		t.Errorf("the log is not in dataLogDir: %v", err)
 	}
 	if _, err := setUpLog(c); !errors.Is(err, vfs.ErrLocked) {
 		t.Errorf("a second server with the same log: %v", err)
 	}
-	if err := lock.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, lock.Close())
 	// If the volume is not mounted, an empty log must not replace the real one.
-	if err := os.Rename(filepath.Join(dir, "volume"), filepath.Join(dir, "away")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Rename(filepath.Join(dir, "volume"), filepath.Join(dir, "away")))
 	if _, err := setUpLog(c); err == nil || !strings.Contains(err.Error(), "mount its volume") {
 		t.Errorf("without the volume: %v", err)
 	}
@@ -50,9 +43,7 @@ func TestLogInItsOwnDirectory(t *testing.T) {
 func TestAnExistingLogStaysWhereItIs(t *testing.T) {
 	c := config.Defaults()
 	c.Data, c.DataLogDir = t.TempDir(), t.TempDir()
-	if err := os.Mkdir(filepath.Join(c.Data, "log"), 0o750); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(filepath.Join(c.Data, "log"), 0o750))
 	if lock, err := setUpLog(c); lock != nil || err != nil {
 		t.Errorf("got %v, %v", lock, err)
 	}
@@ -87,14 +78,10 @@ func TestLogDirectoryLayouts(t *testing.T) {
 		t.Chdir(t.TempDir())
 		c := config.Defaults()
 		c.Data, c.DataLogDir = test.data, test.logs
-		if err := makeAbsolute(c); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, makeAbsolute(c))
 		name := filepath.Join(c.Data, "log")
 		if test.link != "" {
-			if err := errors.Join(os.Mkdir("disk", 0o750), os.Mkdir(c.Data, 0o750), os.Symlink(test.link, name)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, errors.Join(os.Mkdir("disk", 0o750), os.Mkdir(c.Data, 0o750), os.Symlink(test.link, name)))
 		}
 		for range 2 {
 			lock, err := setUpLog(c)
@@ -117,9 +104,7 @@ func TestLogDirectoryLayouts(t *testing.T) {
 func TestFileWithTheNameOfTheLogDirectory(t *testing.T) {
 	c := config.Defaults()
 	c.Data = t.TempDir()
-	if err := os.WriteFile(filepath.Join(c.Data, "log"), []byte("text"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(c.Data, "log"), []byte("text"), 0o600))
 	if _, err := setUpLog(c); err == nil || !strings.Contains(err.Error(), "needs the name") {
 		t.Errorf("got %v", err)
 	}
@@ -130,9 +115,7 @@ func TestOutdatedFilesBootstrapNoCluster(t *testing.T) {
 	t.Chdir(t.TempDir())
 	err := errors.Join(os.MkdirAll("data/version-2", 0o700), os.WriteFile("data/myid", []byte("1"), 0o600),
 		os.WriteFile("data/version-2/currentEpoch", (&standin.Disk{Current: 5}).JoinedFile(), 0o600))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	const servers = "dataDir=data\nserver.1=127.0.0.1:2888:3888\nserver.2=127.0.0.2:2888:3888"
 
 	p := resolveZooCfg(t, servers+"\n")

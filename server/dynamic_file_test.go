@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -15,9 +17,7 @@ func TestDynamicFileFollowsTheMembers(t *testing.T) {
 	members, err := wire.ParseEnsemble("server.1=a:1:2:participant;a:2181\n" +
 		"server.3=c:1:2:observer;c:2181\n" +
 		"server.4=d:1:2:participant;d:2181\n")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "zoo.cfg.dynamic")
 	const before = "# mine\n" +
 		"server.1=0.0.0.0:1:2;10.0.0.1:2181\n" +
@@ -25,9 +25,7 @@ func TestDynamicFileFollowsTheMembers(t *testing.T) {
 		"server.3=c:1:2:participant;2181\n" +
 		"weight.1=1"
 	const onWindows = "\ufeff# mine\r\n"
-	if err := os.WriteFile(file, []byte(strings.Replace(before, "# mine\n", onWindows, 1)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(before, "# mine\n", onWindows, 1)), 0o600))
 	check := func(want string) {
 		t.Helper()
 		if got, err := os.ReadFile(file); err != nil || string(got) != want {
@@ -39,18 +37,14 @@ func TestDynamicFileFollowsTheMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 	check(strings.Replace(before, "# mine\n", onWindows, 1))
-	if err := f.update(1, members); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, f.update(1, members))
 	check("# mine\n" +
 		"server.1=0.0.0.0:1:2;10.0.0.1:2181\n" +
 		"server.3=c:1:2:observer;c:2181\n" +
 		"weight.1=1\n" +
 		"server.4=d:1:2:participant;d:2181\n")
 	const edited = "server.1=0.0.0.0:1:2;10.0.0.1:2181\nserver.5=e:1:2:participant;2181\n"
-	if err := os.WriteFile(file, []byte(edited), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(edited), 0o600))
 	if err := f.update(1, members); !errors.Is(err, errEdited) {
 		t.Errorf("an edited file: %v", err)
 	}
@@ -61,18 +55,12 @@ func TestDynamicFileFollowsTheMembers(t *testing.T) {
 func TestDynamicFileKeepsServerZero(t *testing.T) {
 	const line = "server.0=a:1:2:participant;a:2181\n"
 	members, err := wire.ParseEnsemble("server.2=b:1:2:participant;b:2181\nserver.256=a:1:2:participant;a:2181\n")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "zoo.cfg.dynamic")
 	for _, before := range []string{line, strings.Replace(line, "participant", "observer", 1)} {
-		if err := os.WriteFile(file, []byte(before), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(before), 0o600))
 		f := dynamicFile{path: file, lastText: before, serverZero: true}
-		if err := f.update(wire.NumberOfZero, members); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, f.update(wire.NumberOfZero, members))
 		if got, err := os.ReadFile(file); err != nil || string(got) != line+"server.2=b:1:2:participant;b:2181\n" {
 			t.Errorf("%v: got\n%s", err, got)
 		}

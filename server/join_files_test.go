@@ -8,18 +8,15 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 )
 
 // TestJoinedServerStartsAgain: it needs only one copy of its table, and asks no other server, also at a reload.
 func TestJoinedServerStartsAgain(t *testing.T) {
 	f := Flags{Join: "unused", ID: 2, Priority: 7, Data: filepath.Join(t.TempDir(), "data")}
-	if err := joinedTable.write(f.Data, []byte("2 127.0.0.1 4 5 6\n1 127.0.0.1 1 2 3\n")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, joinedTable.write(f.Data, []byte("2 127.0.0.1 4 5 6\n1 127.0.0.1 1 2 3\n")))
 	for _, lost := range []string{f.Data, joinedTable.pathNextToDataDir(f.Data)} {
-		if err := os.RemoveAll(lost); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.RemoveAll(lost))
 		if _, err := os.Stat(joinedTable.find(f.Data)); err != nil {
 			t.Fatalf("without %s: %v", lost, err)
 		}
@@ -38,9 +35,7 @@ func TestJoinedServerStartsAgain(t *testing.T) {
 
 func TestJoinedServerSaysThatItIgnoresAnotherAddress(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
-	if err := joinedTable.write(data, []byte("2 127.0.0.1 4 5 6\n1 127.0.0.1 1 2 3\n")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, joinedTable.write(data, []byte("2 127.0.0.1 4 5 6\n1 127.0.0.1 1 2 3\n")))
 	for _, c := range []struct {
 		host     string
 		ports    []int

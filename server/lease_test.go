@@ -3,6 +3,8 @@ package server
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -14,9 +16,7 @@ func TestLease(t *testing.T) {
 	session := processes.Connect(t, client.Options{Servers: c})
 	invitations := func() int {
 		names, err := session.Children(t.Context(), "/zookeeper/config")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return len(names)
 	}
 	granted, err := Flags{}.startLease(t.Context(), c)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/config"
 )
 
@@ -15,15 +17,11 @@ func TestLogWithoutItsDataDirectory(t *testing.T) {
 	c := config.Defaults()
 	c.Data, c.DataLogDir = t.TempDir(), t.TempDir()
 	own := filepath.Join(c.DataLogDir, "zabkeeper")
-	if err := errors.Join(os.MkdirAll(own+"/log", 0o750), os.WriteFile(own+"/log/log.0000000100000000", nil, 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.MkdirAll(own+"/log", 0o750), os.WriteFile(own+"/log/log.0000000100000000", nil, 0o600)))
 	if _, err := setUpLog(c); err == nil || !strings.Contains(err.Error(), "move the content of "+c.DataLogDir+" away") {
 		t.Fatalf("got %v, want a refusal that names dataLogDir", err)
 	}
-	if err := os.RemoveAll(own); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.RemoveAll(own))
 	lock, err := setUpLog(c)
 	if err != nil {
 		t.Fatalf("after following the advice: %v", err)

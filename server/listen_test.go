@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/node"
 )
@@ -15,12 +17,11 @@ func TestPortOutlivesItsHandler(t *testing.T) {
 	defer ports.close()
 	var from []string
 	for _, status := range []int{http.StatusAccepted, http.StatusOK} {
-		if err := ports.metrics.serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		err := ports.metrics.serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("From", r.RemoteAddr)
 			w.WriteHeader(status)
-		})); err != nil {
-			t.Fatal(err)
-		}
+		}))
+		require.NoError(t, err)
 		answer, err := (&http.Client{Timeout: time.Minute}).Get("http://" + ports.metrics.listeners[0].Addr().String())
 		if err != nil || answer.Body.Close() != nil || answer.StatusCode != status {
 			t.Fatalf("got %v, %v, want %d", answer, err, status)

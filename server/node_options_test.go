@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/node"
@@ -19,13 +20,9 @@ func TestDigestLoginsCanBeDisabled(t *testing.T) {
 		c := config.Defaults()
 		c.DigestEnabled = enabled
 		o, err := authOptions(c)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		providers, err := auth.New(o)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		_, err = providers.Identify("digest", []byte("bob:pw"), &auth.Connection{})
 		if errors.Is(err, auth.ErrRefused) == enabled {
 			t.Errorf("digest_enabled = %v: got %v", enabled, err)
@@ -52,13 +49,9 @@ func TestDefaultsAgree(t *testing.T) {
 func TestClientHosts(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "zoo.cfg")
 	text := "dataDir=" + filepath.Dir(file) + "\nserver.1=a:2888:3888;0.0.0.0:2181\nserver.2=b:2888:3888;clients.b:2182\nserver.3=c:2888:3888;2183\n"
-	if err := errors.Join(os.WriteFile(file, []byte(text), 0o600), os.WriteFile(filepath.Dir(file)+"/myid", []byte("1"), 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.WriteFile(file, []byte(text), 0o600), os.WriteFile(filepath.Dir(file)+"/myid", []byte("1"), 0o600)))
 	c, table, _, err := config.LoadZooCfg(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	p := &Plan{Config: c, Table: table}
 	for i, want := range []string{"a:2181", "clients.b:2182", "c:2183"} {
 		if got, _ := p.clientAddresses(&table.Rows[i]); got != want {

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/engine"
@@ -17,14 +19,10 @@ import (
 // TestOtherEncryption: the reason why servers do not find each other must name the one that differs.
 func TestOtherEncryption(t *testing.T) {
 	dir := t.TempDir()
-	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}))
 	certs, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "own.pem"), Trusted: filepath.Join(dir, certificates.AuthorityFile),
 		ClientAuth: tls.RequireAndVerifyClientCert})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, encrypts := range []bool{true, false} {
 		l := listenLoopback(t)
 		if encrypts {

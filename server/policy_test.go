@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -22,9 +24,7 @@ const (
 func writeSettings(t *testing.T, dir, settings, rules string) Flags {
 	t.Helper()
 	for name, text := range map[string]string{"server.toml": settings, "access.toml": rules} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	return Flags{Settings: filepath.Join(dir, "server.toml"), Data: filepath.Join(dir, "data")}
 }
@@ -49,13 +49,9 @@ func TestReloadAppliesAllOrNothing(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		p, err := Resolve(writeSettings(t, dir, settingsWithRules, rulesForA))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		current, err := p.currentPolicy(zerolog.Nop())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		before := current.Load()
 		writeSettings(t, dir, c.settings, c.rules)
 		var log bytes.Buffer
@@ -73,20 +69,14 @@ func TestReloadAppliesAllOrNothing(t *testing.T) {
 func TestJoinNeedsTheAccessRules(t *testing.T) {
 	resolved := func(settings, rules string) *Plan {
 		p, err := Resolve(writeSettings(t, t.TempDir(), settings, rules))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return p
 	}
 	same := resolved(settingsWithRules, rulesForA)
 	rules, err := same.Config.AccessRules()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	member := &remote.Self{ServerStatus: wire.ServerStatus{Clients: wire.ClientRules{Access: rules.Fingerprint()}}}
-	if err := same.checkClientRules(*same.Config, member); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, same.checkClientRules(*same.Config, member))
 	for _, p := range []*Plan{resolved("", ""), resolved(settingsWithRules, rulesForA+"trial = true")} {
 		if err := p.checkClientRules(*p.Config, member); err == nil || !strings.Contains(err.Error(), "access_file") {
 			t.Errorf("got %v", err)
@@ -99,13 +89,9 @@ func TestRulesWarnOfOpenJoins(t *testing.T) {
 	for started, want := range map[string]bool{"join_without_token = true": true, "": false} {
 		dir := t.TempDir()
 		p, err := Resolve(writeSettings(t, dir, started, ""))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		next, err := Resolve(writeSettings(t, dir, "access_file = 'access.toml'", "['/a']"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		var log bytes.Buffer
 		_, err = p.reloadPolicy(next.Config, zerolog.New(&log))
 		if err != nil || strings.Contains(log.String(), "backup of all znodes") != want {

@@ -9,24 +9,19 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 )
 
 func TestPprofIsServedUntilTheServerEnds(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var log bytes.Buffer
-	if err := servePprof(ctx, "127.0.0.1:0", zerolog.New(&log)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, servePprof(ctx, "127.0.0.1:0", zerolog.New(&log)))
 	var line struct{ URL string }
-	if err := json.Unmarshal(log.Bytes(), &line); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(log.Bytes(), &line))
 	get := func() (string, error) {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, line.URL+"goroutine?debug=1", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {
 			return "", err

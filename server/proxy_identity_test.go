@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/embedded"
@@ -132,9 +133,7 @@ func TestKerberosClientsAreRefused(t *testing.T) {
 		plan.Config.SASL.Principal = principal
 		setLeader(plan, port, startEchoServer(t))
 		c, err := net.Dial("tcp", port.address)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if isForwarded(c, []byte{0, 0, 0, 45}) == rejected || port.status().Mode != state.ReadWrite {
 			t.Errorf("%s: a client should be turned away: %t; the server says %q", principal, rejected, port.status().Self.Why)
 		}
@@ -157,9 +156,7 @@ func TestCertificatesOfTheLeader(t *testing.T) {
 		if err == nil {
 			managers[name], err = certificates.New(certificates.Options{Certificate: dir + "/" + name, Trusted: dir + "/ca.pem"})
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	for name, want := range map[string]string{"both": "Mode: leader", "other": "Mode: follower"} {
 		plan, port := proxyWithLeader(t, managers["own"].Server())

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
@@ -29,9 +30,7 @@ import (
 func startProxy(t *testing.T, self wire.ServerStatus, secured *tls.Config, o monitor.Options) *proxyPort {
 	t.Helper()
 	w := newProxy(self, o)
-	if err := w.listen(fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0]), secured, false); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, w.listen(fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0]), secured, false))
 	t.Cleanup(func() { w.close() })
 	return w.ports[0]
 }
@@ -55,9 +54,8 @@ func TestProxyForwards(t *testing.T) {
 	port := startProxy(t, wire.ServerStatus{Number: 2, Mode: "looking", Voter: true}, nil, monitor.Options{Words: []string{"*"}})
 	port.forwardTo(openUpstream(first))
 	session := processes.Connect(t, client.Options{Servers: []string{port.address}})
-	if _, err := session.Create(t.Context(), "/a", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := session.Create(t.Context(), "/a", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	for word, want := range map[string]string{"srvr": "\nMode: follower\n", "mntr": "zk_server_state\tfollower\n", "isro": "rw"} {
 		if got, _ := client.FourLetterWord(t.Context(), port.address, word); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", word, got, want)
@@ -94,9 +92,7 @@ func TestClientsWaitForServer(t *testing.T) {
 	if err == nil {
 		_, err = client.Write([]byte{0, 0, 0, 45})
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer client.Close()
 	processes.Eventually(t, "the client waits", func() bool {
 		port.mu.Lock()
@@ -104,9 +100,7 @@ func TestClientsWaitForServer(t *testing.T) {
 		return len(port.waiting[port]) == 1
 	})
 	c, err := port.close(port.address)[port.address].Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
 	if request := make([]byte, 4); c.RemoteAddr().String() != client.LocalAddr().String() {
 		t.Errorf("accepted %v, want %v", c.RemoteAddr(), client.LocalAddr())
@@ -159,9 +153,7 @@ func TestRefusals(t *testing.T) {
 func listenLoopback(t *testing.T) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	return l
 }

@@ -7,28 +7,24 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 )
 
 // resolveZooCfg returns the plan of a zoo.cfg in the working directory.
 func resolveZooCfg(t *testing.T, text string) *Plan {
 	t.Helper()
-	if err := os.WriteFile("zoo.cfg", []byte("clientPort=2181\n"+text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile("zoo.cfg", []byte("clientPort=2181\n"+text), 0o600))
 	p, err := Resolve(Flags{ZooCfg: "zoo.cfg"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return p
 }
 
 // TestPathsAreAbsolute: in a directory that a link leads to, ".." is its real parent, as for ZooKeeper.
 func TestPathsAreAbsolute(t *testing.T) {
 	dir, err := filepath.EvalSymlinks(t.TempDir())
-	if err := errors.Join(err, os.MkdirAll(dir+"/real/bin", 0o700), os.Symlink("real/bin", dir+"/link")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(err, os.MkdirAll(dir+"/real/bin", 0o700), os.Symlink("real/bin", dir+"/link")))
 	t.Chdir(dir + "/link")
 	if c := resolveZooCfg(t, "dataDir=../data\ndataLogDir=logs\n").Config; c.Data != dir+"/real/data" || c.DataLogDir != dir+"/real/bin/logs" {
 		t.Errorf("got %s and %s", c.Data, c.DataLogDir)

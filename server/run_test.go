@@ -7,15 +7,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // TestAddressMayComeLater: systemd must start a server again whose machine has not got its address yet.
 func TestAddressMayComeLater(t *testing.T) {
 	dir := t.TempDir()
 	nodes := filepath.Join(dir, "nodes.txt")
-	if err := os.WriteFile(nodes, []byte("1 127.0.0.1 7101 7201 2181\n2 127.0.0.2 7101 7201 2181\n3 127.0.0.3 7101 7201 2181\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(nodes, []byte("1 127.0.0.1 7101 7201 2181\n2 127.0.0.2 7101 7201 2181\n3 127.0.0.3 7101 7201 2181\n"), 0o600))
 	for socket, final := range map[string]bool{"": true, filepath.Join(dir, "notify"): false} {
 		t.Setenv("NOTIFY_SOCKET", socket)
 		err := Serve(t.Context(), Flags{Nodes: nodes, Data: dir}, io.Discard, false)
@@ -29,9 +29,7 @@ func TestAddressMayComeLater(t *testing.T) {
 func TestLogDirectoryMayComeLater(t *testing.T) {
 	dir := t.TempDir()
 	settings := filepath.Join(dir, "server.toml")
-	if err := os.WriteFile(settings, []byte("[log]\nfile = '"+filepath.Join(dir, "unmounted", "log")+"'\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(settings, []byte("[log]\nfile = '"+filepath.Join(dir, "unmounted", "log")+"'\n"), 0o600))
 	for socket, final := range map[string]bool{"": true, filepath.Join(dir, "notify"): false} {
 		t.Setenv("NOTIFY_SOCKET", socket)
 		err := Serve(t.Context(), Flags{Settings: settings, Data: dir}, io.Discard, false)

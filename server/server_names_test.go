@@ -5,14 +5,14 @@ import (
 	"crypto/x509/pkix"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/config"
 )
 
 func TestCertificatesOfServers(t *testing.T) {
 	table, err := config.ParseTable("nodes.txt", []byte("1 zk-0.zk-servers.prod.svc 3888 2888 2181\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	inSet, onMachines := serverNames{c: &config.Config{StatefulSet: "zk"}, table: table}, serverNames{c: &config.Config{}, table: table}
 	for name, want := range map[string]bool{
 		"zk-0.zk-servers.prod.svc":  true,

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node"
@@ -29,9 +30,8 @@ func TestStandaloneServerNeedsAToken(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			address := startReachableStandalone(t, test.setting)
 			session := processes.Connect(t, client.Options{Servers: []string{address}})
-			if _, err := session.Create(t.Context(), "/secret", nil, client.CreateOptions{}); err != nil {
-				t.Fatal(err)
-			}
+			_, err := session.Create(t.Context(), "/secret", nil, client.CreateOptions{})
+			require.NoError(t, err)
 
 			follower := startFollowerWithoutToken(t, address)
 			processes.Eventually(t, "the follower has the znode, or is refused for lack of a token", func() bool {
@@ -53,9 +53,7 @@ func startReachableStandalone(t *testing.T, setting string) string {
 	t.Helper()
 	// With no operators, a follower on this machine cannot invite itself, just like one on another machine.
 	p, err := Resolve(writeOneLine(t, t.TempDir(), "127.0.0.1", "quorumListenOnAllIPs=true\noperators=\n"+setting))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	// The file has already decided who may join, so the test can keep the ports on loopback.
 	p.Config.ServerAddress, p.Config.LeaderAddress = p.own().ServerAddress(), p.own().LeaderAddress()
 
@@ -83,9 +81,7 @@ func startFollowerWithoutToken(t *testing.T, address string) *node.Node {
 	f := Flags{ID: newHelperNumber(), Join: address, Data: t.TempDir(), helper: true}
 	f.Find = func(string) (remote.Cluster, error) { return clusterAt{address}, nil }
 	follower, _, err := f.openFollower(t.Context(), io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = follower.Close() })
 	return follower
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
@@ -16,17 +17,11 @@ import (
 // TestFlagTLS takes the directory of the certificates, or the secret between servers.
 func TestFlagTLS(t *testing.T) {
 	dir := t.TempDir()
-	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "server-2.pem", Name: "2", Hosts: []string{"b"}}}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "server-2.pem", Name: "2", Hosts: []string{"b"}}}))
 	secret := filepath.Join(dir, "secret")
-	if err := os.WriteFile(secret, []byte(strings.Repeat("5", 64)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(secret, []byte(strings.Repeat("5", 64)), 0o600))
 	table, err := config.ParseTable("nodes", []byte("1 a 1 2 3\n2 b 1 2 3\n3 b 4 5 6\n4 c 1 2 3\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, test := range []struct {
 		id         uint32
 		tls, join  string
@@ -59,9 +54,7 @@ func TestFlagTLS(t *testing.T) {
 func writeFiles(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 }
 
@@ -111,9 +104,7 @@ func TestFlagTLSComesBeforeValidation(t *testing.T) {
 // TestFlagTLSEncryptsAsReleased: with these settings, 0.5.0 used TLS to connect to other servers.
 func TestFlagTLSEncryptsAsReleased(t *testing.T) {
 	dir := t.TempDir()
-	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "server-1.pem", Name: "1", Hosts: []string{"127.0.0.1"}}}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "server-1.pem", Name: "1", Hosts: []string{"127.0.0.1"}}}))
 	writeFiles(t, dir, map[string]string{
 		"secret":      strings.Repeat("5", 64),
 		"myid":        "1",
@@ -127,9 +118,7 @@ func TestFlagTLSEncryptsAsReleased(t *testing.T) {
 		{ZooCfg: filepath.Join(dir, "zoo.cfg"), TLS: dir},
 	} {
 		p, err := Resolve(f)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if o, err := p.options(zerolog.Nop()); err != nil || o.DialPeer == nil {
 			t.Errorf("%s connects to other servers without TLS: %v", f.Settings+f.ZooCfg, err)
 		}
@@ -143,9 +132,7 @@ func TestWarningsDuringTheSwitchToTLS(t *testing.T) {
 		writeFiles(t, dir, map[string]string{"secret": strings.Repeat("5", 64), "nodes.txt": "1 10.0.0.1 1 2 3",
 			"server.toml": "id = 1\nnodes = \"nodes.txt\"\n[server_tls]\n" + settings})
 		p, err := Resolve(Flags{Settings: filepath.Join(dir, "server.toml"), TLS: filepath.Join(dir, "secret")})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		var log strings.Builder
 		if _, err := p.options(zerolog.New(&log)); err != nil || strings.Contains(log.String(), "any program") != warns {
 			t.Errorf("%q: got %v, and the log %q", settings, err, log.String())

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/embedded"
@@ -25,9 +28,7 @@ func TestServersJoinAtOnce(t *testing.T) {
 			if err == nil {
 				numbers[i], err = checkToken(t.Context(), c, token)
 			}
-			if err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, err)
 		})
 	}
 	all.Wait()
@@ -44,9 +45,7 @@ func TestServersJoinAtOnce(t *testing.T) {
 func TestInviteDuringFailures(t *testing.T) {
 	s := clienttest.New()
 	address, stop, err := s.Listen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer stop()
 	s.Word("self", `{"number":1,"members":["server.1=h:1:2:participant;h:3"]}`)
 	actions := []clienttest.Action{clienttest.DropBefore, clienttest.DropAfter}
@@ -66,9 +65,7 @@ func TestInviteDuringFailures(t *testing.T) {
 	})
 	c := clusterAt{address}
 	token, err := Invite(t.Context(), c, time.Minute)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if _, ok := s.Data(token.Invitation()); !ok {
 		t.Error("there is no invitation")
 	}

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
@@ -25,17 +27,13 @@ func writeOneLine(t *testing.T, dir, host, more string) Flags {
 	var ports [3]int
 	for i := range ports {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer l.Close()
 		ports[i] = l.Addr().(*net.TCPAddr).Port
 	}
 	file := filepath.Join(dir, "zoo.cfg")
 	text := fmt.Sprintf("dataDir=%s/data\nserver.1=%s:%d:%d;127.0.0.1:%d\n%s", dir, host, ports[0], ports[1], ports[2], more)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	return Flags{ZooCfg: file}
 }
 
@@ -43,9 +41,7 @@ func writeOneLine(t *testing.T, dir, host, more string) Flags {
 func serveUntilReady(t *testing.T, f Flags) error {
 	t.Helper()
 	p, err := Resolve(f)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	go func() {
@@ -77,9 +73,7 @@ func TestStandaloneServerSkipsALineForAnotherMachine(t *testing.T) {
 		t.Errorf("the check says %v, %v", warnings, err)
 	}
 	for range 2 {
-		if err := serveUntilReady(t, f); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, serveUntilReady(t, f))
 	}
 
 	if err := serveUntilReady(t, writeOneLine(t, dir, "127.0.0.1", "")); err != nil {
@@ -100,9 +94,7 @@ func TestEnsembleOfOneKeepsItsLine(t *testing.T) {
 // TestStopDuringLookupKeepsTheLineUnused: looking up a host that does not exist can take many seconds, so a signal may well interrupt it.
 func TestStopDuringLookupKeepsTheLineUnused(t *testing.T) {
 	dir := t.TempDir()
-	if err := serveUntilReady(t, writeOneLine(t, dir, foreignAddress, "")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, serveUntilReady(t, writeOneLine(t, dir, foreignAddress, "")))
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	if err := Serve(stopped, writeOneLine(t, dir, "nowhere.invalid", ""), io.Discard, false); err != nil {

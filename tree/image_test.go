@@ -7,6 +7,8 @@ import (
 	"testing"
 	"unsafe"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -57,9 +59,7 @@ func TestRestoredTreeBehavesTheSame(t *testing.T) {
 	f.setACL("/tmp", private, -1) // frees an ACL id
 	stream, _ := f.tree.BeginImage().Next(nil, 1000)
 	restored, err := Restore(bytes.NewReader(stream), OneByOne)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if restored.NodeCount() != f.tree.NodeCount() || restored.DataBytes() != f.tree.DataBytes() ||
 		restored.EphemeralCount() != 1 || restored.LastApplied() != f.tree.LastApplied() {
 		t.Errorf("restored: %d nodes, %d bytes, %d ephemerals at %v", restored.NodeCount(), restored.DataBytes(),
@@ -86,9 +86,7 @@ func TestRestoredTreeBehavesTheSame(t *testing.T) {
 func restore(t testing.TB, stream []byte) *Tree {
 	t.Helper()
 	restored, err := Restore(bytes.NewReader(stream), OneByOne)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return restored
 }
 

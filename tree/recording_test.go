@@ -9,6 +9,8 @@ import (
 	"os"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -22,21 +24,15 @@ func TestRecordTransactions(t *testing.T) {
 		t.Skip("-record is not set")
 	}
 	f, err := os.Create(*record)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r := &recorder{Rand: rand.New(rand.NewPCG(1, 1)), out: gzip.NewWriter(f), tree: New(), z: zxid.New(1, 0), ms: 1e12, paths: []string{"/"}}
 	for range 3000 {
 		r.next()
 	}
 	r.hugeDeletion()
 	r.copyOriginal(t)
-	if err := r.out.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.out.Close())
+	require.NoError(t, f.Close())
 	t.Logf("%d transactions, of which %d failed, left %d znodes", r.z.Counter(), r.failed, r.tree.NodeCount())
 }
 

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -84,9 +86,8 @@ func TestBusyImageNeedsNoMoreMemory(t *testing.T) {
 		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		if _, err := Restore(bytes.NewReader(stream), OneByOne); err != nil {
-			t.Fatal(err)
-		}
+		_, err := Restore(bytes.NewReader(stream), OneByOne)
+		require.NoError(t, err)
 		runtime.ReadMemStats(&after)
 		return after.TotalAlloc - before.TotalAlloc
 	}

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
 )
 
@@ -171,9 +173,7 @@ func TestDecodeMultiResponse(t *testing.T) {
 	b = AppendMultiResult(AppendMultiResult(b, OpCheckNotExists), OpCheckCzxid)
 	b = AppendMultiEnd(AppendMultiError(b, ErrNoNode))
 	var got []MultiResult
-	if err := DecodeMultiResponse(b, func(r *MultiResult) { got = append(got, *r) }); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, DecodeMultiResponse(b, func(r *MultiResult) { got = append(got, *r) }))
 	want := []MultiResult{
 		{Type: OpCreate, Path: []byte("/a")}, {Type: OpSetData, Stat: sampleStat}, {Type: OpDelete},
 		{Type: OpDeleteRecursive, Count: 9},

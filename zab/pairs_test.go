@@ -3,6 +3,8 @@ package zab
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -33,9 +35,7 @@ func TestLeaderAcknowledgesToPairsOnly(t *testing.T) {
 		"weights": {func(s *scriptedServer) {
 			heavy := members(1, 2, 3)
 			heavy[0].Vote.Weight, heavy[1].Vote.Weight, heavy[2].Vote.Weight = 1, 3, 1
-			if err := s.Reconfigure(heavy, 0, 0); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Reconfigure(heavy, 0, 0))
 			s.run()
 			s.acknowledgeFrom(s.Last(), 2, 3)
 		}, 1},

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -90,9 +92,7 @@ func (s *scriptedServer) commitWeights(weights ...uint16) {
 	for i, weight := range weights {
 		weighted[i].Vote.Weight = weight
 	}
-	if err := s.Reconfigure(weighted, 0, 0); err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, s.Reconfigure(weighted, 0, 0))
 	s.run()
 	s.acknowledgeFrom(s.Last(), 2, 3)
 }

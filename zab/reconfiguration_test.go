@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -179,10 +181,9 @@ func TestGuestsAndObserversDoNotCount(t *testing.T) {
 	s := servingLeader(t)
 	s.addGuest(4)
 	s.addGuest(5)
-	if err := s.Reconfigure([]Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}, {ID: 4}}, 0,
-		0); err != nil {
-		t.Fatal(err)
-	}
+	err := s.Reconfigure([]Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}, {ID: 4}}, 0,
+		0)
+	require.NoError(t, err)
 	s.run()
 	s.acknowledgeFrom(s.Last(), 2, 3)
 	before := s.Committed()

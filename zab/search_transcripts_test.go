@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/datadriven"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -30,15 +31,11 @@ func TestSearchTranscripts(t *testing.T) {
 
 func replayTranscript(t *testing.T, d *datadriven.TestData) string {
 	s, err := parseShape(d.CmdArgs)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var moves []move
 	for line := range strings.Lines(d.Input) {
 		m, err := parseMove(line)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		moves = append(moves, m)
 	}
 	trace, err := describeMoves(s, moves)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -199,9 +201,7 @@ func TestFirstTableCountsAsAWhole(t *testing.T) {
 	s := leaderWithEditedTable(t, 1, 2)
 	s.members.committed = configAt{zxid.New(2, 1), &Configuration{Members: threeVoters().Members[:1]}}
 	grown, err := s.nextConfiguration(members(1, 2, 3))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s.members.committed.c = grown
 	if m := s.wanted(); len(m) != 2 {
 		t.Errorf("members %v, but the table has servers 1 and 2", m)

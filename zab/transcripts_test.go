@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/datadriven"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -92,9 +93,7 @@ func (s *transcript) play(d *datadriven.TestData) {
 
 func (s *transcript) number(word string) int {
 	n, err := strconv.Atoi(word)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
 	return n
 }
 

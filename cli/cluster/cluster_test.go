@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
@@ -34,12 +35,8 @@ func configure(t *testing.T, text string, mode os.FileMode) {
 	for _, name := range []string{"ZABKEEPER_SERVERS", "ZABKEEPER_AUTH", "ZABKEEPER_CA", "ZABKEEPER_CERT"} {
 		t.Setenv(name, "")
 	}
-	if err := os.Mkdir(filepath.Join(dir, "zabkeeper"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "zabkeeper", "clusters.toml"), []byte(text), mode); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "zabkeeper"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "zabkeeper", "clusters.toml"), []byte(text), mode))
 }
 
 func find(t *testing.T, line string) (*Cluster, error) {
@@ -47,9 +44,7 @@ func find(t *testing.T, line string) (*Cluster, error) {
 	var f Flags
 	c := &cobra.Command{}
 	f.AddTo(c)
-	if err := c.ParseFlags(strings.Fields(line)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.ParseFlags(strings.Fields(line)))
 	return f.Find(strings.Join(c.Flags().Args(), ""))
 }
 
@@ -129,9 +124,7 @@ func TestDialGivesUp(t *testing.T) {
 		"--server 127.0.0.1:9,127.0.0.1:1": "cannot reach 127.0.0.1:9, 127.0.0.1:1: connection refused",
 	} {
 		c, err := find(t, line)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if _, err = c.Dial(t.Context(), client.Options{}); err == nil || err.Error() != want {
 			t.Errorf("%s: got %v, want %s", line, err, want)
 		}
@@ -144,9 +137,7 @@ func TestAnotherPortIsNotALeaderlessServer(t *testing.T) {
 	configure(t, clusters, 0o600)
 	for answer, want := range map[string]string{"": "serves no clients", "imok": "has no leader"} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer l.Close()
 		go func() {
 			for c, err := l.Accept(); err == nil; c, err = l.Accept() {
@@ -164,9 +155,7 @@ func TestAnotherPortIsNotALeaderlessServer(t *testing.T) {
 			}
 		}()
 		c, err := find(t, l.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		wait := time.Minute
 		if answer != "" { // Dial waits for all of this time
 			wait = 5 * time.Second
@@ -190,15 +179,11 @@ func TestDialLogsIn(t *testing.T) {
 	s := clienttest.New()
 	s.Users(map[string]string{"bob": "pw"})
 	addr, stop, err := s.Listen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer stop()
 	for auth, want := range map[string]string{"sasl:bob:pw": "bob", "digest:anna:secret": "anna"} {
 		c, err := find(t, addr+" --auth "+auth)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		zk, err := c.Dial(t.Context(), client.Options{})
 		if err != nil {
 			t.Errorf("%s: %v", auth, err)
@@ -211,9 +196,7 @@ func TestDialLogsIn(t *testing.T) {
 		_ = zk.Close(t.Context())
 	}
 	c, err := find(t, addr+" --auth sasl:bob:wrong")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, err = c.Dial(t.Context(), client.Options{})
 	if err == nil || !strings.Contains(err.Error(), `refused the login of "bob"`) {
 		t.Errorf("a wrong password: got %v", err)

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 )
 
@@ -40,9 +42,7 @@ func TestOwnServer(t *testing.T) {
 			files["server.toml"] = "data = \"data\"\n" + c.settings
 		}
 		for name, text := range files {
-			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 		}
 		var listening []netip.Addr
 		for _, a := range strings.Fields(c.listening) {
@@ -58,17 +58,13 @@ func TestOwnServer(t *testing.T) {
 func TestOwnServerWithCertificateForLocalhost(t *testing.T) {
 	dir := t.TempDir()
 	request := certificates.Request{File: "server.pem", Name: "server", Hosts: []string{"192.0.2.1", "localhost"}}
-	if err := certificates.Make(dir, time.Hour, []certificates.Request{request}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{request}))
 	for name, text := range map[string]string{
 		"nodes.txt": "1 192.0.2.1 7101 7201 2181\n",
 		"server.toml": "id = 1\nnodes = \"nodes.txt\"\ndata = \"data\"\nclient_address = \":2181\"\n" +
 			"[tls]\nrequired = true\ncertificate = \"server.pem\"\ntrusted = \"ca.pem\"\n",
 	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	for _, listening := range [][]netip.Addr{{netip.IPv6Unspecified()}, nil} {
 		got := chooseOwnServer(filepath.Join(dir, "server.toml"), listening)

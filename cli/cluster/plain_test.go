@@ -5,15 +5,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 )
 
 func TestDropInheritedTLS(t *testing.T) {
 	dir := t.TempDir()
-	if err := certificates.Make(dir, time.Hour, nil); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, certificates.Make(dir, time.Hour, nil))
 	ca := filepath.Join(dir, "ca.pem")
 	t.Setenv("ZABKEEPER_CA", ca)
 	t.Setenv("ZABKEEPER_AUTH", "digest:anna:secret")
@@ -21,14 +21,11 @@ func TestDropInheritedTLS(t *testing.T) {
 	defer func() { client.DefaultDialer = before }()
 	for _, flag := range []string{"", ca} {
 		f := &Flags{ca: flag}
-		if _, err := f.Find("a:1"); err != nil {
-			t.Fatal(err)
-		}
+		_, err := f.Find("a:1")
+		require.NoError(t, err)
 		dropped := f.DropInheritedTLS()
 		c, err := f.Find("a:1")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		want := flag != ""
 		if dropped == want || f.Encrypted() != want || c.LogsIn() != want {
 			t.Errorf("with --ca %q: dropped %v, encrypted %v, logs in %v", flag, dropped, f.Encrypted(), c.LogsIn())

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -17,9 +19,7 @@ func TestLeadAcceptsOnlyItsEnsemble(t *testing.T) {
 		{near, "127.0.0.1", true}, {near, "203.0.113.1", false},
 	} {
 		ensemble, err := wire.ParseEnsemble(c.ensemble)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		l := ensembleOnly{ensemble: ensemble, extra: []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")}}
 		if got := l.isAllowed(netip.MustParseAddr(c.from)); got != c.want {
 			t.Errorf("%+v: got %v", c, got)

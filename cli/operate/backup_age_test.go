@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 )
@@ -23,18 +25,13 @@ func TestSlowListingDoesNotAgeABackup(t *testing.T) {
 	data := directoryWithout(t)
 	synctest.Test(t, func(t *testing.T) {
 		state, err := backup.Read(t.Context(), data, time.Time{}, func(string) {})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		state.Confirmed = time.Now()
 		folder, err := backup.Open(dir, func(string) {})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer folder.Close()
-		if _, err := folder.Add(t.Context(), state); err != nil {
-			t.Fatal(err)
-		}
+		_, err = folder.Add(t.Context(), state)
+		require.NoError(t, err)
 		list := func(out io.Writer) error {
 			env := &cluster.Environment{}
 			env.Stdout = out

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -23,9 +25,7 @@ import (
 func directoryWithout(t *testing.T, files ...string) string {
 	dir := t.TempDir()
 	d, _, _, _, err := disk.Open(disk.Options{FS: vfs.OS{}, Dir: dir, Server: 1, Incarnation: [16]byte{1}, SegmentBytes: 4096})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	body := (&wire.CreateRequest{Path: []byte("/app"), ACL: wire.NewACLs(wire.WorldAnyone(31))}).Append(nil)
 	txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, TimeMs: 1000, Body: body})
 	write := record.View(record.Append(nil, 0, zxid.New(1, 0), record.Transaction, txn))
@@ -35,9 +35,7 @@ func directoryWithout(t *testing.T, files ...string) string {
 	for _, file := range files {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, file)))
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return dir
 }
 

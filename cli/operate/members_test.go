@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -67,9 +70,7 @@ func (w *twoLines) Write(b []byte) (int, error) {
 func TestAddSaysWhyItWaits(t *testing.T) {
 	const why = "hello refused by server 2"
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
@@ -91,9 +92,7 @@ func TestAddSaysWhyItWaits(t *testing.T) {
 func TestWaitOutlastsARestartOfTheNewServer(t *testing.T) {
 	t.Parallel()
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	go func() {
 		restarts := true
@@ -107,7 +106,6 @@ func TestWaitOutlastsARestartOfTheNewServer(t *testing.T) {
 		}
 	}()
 	env := &cluster.Environment{Streams: console.Streams{Stderr: io.Discard}}
-	if _, err := new(memberFlags).awaitUpToDate(t.Context(), env, l.Addr().String(), 4); err != nil {
-		t.Error(err)
-	}
+	_, err = new(memberFlags).awaitUpToDate(t.Context(), env, l.Addr().String(), 4)
+	assert.NoError(t, err)
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
@@ -22,9 +24,7 @@ import (
 // TestClientPortsOnLoopback: with ;127.0.0.1:12181 in each server line, that address says nothing about the other members.
 func TestClientPortsOnLoopback(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
 	self := wire.ServerStatus{Number: 1, Mode: "follower", Leader: 2, Members: []string{
 		"server.1=a:2888:3888:participant;127.0.0.1:12181", "server.2=b:2888:3888:participant;127.0.0.1:12181"}}
@@ -50,13 +50,9 @@ func TestClientPortsOnLoopback(t *testing.T) {
 // A standalone server may listen where the machine's settings expect a member.
 func TestStatusKeepsAnotherServerApartFromTheTable(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "nodes.txt")
-	if err := os.WriteFile(file, []byte("1 127.0.0.1 7101 7201 2181\n2 127.0.0.1 7102 7202 2182\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte("1 127.0.0.1 7101 7201 2181\n2 127.0.0.1 7102 7202 2182\n"), 0o600))
 	table, err := config.LoadTable(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	asker := remote.Asker{Timeout: time.Minute, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, io.EOF }}
 	own := diagnosis.Server{Number: 1, Address: "localhost:2181", Role: role.Standalone, Self: &diagnosis.Self{}}
 	if servers := withOthers(t.Context(), asker, []diagnosis.Server{own}, table); len(servers) != 1 {
@@ -67,9 +63,7 @@ func TestStatusKeepsAnotherServerApartFromTheTable(t *testing.T) {
 // A server whose event loop stands still answers srvr, and not self.
 func TestLocalFailsForStalledServer(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
 	go func() {
 		first := true

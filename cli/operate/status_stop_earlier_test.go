@@ -3,6 +3,8 @@ package operate
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -16,9 +18,7 @@ func TestMarginForEarlierCountsVotes(t *testing.T) {
 		"group.1=1:2\ngroup.2=3\n\n": {false, false, false, true},
 	} {
 		votes, err := parseVotes(config)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for i, v := range marginForOldLeader(leader, votes, nil).Servers {
 			if v.MayStop != want[i] {
 				t.Errorf("%q: got %+v", config, v)

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
@@ -67,16 +69,12 @@ func TestWatchPrintsJSONAfterEachChange(t *testing.T) {
 	for _, observations := range [][]diagnosis.Observation{nil, nil, {{Code: diagnosis.DiskFull, Evidence: "full"}}, nil} {
 		w.servers[1].Self.Observations = observations
 		w.verdict = diagnosis.Diagnose(w.servers)
-		if err := w.show(w.findChanges()); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, w.show(w.findChanges()))
 	}
 	var levels []diagnosis.Severity
 	for line := range strings.Lines(out.String()) {
 		var state struct{ Verdict diagnosis.Verdict }
-		if err := json.Unmarshal([]byte(line), &state); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, json.Unmarshal([]byte(line), &state))
 		levels = append(levels, state.Verdict.Level)
 	}
 	if fmt.Sprint(levels) != "[ok critical ok]" || !strings.Contains(out.String(), "server 2: healthy again") {

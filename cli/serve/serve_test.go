@@ -4,15 +4,15 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestFlagsForJoiningApplyToTheSetting(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "server.toml")
 	for settings, accepted := range map[string]bool{`join = "a:2181"`: true, "": false} {
-		if err := os.WriteFile(file, []byte(settings), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(settings), 0o600))
 		for _, f := range []Flags{{Host: "b"}, {Ports: []int{1, 2, 3}}, {TokenFile: "token"}, {Priority: 1}} {
 			f.Settings, f.Data = file, filepath.Join(dir, "data")
 			if err := checkJoinFlags(&f); (err == nil) != accepted {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
 )
 
@@ -44,12 +46,8 @@ func TestScriptsForANamedFile(t *testing.T) {
 			"own/zoo.cfg":     "clientPort=2181\ndataDir=" + dir + "\n" + test.zoocfg,
 		} {
 			file := filepath.Join(dir, name)
-			if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(file, []byte(text), 0o700); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o700))
+			require.NoError(t, os.WriteFile(file, []byte(text), 0o700))
 		}
 		t.Setenv("ZOOCFGDIR", "")
 		inv := &invocation{installation: zkscripts.Installation{Bin: filepath.Join(dir, "bin")}, file: filepath.Join(dir, "own/zoo.cfg")}

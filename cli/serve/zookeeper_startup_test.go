@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
@@ -44,9 +46,7 @@ func install(t *testing.T, lastRun string, files map[string]string) (home string
 		for name, text := range m {
 			file := filepath.Join(home, name)
 			text = strings.ReplaceAll(text, "HOME", home)
-			if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(text), 0o644)))
 		}
 	}
 	return home
@@ -132,9 +132,7 @@ func TestLogDirectory(t *testing.T) {
 		home := install(t, "0.5.0", map[string]string{"conf/java.env": own, "bin/zkEnv.sh": usualZkEnv + "ZOO_LOG_DIR=${ZOO_LOG_DIR:-HOME/logs}"})
 		inv := linkIn(home, "start")
 		s, err := inv.startup(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		script := &serverScript{env: &cluster.Environment{}, invocation: inv, startup: s}
 		if got := script.logDirectory(home + "/data"); got != filepath.Join(home, want) {
 			t.Errorf("%q: got %s, want %s", own, got, want)
@@ -185,9 +183,7 @@ func TestSecondServerByZooCfg(t *testing.T) {
 	if s, err := inv.startup(t.Context()); describe(s.flags(), err) != "open in other" {
 		t.Errorf("with the file on the command line: got %s, %v", s.zoocfg, err)
 	}
-	if err := os.WriteFile(home+"/data/lock", []byte(strconv.Itoa(os.Getpid())), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(home+"/data/lock", []byte(strconv.Itoa(os.Getpid())), 0o600))
 	if s, err := linkIn(home, "start").startup(t.Context()); describe(s.flags(), err) != "open in other" {
 		t.Errorf("while the first server runs: got %s, %v", s.zoocfg, err)
 	}
@@ -215,9 +211,7 @@ func TestLinkRunsOnlyWhatZooKeeperWould(t *testing.T) {
 // TestCheckRunsNothingThatOthersCanChange: the check only guesses the installation, which is /tmp for /tmp/conf/zoo.cfg.
 func TestCheckRunsNothingThatOthersCanChange(t *testing.T) {
 	home := install(t, "", map[string]string{"bin/zkEnv.sh": usualZkEnv + ": >HOME/ran"})
-	if err := os.Chmod(home+"/bin", 0o777); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Chmod(home+"/bin", 0o777))
 	_, warnings, err := checkedLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard)
 	if err != nil || exists(home+"/ran") || !strings.Contains(warnings.Error(), "another user") {
 		t.Errorf("ran %t, with the warnings %v: %v", exists(home+"/ran"), warnings, err)
@@ -245,9 +239,7 @@ func TestCheckAsRootRunsNothingOfOtherUsers(t *testing.T) {
 	for _, foreign := range []string{"", "conf", "conf/java.env", "bin/zkEnv.sh", "site/included", "data"} {
 		home := install(t, "0.6.0", map[string]string{"bin/zkEnv.sh": usualZkEnv, "conf/java.env": ". HOME/site/included", "site/included": ": >HOME/ran"})
 		if foreign != "" {
-			if err := os.Chown(filepath.Join(home, foreign), 1000, 1000); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.Chown(filepath.Join(home, foreign), 1000, 1000))
 		}
 		_, warnings, _ := checkedLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard)
 		if ran := exists(home + "/ran"); ran != (foreign == "") || ran == strings.Contains(warnings.Error(), "another user") {

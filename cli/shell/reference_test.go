@@ -4,13 +4,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestReferenceListsEveryCommand(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/shell.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, c := range commands() {
 		usage := strings.TrimSpace(c.name + " " + c.args)
 		row := "| `" + strings.ReplaceAll(usage, "|", `\|`) + "` | " + c.short + " |\n"

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/term"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
@@ -22,9 +23,7 @@ func newServer(t *testing.T) (*clienttest.Server, string) {
 	t.Helper()
 	s := clienttest.New()
 	addr, stop, err := s.Listen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(stop)
 	return s, addr
 }
@@ -36,9 +35,8 @@ func newInteractive(t *testing.T, addr string) (*shell, *bytes.Buffer) {
 	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: screen, Stderr: screen}, Cluster: &cluster.Flags{}})
 	sh.timeout, sh.sessionTimeout, sh.format = 5*time.Second, 5*time.Second, console.Text
 	var err error
-	if sh.cluster, err = sh.flags.Find(addr); err != nil {
-		t.Fatal(err)
-	}
+	sh.cluster, err = sh.flags.Find(addr)
+	require.NoError(t, err)
 	return sh, screen
 }
 
@@ -102,14 +100,11 @@ func TestFlagsAreCompleted(t *testing.T) {
 func TestDataCannotControlTheTerminal(t *testing.T) {
 	_, addr := newServer(t)
 	c, err := client.Dial(t.Context(), client.Options{Servers: []string{addr}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close(t.Context())
 	const data = "first\n\tsecond\x1b]0;title\x07\x9b2J"
-	if _, err := c.Create(t.Context(), "/x", []byte(data), client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = c.Create(t.Context(), "/x", []byte(data), client.CreateOptions{})
+	require.NoError(t, err)
 	const want = "first\r\n\tsecond\uFFFD]0;title\uFFFD\uFFFD2J\r\n"
 	if screen := typeInto(t, addr, "get /x\r"); !strings.Contains(screen, want) {
 		t.Errorf("got %q, want %q in it", screen, want)

@@ -15,6 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
@@ -70,9 +73,7 @@ type writer struct {
 func (w *writer) dial() {
 	w.t.Helper()
 	c, err := client.Dial(w.t.Context(), client.Options{Servers: []string{w.addr}, Dialer: new(net.Dialer).DialContext})
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	require.NoError(w.t, err)
 	w.c = c
 }
 
@@ -106,9 +107,7 @@ func (w *writer) step(i int) {
 	case err == nil && w.random.IntN(6) == 0:
 		err = w.c.Delete(w.t.Context(), path, client.AnyVersion)
 	}
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	require.NoError(w.t, err)
 }
 
 // state is the state of a node according to watch.
@@ -128,9 +127,8 @@ func TestWatchLosesAndRepeatsNothing(t *testing.T) {
 		s, addr := newServer(t)
 		w := &writer{t: t, addr: addr, random: rand.New(rand.NewPCG(seed, 1))}
 		w.dial()
-		if _, err := w.c.Create(t.Context(), "/w", nil, client.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := w.c.Create(t.Context(), "/w", nil, client.CreateOptions{})
+		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		shown, ended := startWatch(ctx, t, addr)
 		nodes, lastZxids := map[string]state{}, map[string]int64{}
@@ -151,17 +149,14 @@ func TestWatchLosesAndRepeatsNothing(t *testing.T) {
 			}
 			w.steps(30)
 			mark := fmt.Sprintf("/w/mark%d", round)
-			if _, err := w.c.Create(t.Context(), mark, nil, client.CreateOptions{}); err != nil {
-				t.Fatal(err)
-			}
+			_, err := w.c.Create(t.Context(), mark, nil, client.CreateOptions{})
+			require.NoError(t, err)
 			replay(t, shown, nodes, lastZxids, mark)
 			w.compare(fmt.Sprintf("seed %d, round %d", seed, round), nodes)
 		}
 		cancel()
 		go func() { _, _ = io.Copy(io.Discard, shown) }() // so that watch is not stuck in a write
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-ended)
 		_ = w.c.Close(t.Context())
 	}
 }
@@ -177,14 +172,11 @@ func TestWatchShowsEveryDeletion(t *testing.T) {
 	w := &writer{t: t, addr: addr}
 	w.dial()
 	create := func(path string) {
-		if _, err := w.c.Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
-			t.Error(err)
-		}
+		_, err := w.c.Create(t.Context(), path, nil, client.CreateOptions{})
+		assert.NoError(t, err)
 	}
 	remove := func(path string) {
-		if err := w.c.Delete(t.Context(), path, client.AnyVersion); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, w.c.Delete(t.Context(), path, client.AnyVersion))
 	}
 	create("/w")
 	create("/w/0")
@@ -212,9 +204,7 @@ func TestWatchShowsEveryDeletion(t *testing.T) {
 	replay(t, shown, nodes, lastZxids, "/w/mark")
 	w.compare("after the connection was lost", nodes)
 	cancel()
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, <-ended)
 }
 
 func startWatch(ctx context.Context, t *testing.T, addr string) (*bufio.Reader, chan error) {
@@ -222,12 +212,9 @@ func startWatch(ctx context.Context, t *testing.T, addr string) (*bufio.Reader, 
 	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: out, Stderr: io.Discard}, Cluster: &cluster.Flags{}})
 	sh.timeout, sh.sessionTimeout, sh.format, sh.bare = 10*time.Second, 10*time.Second, console.JSON, true
 	var err error
-	if sh.cluster, err = sh.flags.Find(addr); err != nil {
-		t.Fatal(err)
-	}
-	if err := sh.connect(ctx); err != nil {
-		t.Fatal(err)
-	}
+	sh.cluster, err = sh.flags.Find(addr)
+	require.NoError(t, err)
+	require.NoError(t, sh.connect(ctx))
 	ended := make(chan error, 1)
 	go func() {
 		defer sh.disconnect()
@@ -251,9 +238,7 @@ func replay(t *testing.T, shown *bufio.Reader, nodes map[string]state, lastZxids
 		if err == nil {
 			err = json.Unmarshal(line, &c)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		was, exists := nodes[c.Path]
 		if zxid, err := strconv.ParseInt(c.Zxid, 0, 64); err == nil {
 			if zxid <= lastZxids[c.Path] {

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/embedded"
@@ -16,9 +18,8 @@ func TestCacheNeverGoesBack(t *testing.T) {
 	writer := dialRenewing(t, o)
 	paths := []string{"/app/a", "/app/b"}
 	for _, path := range paths {
-		if _, err := writer.Create(t.Context(), path, nil, client.CreateOptions{Parents: true}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := writer.Create(t.Context(), path, nil, client.CreateOptions{Parents: true})
+		require.NoError(t, err)
 	}
 	ctx, stop := context.WithTimeout(t.Context(), waitTimeout)
 	var writers sync.WaitGroup

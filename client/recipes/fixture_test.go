@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
@@ -29,7 +31,7 @@ func withFixture(t *testing.T, body func(w *fixture)) {
 func (w *fixture) dial() *client.Client {
 	w.Helper()
 	c, err := client.Dial(w.Context(), client.Options{Servers: []string{"a:1"}, Dialer: w.server.Dial})
-	w.must(err)
+	require.NoError(w, err)
 	return c
 }
 
@@ -39,17 +41,10 @@ func (w *fixture) close(clients ...*client.Client) {
 	}
 }
 
-func (w *fixture) must(err error) {
-	w.Helper()
-	if err != nil {
-		w.Fatal(err)
-	}
-}
-
 func (w *fixture) names(c *client.Client, path string) []string {
 	w.Helper()
 	names, err := c.Children(w.Context(), path)
-	w.must(err)
+	require.NoError(w, err)
 	return names
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 )
@@ -46,9 +48,7 @@ func testFollow(t *testing.T, c *client.Client) {
 		{set(`{"workers": 3}`), 3, nil},
 		{func() error { return c.Delete(ctx, "/app", client.AnyVersion) }, 0, client.ErrNoNode},
 	} {
-		if err := step.change(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, step.change())
 		if a := <-got; a.Workers != step.workers || !errors.Is(a.err, step.err) {
 			t.Errorf("got %v, want %d, %v", a, step.workers, step.err)
 		}

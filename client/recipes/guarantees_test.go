@@ -7,6 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
@@ -18,15 +21,13 @@ func TestOneReleaseWakesOneContender(t *testing.T) {
 	withFixture(t, func(w *fixture) {
 		var clients []*client.Client
 		held, err := recipes.NewLock(w.dialInto(&clients), "/lock", recipes.LockOptions{}).Acquire(w.Context())
-		w.must(err)
+		require.NoError(w, err)
 		next := make(chan *recipes.Held, 5)
 		for range cap(next) {
 			c := w.dialInto(&clients)
 			go func() {
 				held, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.Context())
-				if err != nil {
-					w.Error(err)
-				}
+				assert.NoError(w, err)
 				next <- held
 			}()
 			synctest.Wait()
@@ -39,14 +40,14 @@ func TestOneReleaseWakesOneContender(t *testing.T) {
 				}
 				return clienttest.Answer
 			})
-			w.must(held.Release(w.Context()))
+			require.NoError(w, held.Release(w.Context()))
 			synctest.Wait()
 			if w.server.Decide(nil); lists != 1 {
 				t.Errorf("the queue was listed %d times after a release, want once", lists)
 			}
 			held = <-next
 		}
-		w.must(held.Release(w.Context()))
+		require.NoError(w, held.Release(w.Context()))
 		w.close(clients...)
 	})
 }
@@ -57,7 +58,7 @@ func TestReleaseRemovesALateZnode(t *testing.T) {
 	withFixture(t, func(w *fixture) {
 		c, other := w.dial(), w.dial()
 		_, err := c.Create(w.Context(), "/lock", nil, client.CreateOptions{})
-		w.must(err)
+		require.NoError(w, err)
 		lost := false
 		w.server.Decide(func(r clienttest.Request) clienttest.Action {
 			if r.Op == wire.OpCreate2 && !lost {
@@ -67,11 +68,11 @@ func TestReleaseRemovesALateZnode(t *testing.T) {
 			return clienttest.Answer
 		})
 		held, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.Context())
-		w.must(err)
+		require.NoError(w, err)
 		prefix := held.Path()[:len(held.Path())-len("0000000000")]
 		_, err = other.Create(w.Context(), prefix, nil, client.CreateOptions{Mode: client.ModePersistentSequential})
-		w.must(err)
-		w.must(held.Release(w.Context()))
+		require.NoError(w, err)
+		require.NoError(w, held.Release(w.Context()))
 		if names := w.names(c, "/lock"); !lost || len(names) != 0 {
 			t.Errorf("answer lost: %v; got %v after the release, want nothing", lost, names)
 		}
@@ -87,9 +88,7 @@ func TestAcquireChecksItsZnodeLast(t *testing.T) {
 		w.server.Decide(func(r clienttest.Request) clienttest.Action {
 			if r.Op == wire.OpGetData && strings.Contains(r.Path, "__lock__") && !deleted {
 				deleted = true
-				if err := other.Delete(w.Context(), r.Path, client.AnyVersion); err != nil {
-					w.Error(err)
-				}
+				assert.NoError(w, other.Delete(w.Context(), r.Path, client.AnyVersion))
 			}
 			return clienttest.Answer
 		})
@@ -107,7 +106,7 @@ func TestSessionTimeoutCountsFromTheRequest(t *testing.T) {
 	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		held, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.Context())
-		w.must(err)
+		require.NoError(w, err)
 		time.Sleep(c.SessionTimeout())
 		synctest.Wait()
 		var asked time.Time

@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/embedded"
@@ -20,17 +23,17 @@ import (
 var joinRecipe = map[string]func(w *fixture, c *client.Client, path string) (leave func(context.Context) error){
 	"lock": func(w *fixture, c *client.Client, path string) func(context.Context) error {
 		held, err := recipes.NewLock(c, path, recipes.LockOptions{}).Acquire(w.Context())
-		w.must(err)
+		require.NoError(w, err)
 		return held.Release
 	},
 	"semaphore": func(w *fixture, c *client.Client, path string) func(context.Context) error {
 		held, err := recipes.NewSemaphore(c, path, 2, recipes.LockOptions{}).Acquire(w.Context())
-		w.must(err)
+		require.NoError(w, err)
 		return held.Release
 	},
 	"group": func(w *fixture, c *client.Client, path string) func(context.Context) error {
 		g := recipes.NewGroup(c, path, "")
-		w.must(g.Join(w.Context()))
+		require.NoError(w, g.Join(w.Context()))
 		return g.Leave
 	},
 }
@@ -44,7 +47,7 @@ func TestIdlePathsDoNotAccumulate(t *testing.T) {
 						c := w.dial()
 						leave := join(w, c, fmt.Sprintf(form, i))
 						if !crash {
-							w.must(leave(w.Context()))
+							require.NoError(w, leave(w.Context()))
 						}
 						w.close(c)
 					}
@@ -71,7 +74,7 @@ func TestBurstOfLocksLeavesNoIdlePaths(t *testing.T) {
 			w.Fatalf("%d of %d held locks exist", len(held), len(leaves))
 		}
 		for _, leave := range leaves {
-			w.must(leave(w.Context()))
+			require.NoError(w, leave(w.Context()))
 		}
 		if left := w.names(c, "/top"); len(left) > len(leaves)/2 {
 			w.Errorf("%d paths are left", len(left))
@@ -100,31 +103,31 @@ func TestRecipesKeepZnodesThatAProgramUses(t *testing.T) {
 		"child": func(path string) error { return create(path+"/result", client.ModePersistent) },
 	}
 	var kept []string
-	w.must(create("/top", client.ModePersistent))
+	require.NoError(w, create("/top", client.ModePersistent))
 	for name, join := range joinRecipe {
 		for what, store := range stores {
 			for i, where := range []string{"", "/lock"} {
 				top := fmt.Sprintf("/top/%s-%s-%d", name, what, i)
 				leave := join(w, c, top+"/lock")
-				w.must(store(top + where))
-				w.must(leave(ctx))
+				require.NoError(w, store(top+where))
+				require.NoError(w, leave(ctx))
 				kept = append(kept, top+where)
 			}
 		}
 		own, chroot := "/top/own-"+name, "/top/chroot-"+name
-		w.must(create(own, client.ModePersistent))
-		w.must(join(w, c, own)(ctx))
-		w.must(join(w, dialRenewing(t, client.Options{Servers: servers, Chroot: chroot}), "/lock")(ctx))
+		require.NoError(w, create(own, client.ModePersistent))
+		require.NoError(w, join(w, c, own)(ctx))
+		require.NoError(w, join(w, dialRenewing(t, client.Options{Servers: servers, Chroot: chroot}), "/lock")(ctx))
 		kept = append(kept, own, chroot)
 	}
-	w.must(create("/container", client.ModeContainer))
-	w.must(create("/container/child", client.ModePersistent))
-	w.must(c.Delete(ctx, "/container/child", 0))
-	w.must(joinRecipe["lock"](w, c, "/top/idle")(ctx))
+	require.NoError(w, create("/container", client.ModeContainer))
+	require.NoError(w, create("/container/child", client.ModePersistent))
+	require.NoError(w, c.Delete(ctx, "/container/child", 0))
+	require.NoError(w, joinRecipe["lock"](w, c, "/top/idle")(ctx))
 	next := 0
 	eventually(t, "the container and the idle path are deleted", func() bool {
 		next++
-		w.must(joinRecipe["lock"](w, c, fmt.Sprint("/top/new-", next))(ctx))
+		require.NoError(w, joinRecipe["lock"](w, c, fmt.Sprint("/top/new-", next))(ctx))
 		return !slices.Contains(w.names(c, "/"), "container") && !slices.Contains(w.names(c, "/top"), "idle")
 	})
 	for _, path := range kept {
@@ -139,18 +142,18 @@ func TestCopiesOfTheMarkStay(t *testing.T) {
 	withFixture(t, func(w *fixture) {
 		c, ctx := w.dial(), w.Context()
 		defer w.close(c)
-		w.must(joinRecipe["lock"](w, c, "/top/idle")(ctx))
+		require.NoError(w, joinRecipe["lock"](w, c, "/top/idle")(ctx))
 		mark, _, err := c.GetACL(ctx, "/top")
-		w.must(err)
+		require.NoError(w, err)
 		copies := map[string]string{"empty": "", "counter": "4711", "locked": "4711"}
 		for name, data := range copies {
 			_, err := c.Create(ctx, "/top/"+name, []byte(data), client.CreateOptions{ACL: mark})
-			w.must(err)
+			require.NoError(w, err)
 		}
-		w.must(joinRecipe["lock"](w, c, "/top/counter/lock")(ctx))
-		w.must(joinRecipe["lock"](w, c, "/top/locked")(ctx))
+		require.NoError(w, joinRecipe["lock"](w, c, "/top/counter/lock")(ctx))
+		require.NoError(w, joinRecipe["lock"](w, c, "/top/locked")(ctx))
 		for i := range 30 {
-			w.must(joinRecipe["lock"](w, c, fmt.Sprint("/top/new-", i))(ctx))
+			require.NoError(w, joinRecipe["lock"](w, c, fmt.Sprint("/top/new-", i))(ctx))
 		}
 		left := w.names(c, "/top")
 		if slices.Contains(left, "idle") {
@@ -169,7 +172,7 @@ func TestUnusedSemaphoreAcceptsAnotherLeaseCount(t *testing.T) {
 	c := dialRenewing(t, client.Options{Servers: []string{embedded.Start(t)}})
 	three := recipes.NewSemaphore(c, "/s", 3, recipes.LockOptions{})
 	recipes.KeepNumbersFor(t, time.Hour)
-	w.must(joinRecipe["semaphore"](w, c, "/s")(t.Context()))
+	require.NoError(w, joinRecipe["semaphore"](w, c, "/s")(t.Context()))
 	if _, err := three.Acquire(t.Context()); !errors.Is(err, recipes.ErrLeases) {
 		t.Errorf("a new semaphore: got %v", err)
 	}
@@ -178,10 +181,10 @@ func TestUnusedSemaphoreAcceptsAnotherLeaseCount(t *testing.T) {
 	if _, err := three.Acquire(t.Context()); !errors.Is(err, recipes.ErrLeases) {
 		t.Errorf("beside a holder: got %v", err)
 	}
-	w.must(leave(t.Context()))
+	require.NoError(w, leave(t.Context()))
 	held, err := three.Acquire(t.Context())
-	w.must(err)
-	w.must(held.Release(t.Context()))
+	require.NoError(w, err)
+	require.NoError(w, held.Release(t.Context()))
 }
 
 // beforeMulti is a connection that calls a function before it sends a multi.
@@ -202,18 +205,17 @@ func TestDataThatArrivesDuringTheDeletionStays(t *testing.T) {
 	withFixture(t, func(w *fixture) {
 		program := w.dial()
 		defer w.close(program)
-		w.must(joinRecipe["lock"](w, program, "/l")(w.Context()))
+		require.NoError(w, joinRecipe["lock"](w, program, "/l")(w.Context()))
 		store := func() {
-			if _, err := program.Set(w.Context(), "/l", []byte("mine"), 0); err != nil {
-				w.Error(err)
-			}
+			_, err := program.Set(w.Context(), "/l", []byte("mine"), 0)
+			assert.NoError(w, err)
 		}
 		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := w.server.Dial(ctx, network, address)
 			return beforeMulti{conn, store}, err
 		}
 		cleaner, err := client.Dial(w.Context(), client.Options{Servers: []string{"a:1"}, Dialer: dial})
-		w.must(err)
+		require.NoError(w, err)
 		defer w.close(cleaner)
 
 		deleted := recipes.DeleteIfIdle(w.Context(), cleaner, "/l")

@@ -10,6 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
@@ -26,7 +29,7 @@ func TestLockIsFairAndItsTokensGrow(t *testing.T) {
 		var all sync.WaitGroup
 		first, err := recipes.NewLock(w.dialInto(&clients), "/a/lock", recipes.LockOptions{Identifier: "0"}).
 			Acquire(w.Context())
-		w.must(err)
+		require.NoError(w, err)
 		for i := range participants {
 			c := w.dialInto(&clients)
 			all.Go(func() {
@@ -38,16 +41,14 @@ func TestLockIsFairAndItsTokensGrow(t *testing.T) {
 				mu.Lock()
 				order, tokens = append(order, i), append(tokens, held.Token())
 				mu.Unlock()
-				if err := held.Release(w.Context()); err != nil {
-					w.Error(err)
-				}
+				assert.NoError(w, held.Release(w.Context()))
 			})
 			synctest.Wait()
 		}
 		if len(order) != 0 {
 			t.Errorf("got holders %v while the first still holds the lock", order)
 		}
-		w.must(first.Release(w.Context()))
+		require.NoError(w, first.Release(w.Context()))
 		all.Wait()
 		if want := []int{0, 1, 2, 3, 4}; !slices.Equal(order, want) {
 			t.Errorf("got order %v, want %v", order, want)
@@ -91,7 +92,7 @@ func TestLockAfterALostAnswer(t *testing.T) {
 		withFixture(t, func(w *fixture) {
 			c := w.dial()
 			_, err := c.Create(w.Context(), "/lock", nil, client.CreateOptions{})
-			w.must(err)
+			require.NoError(w, err)
 			lost, synced := 0, true
 			w.server.Decide(func(r clienttest.Request) clienttest.Action {
 				switch {
@@ -108,7 +109,7 @@ func TestLockAfterALostAnswer(t *testing.T) {
 				return clienttest.Answer
 			})
 			held, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.timeout(time.Minute))
-			w.must(err)
+			require.NoError(w, err)
 			if names := w.names(c, "/lock"); len(names) != 1 || !strings.HasSuffix(held.Path(), names[0]) {
 				t.Errorf("action %d: got znodes %v, want only %s", action, names, held.Path())
 			}
@@ -116,7 +117,7 @@ func TestLockAfterALostAnswer(t *testing.T) {
 			if err != nil || stat.Czxid != held.Token() {
 				t.Errorf("got token %d, want czxid %d (%v)", held.Token(), stat.Czxid, err)
 			}
-			w.must(held.Release(w.Context()))
+			require.NoError(w, held.Release(w.Context()))
 			if names := w.names(c, "/lock"); len(names) != 0 {
 				t.Errorf("got %v after the release, want nothing", names)
 			}
@@ -132,7 +133,7 @@ func TestTryAndTimeout(t *testing.T) {
 	withFixture(t, func(w *fixture) {
 		a, b := w.dial(), w.dial()
 		held, err := recipes.NewLock(a, "/lock", recipes.LockOptions{}).TryAcquire(w.Context())
-		w.must(err)
+		require.NoError(w, err)
 		var positions []int
 		other := recipes.NewLock(b, "/lock", recipes.LockOptions{Identifier: "b", Waiting: func(n int) {
 			positions = append(positions, n)
@@ -149,7 +150,7 @@ func TestTryAndTimeout(t *testing.T) {
 		if names := w.names(a, "/lock"); len(names) != 1 {
 			t.Errorf("got %v, want only the holder: a contender that gives up must leave the queue", names)
 		}
-		w.must(held.Release(w.Context()))
+		require.NoError(w, held.Release(w.Context()))
 		w.close(a, b)
 	})
 }
@@ -161,7 +162,7 @@ func TestLostLock(t *testing.T) {
 		want        error
 	}{
 		{"deleted", func(w *fixture, c *client.Client, h *recipes.Held) {
-			w.must(c.Delete(w.Context(), h.Path(), client.AnyVersion))
+			require.NoError(w, c.Delete(w.Context(), h.Path(), client.AnyVersion))
 		}, recipes.ErrLost},
 		{"expired", func(w *fixture, _ *client.Client, _ *recipes.Held) { w.server.Expire() }, client.ErrSessionExpired},
 		{"silent", func(w *fixture, _ *client.Client, _ *recipes.Held) {
@@ -174,7 +175,7 @@ func TestLostLock(t *testing.T) {
 			withFixture(t, func(w *fixture) {
 				c := w.dial()
 				held, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.Context())
-				w.must(err)
+				require.NoError(w, err)
 				time.Sleep(3 * c.SessionTimeout()) // fake time; an idle holder keeps its lock
 				synctest.Wait()
 				select {
@@ -203,9 +204,9 @@ func TestReadersAndWriters(t *testing.T) {
 		c := w.dial()
 		lock := recipes.NewRWLock(c, "/rw", recipes.LockOptions{})
 		r1, err := lock.Read().TryAcquire(w.Context())
-		w.must(err)
+		require.NoError(w, err)
 		r2, err := lock.Read().TryAcquire(w.Context())
-		w.must(err)
+		require.NoError(w, err)
 		got := make(chan string, 3)
 		start := func(name string, side *recipes.Lock) {
 			go func() {
@@ -225,12 +226,12 @@ func TestReadersAndWriters(t *testing.T) {
 		if len(got) != 0 {
 			t.Fatalf("got %s while two readers hold the lock", <-got)
 		}
-		w.must(r1.Release(w.Context()))
+		require.NoError(w, r1.Release(w.Context()))
 		synctest.Wait()
 		if len(got) != 0 {
 			t.Fatalf("got %s while one reader holds the lock", <-got)
 		}
-		w.must(r2.Release(w.Context()))
+		require.NoError(w, r2.Release(w.Context()))
 		if first, second := <-got, <-got; first != "writer" || second != "reader" {
 			t.Errorf("got %s and %s, want the writer, then the reader", first, second)
 		}
@@ -244,9 +245,9 @@ func TestSemaphore(t *testing.T) {
 		c := w.dial()
 		semaphore := recipes.NewSemaphore(c, "/s", 2, recipes.LockOptions{Identifier: "x"})
 		a, err := semaphore.Acquire(w.Context())
-		w.must(err)
+		require.NoError(w, err)
 		b, err := semaphore.TryAcquire(w.Context())
-		w.must(err)
+		require.NoError(w, err)
 		if _, err := semaphore.TryAcquire(w.Context()); !errors.Is(err, recipes.ErrTaken) {
 			t.Errorf("got %v, want ErrTaken", err)
 		}
@@ -256,13 +257,11 @@ func TestSemaphore(t *testing.T) {
 		third := make(chan *recipes.Held)
 		go func() {
 			held, err := semaphore.Acquire(w.Context())
-			if err != nil {
-				w.Error(err)
-			}
+			assert.NoError(w, err)
 			third <- held
 		}()
 		synctest.Wait()
-		w.must(a.Release(w.Context()))
+		require.NoError(w, a.Release(w.Context()))
 		held := <-third
 		if held.Token() <= b.Token() {
 			t.Errorf("got token %d after %d", held.Token(), b.Token())
@@ -271,8 +270,8 @@ func TestSemaphore(t *testing.T) {
 			Acquire(w.Context()); !errors.Is(err, recipes.ErrLeases) {
 			t.Errorf("got %v, want ErrLeases", err)
 		}
-		w.must(held.Release(w.Context()))
-		w.must(b.Release(w.Context()))
+		require.NoError(w, held.Release(w.Context()))
+		require.NoError(w, b.Release(w.Context()))
 		if data, _ := w.server.Data("/s"); data != "2" {
 			t.Errorf("got data %q, want the number of leases", data)
 		}
@@ -310,7 +309,7 @@ func TestElection(t *testing.T) {
 		if err != nil || !slices.Equal(contenders, []string{"a", "b"}) {
 			t.Errorf("got contenders %v, %v", contenders, err)
 		}
-		w.must(a.Delete(w.Context(), "/e/"+w.names(a, "/e")[slices.IndexFunc(w.names(a, "/e"),
+		require.NoError(w, a.Delete(w.Context(), "/e/"+w.names(a, "/e")[slices.IndexFunc(w.names(a, "/e"),
 			func(n string) bool { return strings.HasSuffix(n, "0000000000") })], client.AnyVersion))
 		if name := <-leading; name != "b" {
 			t.Errorf("got leader %s", name)
@@ -319,7 +318,7 @@ func TestElection(t *testing.T) {
 			t.Errorf("got %v, want ErrLost", err)
 		}
 		close(end)
-		w.must(<-second)
+		require.NoError(w, <-second)
 		if contenders, err := recipes.NewElection(b, "/e", recipes.LockOptions{}).Contenders(w.Context()); err != nil ||
 			len(contenders) > 0 {
 			t.Errorf("got contenders %v, %v after all resigned", contenders, err)
@@ -335,13 +334,13 @@ func TestStalledHolderKnowsAtOnce(t *testing.T) {
 		defer w.close(c)
 		lock := recipes.NewLock(c, "/lock", recipes.LockOptions{})
 		released, err := lock.Acquire(w.Context())
-		w.must(err)
-		w.must(released.Release(w.Context()))
+		require.NoError(w, err)
+		require.NoError(w, released.Release(w.Context()))
 		released.Stall()
-		w.must(released.Err())
+		require.NoError(w, released.Err())
 
 		held, err := lock.Acquire(w.Context())
-		w.must(err)
+		require.NoError(w, err)
 		held.Stall()
 		if err := held.Err(); !errors.Is(err, recipes.ErrSilence) {
 			w.Errorf("got %v, want ErrSilence", err)
@@ -351,6 +350,6 @@ func TestStalledHolderKnowsAtOnce(t *testing.T) {
 		default:
 			w.Error("Lost is still open")
 		}
-		w.must(held.Release(w.Context()))
+		require.NoError(w, held.Release(w.Context()))
 	})
 }

@@ -11,6 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
@@ -40,10 +43,9 @@ func TestQueueDeliversEveryEntryOnce(t *testing.T) {
 			var all sync.WaitGroup
 			all.Go(func() {
 				for i := range entries {
-					if err := recipes.NewQueue(a, "/q").Put(w.Context(), fmt.Append(nil, i),
-						recipes.DefaultPriority); err != nil {
-						w.Error(err)
-					}
+					err := recipes.NewQueue(a, "/q").Put(w.Context(), fmt.Append(nil, i),
+						recipes.DefaultPriority)
+					assert.NoError(w, err)
 				}
 			})
 			var mu sync.Mutex
@@ -84,7 +86,7 @@ func TestQueuePriority(t *testing.T) {
 			data     string
 			priority int
 		}{{"late", 200}, {"first", 5}, {"middle", 100}, {"second", 5}} {
-			w.must(q.Put(w.Context(), []byte(e.data), e.priority))
+			require.NoError(w, q.Put(w.Context(), []byte(e.data), e.priority))
 		}
 		if err := q.Put(w.Context(), nil, 1000); !errors.Is(err, recipes.ErrPriority) {
 			t.Errorf("got %v, want ErrPriority", err)
@@ -110,23 +112,21 @@ func TestCounterCountsOnce(t *testing.T) {
 			for _, c := range []*client.Client{a, b} {
 				all.Go(func() {
 					for range 20 {
-						if _, err := recipes.NewCounter(c, "/n/count").Add(w.Context(), 3); err != nil {
-							w.Error(err)
-						}
+						_, err := recipes.NewCounter(c, "/n/count").Add(w.Context(), 3)
+						assert.NoError(w, err)
 					}
 				})
 			}
 			all.Wait()
 			w.server.Decide(nil)
 			n := recipes.NewCounter(a, "/n/count")
-			if _, err := n.Add(w.Context(), -20); err != nil {
-				t.Error(err)
-			}
+			_, err := n.Add(w.Context(), -20)
+			assert.NoError(t, err)
 			if got, err := n.Value(w.Context()); got != 100 || err != nil {
 				t.Errorf("seed %d: got %d, %v, want 100", seed, got, err)
 			}
-			_, err := a.Set(w.Context(), "/n/count", []byte("12.5"), client.AnyVersion)
-			w.must(err)
+			_, err = a.Set(w.Context(), "/n/count", []byte("12.5"), client.AnyVersion)
+			require.NoError(w, err)
 			if _, err := n.Add(w.Context(), 1); !errors.Is(err, recipes.ErrNotANumber) {
 				t.Errorf("got %v, want ErrNotANumber", err)
 			}
@@ -139,16 +139,16 @@ func TestBarrier(t *testing.T) {
 	withFixture(t, func(w *fixture) {
 		c := w.dial()
 		b := recipes.NewBarrier(c, "/up/barrier")
-		w.must(b.Wait(w.Context()))
-		w.must(b.Raise(w.Context()))
+		require.NoError(w, b.Wait(w.Context()))
+		require.NoError(w, b.Raise(w.Context()))
 		if err := b.Wait(w.timeout(time.Minute)); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v while the barrier is up", err)
 		}
 		done := make(chan error)
 		go func() { done <- b.Wait(w.Context()) }()
 		synctest.Wait()
-		w.must(b.Lift(w.Context()))
-		w.must(<-done)
+		require.NoError(w, b.Lift(w.Context()))
+		require.NoError(w, <-done)
 		w.close(c)
 	})
 }
@@ -205,13 +205,13 @@ func TestGroup(t *testing.T) {
 	withFixture(t, func(w *fixture) {
 		a, b := w.dial(), w.dial()
 		anna, bert := recipes.NewGroup(a, "/g", "anna"), recipes.NewGroup(b, "/g", "bert")
-		w.must(anna.Join(w.Context()))
+		require.NoError(w, anna.Join(w.Context()))
 		members, changed, err := anna.Members(w.Context())
 		if err != nil || len(members) != 1 || members[0] != (recipes.Member{ID: anna.ID(), Identifier: "anna"}) {
 			t.Errorf("got %v, %v, want anna", members, err)
 		}
-		w.must(bert.Join(w.Context()))
-		w.must(bert.Join(w.Context()))
+		require.NoError(w, bert.Join(w.Context()))
+		require.NoError(w, bert.Join(w.Context()))
 		<-changed
 		members, changed, err = anna.Members(w.Context())
 		if err != nil || len(members) != 2 {
@@ -222,7 +222,7 @@ func TestGroup(t *testing.T) {
 		if members, _, err = anna.Members(w.Context()); err != nil || len(members) != 1 {
 			t.Errorf("got %v, %v, want anna only", members, err)
 		}
-		w.must(anna.Leave(w.Context()))
+		require.NoError(w, anna.Leave(w.Context()))
 		w.close(a)
 	})
 }

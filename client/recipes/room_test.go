@@ -12,6 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
@@ -45,7 +48,7 @@ func (w *fixture) chatUser(name string) *chatUser {
 		},
 		Notice: func(string) {},
 	})
-	w.must(err)
+	require.NoError(w, err)
 	user.room = room
 	return user
 }
@@ -53,7 +56,7 @@ func (w *fixture) chatUser(name string) *chatUser {
 func (w *fixture) send(user *chatUser, text string) {
 	w.Helper()
 	_, err := user.room.Send(w.Context(), text)
-	w.must(err)
+	require.NoError(w, err)
 }
 
 func TestRoom(t *testing.T) {
@@ -115,9 +118,8 @@ func TestRoomUnderFaults(t *testing.T) {
 			for _, user := range []*chatUser{anna, bert} {
 				all.Go(func() {
 					for i := range messagesEach {
-						if _, err := user.room.Send(w.timeout(time.Hour), fmt.Sprint(i)); err != nil {
-							w.Error(err)
-						}
+						_, err := user.room.Send(w.timeout(time.Hour), fmt.Sprint(i))
+						assert.NoError(w, err)
 						time.Sleep(10 * time.Millisecond)
 					}
 				})

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 )
@@ -47,14 +49,6 @@ var scenarios = []struct {
 	{"watchers", watchersScenario},
 }
 
-func (r *trial) must(err error) bool {
-	r.t.Helper()
-	if err != nil {
-		r.t.Error(err)
-	}
-	return err == nil
-}
-
 // retry repeats a call that only fails because the machine is too busy for the victim's session, or because the connection is new.
 func (r *trial) retry(call func() error) {
 	r.t.Helper()
@@ -62,7 +56,7 @@ func (r *trial) retry(call func() error) {
 	for errors.Is(err, recipes.ErrSilence) || errors.Is(err, client.ErrConnectionLoss) || errors.Is(err, client.ErrSessionExpired) {
 		err = call()
 	}
-	r.must(err)
+	assert.NoError(r.t, err)
 }
 
 // clear deletes the persistent znodes of a scenario.
@@ -169,13 +163,13 @@ func queueScenario(r *trial) {
 	q, other := recipes.NewQueue(r.victim, r.path+"/q"), recipes.NewQueue(r.rival, r.path+"/q")
 	var put, taken writeCounts
 	put.add(q.Put(r.faultCtx, nil, 1))
-	r.must(other.Put(r.safeCtx, nil, 2))
+	assert.NoError(r.t, other.Put(r.safeCtx, nil, 2))
 	_, err := q.Take(r.faultCtx)
 	taken.add(err)
 	r.heal()
 	r.retry(func() error { return r.rival.Sync(r.safeCtx, "/") })
 	left, err := other.Len(r.safeCtx)
-	if want := 1 + put.certain - taken.certain; r.must(err) && (left < want-taken.unknown || left > want+put.unknown) {
+	if want := 1 + put.certain - taken.certain; assert.NoError(r.t, err) && (left < want-taken.unknown || left > want+put.unknown) {
 		r.t.Errorf("%d entries are left; the rival put 1, the victim put %+v and took %+v", left, put, taken)
 	}
 }
@@ -189,7 +183,7 @@ func counterScenario(r *trial) {
 	}
 	r.heal()
 	sum, err := recipes.NewCounter(r.rival, r.path+"/n").Add(r.safeCtx, 0)
-	if r.must(err) && (int(sum) < added.certain || int(sum) > added.certain+added.unknown) {
+	if assert.NoError(r.t, err) && (int(sum) < added.certain || int(sum) > added.certain+added.unknown) {
 		r.t.Errorf("got %d after adding %+v", sum, added)
 	}
 }
@@ -226,7 +220,7 @@ func barrierScenario(r *trial) {
 	other.Go(func() {
 		time.Sleep(5 * time.Millisecond) // the victim usually waits by then; either order must work
 		lifted.Store(true)
-		r.must(recipes.NewBarrier(r.rival, r.path+"/b").Lift(r.safeCtx))
+		assert.NoError(r.t, recipes.NewBarrier(r.rival, r.path+"/b").Lift(r.safeCtx))
 	})
 	if b.Wait(r.faultCtx) == nil && !lifted.Load() {
 		r.t.Error("the victim passed a barrier that is up")
@@ -242,7 +236,7 @@ func doubleBarrierScenario(r *trial) {
 		if b.Enter(waiting) != nil {
 			return
 		}
-		r.must(b.Leave(r.safeCtx))
+		assert.NoError(r.t, b.Leave(r.safeCtx))
 	})
 	b := recipes.NewDoubleBarrier(r.victim, r.path, 2, recipes.LockOptions{})
 	entering, stop := context.WithTimeout(r.faultCtx, 2*victimTimeout) // the rival may have passed with the victim's old session
@@ -295,12 +289,12 @@ func watchersScenario(r *trial) {
 		return recipes.NewElection(r.victim, r.path+"/e", recipes.LockOptions{}).Observe(r.faultCtx, func(l recipes.Leader) { see("leader", l.Identifier) })
 	})
 	held, err := recipes.NewElection(r.rival, r.path+"/e", recipes.LockOptions{Identifier: "rival"}).Campaign(r.safeCtx)
-	if !r.must(err) {
+	if !assert.NoError(r.t, err) {
 		return
 	}
 	defer held.Release(r.safeCtx)
 	_, err = recipes.NewCounter(r.rival, dir+"/n").Add(r.safeCtx, 7)
-	r.must(err)
+	assert.NoError(r.t, err)
 	want := map[string]string{"cache/victim": "here", "cache/n": "7", "follow": "7", "leader": "rival"}
 	eventually(r.t, fmt.Sprint("the victim sees ", want), func() bool {
 		mu.Lock()

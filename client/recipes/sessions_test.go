@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
@@ -25,7 +27,7 @@ func (w *fixture) dialRenewing() *client.Client {
 func (w *fixture) create(c *client.Client, path, data string, mode client.CreateMode) string {
 	w.Helper()
 	path, err := c.Create(w.Context(), path, []byte(data), client.CreateOptions{Mode: mode})
-	w.must(err)
+	require.NoError(w, err)
 	return path
 }
 
@@ -70,7 +72,7 @@ func TestReleaseOutlastsAnOutage(t *testing.T) {
 		time.Sleep(time.Hour)
 		w.server.Refuse(false)
 		_, err = recipes.NewLock(c, "/l", recipes.LockOptions{}).Acquire(w.timeout(time.Minute))
-		w.must(err)
+		require.NoError(w, err)
 	})
 }
 
@@ -80,7 +82,7 @@ func TestHolderLeavesAFrozenServer(t *testing.T) {
 		c := dialRenewing(w.T, client.Options{Servers: []string{"a:1,b:1"}, Dialer: w.server.Dial})
 		defer w.close(c)
 		held, err := recipes.NewLock(c, "/l", recipes.LockOptions{}).Acquire(w.Context())
-		w.must(err)
+		require.NoError(w, err)
 		time.Sleep(time.Minute)
 		var frozen atomic.Bool
 		w.server.Decide(func(clienttest.Request) clienttest.Action {
@@ -90,7 +92,7 @@ func TestHolderLeavesAFrozenServer(t *testing.T) {
 			return clienttest.Answer
 		})
 		time.Sleep(time.Minute)
-		w.must(held.Err())
+		require.NoError(w, held.Err())
 	})
 }
 
@@ -148,7 +150,7 @@ func TestEndedCallsKeepNoMemory(t *testing.T) {
 		defer w.close(c)
 		lock, group := recipes.NewLock(c, "/l", recipes.LockOptions{}), recipes.NewGroup(c, "/g", "")
 		_, err := lock.Acquire(w.Context())
-		w.must(errors.Join(err, recipes.NewBarrier(c, "/b").Raise(w.Context())))
+		require.NoError(w, errors.Join(err, recipes.NewBarrier(c, "/b").Raise(w.Context())))
 		const rounds = 1000
 		heapAfterRounds := func() int64 {
 			for range rounds {
@@ -174,7 +176,7 @@ func TestAbandonedDoubleBarrierIsClosed(t *testing.T) {
 	withFixture(t, func(w *fixture) {
 		c := w.dialRenewing()
 		defer w.close(c)
-		w.must(recipes.NewDoubleBarrier(c, "/b", 1, recipes.LockOptions{}).Enter(w.Context()))
+		require.NoError(w, recipes.NewDoubleBarrier(c, "/b", 1, recipes.LockOptions{}).Enter(w.Context()))
 		w.server.Expire()
 		err := recipes.NewDoubleBarrier(c, "/b", 2, recipes.LockOptions{}).Enter(w.timeout(time.Minute))
 		if !errors.Is(err, context.DeadlineExceeded) {
@@ -189,7 +191,7 @@ func TestWriteWhoseSessionExpiresIsNotRepeated(t *testing.T) {
 		defer w.close(c)
 		n := recipes.NewCounter(c, "/n")
 		_, err := n.Add(w.Context(), 1)
-		w.must(err)
+		require.NoError(w, err)
 		w.server.Decide(func(r clienttest.Request) clienttest.Action {
 			if r.Op != wire.OpMulti {
 				return clienttest.Answer
@@ -235,7 +237,7 @@ func TestCacheReportsEveryDifference(t *testing.T) {
 		w.server.Expire()
 		time.Sleep(time.Second)
 		_, err := other.Multi(w.Context(), new(client.Ops).Set("/c/a/x", []byte("2"), 0).Delete("/c/b", 0).Create("/c/b", nil, client.CreateOptions{}))
-		w.must(err)
+		require.NoError(w, err)
 		expect("+/c/gone=1", "-/c/b=1", "+/c/b=", "/c/a/x=2", "-/c/gone=1")
 		if n, _ := cache.Get("/c/a/x"); string(n.Data) != "2" || len(cache.Children("/c")) != 2 {
 			t.Errorf("got %v and children %v", n, cache.Children("/c"))

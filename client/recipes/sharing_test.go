@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/embedded"
@@ -51,13 +53,13 @@ func TestIdlePathsAreNotLeases(t *testing.T) {
 		semaphore := recipes.NewSemaphore(c, "/s", 1, recipes.LockOptions{Identifier: "x"})
 		for _, name := range []string{"a", strings.Repeat("c", 32), "b"} {
 			held, err := semaphore.TryAcquire(w.Context())
-			w.must(err)
-			w.must(joinRecipe["lock"](w, c, "/s/"+name)(w.Context()))
+			require.NoError(w, err)
+			require.NoError(w, joinRecipe["lock"](w, c, "/s/"+name)(w.Context()))
 			listed, err := recipes.NewLock(c, "/s", recipes.LockOptions{}).Contenders(w.Context())
 			if err != nil || !slices.Equal(listed, []string{"x"}) {
 				w.Errorf("got the participants %q, %v", listed, err)
 			}
-			w.must(held.Release(w.Context()))
+			require.NoError(w, held.Release(w.Context()))
 		}
 	})
 }
@@ -68,7 +70,7 @@ func TestDoReportsTheLoss(t *testing.T) {
 			c := w.dial()
 			defer w.close(c)
 			err := recipes.NewLock(c, "/l", recipes.LockOptions{}).Do(w.Context(), func(ctx context.Context, _ int64) error {
-				w.must(c.Delete(w.Context(), "/l/"+w.names(c, "/l")[0], client.AnyVersion))
+				require.NoError(w, c.Delete(w.Context(), "/l/"+w.names(c, "/l")[0], client.AnyVersion))
 				<-ctx.Done()
 				return result
 			})
@@ -108,11 +110,11 @@ func TestRunReturnsWhatTheLeaderReturns(t *testing.T) {
 		c := w.dial()
 		defer w.close(c)
 		err := recipes.NewElection(c, "/e", recipes.LockOptions{}).Run(w.Context(), func(ctx context.Context, _ int64) error {
-			w.must(c.Delete(w.Context(), "/e/"+w.names(c, "/e")[0], client.AnyVersion))
+			require.NoError(w, c.Delete(w.Context(), "/e/"+w.names(c, "/e")[0], client.AnyVersion))
 			<-ctx.Done()
 			return nil
 		})
-		w.must(err)
+		require.NoError(w, err)
 	})
 }
 
@@ -123,11 +125,11 @@ func TestDefaultACLProtectsAllZnodesOfRecipes(t *testing.T) {
 	for name, join := range joinRecipe {
 		join(w, c, "/app/"+name)
 	}
-	w.must(recipes.NewQueue(c, "/app/queue").Put(t.Context(), nil, 0))
+	require.NoError(w, recipes.NewQueue(c, "/app/queue").Put(t.Context(), nil, 0))
 	_, err := recipes.NewCounter(c, "/app/counter").Add(t.Context(), 1)
-	w.must(err)
+	require.NoError(w, err)
 	paths, err := c.Subtree(t.Context(), "/app")
-	w.must(err)
+	require.NoError(w, err)
 	anonymous := dialRenewing(t, client.Options{Servers: servers})
 	for _, path := range paths {
 		if _, _, err := anonymous.Get(t.Context(), path); err == nil {
@@ -135,7 +137,7 @@ func TestDefaultACLProtectsAllZnodesOfRecipes(t *testing.T) {
 		}
 	}
 	for i := range 100 {
-		w.must(joinRecipe["lock"](w, c, fmt.Sprint("/many/", i))(t.Context()))
+		require.NoError(w, joinRecipe["lock"](w, c, fmt.Sprint("/many/", i))(t.Context()))
 	}
 	if left := w.names(c, "/many"); len(left) > 12 {
 		t.Errorf("%d protected paths are left", len(left))
@@ -168,7 +170,7 @@ func TestTakeDoesNotListTheWholeQueue(t *testing.T) {
 		ops.Create("/q/entry-100-", fmt.Append(nil, i), client.CreateOptions{Mode: client.ModePersistentSequential})
 	}
 	_, err := c.Multi(t.Context(), ops)
-	w.must(err)
+	require.NoError(w, err)
 	for i := range 100 {
 		received.Store(0)
 		if data, err := recipes.NewQueue(c, "/q").Take(t.Context()); err != nil || string(data) != strconv.Itoa(i) {

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -28,17 +30,14 @@ func (f fixture) restoreWith(onAction func(subtree.Action, string), nodes ...wir
 			yield(&n)
 		}
 	}, "/app")
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	return saved.Restore(f.Context(), f.zk, false, onAction)
 }
 
 func (f fixture) remove(path string) {
 	f.Helper()
-	if _, err := f.zk.DeleteAll(f.Context(), path, 100); err != nil {
-		f.Fatal(err)
-	}
+	_, err := f.zk.DeleteAll(f.Context(), path, 100)
+	require.NoError(f, err)
 }
 
 func (f fixture) wantKind(path string, want client.CreateMode, wantTTL time.Duration) {
@@ -132,9 +131,8 @@ func (f fixture) load(root, export string, counters subtree.Counters) (warnings 
 		_, err := subtree.Apply(f.Context(), f.zk, changes)
 		return err
 	})
-	if err = errors.Join(err, counters.Raise(f.Context(), f.zk, func(err error) { warnings = append(warnings, err) })); err != nil {
-		f.Fatal(err)
-	}
+	err = errors.Join(err, counters.Raise(f.Context(), f.zk, func(err error) { warnings = append(warnings, err) }))
+	require.NoError(f, err)
 	return warnings
 }
 

@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/embedded"
@@ -22,9 +25,7 @@ type fixture struct {
 
 func start(t *testing.T) fixture {
 	zk, err := client.Dial(t.Context(), client.Options{Servers: []string{embedded.Start(t)}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = zk.Close(t.Context()) })
 	return fixture{t, zk}
 }
@@ -32,18 +33,14 @@ func start(t *testing.T) fixture {
 func (f fixture) create(path, data string, mode client.CreateMode) string {
 	f.Helper()
 	created, err := f.zk.Create(f.Context(), path, []byte(data), client.CreateOptions{Mode: mode, Parents: true})
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	return created
 }
 
 func (f fixture) export(root string) string {
 	f.Helper()
 	var b bytes.Buffer
-	if err := subtree.Export(f.Context(), f.zk, root, func(n *subtree.Node) error { return json.NewEncoder(&b).Encode(n) }, func(string) {}); err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, subtree.Export(f.Context(), f.zk, root, func(n *subtree.Node) error { return json.NewEncoder(&b).Encode(n) }, func(string) {}))
 	return b.String()
 }
 
@@ -58,13 +55,9 @@ func (f fixture) restore(root string, dryRun bool, nodes ...wire.MirrorNode) str
 			yield(&n)
 		}
 	}, root)
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	var actions []string
-	if err := saved.Restore(f.Context(), f.zk, dryRun, func(a subtree.Action, path string) { actions = append(actions, fmt.Sprint(a, " ", path)) }); err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, saved.Restore(f.Context(), f.zk, dryRun, func(a subtree.Action, path string) { actions = append(actions, fmt.Sprint(a, " ", path)) }))
 	slices.Sort(actions)
 	return strings.Join(actions, ", ")
 }
@@ -81,9 +74,7 @@ func TestRestore(t *testing.T) {
 	f.create("/app/lock/holder", "", client.ModeEphemeral)
 	f.create("/app/leader", "live", client.ModeEphemeral)
 	_, _, changed, err := f.zk.GetW(t.Context(), "/app/config")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	config, owned := node("/app/config", "good", 0), node("/app/owned", "", 0)
 	config.ACL, owned.Kind = wire.NewACLs(wire.WorldAnyone(wire.PermRead|wire.PermAdmin)), wire.NodeEphemeral
 	nodes := []wire.MirrorNode{node("/", "root", 2), node("/app", "", 4), config, node("/app/leader", "old", 1), node("/app/leader/x", "", 0), owned,
@@ -142,16 +133,12 @@ func TestRestoreWhileOtherClientsWrite(t *testing.T) {
 			yield(&n)
 		}
 	}, "/app")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	actions := map[string]subtree.Action{}
 	err = saved.Restore(t.Context(), f.zk, false, func(a subtree.Action, path string) {
 		if actions[path] = a; path == "/app/z" { // the other writes still wait
 			f.create("/app/back", "bad", client.ModePersistent)
-			if err := f.zk.Delete(t.Context(), "/app/gone", client.AnyVersion); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, f.zk.Delete(t.Context(), "/app/gone", client.AnyVersion))
 		}
 	})
 	want := map[string]subtree.Action{"/app/back": subtree.Created, "/app/gone": subtree.Created, "/app/z": subtree.Kept, "/app/extra": subtree.Deleted}
@@ -169,13 +156,9 @@ func TestImportedQueueContinuesItsSequence(t *testing.T) {
 		_, err := subtree.Apply(t.Context(), f.zk, changes)
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var warnings []error
-	if err := counters.Raise(t.Context(), f.zk, func(err error) { warnings = append(warnings, err) }); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, counters.Raise(t.Context(), f.zk, func(err error) { warnings = append(warnings, err) }))
 	if len(warnings) != 1 || !strings.Contains(warnings[0].Error(), "/app/ids") {
 		t.Errorf("warnings: %v", warnings)
 	}

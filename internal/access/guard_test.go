@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 func members(t testing.TB, texts ...string) (list []Member) {
 	t.Helper()
 	for _, text := range texts {
 		m, err := ParseMember(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		list = append(list, m)
 	}
 	return list

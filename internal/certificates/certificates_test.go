@@ -17,22 +17,16 @@ import (
 	"time"
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
 	"software.sslmate.com/src/go-pkcs12"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // newCertificates returns a directory with an authority and a certificate for loopback.
 func newCertificates(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	must(t, Make(dir, time.Hour, []Request{{File: "own.pem", Name: "own", Hosts: []string{"127.0.0.1", "localhost"}}}))
+	require.NoError(t, Make(dir, time.Hour, []Request{{File: "own.pem", Name: "own", Hosts: []string{"127.0.0.1", "localhost"}}}))
 	return dir
 }
 
@@ -40,7 +34,7 @@ func newCertificates(t *testing.T) string {
 func testHandshake(t *testing.T, server, client *Manager, allowPlain bool) (*x509.Certificate, error) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	require.NoError(t, err)
 	l = server.Listener(l, allowPlain)
 	served := make(chan error, 1)
 	go func() {
@@ -75,28 +69,28 @@ func testHandshake(t *testing.T, server, client *Manager, allowPlain bool) (*x50
 func writeJavaStores(t *testing.T, dir, password string) map[string][2]string {
 	t.Helper()
 	own, err := readStore(filepath.Join(dir, "own.pem"), "")
-	must(t, err)
+	require.NoError(t, err)
 	ca, err := readStore(filepath.Join(dir, AuthorityFile), "")
-	must(t, err)
+	require.NoError(t, err)
 	files := map[string][]byte{}
 	files["own.p12"], err = pkcs12.Modern.Encode(own.own.PrivateKey, own.certificates[0], ca.certificates, password)
-	must(t, err)
+	require.NoError(t, err)
 	files["ca.p12"], err = pkcs12.Modern.EncodeTrustStore(ca.certificates, password)
-	must(t, err)
+	require.NoError(t, err)
 	key, err := x509.MarshalPKCS8PrivateKey(own.own.PrivateKey)
-	must(t, err)
+	require.NoError(t, err)
 	keys, trusted := keystore.New(), keystore.New()
-	must(t, keys.SetPrivateKeyEntry("own", keystore.PrivateKeyEntry{CreationTime: time.Now(), PrivateKey: key,
+	require.NoError(t, keys.SetPrivateKeyEntry("own", keystore.PrivateKeyEntry{CreationTime: time.Now(), PrivateKey: key,
 		CertificateChain: []keystore.Certificate{{Type: "X509", Content: own.certificates[0].Raw}}}, []byte(password)))
-	must(t, trusted.SetTrustedCertificateEntry("ca", keystore.TrustedCertificateEntry{CreationTime: time.Now(),
+	require.NoError(t, trusted.SetTrustedCertificateEntry("ca", keystore.TrustedCertificateEntry{CreationTime: time.Now(),
 		Certificate: keystore.Certificate{Type: "X509", Content: ca.certificates[0].Raw}}))
 	for name, ks := range map[string]keystore.KeyStore{"own.jks": keys, "ca.jks": trusted} {
 		var b bytes.Buffer
-		must(t, ks.Store(&b, []byte(password)))
+		require.NoError(t, ks.Store(&b, []byte(password)))
 		files[name] = b.Bytes()
 	}
 	for name, b := range files {
-		must(t, os.WriteFile(filepath.Join(dir, name), b, 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), b, 0o600))
 	}
 	return map[string][2]string{"PEM": {"own.pem", AuthorityFile}, "PKCS12": {"own.p12", "ca.p12"}, "JKS": {"own.jks", "ca.jks"}}
 }
@@ -132,41 +126,41 @@ func TestIssuerOfAKeyIsNotTrusted(t *testing.T) {
 	friends := newCertificates(t)
 	entry := func(dir, file string) (*store, keystore.Certificate) {
 		s, err := readStore(filepath.Join(dir, file), "")
-		must(t, err)
+		require.NoError(t, err)
 		return s, keystore.Certificate{Type: "X509", Content: s.certificates[0].Raw}
 	}
 	own, leaf := entry(company, "own.pem")
 	_, issuer := entry(company, AuthorityFile)
 	_, friend := entry(friends, AuthorityFile)
 	key, err := x509.MarshalPKCS8PrivateKey(own.own.PrivateKey)
-	must(t, err)
+	require.NoError(t, err)
 	const password = "changeit"
 	both := keystore.New()
-	must(t, both.SetPrivateKeyEntry("own", keystore.PrivateKeyEntry{CreationTime: time.Now(), PrivateKey: key,
+	require.NoError(t, both.SetPrivateKeyEntry("own", keystore.PrivateKeyEntry{CreationTime: time.Now(), PrivateKey: key,
 		CertificateChain: []keystore.Certificate{leaf, issuer}}, []byte(password)))
-	must(t, both.SetTrustedCertificateEntry("friend", keystore.TrustedCertificateEntry{CreationTime: time.Now(), Certificate: friend}))
+	require.NoError(t, both.SetTrustedCertificateEntry("friend", keystore.TrustedCertificateEntry{CreationTime: time.Now(), Certificate: friend}))
 	var b bytes.Buffer
-	must(t, both.Store(&b, []byte(password)))
+	require.NoError(t, both.Store(&b, []byte(password)))
 	file := filepath.Join(company, "both.jks")
-	must(t, os.WriteFile(file, b.Bytes(), 0o600))
+	require.NoError(t, os.WriteFile(file, b.Bytes(), 0o600))
 
 	var skipped error
 	server, err := New(Options{Certificate: file, Password: password, Trusted: file, TrustedPassword: password,
 		ClientAuth: tls.RequireAndVerifyClientCert, Skipped: func(err error) { skipped = err }})
-	must(t, err)
+	require.NoError(t, err)
 	if skipped == nil || !strings.Contains(skipped.Error(), "only in the chain of a key") {
 		t.Errorf("got the warning %v, want one about the company's authority", skipped)
 	}
 	_, err = New(Options{Trusted: filepath.Join(company, AuthorityFile), Skipped: func(err error) { t.Errorf("a usual trust store: %v", err) }})
-	must(t, err)
-	must(t, Make(company, time.Hour, []Request{{File: "colleague.pem", Name: "colleague"}}))
+	require.NoError(t, err)
+	require.NoError(t, Make(company, time.Hour, []Request{{File: "colleague.pem", Name: "colleague"}}))
 	for certificate, admitted := range map[string]bool{
 		filepath.Join(friends, "own.pem"):       true,
 		filepath.Join(company, "own.pem"):       true, // a server with the same file
 		filepath.Join(company, "colleague.pem"): false,
 	} {
 		client, err := New(Options{Certificate: certificate, Trusted: filepath.Join(company, AuthorityFile)})
-		must(t, err)
+		require.NoError(t, err)
 		if _, err := testHandshake(t, server, client, false); (err == nil) != admitted {
 			t.Errorf("%s: want admitted = %t, got %v", certificate, admitted, err)
 		}
@@ -176,7 +170,7 @@ func TestIssuerOfAKeyIsNotTrusted(t *testing.T) {
 // TestTrustedEntriesOfPKCS12 reads a file from keytool. It has a key that the authority "company" has signed, and trusts "friend".
 func TestTrustedEntriesOfPKCS12(t *testing.T) {
 	s, err := readStore(filepath.Join("testdata", "both.p12"), "secret")
-	must(t, err)
+	require.NoError(t, err)
 	for _, c := range s.certificates {
 		want := c.Subject.CommonName != "company"
 		if slices.ContainsFunc(s.trusted(), c.Equal) != want {
@@ -193,12 +187,12 @@ func TestJavasOwnTrustStore(t *testing.T) {
 	dir := newCertificates(t)
 	writeJavaStores(t, dir, "changeit")
 	s, err := readStore(filepath.Join(dir, "ca.jks"), "")
-	must(t, err)
+	require.NoError(t, err)
 	b, err := pkcs12.Passwordless.EncodeTrustStore(s.certificates, "")
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(dir, "cacerts"), b, 0o600))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "cacerts"), b, 0o600))
 	_, err = readStore(filepath.Join(dir, "cacerts"), "changeit")
-	must(t, err)
+	require.NoError(t, err)
 	for _, wrong := range [][2]string{{"own.jks", ""}, {"ca.jks", "wrong"}, {"ca.p12", "wrong"}} {
 		if _, err := readStore(filepath.Join(dir, wrong[0]), wrong[1]); err == nil || !strings.Contains(err.Error(), "wrong password") {
 			t.Errorf("%q: got %v", wrong, err)
@@ -214,27 +208,27 @@ func TestChangedFilesAreUsed(t *testing.T) {
 	own := filepath.Join(dir, "own.pem")
 	var changes []error
 	m, err := New(Options{Certificate: own, Trusted: filepath.Join(dir, AuthorityFile), Changed: func(err error) { changes = append(changes, err) }})
-	must(t, err)
+	require.NoError(t, err)
 	before, err := testHandshake(t, m, m, false)
-	must(t, err)
+	require.NoError(t, err)
 	replace := func(change func()) *x509.Certificate {
 		t.Helper()
 		change()
 		at := time.Now().Add(time.Minute)
-		must(t, os.Chtimes(own, at, at)) // for file systems with a coarse clock
+		require.NoError(t, os.Chtimes(own, at, at)) // for file systems with a coarse clock
 		m.lastCheck = time.Time{}
 		seen, err := testHandshake(t, m, m, false)
-		must(t, err)
+		require.NoError(t, err)
 		return seen
 	}
 	renewed := replace(func() {
-		must(t, Make(dir, time.Hour, []Request{{File: "own.pem", Name: "own", Hosts: []string{"127.0.0.1"}}}))
+		require.NoError(t, Make(dir, time.Hour, []Request{{File: "own.pem", Name: "own", Hosts: []string{"127.0.0.1"}}}))
 	})
 	if renewed.Equal(before) || len(changes) != 1 || changes[0] != nil {
 		t.Errorf("the new certificate is not in use: %v", changes)
 	}
 	m.options.Changed = func(err error) { changes = append(changes, err) }
-	kept := replace(func() { must(t, os.WriteFile(own, []byte("-----BEGIN nonsense"), 0o600)) })
+	kept := replace(func() { require.NoError(t, os.WriteFile(own, []byte("-----BEGIN nonsense"), 0o600)) })
 	if !kept.Equal(renewed) || len(changes) != 2 || changes[1] == nil {
 		t.Errorf("a damaged file replaced a good one: %v", changes)
 	}
@@ -248,7 +242,7 @@ func TestRefusedCertificates(t *testing.T) {
 			change(&o)
 		}
 		m, err := New(o)
-		must(t, err)
+		require.NoError(t, err)
 		return m
 	}
 	m := open(dir, nil)
@@ -267,7 +261,7 @@ func TestRefusedCertificates(t *testing.T) {
 	if _, err := testHandshake(t, noneNeeded, open(dir, func(o *Options) { o.Certificate = "" }), false); err != nil {
 		t.Errorf("no certificate although none is required: %v", err)
 	}
-	must(t, Make(dir, -time.Minute, []Request{{File: "old.pem", Name: "old"}}))
+	require.NoError(t, Make(dir, -time.Minute, []Request{{File: "old.pem", Name: "old"}}))
 	if _, err := New(Options{Certificate: filepath.Join(dir, "old.pem")}); err == nil || !strings.Contains(err.Error(), "expired") {
 		t.Errorf("an expired certificate: %v", err)
 	}
@@ -279,7 +273,7 @@ func TestRefusedCertificates(t *testing.T) {
 	}
 	b := make([]byte, 1000)
 	_, _ = rand.Read(b)
-	must(t, os.WriteFile(filepath.Join(dir, "noise"), b, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "noise"), b, 0o600))
 	if _, err := New(Options{Certificate: filepath.Join(dir, "noise")}); err == nil {
 		t.Error("random data was accepted as a certificate")
 	}
@@ -290,9 +284,9 @@ func TestSecret(t *testing.T) {
 	withSecret := func(secret string) *Manager {
 		t.Helper()
 		path := filepath.Join(t.TempDir(), "secret")
-		must(t, os.WriteFile(path, []byte(secret+"\n"), 0o600))
+		require.NoError(t, os.WriteFile(path, []byte(secret+"\n"), 0o600))
 		m, err := FromSecret(path, nil)
-		must(t, err)
+		require.NoError(t, err)
 		return m
 	}
 	const secret = "3b9ac1e9a4f0d2c87715e6f0a9b8c7d6e5f40312233445566778899aabbccddee"
@@ -310,13 +304,13 @@ func TestSecret(t *testing.T) {
 			t.Errorf("two secrets, and %s: %v", name, err)
 		}
 	}
-	must(t, os.WriteFile(both.options.Trusted, []byte(secret+"1"), 0o600))
+	require.NoError(t, os.WriteFile(both.options.Trusted, []byte(secret+"1"), 0o600))
 	both.lastCheck = time.Time{}
 	if _, err := testHandshake(t, both, withSecret(secret+"1"), false); err != nil {
 		t.Errorf("a changed file: %v", err)
 	}
 	path := filepath.Join(t.TempDir(), "short")
-	must(t, os.WriteFile(path, []byte("password"), 0o600))
+	require.NoError(t, os.WriteFile(path, []byte("password"), 0o600))
 	if _, err := FromSecret(path, nil); err == nil {
 		t.Error("a secret that can be guessed was accepted")
 	}
@@ -351,13 +345,13 @@ func TestExpiry(t *testing.T) {
 	dir := newCertificates(t) // valid for an hour, and dated back by another one
 	open := func(file string) *Manager {
 		m, err := New(Options{Certificate: filepath.Join(dir, file), Trusted: filepath.Join(dir, AuthorityFile)})
-		must(t, err)
+		require.NoError(t, err)
 		return m
 	}
 	if expiry, ok := open("own.pem").Expiry(); !ok || expiry.Due || time.Until(expiry.At) > time.Hour {
 		t.Errorf("a new certificate: %+v, %t", expiry, ok)
 	}
-	must(t, Make(dir, 10*time.Minute, []Request{{File: "late.pem", Name: "late"}}))
+	require.NoError(t, Make(dir, 10*time.Minute, []Request{{File: "late.pem", Name: "late"}}))
 	if expiry, ok := open("late.pem").Expiry(); !ok || !expiry.Due || !strings.Contains(expiry.String(), "late.pem expires on ") {
 		t.Errorf("ten minutes before the end: %+v, %t", expiry, ok)
 	}
@@ -370,13 +364,13 @@ func TestExpiry(t *testing.T) {
 func TestSavedPEM(t *testing.T) {
 	dir := newCertificates(t)
 	text, err := os.ReadFile(filepath.Join(dir, "own.pem"))
-	must(t, err)
+	require.NoError(t, err)
 	windows := strings.ReplaceAll("\ufeff"+string(text), "\n", "\r\n")
 	utf16Text, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(string(text))
-	must(t, err)
+	require.NoError(t, err)
 	for name, text := range map[string]string{"Notepad": windows, "PowerShell": utf16Text} {
 		file := filepath.Join(dir, name+".pem")
-		must(t, os.WriteFile(file, []byte(text), 0o600))
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		if _, err := New(Options{Certificate: file, Key: file}); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}

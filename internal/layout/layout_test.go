@@ -158,6 +158,20 @@ func TestProtectedPackagesImportOnlyWhatIsAllowed(t *testing.T) {
 	}
 }
 
+// TestOnlyTestsImportTestify keeps the library out of the program, and out of programs that use our packages.
+func TestOnlyTestsImportTestify(t *testing.T) {
+	for _, s := range sources() {
+		if s.test || strings.HasPrefix(s.dir, "systemtest/") {
+			continue
+		}
+		for _, spec := range s.file.Imports {
+			if strings.Contains(spec.Path.Value, "stretchr/testify") {
+				t.Errorf("%s imports %s, which is only for tests", s.name, spec.Path.Value)
+			}
+		}
+	}
+}
+
 // layers are the top folders from the bottom up; "" is the main package. docs/internals/architecture.md draws them.
 var layers = []string{"wire", "internal", "zab", "election", "tree", "config", "client", "node", "migration", "embedded", "server", "cli", "",
 	"examples", "systemtest", "tools"}

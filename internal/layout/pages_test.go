@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 var (
@@ -27,9 +29,7 @@ func readPage(t *testing.T, name string) (text string, anchors []string) {
 func readPageIn(t *testing.T, dir, name string) (text string, anchors []string) {
 	t.Helper()
 	b, err := os.ReadFile(path.Join(dir, name))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	text = codeBlock.ReplaceAllString(string(b), "")
 	for _, h := range heading.FindAllStringSubmatch(text, -1) {
 		anchors = append(anchors, strings.ReplaceAll(notInSlug.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-"))

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 const ruleName = `[a-z]+(?:-[a-z]+)+`
@@ -29,9 +31,7 @@ var (
 func definedRules(t *testing.T) map[string][]string {
 	t.Helper()
 	page, err := os.ReadFile(root + "/docs/internals/rules.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	rules := map[string][]string{}
 	for _, section := range ruleSection.FindAllStringSubmatch(string(page), -1) {
 		if rules[section[1]] != nil {
@@ -99,9 +99,7 @@ func TestRulesNameTheirGuards(t *testing.T) {
 		})
 	}
 	mutants, err := os.ReadFile(root + "/node/sim/mutants.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for rule, guards := range definedRules(t) {
 		for _, guard := range guards {
 			switch {

@@ -3,6 +3,8 @@ package memberlist
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -32,9 +34,8 @@ func TestZooKeeperFiles(t *testing.T) {
 			"server.1=a:1:2:participant;0.0.0.0:2181\nversion=1"},
 	} {
 		var err error
-		if test.files.Lines, err = wire.ParseEnsemble(test.lines); err != nil {
-			t.Fatal(err)
-		}
+		test.files.Lines, err = wire.ParseEnsemble(test.lines)
+		require.NoError(t, err)
 		p := Policy{ZooKeeper: &test.files}
 		if got := p.Show(test.stored, Client{Address: "10.0.0.1"}); got != test.want {
 			t.Errorf("%s: got %q, want %q", test.name, got, test.want)
@@ -56,9 +57,7 @@ func TestClientAddress(t *testing.T) {
 		{"server.1=a:1:2;a:2181", false, true, "a:2181"},
 	} {
 		lines, err := wire.ParseEnsemble(test.line)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		files := Files{Lines: lines, Reconfig: test.reconfig}
 		if got := files.ClientAddress(member, test.own); got != test.want {
 			t.Errorf("%+v: got %q", test, got)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
@@ -38,9 +39,7 @@ func startLogin(t testing.TB) (Conversation, string) {
 	s := NewDigestMD5(map[string]string{"bob": "pw", "eve": "x"}).Begin()
 	challenge := respond(t, s, "")
 	answer, _, err := NewDigestMD5Client("bob", "pw").Respond([]byte(challenge))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s, string(answer)
 }
 
@@ -50,12 +49,9 @@ func TestLogin(t *testing.T) {
 		s, c := NewDigestMD5(map[string]string{user: password}).Begin(), NewDigestMD5Client(user, password)
 		token, err := c.First()
 		for done := false; !done; {
-			if err != nil {
-				rt.Fatal(err)
-			}
-			if token, err = s.Respond(token); err != nil {
-				rt.Fatal(err)
-			}
+			require.NoError(rt, err)
+			token, err = s.Respond(token)
+			require.NoError(rt, err)
 			token, done, err = c.Respond(token)
 		}
 		if name, ok := s.Name(); err != nil || !ok || name != user {
@@ -127,9 +123,8 @@ func TestAServerMustProveItself(t *testing.T) {
 		}
 	}
 	c := NewDigestMD5Client("bob", "pw")
-	if _, _, err := c.Respond([]byte(`realm="zk-sasl-md5",nonce="n",charset=utf-8,algorithm=md5-sess`)); err != nil {
-		t.Fatal(err)
-	}
+	_, _, err := c.Respond([]byte(`realm="zk-sasl-md5",nonce="n",charset=utf-8,algorithm=md5-sess`))
+	require.NoError(t, err)
 	if _, done, err := c.Respond([]byte("rspauth=00")); done || !errors.Is(err, ErrServer) {
 		t.Errorf("a wrong proof: %v, %v", done, err)
 	}

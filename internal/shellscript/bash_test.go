@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 var scriptCount = flag.Int("scripts", 1500, "the number of random scripts for TestAgainstBash")
@@ -123,9 +125,7 @@ func TestAgainstBash(t *testing.T) {
 	cmd.Env = []string{"HOME=/home/z", "LC_ALL=C.UTF-8", "PATH=/nowhere"}
 	cmd.Stdin = strings.NewReader(strings.Join(scripts, "\x00") + "\x00")
 	out, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	answers := strings.Split(strings.TrimSuffix(string(out), "<end>"), "<end>")
 	if len(answers) != len(scripts) {
 		t.Fatalf("bash has answered for %d of %d scripts", len(answers), len(scripts))

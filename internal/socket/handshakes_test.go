@@ -7,6 +7,9 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // startReceive returns a handshake whose client has sent a message, and the result of receiving that.
@@ -19,9 +22,8 @@ func startReceive(ctx context.Context, t *testing.T, limit *Handshakes, answered
 		_, err := h.receive(server)
 		result <- err
 	}()
-	if _, err := client.Write([]byte("hello")); err != nil {
-		t.Fatal(err)
-	}
+	_, err := client.Write([]byte("hello"))
+	require.NoError(t, err)
 	synctest.Wait()
 	return h, server, result
 }
@@ -42,9 +44,7 @@ func TestConcurrentHandshakesAreLimited(t *testing.T) {
 			t.Errorf("a handshake that has timed out got %v", err)
 		}
 		go func() { _, _ = first.receive(stalled) }() // its client sends no more
-		if err := <-next; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-next)
 	})
 }
 

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 )
 
@@ -18,13 +20,9 @@ func listen(t *testing.T, network, address string) *socket.Listener {
 	if errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) {
 		t.Skipf("this system does not support such addresses: %v", err)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	l, err := socket.NewListener(bare)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	return l
 }
@@ -33,17 +31,11 @@ func listen(t *testing.T, network, address string) *socket.Listener {
 func accept(t *testing.T, l *socket.Listener) (server, client net.Conn) {
 	t.Helper()
 	client, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	server, err = l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	limit := time.Now().Add(10 * time.Second)
-	if err := errors.Join(server.SetDeadline(limit), client.SetDeadline(limit)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(server.SetDeadline(limit), client.SetDeadline(limit)))
 	t.Cleanup(func() { _, _ = server.Close(), client.Close() })
 	return server, client
 }
@@ -60,19 +52,14 @@ func TestAccept(t *testing.T) {
 			if socket.Raw(server) == nil {
 				t.Error("the accepted connection is not a plain socket")
 			}
-			if _, err := client.Write([]byte("hello")); err != nil {
-				t.Fatal(err)
-			}
+			_, err := client.Write([]byte("hello"))
+			require.NoError(t, err)
 			b := make([]byte, 8)
 			if n, err := socket.NewReceiver(server).Read(b); err != nil || string(b[:n]) != "hello" {
 				t.Errorf("received %q, %v", b[:n], err)
 			}
-			if err := socket.NewSender(server).Send(net.Buffers{[]byte("bye")}); err != nil {
-				t.Fatal(err)
-			}
-			if err := server.(interface{ CloseWrite() error }).CloseWrite(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, socket.NewSender(server).Send(net.Buffers{[]byte("bye")}))
+			require.NoError(t, server.(interface{ CloseWrite() error }).CloseWrite())
 			if got, err := io.ReadAll(client); err != nil || string(got) != "bye" {
 				t.Errorf("the client received %q, %v", got, err)
 			}
@@ -88,9 +75,7 @@ func TestCloseEndsAccept(t *testing.T) {
 		ended <- err
 	}()
 	address := l.Addr().String()
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.Close())
 	if err := <-ended; !errors.Is(err, net.ErrClosed) {
 		t.Errorf("Accept ended with %v, want %v", err, net.ErrClosed)
 	}
@@ -103,9 +88,7 @@ func TestCloseEndsAccept(t *testing.T) {
 // A deadline ends a waiting read on an accepted connection.
 func TestAcceptedHasDeadlines(t *testing.T) {
 	server, _ := accept(t, listen(t, "tcp", "127.0.0.1:0"))
-	if err := server.SetReadDeadline(time.Now().Add(-time.Second)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, server.SetReadDeadline(time.Now().Add(-time.Second)))
 	if _, err := socket.NewReceiver(server).Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("got %v, want %v", err, os.ErrDeadlineExceeded)
 	}

@@ -5,13 +5,13 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestListening(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.11:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	own := netip.MustParseAddrPort(l.Addr().String())
 	if got := Listening(own.Port()); !slices.Contains(got, own.Addr()) {
 		t.Errorf("got %v, want %v", got, own.Addr())

@@ -5,6 +5,8 @@ import (
 	"net"
 	"testing"
 	"testing/synctest"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestConcurrentLongWritesAreLimited(t *testing.T) {
@@ -23,9 +25,8 @@ func TestConcurrentLongWritesAreLimited(t *testing.T) {
 			t.Error("two writes have the only permit")
 		}
 		go func() {
-			if _, err := slow.Write([]byte("hello")); err != nil {
-				t.Error(err)
-			}
+			_, err := slow.Write([]byte("hello"))
+			assert.NoError(t, err)
 			slow.endLong()
 			_ = server.Close()
 		}()

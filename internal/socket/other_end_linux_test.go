@@ -6,22 +6,18 @@ import (
 	"runtime"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestOtherEnd(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
 	client, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	server, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer server.Close()
 	await := func(what string, done func() bool) {
 		t.Helper()
@@ -41,9 +37,8 @@ func TestOtherEnd(t *testing.T) {
 	if Undelivered(server) == 0 || HungUp(server) {
 		t.Errorf("with full buffers, %d bytes are undelivered; hung up: %t", Undelivered(server), HungUp(server))
 	}
-	if _, err := io.CopyN(io.Discard, client, int64(sent)); err != nil {
-		t.Fatal(err)
-	}
+	_, err = io.CopyN(io.Discard, client, int64(sent))
+	require.NoError(t, err)
 	await("all is delivered", func() bool { return Undelivered(server) == 0 })
 
 	client.Write([]byte("unread"))

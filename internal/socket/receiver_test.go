@@ -10,6 +10,8 @@ import (
 	"testing/iotest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 )
 
@@ -34,9 +36,7 @@ func TestReceiver(t *testing.T) {
 			_, _ = socket.NewConn(near).Write(want) // the other end reads all of it
 			_ = near.Close()
 		}()
-		if err := iotest.TestReader(io.LimitReader(r, int64(len(want))), want); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, iotest.TestReader(io.LimitReader(r, int64(len(want))), want))
 		if n, err := r.Read(make([]byte, 1)); n != 0 || !errors.Is(err, io.EOF) {
 			t.Fatalf("got %d bytes, %v at the end", n, err)
 		}

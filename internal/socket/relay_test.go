@@ -4,6 +4,8 @@ import (
 	"io"
 	"net"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // TestTheLastAnswerArrives: a client may close its side after its last request.
@@ -15,9 +17,8 @@ func TestTheLastAnswerArrives(t *testing.T) {
 		defer close(done)
 		Relay(near, server, func() {})
 	}()
-	if _, err := io.WriteString(client, "question"); err != nil {
-		t.Fatal(err)
-	}
+	_, err := io.WriteString(client, "question")
+	require.NoError(t, err)
 	_ = client.CloseWrite()
 	if b, err := io.ReadAll(far); string(b) != "question" || err != nil {
 		t.Errorf("the server got %q, %v", b, err)
@@ -34,16 +35,12 @@ func TestTheLastAnswerArrives(t *testing.T) {
 func pair(t *testing.T) (a, b *net.TCPConn) {
 	t.Helper()
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
-	if a, err = net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr)); err != nil {
-		t.Fatal(err)
-	}
-	if b, err = l.AcceptTCP(); err != nil {
-		t.Fatal(err)
-	}
+	a, err = net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr))
+	require.NoError(t, err)
+	b, err = l.AcceptTCP()
+	require.NoError(t, err)
 	t.Cleanup(func() { _, _ = a.Close(), b.Close() })
 	return a, b
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 )
 
@@ -15,18 +17,12 @@ import (
 func pair(t *testing.T) (near, far net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
 	near, err = net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	far, err = l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _, _ = near.Close(), far.Close() })
 	return near, far
 }
@@ -50,9 +46,7 @@ func TestFullSocket(t *testing.T) {
 		count, _ := io.ReadFull(far, b[:len(sent)+1])
 		got <- b[:count]
 	}()
-	if err := s.Wait(sent[n:], time.Minute); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Wait(sent[n:], time.Minute))
 	if count, err := s.Try([]byte("!")); count != 1 || err != nil {
 		t.Fatalf("got %d bytes, %v: want 1", count, err)
 	}
@@ -93,9 +87,7 @@ func TestSend(t *testing.T) {
 			got <- b
 		}()
 		s := socket.NewSender(near)
-		if err := errors.Join(s.Send(pieces), s.Send(nil), s.Send(net.Buffers{nil, {}}), near.Close()); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(s.Send(pieces), s.Send(nil), s.Send(net.Buffers{nil, {}}), near.Close()))
 		if b := <-got; !bytes.Equal(b, want) {
 			t.Fatalf("%d bytes arrived, want the %d that were sent", len(b), len(want))
 		}
@@ -124,13 +116,10 @@ func TestWaitRemovesItsDeadline(t *testing.T) {
 	if n, err := s.Try([]byte("x")); n != 0 || err != nil {
 		t.Fatalf("got %d bytes, %v: want none without a plain socket", n, err)
 	}
-	if err := s.Wait([]byte("x"), time.Minute); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Wait([]byte("x"), time.Minute))
 	var b [1]byte
-	if _, err := io.ReadFull(far, b[:]); err != nil {
-		t.Fatal(err)
-	}
+	_, err := io.ReadFull(far, b[:])
+	require.NoError(t, err)
 	if len(d.set) != 2 || d.set[0].IsZero() || !d.set[1].IsZero() {
 		t.Fatalf("got deadlines %v, want one and none", d.set)
 	}

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/vouch"
 )
 
@@ -17,17 +19,14 @@ func connectAs(t *testing.T, l net.Listener, address string, user int) (client, 
 	t.Helper()
 	runtime.LockOSThread() // each thread has its own user
 	defer runtime.UnlockOSThread()
-	if err := syscall.Setfsuid(user); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, syscall.Setfsuid(user))
 	client, err := net.Dial("tcp", address)
 	if restored := syscall.Setfsuid(os.Geteuid()); err != nil || restored != nil {
 		t.Fatal(err, restored)
 	}
 	t.Cleanup(func() { _ = client.Close() })
-	if server, err = l.Accept(); err != nil {
-		t.Fatal(err)
-	}
+	server, err = l.Accept()
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = server.Close() })
 	return client, server
 }
@@ -38,13 +37,9 @@ func TestLocalProgram(t *testing.T) {
 	for _, c := range []struct{ listen, host string }{{"127.0.0.1", "127.0.0.1"}, {"::1", "::1"}, {"", "127.0.0.1"},
 		{"", "::1"}} {
 		plain, err := net.Listen("tcp", net.JoinHostPort(c.listen, "0"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		l, err := NewListener(plain)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		address := net.JoinHostPort(c.host, strconv.Itoa(l.Addr().(*net.TCPAddr).Port))
 		defer func() { _ = l.Close() }()
 		client, server := connectAs(t, l, address, os.Geteuid())

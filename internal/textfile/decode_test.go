@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
 )
 
@@ -27,9 +28,7 @@ func saved(t *testing.T) map[string]string {
 		"big-endian without a mark":    {unicode.BigEndian, unicode.IgnoreBOM},
 	} {
 		text, err := unicode.UTF16(e.order, e.mark).NewEncoder().String("a ü\r\nb\r\n")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		files[name] = text
 	}
 	return files

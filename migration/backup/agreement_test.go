@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -25,11 +27,11 @@ func serverOptions(dir string) disk.Options {
 func runServer(t *testing.T, h *history, snapshotsAt ...int) (*disk.Disk, string) {
 	dir := t.TempDir()
 	d, _, _, _, err := disk.Open(serverOptions(dir))
-	must(t, err)
+	require.NoError(t, err)
 	ops := []zab.PersistOp{{Kind: zab.PersistPromise, Epoch: 1, To: 1}}
 	for i, r := range h.records {
 		_, err := d.Execute(append(ops, zab.PersistOp{Kind: zab.PersistAppend, Records: h.records[i : i+1]}), func(*zab.PersistOp) {})
-		must(t, errors.Join(err, d.Idle(r.Zxid), d.Headroom()))
+		require.NoError(t, errors.Join(err, d.Idle(r.Zxid), d.Headroom()))
 		ops = nil
 		if len(snapshotsAt) > 0 && snapshotsAt[0] == i+1 {
 			snapshotsAt = snapshotsAt[1:]
@@ -43,7 +45,7 @@ func saveSnapshot(t *testing.T, d *disk.Disk, l Loaded) {
 	_, err := d.Save(l.State, func() bool { return false })
 	d.AskTrim()
 	_, _, trimErr := d.TrimIfAsked()
-	must(t, errors.Join(err, trimErr))
+	require.NoError(t, errors.Join(err, trimErr))
 }
 
 // corruptions change the end of a file's content, which preallocated zeros may follow.
@@ -83,7 +85,7 @@ func corrupt(t *testing.T, dir, file, corruption string) bool {
 		return false
 	}
 	content, _ := os.ReadFile(name) // a folder has none
-	must(t, corruptions[corruption](name, bytes.TrimRight(content, "\x00")))
+	require.NoError(t, corruptions[corruption](name, bytes.TrimRight(content, "\x00")))
 	return true
 }
 
@@ -99,12 +101,12 @@ func TestAllReadersAgree(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, clean stop %v", name, clean), func(t *testing.T) {
 				t.Parallel()
 				d, intact := runServer(t, h, snapshotsAt...)
-				must(t, d.Close(clean))
+				require.NoError(t, d.Close(clean))
 				refusals := 0
-				must(t, fs.WalkDir(os.DirFS(intact), ".", func(file string, _ fs.DirEntry, err error) error {
+				require.NoError(t, fs.WalkDir(os.DirFS(intact), ".", func(file string, _ fs.DirEntry, err error) error {
 					for corruption := range corruptions {
 						dir := t.TempDir()
-						must(t, os.CopyFS(dir, os.DirFS(intact)))
+						require.NoError(t, os.CopyFS(dir, os.DirFS(intact)))
 						if file == "." || !corrupt(t, dir, file, corruption) {
 							continue
 						}
@@ -135,7 +137,7 @@ func compareReaders(t *testing.T, h *history, dir string, clean bool) (starts bo
 	salvaged, loss, salvageErr := Salvage(dir)
 	d, state, rec, _, startErr := disk.Open(serverOptions(dir)) // last, because it repairs
 	if startErr == nil {
-		must(t, errors.Join(readErr, salvageErr, d.Close(false)))
+		require.NoError(t, errors.Join(readErr, salvageErr, d.Close(false)))
 		for _, r := range rec.Tail {
 			state.Apply(r, nil)
 		}
@@ -170,7 +172,7 @@ func compareReaders(t *testing.T, h *history, dir string, clean bool) (starts bo
 		}
 		return false
 	}
-	must(t, salvageErr)
+	require.NoError(t, salvageErr)
 	if same := (&disk.Loss{Saved: loss.Saved, Last: loss.Last, Open: loss.Open}); salvaged.Zxid != saved || same.Lost("") != lost || len(loss.Damage) == 0 {
 		t.Errorf("the start says %q, but salvage says:\n%s", startErr, loss)
 	}
@@ -197,12 +199,12 @@ func checkScrub(t *testing.T, h *history, snapshotsAt []int, file, corruption st
 	for range 3 { // as the engine does
 		d.AskTrim()
 		_, _, err := d.TrimIfAsked()
-		must(t, err)
+		require.NoError(t, err)
 		if d.Damage().SnapshotFrom != 0 {
 			saveSnapshot(t, d, h.state(len(h.records)))
 		}
 	}
-	must(t, errors.Join(scrub().Err, d.Close(false)))
+	require.NoError(t, errors.Join(scrub().Err, d.Close(false)))
 	if l, err := Load(dir, time.Time{}); err != nil || l.Tree.Digest() != h.state(len(h.records)).Tree.Digest() {
 		t.Errorf("after the scrub: %+v, %v", l, err)
 	}

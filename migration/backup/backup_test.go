@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
@@ -19,19 +21,14 @@ func TestDirectoryOfACrashedServer(t *testing.T) {
 		h.create()
 	}
 	server, err := datadir.Open(vfs.OS{}, dir, datadir.Options{ServerID: 1})
-	must(t, err)
-	must(t, server.Close())
-	if _, err := save(dir, h.state(2)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, server.Close())
+	_, err = save(dir, h.state(2))
+	require.NoError(t, err)
 	log, _, err := wal.Open(vfs.OS{}, wal.Options{Dir: filepath.Join(dir, logDir), Create: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	log.NoteCommitted(h.records[3].Zxid)
-	if err := errors.Join(log.Append(h.records), log.Close()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(log.Append(h.records), log.Close()))
 	if l, err := Load(dir, time.Time{}); err != nil || l.Tree.Digest() != h.state(10).Tree.Digest() {
 		t.Errorf("the newest state: %+v, %v", l, err)
 	}
@@ -43,9 +40,7 @@ func TestDirectoryOfACrashedServer(t *testing.T) {
 	}
 
 	// A copy of a directory whose log is on another volume has only a link.
-	if err := errors.Join(os.RemoveAll(filepath.Join(dir, logDir)), os.Symlink("elsewhere", filepath.Join(dir, logDir))); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.RemoveAll(filepath.Join(dir, logDir)), os.Symlink("elsewhere", filepath.Join(dir, logDir))))
 	if l, err := Load(dir, time.Time{}); err == nil {
 		t.Errorf("without its log, the directory yields the state of %s", l.Zxid)
 	}

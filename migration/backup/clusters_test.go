@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/migration/backup/storetest"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -33,9 +35,9 @@ func TestRestoreToBeforeADeletionContinuesTheFolder(t *testing.T) {
 				h.remove(oldestZnode(restored.Tree).path)
 				h.applied = len(h.records)
 				a, err := f.Begin(t.Context(), h.state(2))
-				must(t, err)
-				must(t, errors.Join(a.Follow(h, 1<<30), a.Close(t.Context())))
-				must(t, f.Admit(t.Context(), &restored, mustList(t, f)))
+				require.NoError(t, err)
+				require.NoError(t, errors.Join(a.Follow(h, 1<<30), a.Close(t.Context())))
+				require.NoError(t, f.Admit(t.Context(), &restored, mustList(t, f)))
 			})
 		})
 	}
@@ -47,7 +49,7 @@ func TestClusterWithoutItsRestoredZnodesContinuesTheFolder(t *testing.T) {
 		renewed := h.state(0)
 		renewed.Apply(record.View(record.Append(nil, 0, zxid.New(2000, 0), record.Transaction, h.records[7].Body())), nil)
 		renewed = inCluster(renewed, 2, 2000, h.at(300))
-		must(t, f.Admit(t.Context(), &renewed, mustList(t, f)))
+		require.NoError(t, f.Admit(t.Context(), &renewed, mustList(t, f)))
 	})
 }
 
@@ -60,7 +62,7 @@ func TestRestoredClusterNeedsNoRightToRead(t *testing.T) {
 		return strings.Contains(r.URL.Path, "/snap/") && storetest.Error(http.StatusForbidden, "AccessDenied")(w, r)
 	})
 	restored := inCluster(h.state(5), 2, 2000, h.at(300))
-	must(t, f.Admit(t.Context(), &restored, mustList(t, f)))
+	require.NoError(t, f.Admit(t.Context(), &restored, mustList(t, f)))
 	notRestored := inCluster(h.state(5), 3, 2, h.at(300))
 	if err := f.Admit(t.Context(), &notRestored, mustList(t, f)); !errors.Is(err, ErrOtherCluster) {
 		t.Errorf("got %v, want %v", err, ErrOtherCluster)
@@ -77,7 +79,7 @@ func TestRestoreSupersedesAnUnrelatedBackup(t *testing.T) {
 			t.Errorf("before the restore: got %v, want %v", err, ErrSeveralClusters)
 		}
 		mustAdd(t, f, inCluster(h.state(6), 3, 2000, h.at(300)))
-		must(t, CheckAge(mustList(t, f), h.at(300), time.Hour))
+		require.NoError(t, CheckAge(mustList(t, f), h.at(300), time.Hour))
 	})
 }
 

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/migration/backup/storetest"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -74,22 +76,14 @@ func logTo(t *testing.T) func(string) { return func(text string) { t.Log(text) }
 // processes keep their directories.
 func TestLeftoversOfAKilledBackupAreRemoved(t *testing.T) {
 	folder, err := Open(t.TempDir(), logTo(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	running, remove, err := folder.Unfinished()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer remove()
 	killed := filepath.Join(folder.dir, unfinishedPrefix+"1")
-	if err := os.MkdirAll(killed, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.MkdirAll(killed, 0o700))
 	_, removeNext, err := folder.Unfinished()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	removeNext()
 	left, err := filepath.Glob(folder.dir + "/" + unfinishedPrefix + "*")
 	if err != nil || !slices.Equal(left, []string{running}) {
@@ -113,9 +107,7 @@ func TestFolder(t *testing.T) {
 func testFolder(t *testing.T, address string) {
 	ctx := t.Context()
 	folder, err := Open(address, logTo(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer folder.Close()
 	h := &history{start: time.Now().Truncate(time.Second).Add(time.Hour)} // so that the clock is never ahead
 	for range 11 {
@@ -124,23 +116,15 @@ func testFolder(t *testing.T, address string) {
 	add := func(l Loaded, follow ...int) Kept {
 		if len(follow) == 0 {
 			k, err := folder.Add(ctx, l)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			return k
 		}
 		archive, err := folder.Begin(ctx, l)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, h.applied = range follow { // the server's log is always ahead
-			if err := archive.Follow(h, 1<<30); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, archive.Follow(h, 1<<30))
 		}
-		if err := archive.Close(ctx); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, archive.Close(ctx))
 		return archive.Kept
 	}
 	first := add(h.state(3), 5, 5, 6)
@@ -190,9 +174,7 @@ func testFolder(t *testing.T, address string) {
 		t.Fatalf("got backups %+v, %v", list, err)
 	}
 	for _, k := range list {
-		if err := folder.Remove(ctx, k); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, folder.Remove(ctx, k))
 	}
 	if _, err := Read(ctx, address, time.Time{}, logTo(t)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("an empty folder: %v", err)

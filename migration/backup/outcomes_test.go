@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -25,19 +27,14 @@ func TestOutcomesBeginAfterTheOldestSnapshot(t *testing.T) {
 			kind, body = record.Epoch, nil
 		}
 		r, err := record.Decode(record.Append(nil, state.Chain, zxid.New(1, i), kind, body))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		state.Apply(r, nil)
 		if log = append(log, r); i != 3 {
 			continue
 		}
-		if err := (vfs.OS{}).MkdirAll(filepath.Join(dir, snapshotDir)); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := disk.WriteState(vfs.OS{}, filepath.Join(dir, snapshotDir), state); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, (vfs.OS{}).MkdirAll(filepath.Join(dir, snapshotDir)))
+		_, err = disk.WriteState(vfs.OS{}, filepath.Join(dir, snapshotDir), state)
+		require.NoError(t, err)
 	}
 	outcomes := NewOutcomes(dir)
 	for _, r := range log[2:] {

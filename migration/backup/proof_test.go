@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/migration/backup/storetest"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -18,22 +20,16 @@ func TestOnlyProvenTimesAreRestored(t *testing.T) {
 			h.create()
 		}
 		folder, err := Open(address, logTo(t))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer folder.Close()
 		first := h.state(3)
 		first.Confirmed = h.at(3).Add(time.Millisecond)
 		a, err := folder.Begin(t.Context(), first)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		err = errors.Join(a.Follow(h, 1<<30), a.Confirm(Proof{h.records[4].Zxid, h.at(50)}), a.Confirm(Proof{h.records[4].Zxid, h.at(100)}),
 			a.Confirm(Proof{h.records[5].Zxid, h.at(200)}), // of a transaction that the archive lacks
 			a.Close(t.Context()))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if l, err := Read(t.Context(), address, h.at(100), logTo(t)); err != nil || l.Zxid != h.records[4].Zxid || l.Highest != l.Zxid {
 			t.Errorf("%s as of a proven time: %+v, %v", address, l, err)
 		}
@@ -54,9 +50,8 @@ func TestNamesProveNothing(t *testing.T) {
 	h.create()
 	h.create()
 	for _, second := range []int{10, 20} {
-		if _, err := save(dir+"/"+h.at(second).UTC().Format(nameLayout), h.state(2)); err != nil {
-			t.Fatal(err)
-		}
+		_, err := save(dir+"/"+h.at(second).UTC().Format(nameLayout), h.state(2))
+		require.NoError(t, err)
 	}
 	if _, err := Read(t.Context(), dir, h.at(15), logTo(t)); err == nil {
 		t.Error("there is a state as of a time between two backups")

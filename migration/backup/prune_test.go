@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/migration/backup/storetest"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -23,14 +25,14 @@ func inFolders(t *testing.T, test func(t *testing.T, f *Folder, h *history)) {
 			switch kind {
 			case "link":
 				link := filepath.Join(t.TempDir(), "backups")
-				must(t, os.Symlink(address, link))
+				require.NoError(t, os.Symlink(address, link))
 				address = link
 			case "store":
 				storetest.Start(t)
 				address = "s3://bucket/folder"
 			}
 			f, err := Open(address, logTo(t))
-			must(t, err)
+			require.NoError(t, err)
 			defer f.Close()
 			if f.bucket != nil {
 				f.bucket.retryPolicy = quickRetries
@@ -48,24 +50,17 @@ func tenWrites(start time.Time) *history {
 	return h
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func mustAdd(t *testing.T, f *Folder, l Loaded) Kept {
 	t.Helper()
 	k, err := f.Add(t.Context(), l)
-	must(t, err)
+	require.NoError(t, err)
 	return k
 }
 
 func mustList(t *testing.T, f *Folder) []Kept {
 	t.Helper()
 	list, err := f.List(t.Context())
-	must(t, err)
+	require.NoError(t, err)
 	return list
 }
 
@@ -73,7 +68,7 @@ func mustList(t *testing.T, f *Folder) []Kept {
 func pruneTo(t *testing.T, f *Folder, made Kept, want ...Kept) {
 	t.Helper()
 	_, err := f.PruneAfter(t.Context(), made, 1)
-	must(t, err)
+	require.NoError(t, err)
 	if left := mustList(t, f); !slices.EqualFunc(left, want, func(a, b Kept) bool { return a.name == b.name }) {
 		t.Fatalf("left are %v, want %v", left, want)
 	}
@@ -109,12 +104,12 @@ func TestOrderIgnoresTheClock(t *testing.T) {
 func TestRunningArchiveIsNotPruned(t *testing.T) {
 	inFolders(t, func(t *testing.T, f *Folder, h *history) {
 		a, err := f.Begin(t.Context(), h.state(2))
-		must(t, err)
+		require.NoError(t, err)
 		awaitSent(a, a.Zxid)
 		single := mustAdd(t, f, h.state(5))
 		pruneTo(t, f, single, single, a.Kept)
 		h.applied = 7
-		must(t, errors.Join(a.Follow(h, 1<<30), a.Close(t.Context())))
+		require.NoError(t, errors.Join(a.Follow(h, 1<<30), a.Close(t.Context())))
 		pruneTo(t, f, single, a.Kept, single) // the archive has the newest state
 		last := mustAdd(t, f, h.state(9))
 		pruneTo(t, f, last, last)
@@ -129,14 +124,14 @@ func awaitSent(a *Archive, z zxid.Zxid) {
 
 func TestKilledArchiveIsPrunedLater(t *testing.T) {
 	folder, err := Open(t.TempDir(), logTo(t))
-	must(t, err)
+	require.NoError(t, err)
 	h := tenWrites(time.Now())
 	a, err := folder.Begin(t.Context(), h.state(2))
-	must(t, err)
+	require.NoError(t, err)
 	defer a.Leave()
 	files, _ := filepath.Glob(a.Address + "/*/*")
 	for _, file := range files {
-		must(t, os.Chtimes(file, time.Time{}, time.Now().Add(-2*abandonedAfter)))
+		require.NoError(t, os.Chtimes(file, time.Time{}, time.Now().Add(-2*abandonedAfter)))
 	}
 	last := mustAdd(t, folder, h.state(9))
 	pruneTo(t, folder, last, last)
@@ -145,13 +140,13 @@ func TestKilledArchiveIsPrunedLater(t *testing.T) {
 func TestDeletedArchiveIsNoticed(t *testing.T) {
 	inFolders(t, func(t *testing.T, f *Folder, h *history) {
 		a, err := f.Begin(t.Context(), h.state(2))
-		must(t, err)
+		require.NoError(t, err)
 		defer a.Leave()
 		awaitSent(a, a.Zxid)
-		must(t, f.Remove(t.Context(), a.Kept))
+		require.NoError(t, f.Remove(t.Context(), a.Kept))
 		h.applied = 2
 		if f.bucket != nil { // the sender checks the store when it sends the next proof
-			must(t, a.Confirm(Proof{a.Zxid, a.Current.Add(proofInterval)}))
+			require.NoError(t, a.Confirm(Proof{a.Zxid, a.Current.Add(proofInterval)}))
 			<-a.sender.ended
 		}
 		if err := a.Follow(h, 1<<30); !errors.Is(err, ErrDeleted) {
@@ -170,13 +165,13 @@ func TestArchiveNoticesThatItsLogIsGone(t *testing.T) {
 	}
 	for name, corrupt := range corruptions {
 		f, err := Open(t.TempDir(), logTo(t))
-		must(t, err)
+		require.NoError(t, err)
 		h := tenWrites(time.Now())
 		a, err := f.Begin(t.Context(), h.state(2))
-		must(t, err)
+		require.NoError(t, err)
 		h.applied = 5
-		must(t, a.Follow(h, 1<<30))
-		must(t, corrupt(a.Address))
+		require.NoError(t, a.Follow(h, 1<<30))
+		require.NoError(t, corrupt(a.Address))
 		h.applied = 7
 		if err := a.Follow(h, 1<<30); !errors.Is(err, ErrDeleted) {
 			t.Errorf("%s: got %v, want %v", name, err, ErrDeleted)
@@ -191,21 +186,21 @@ func TestArchiveNoticesThatItsLogIsGone(t *testing.T) {
 func TestArchiveNoticesThatAnOlderLogFileIsGone(t *testing.T) {
 	for _, deleted := range []int{0, 1} {
 		f, err := Open(t.TempDir(), logTo(t))
-		must(t, err)
+		require.NoError(t, err)
 		history := tenWrites(time.Now())
 		archive, err := f.Begin(t.Context(), history.state(2))
-		must(t, err)
+		require.NoError(t, err)
 		history.data = make([]byte, segmentBytes/5)
 		history.random = true
 		var files []string
 		for len(files) < 3 {
 			history.create()
 			history.applied = len(history.records)
-			must(t, archive.Follow(history, 1<<30))
+			require.NoError(t, archive.Follow(history, 1<<30))
 			files, err = filepath.Glob(filepath.Join(archive.Address, logDir, "log.0*"))
-			must(t, err)
+			require.NoError(t, err)
 		}
-		must(t, os.Remove(files[deleted]))
+		require.NoError(t, os.Remove(files[deleted]))
 		if err := archive.Follow(history, 1<<30); !errors.Is(err, ErrDeleted) {
 			t.Errorf("without file %d: got %v, want %v", deleted, err, ErrDeleted)
 		}
@@ -222,7 +217,7 @@ func TestPersistentRefusalEndsAnArchive(t *testing.T) {
 	f, _ := openStore(t, p)
 	h := tenWrites(time.Now())
 	a, err := f.Begin(t.Context(), h.state(2))
-	must(t, err)
+	require.NoError(t, err)
 	defer a.Leave()
 	s.Fail(storetest.Error(http.StatusForbidden, "AccessDenied"))
 	h.applied = 5
@@ -236,13 +231,13 @@ func TestPersistentRefusalEndsAnArchive(t *testing.T) {
 func TestLostEndOfAnArchive(t *testing.T) {
 	inFolders(t, func(t *testing.T, folder *Folder, h *history) {
 		a, err := folder.Begin(t.Context(), h.state(2))
-		must(t, err)
+		require.NoError(t, err)
 		h.applied = 7
-		must(t, errors.Join(a.Follow(h, 1<<30), a.Confirm(Proof{h.Applied(), h.at(100)}), a.Close(t.Context())))
+		require.NoError(t, errors.Join(a.Follow(h, 1<<30), a.Confirm(Proof{h.Applied(), h.at(100)}), a.Close(t.Context())))
 		if folder.bucket != nil {
-			must(t, folder.bucket.remove(t.Context(), a.name+"/"+logDir))
+			require.NoError(t, folder.bucket.remove(t.Context(), a.name+"/"+logDir))
 		} else {
-			must(t, os.RemoveAll(filepath.Join(a.Address, logDir)))
+			require.NoError(t, os.RemoveAll(filepath.Join(a.Address, logDir)))
 		}
 		for _, address := range []string{folder.address, a.Address} {
 			if l, err := Read(t.Context(), address, time.Time{}, logTo(t)); err != nil || l.Missing == nil {
@@ -280,7 +275,7 @@ func TestSeveralClusters(t *testing.T) {
 		unrelated := mustAdd(t, folder, staging)
 		pruneTo(t, folder, unrelated, unrelated, original)
 		newestIs(0, ErrSeveralClusters)
-		must(t, folder.Remove(t.Context(), unrelated))
+		require.NoError(t, folder.Remove(t.Context(), unrelated))
 
 		restored := inCluster(h.state(6), 3, 2000, h.at(300))
 		admit(&restored, nil)

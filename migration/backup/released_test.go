@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/migration/backup/storetest"
 )
 
@@ -12,9 +14,7 @@ import (
 // deleted, and /second created, after the snapshot.
 func TestReleasedBackup(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/d9e6512")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/d9e6512")))
 	beforeBackup := time.Date(2026, 12, 23, 23, 55, 0, 0, time.UTC)
 	for _, tt := range []struct {
 		at            time.Time
@@ -38,15 +38,15 @@ func TestReleasedBackup(t *testing.T) {
 func TestClusterOfReleasedBackup(t *testing.T) {
 	const dir = "testdata/d9e6512"
 	loaded, err := Read(t.Context(), dir, time.Time{}, logTo(t))
-	must(t, err)
+	require.NoError(t, err)
 	local, err := Open(dir, logTo(t))
-	must(t, err)
+	require.NoError(t, err)
 	files, err := local.files(t.Context())
-	must(t, err)
+	require.NoError(t, err)
 	storetest.Start(t)
 	stored, _ := openStore(t, quickRetries)
 	for file := range files {
-		must(t, stored.bucket.putFile(t.Context(), false, file, dir+"/"+file))
+		require.NoError(t, stored.bucket.putFile(t.Context(), false, file, dir+"/"+file))
 	}
 	for _, f := range []*Folder{local, stored} {
 		if list := mustList(t, f); len(list) != 1 || list[0].cluster != loaded.firstProof().cluster {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -21,16 +23,10 @@ import (
 // one of them, unless that is 0.
 func hundredWrites(t *testing.T, snapshotAt int) (dir string, offsets []int64) {
 	t.Helper()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	dir, state := t.TempDir(), replica.NewState()
-	must(os.Mkdir(filepath.Join(dir, snapshotDir), 0o700))
+	require.NoError(t, os.Mkdir(filepath.Join(dir, snapshotDir), 0o700))
 	log, _, err := wal.Open(vfs.OS{}, wal.Options{Dir: filepath.Join(dir, logDir), SegmentBytes: 1 << 20, Create: true})
-	must(err)
+	require.NoError(t, err)
 	for i := range 101 {
 		kind, b := record.Epoch, record.Begin(nil)
 		if i > 0 {
@@ -39,13 +35,13 @@ func hundredWrites(t *testing.T, snapshotAt int) (dir string, offsets []int64) {
 		}
 		r := record.View(record.Finish(b, 0, state.Chain, zxid.New(1, uint32(i)), kind))
 		offsets = append(offsets, log.Bytes())
-		must(log.Append([]record.Record{r}))
+		require.NoError(t, log.Append([]record.Record{r}))
 		if state.Apply(r, nil); i == snapshotAt && i > 0 {
 			_, err = disk.WriteState(vfs.OS{}, filepath.Join(dir, snapshotDir), state)
-			must(err)
+			require.NoError(t, err)
 		}
 	}
-	must(log.Close())
+	require.NoError(t, log.Close())
 	return dir, offsets
 }
 
@@ -60,9 +56,7 @@ func flip(t *testing.T, pattern string, offset int64) {
 		b[offset] ^= 1
 		err = os.WriteFile(files[0], b, 0o600)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 }
 
 func TestSalvage(t *testing.T) {
@@ -83,9 +77,7 @@ func TestSalvage(t *testing.T) {
 			dir, offsets := hundredWrites(t, test.snapshot)
 			flip(t, dir+"/log/log.*", offsets[test.damaged]+test.within)
 			l, loss, err := Salvage(dir)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if got := l.Tree.NodeCount() - tree.New().NodeCount(); got != test.saved || l.At.Unix() != int64(test.saved) {
 				t.Errorf("%d znodes as of %s, want %d", got, l.At, test.saved)
 			}

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/migration/backup/storetest"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -54,9 +56,7 @@ func (s *messageLog) await(t *testing.T, want string) {
 func openStore(t *testing.T, p retryPolicy) (*Folder, *messageLog) {
 	messages := new(messageLog)
 	f, err := Open("s3://bucket/folder", messages.report)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = f.Close() })
 	f.bucket.retryPolicy, f.bucket.outage.remindEvery = p, time.Nanosecond
 	return f, messages
@@ -105,27 +105,19 @@ func TestStoreFails(t *testing.T) {
 			}
 			h.applied = 10
 			archive, err := f.Begin(t.Context(), h.state(10))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			archive.Explain()
 			h.applied = 20
 			store.Fail(tt.how)
-			if err := archive.Follow(h, 1<<30); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, archive.Follow(h, 1<<30))
 			messages.await(t, tt.says)
 			for ; h.applied < 100; h.applied++ {
-				if err := archive.Follow(h, 1<<30); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, archive.Follow(h, 1<<30))
 			}
 			messages.await(t, "wait on this machine")
 			store.Fail(nil)
 			messages.await(t, "works again")
-			if err := archive.Close(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, archive.Close(t.Context()))
 			if resent := store.Received >= 2*len(h.records)*len(h.data); resent && (name == "throttles" || name == "is broken") {
 				t.Errorf("the store has received %d bytes", store.Received)
 			}
@@ -150,23 +142,17 @@ func TestEachTransactionIsSentOnce(t *testing.T) {
 	h.create()
 	h.applied = 1
 	archive, err := f.Begin(t.Context(), h.state(1))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for range 20 {
 		before := archive.Sent()
 		h.create()
 		h.applied++
-		if err := archive.Follow(h, 1<<30); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, archive.Follow(h, 1<<30))
 		for archive.Sent() == before {
 			time.Sleep(time.Millisecond)
 		}
 	}
-	if err := archive.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, archive.Close(t.Context()))
 	if written := 20 * len(h.data); store.Received >= 2*written {
 		t.Errorf("the store has received %d bytes for %d that were written", store.Received, written)
 	}
@@ -179,9 +165,8 @@ func TestNoRightToDelete(t *testing.T) {
 	h := &history{start: time.Now().Truncate(time.Second)}
 	for range 5 {
 		h.create()
-		if _, err := folder.Add(t.Context(), h.state(len(h.records))); err != nil {
-			t.Fatal(err)
-		}
+		_, err := folder.Add(t.Context(), h.state(len(h.records)))
+		require.NoError(t, err)
 	}
 	store.Fail(storetest.NoDeletions)
 	if deleted, err := folder.Prune(t.Context(), 2); err == nil || len(deleted) > 0 {
@@ -208,25 +193,17 @@ func TestLocalSpace(t *testing.T) {
 		h.create()
 	}
 	archive, err := f.Begin(t.Context(), h.state(10))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	store.Fail(storetest.Error(http.StatusServiceUnavailable, "SlowDown"))
 	h.applied = 50
-	if err := archive.Follow(h, 1000); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, archive.Follow(h, 1000))
 	h.applied = 100
 	if err := archive.Follow(h, 1000); !errors.Is(err, ErrFull) {
 		t.Errorf("got %v, want %v", err, ErrFull)
 	}
 	store.Fail(nil)
-	if err := archive.Follow(h, 1<<20); err != nil {
-		t.Fatal(err)
-	}
-	if err := archive.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, archive.Follow(h, 1<<20))
+	require.NoError(t, archive.Close(t.Context()))
 	if l, err := Read(t.Context(), "s3://bucket/folder", time.Time{}, logTo(t)); err != nil || l.Zxid != h.records[99].Zxid {
 		t.Errorf("the backup ends at %v, %v", l.Zxid, err)
 	}
@@ -237,15 +214,12 @@ func TestPathOfTheStore(t *testing.T) {
 	storetest.Start(t)
 	t.Setenv("AWS_ENDPOINT_URL", os.Getenv("AWS_ENDPOINT_URL")+"/storage/s3")
 	folder, err := Open("s3://bucket/folder", logTo(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer folder.Close()
 	h := &history{start: time.Now()}
 	h.create()
-	if _, err := folder.Add(t.Context(), h.state(1)); err != nil {
-		t.Fatal(err)
-	}
+	_, err = folder.Add(t.Context(), h.state(1))
+	require.NoError(t, err)
 	if _, err := Read(t.Context(), "s3://storage/s3/bucket/folder", time.Time{}, logTo(t)); err == nil {
 		t.Error("the test does not see the path")
 	}
@@ -257,25 +231,17 @@ func TestPathOfTheStore(t *testing.T) {
 // TestCopiedBackup checks that a backup keeps its times when its files lose theirs, also under another name.
 func TestCopiedBackup(t *testing.T) {
 	folder, err := Open(t.TempDir(), logTo(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	h := &history{start: time.Now().Truncate(time.Second).Add(-time.Hour)}
 	for range 10 {
 		h.create()
 	}
 	archive, err := folder.Begin(t.Context(), h.state(3))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	h.applied = 8
-	if err := errors.Join(archive.Follow(h, 0), archive.Close(t.Context())); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(archive.Follow(h, 0), archive.Close(t.Context())))
 	copied := filepath.Join(t.TempDir(), "copied")
-	if err := os.CopyFS(copied, os.DirFS(filepath.Join(folder.dir, archive.name))); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(copied, os.DirFS(filepath.Join(folder.dir, archive.name))))
 	for n := 3; n <= 8; n++ {
 		if l, err := Load(copied, h.at(n)); err != nil || l.Zxid != h.records[n-1].Zxid {
 			t.Errorf("the state as of transaction %d ends at %v, %v", n, l.Zxid, err)
@@ -285,13 +251,9 @@ func TestCopiedBackup(t *testing.T) {
 		t.Error("there is a state before the backup")
 	}
 	// Earlier versions did not write the time of the state.
-	if err := os.Remove(filepath.Join(copied, snapshotDir, timeName(archive.Zxid))); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(filepath.Join(copied, snapshotDir, timeName(archive.Zxid))))
 	named := filepath.Join(filepath.Dir(copied), h.at(3).UTC().Format(nameLayout))
-	if err := os.Rename(copied, named); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Rename(copied, named))
 	if l, err := Load(named, h.at(3)); err != nil || l.Zxid != h.records[2].Zxid {
 		t.Errorf("an old backup ends at %v, %v", l.Zxid, err)
 	}
@@ -302,16 +264,13 @@ func TestSameSecond(t *testing.T) {
 	storetest.Start(t)
 	for _, address := range []string{t.TempDir(), "s3://bucket/folder"} {
 		folder, err := Open(address, logTo(t))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer folder.Close()
 		h := &history{start: time.Now().Truncate(time.Second).Add(time.Hour)}
 		h.create()
 		for range 3 {
-			if _, err := folder.Add(t.Context(), h.state(1)); err != nil {
-				t.Fatal(err)
-			}
+			_, err := folder.Add(t.Context(), h.state(1))
+			require.NoError(t, err)
 		}
 		if list, err := folder.List(t.Context()); err != nil || len(list) != 3 {
 			t.Errorf("got %v, %v; want 3 backups", list, err)
@@ -328,20 +287,14 @@ func TestMissingPart(t *testing.T) {
 		h.create()
 	}
 	archive, err := f.Begin(t.Context(), h.state(1))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for h.applied = 2; h.applied < 10; h.applied++ {
-		if err := archive.Follow(h, 1<<30); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, archive.Follow(h, 1<<30))
 		for archive.Sent() != h.Applied() {
 			time.Sleep(time.Millisecond)
 		}
 	}
-	if err := archive.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, archive.Close(t.Context()))
 	lost := part{zxid.New(1, 3), zxid.New(1, 4)}
 	delete(store.Objects, fmt.Sprintf("bucket/folder/%s/log/%s", archive.name, lost))
 	if _, err := Read(t.Context(), archive.Address, time.Time{}, logTo(t)); err == nil || !strings.Contains(err.Error(), "missing") {

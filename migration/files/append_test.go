@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
@@ -17,9 +19,7 @@ import (
 func entries(t *testing.T, dir string, after int64) (all [][]byte) {
 	t.Helper()
 	d, err := Find(dir, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, log := range d.logs {
 		_, err := d.readLog(log.path, func(log *logReader, zxid int64, _ []byte) error {
 			if zxid > after {
@@ -27,9 +27,7 @@ func entries(t *testing.T, dir string, after int64) (all [][]byte) {
 			}
 			return nil
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	return all
 }
@@ -51,15 +49,12 @@ func TestAppend(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{"snapshot.0", "snapshot.1d"} {
 		b, err := os.ReadFile(filepath.Join(sample, name))
-		if err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), b, 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), b, 0o600))
+		require.NoError(t, err)
 	}
 	// A crash has cut off the first transaction of a log.
 	torn := fmt.Sprintf("%s/log.%x", dir, zxidOf(t, later[0]))
-	if err := os.WriteFile(torn, append(wire.AppendLong(nil, magicLog<<32|fileVersion), make([]byte, 40)...), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(torn, append(wire.AppendLong(nil, magicLog<<32|fileVersion), make([]byte, 40)...), 0o600))
 	log := Log{FS: vfs.OS{}, Folder: dir}
 	for i, entry := range later {
 		err := log.Append(zxidOf(t, entry), entry)
@@ -69,13 +64,9 @@ func TestAppend(t *testing.T) {
 		if i%10 == 9 {
 			err = errors.Join(err, log.Close())
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
-	if err := log.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, log.Close())
 	if got := list(t, load(t, dir), "/"); !slices.Equal(got, list(t, whole, "/")) {
 		t.Errorf("another tree: %q", got)
 	}
@@ -86,18 +77,14 @@ func TestAppend(t *testing.T) {
 			if err == nil {
 				err = d.Truncate(last)
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 		}
 		if found := entries(t, dir, snapshot); len(found) != i+1 {
 			t.Fatalf("%d transactions remain, want %d", len(found), i+1)
 		}
 	}
 	d, err := Find(dir, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if err := d.Truncate(snapshot - 1); !errors.Is(err, ErrMissing) {
 		t.Errorf("nothing remains: %v", err)
 	}

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
@@ -27,9 +29,7 @@ type treeReceiver struct {
 
 func newCopy(t *testing.T) *treeReceiver {
 	c := &treeReceiver{tree: tree.New(), lastZxid: zxid.New(1000, 0)}
-	if err := c.step(&wire.MirrorRequest{Step: wire.MirrorBegin}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.step(&wire.MirrorRequest{Step: wire.MirrorBegin}))
 	return c
 }
 
@@ -106,13 +106,10 @@ func read(t *testing.T, dir string) (*treeReceiver, Found, error) {
 func load(t *testing.T, dir string) *tree.Tree {
 	t.Helper()
 	d, err := Find(dir, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var l *tree.Loader
-	if _, err = d.Load(func() zookeeper.Receiver { l = tree.NewLoader(); return l }); err != nil {
-		t.Fatal(err)
-	}
+	_, err = d.Load(func() zookeeper.Receiver { l = tree.NewLoader(); return l })
+	require.NoError(t, err)
 	return l.Tree()
 }
 
@@ -128,13 +125,9 @@ func TestSamples(t *testing.T) {
 	for _, dir := range samples {
 		t.Run(filepath.Base(dir), func(t *testing.T) {
 			c, found, err := read(t, dir)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			seen, err := os.ReadFile(filepath.Join(dir, "seen"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			want := strings.Split(strings.TrimSuffix(string(seen), "\nend\n"), "\n")
 			got := list(t, c.tree, "/")
 			if loaded := list(t, load(t, dir), "/"); !slices.Equal(loaded, got) {
@@ -165,9 +158,7 @@ func TestDamage(t *testing.T) {
 		sample, name := filepath.Split(file)
 		t.Run(file, func(t *testing.T) {
 			dir := t.TempDir()
-			if err := os.CopyFS(dir, os.DirFS("testdata/"+sample)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/"+sample)))
 			path := filepath.Join(dir, name)
 			others, _ := filepath.Glob(filepath.Join(dir, "snapshot.*"))
 			for _, other := range others {
@@ -177,13 +168,9 @@ func TestDamage(t *testing.T) {
 				}
 			}
 			intact, _, err := read(t, dir)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			good, err := os.ReadFile(path)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			refused, harmless := 0, 0
 			for at := random.IntN(5); at < len(good); at += 1 + random.IntN(5) {
 				if at > len(bytes.TrimRight(good, "\x00")) {
@@ -191,9 +178,7 @@ func TestDamage(t *testing.T) {
 				}
 				bad := slices.Clone(good)
 				bad[min(at, len(good)-1)] ^= byte(1 + random.IntN(255))
-				if err := os.WriteFile(path, bad, 0o600); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, os.WriteFile(path, bad, 0o600))
 				c, found, err := read(t, dir)
 				switch {
 				case errors.Is(err, ErrDamaged) && strings.Contains(err.Error(), path+", byte ") &&
@@ -229,9 +214,7 @@ func (g *collectingReceiver) Node(n *wire.MirrorNode) error {
 // that loads the snapshot would report a damaged tree.
 func TestSnapshotDigest(t *testing.T) {
 	original, err := os.ReadFile("testdata/3.9.6/snapshot.3b")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var collector collectingReceiver
 	zxid, err := ReadSnapshot(bytes.NewReader(original), &collector)
 	if err != nil || zxid == 0 {
@@ -240,9 +223,7 @@ func TestSnapshotDigest(t *testing.T) {
 	var written bytes.Buffer
 	contents := zookeeper.Contents{Zxid: zxid, Sessions: func(func(*wire.MirrorSession) bool) {},
 		Nodes: slices.Values(collector.nodes)}
-	if err := WriteSnapshot(&written, &contents); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, WriteSnapshot(&written, &contents))
 	const afterTree = 20 + 13 + 8 + 13 // zxid, version and digest, then the zxid again, each with a checksum
 	digest := func(b []byte) []byte { return b[len(b)-afterTree:][:20] }
 	if !bytes.Equal(digest(written.Bytes()), digest(original)) {
@@ -277,9 +258,8 @@ func TestMissingFiles(t *testing.T) {
 				if truncated {
 					b = b[:100]
 				}
-				if err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), b, 0o600)); err != nil {
-					t.Fatal(err)
-				}
+				err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), b, 0o600))
+				require.NoError(t, err)
 			}
 			got, _, err := read(t, dir)
 			switch {
@@ -302,22 +282,16 @@ func TestMissingFiles(t *testing.T) {
 // TestUndo hides the transactions after a snapshot, as when an ensemble has removed them.
 func TestUndo(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/3.9.6")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/3.9.6")))
 	for range 2 { // it can be repeated after a crash
 		d, err := Find(dir, "")
 		if err == nil {
 			err = d.Undo(0x1d)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	d, err := Find(dir, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	d.WithoutLog = true
 	if found, err := d.Check(); err != nil || found.Zxid != 0x1d {
 		t.Errorf("got %+v, %v", found, err)

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
@@ -17,15 +19,11 @@ import (
 func TestPurge(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{"log.1", "log.10", "log.20", "log.21", "log.30", "snapshot.0", "snapshot.f", "snapshot.20", "snapshot.2f", ClosedLog} {
-		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
 	for _, want := range []int{4, 0} {
 		d, err := Find(dir, "")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if removed, err := d.Purge(2); removed != want || err != nil {
 			t.Errorf("removed %d files, want %d; %v", removed, want, err)
 		}
@@ -43,9 +41,7 @@ func TestPurge(t *testing.T) {
 // TestTail checks that CopyTail copies all transactions after a given one, also from several logs, exactly as the leader sent them.
 func TestTail(t *testing.T) {
 	directory, err := Find("testdata/3.9.6", "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	every := entries(t, "testdata/3.9.6", 0)
 	for i, entry := range every {
 		var copied bytes.Buffer
@@ -53,9 +49,7 @@ func TestTail(t *testing.T) {
 			t.Fatalf("after transaction %d: %v", i, err)
 		}
 		var got [][]byte
-		if err := ReadTail(&copied, func(_ int64, entry []byte) { got = append(got, entry) }); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, ReadTail(&copied, func(_ int64, entry []byte) { got = append(got, entry) }))
 		if !slices.EqualFunc(got, every[i+1:], bytes.Equal) {
 			t.Errorf("after transaction %d, there are %d, want %d", i, len(got), len(every)-i-1)
 		}
@@ -87,9 +81,8 @@ func TestPowerCutWhileRemoving(t *testing.T) {
 				}
 				return map[bool]error{true: vfs.ErrPowerCut}[changes > at]
 			}}, "/zk", "")
-			if err = errors.Join(err, findErr); err != nil {
-				t.Fatal(err)
-			}
+			err = errors.Join(err, findErr)
+			require.NoError(t, err)
 			done = work(directory) == nil
 			after := mem.Crash(rand.New(rand.NewPCG(1, uint64(at))))
 			directory, _ = FindOn(after, "/zk", "")

@@ -7,6 +7,8 @@ import (
 	"io"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -19,9 +21,7 @@ func TestSnapshotWithoutDigest(t *testing.T) {
 		_, err := to.Write(zookeeper.AppendEnd(make([]byte, 8)))
 		return err
 	})
-	if err := errors.Join(err, w.seal(wire.AppendLong(nil, 7))); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(err, w.seal(wire.AppendLong(nil, 7))))
 	if zxid, err := ReadSnapshot(&b, Discard{}); zxid != 7 || err != nil {
 		t.Errorf("got %d, %v", zxid, err)
 	}

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
@@ -62,19 +64,13 @@ func testLeader(t *testing.T) *Leader {
 func TestLearnerFollowsLeader(t *testing.T) {
 	leader := testLeader(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	dir := t.TempDir()
 	request := certificates.Request{File: "server.pem", Name: "server", Hosts: []string{"127.0.0.1"}}
-	if err := certificates.Make(dir, time.Hour, []certificates.Request{request}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{request}))
 	keys, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "server.pem"),
 		Trusted: filepath.Join(dir, certificates.AuthorityFile), ClientAuth: tls.RequireAndVerifyClientCert})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	var all sync.WaitGroup
 	all.Go(func() { leader.Serve(ctx, keys.Listener(listener, false)) })
@@ -117,23 +113,17 @@ func TestLearnerFollowsLeader(t *testing.T) {
 func TestAppliedTransactions(t *testing.T) {
 	leader := testLeader(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	var all sync.WaitGroup
 	defer all.Wait()
 	defer stop()
 	all.Go(func() { leader.Serve(ctx, listener) })
 	observer, err := (&Learner{Dialer: new(net.Dialer).DialContext, Timeout: time.Minute}).Converse(ctx, listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	send := func(p packet) {
 		t.Helper()
-		if err := observer.send(p); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, observer.send(p))
 	}
 	receive := func(want zookeeper.PacketKind) {
 		t.Helper()
@@ -145,9 +135,7 @@ func TestAppliedTransactions(t *testing.T) {
 	receive(zookeeper.LeaderInfo)
 	send(packet{Kind: zookeeper.AckEpoch})
 	receive(zookeeper.Snapshot)
-	if err := zookeeper.ReadSentTree(observer.r, recorder{make(chan string, 100)}, io.Discard); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, zookeeper.ReadSentTree(observer.r, recorder{make(chan string, 100)}, io.Discard))
 	receive(zookeeper.NewLeader)
 	send(packet{Kind: zookeeper.Acknowledge})
 	receive(zookeeper.UpToDate)

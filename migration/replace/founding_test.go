@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/peer"
@@ -37,17 +38,13 @@ func testFounding(t *testing.T, differ bool) {
 		if i == 0 && differ {
 			p := session(int64(follower.last) + 1)
 			p.Data[len(p.Data)-1]++ // the session's timeout
-			if err := follower.append([]standin.Transaction{{Zxid: zxid.Zxid(p.Zxid), Data: p.Data}}, 0); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, follower.append([]standin.Transaction{{Zxid: zxid.Zxid(p.Zxid), Data: p.Data}}, 0))
 		}
 		if follower.write(5, 0); i == 1 {
 			follower.write(7, 0)
 			last = follower.last
 		}
-		if err := follower.log.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, follower.log.Close())
 		all[i], ports[i] = &Options{Place: follower.Place, Disk: follower.Disk, Log: follower.Log}, []net.Listener{listen(t), listen(t)}
 	}
 	ended := make(chan error, 2)
@@ -63,9 +60,7 @@ func testFounding(t *testing.T, differ bool) {
 		go func() { ended <- o.Ensemble(t.Context(), e) }()
 	}
 	for range all {
-		if err := <-ended; err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, <-ended)
 	}
 	if a, b := all[0].State, all[1].State; a == nil || b == nil || a.Zxid != b.Zxid || a.Tree.Digest() != b.Tree.Digest() {
 		t.Errorf("the founders have other histories: %+v, %+v", a, b)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
@@ -40,9 +41,7 @@ type zooKeeper struct {
 func listen(t *testing.T) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	return l
 }
@@ -139,9 +138,8 @@ func start(t *testing.T, id zxid.ServerID, answer func(standin.Vote) standin.Vot
 	fixture := &ensemble{Options: stoppedZooKeeper(t, vfs.OS{}, "3.9.6"), z: z, leaders: leaders, quorumAddress: own[1].Addr().String()}
 	fixture.Disk.Server = standInID
 	var err error
-	if _, fixture.found, err = fixture.load(); err != nil {
-		t.Fatal(err)
-	}
+	_, fixture.found, err = fixture.load()
+	require.NoError(t, err)
 	e := &Ensemble{Tick: time.Second, Leader: func(id zxid.ServerID) { leaders <- id },
 		Network: peer.Options{Self: standInID, Log: zerolog.Nop(), ServerListener: own[0], LeaderListener: own[1],
 			Peers: []peer.Peer{{ID: id, Places: []peer.Place{{ServerAddress: z.votes.Addr().String(), LeaderAddress: z.quorum.Addr().String()}}}}}}
@@ -171,9 +169,7 @@ func expect(t *testing.T, conversation *learner.Conversation, kind standin.Packe
 
 func send(t *testing.T, conversation *learner.Conversation, all ...standin.Packet) {
 	t.Helper()
-	if err := conversation.Send(all); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, conversation.Send(all))
 }
 
 // TestFollow lets a stand-in follow a leader. ZooKeeper's files then have what it has acknowledged.
@@ -189,9 +185,7 @@ func follow(t *testing.T, id zxid.ServerID) {
 	var conversation *learner.Conversation
 	for hello := (standin.Packet{}); hello.Kind != standin.FollowerInfo; { // it also looks for stand-ins
 		conn, err := leader.quorum.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		conversation = learner.Answer(conn, time.Minute)
 		hello, _ = conversation.Receive()
 	}
@@ -257,9 +251,7 @@ func TestLend(t *testing.T) {
 	<-elected
 	l := learner.Learner{Dialer: new(net.Dialer).DialContext, Timeout: time.Minute}
 	conversation, err := l.Converse(t.Context(), fixture.quorumAddress)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	const epoch = 1 << 32
 	hello := wire.AppendLong(wire.AppendInt(wire.AppendLong(nil, id), 0x10000), 0)
 	send(t, conversation, standin.Packet{Kind: standin.FollowerInfo, Data: hello})
@@ -267,9 +259,7 @@ func TestLend(t *testing.T) {
 	send(t, conversation, standin.Packet{Kind: standin.AckEpoch, Zxid: 1, Data: make([]byte, 4)})
 	expect(t, conversation, standin.Snapshot, fixture.found.Zxid)
 	got := tree.NewLoader()
-	if err := conversation.ReceiveTree(got, io.Discard); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, conversation.ReceiveTree(got, io.Discard))
 	expect(t, conversation, standin.NewLeader, epoch)
 	send(t, conversation, standin.Packet{Kind: standin.Acknowledge, Zxid: epoch})
 	expect(t, conversation, standin.UpToDate, -1)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -20,9 +22,7 @@ import (
 func writeEpoch(t *testing.T, opts *Options, text []byte) string {
 	t.Helper()
 	file := filepath.Join(folder(opts.Data), currentEpochFile)
-	if err := os.WriteFile(file, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, text, 0o600))
 	return file
 }
 
@@ -43,9 +43,7 @@ func TestMemberDoesNotContinueAlone(t *testing.T) {
 		}
 	}
 	opts.EnsembleOfOne = false
-	if err := os.Remove(epoch); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(epoch))
 	if err := opts.Standalone(); err != nil {
 		t.Errorf("after the operator's confirmation: %v", err)
 	}
@@ -76,9 +74,7 @@ func TestFilesOfABackupRunAlone(t *testing.T) {
 	} {
 		opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
 		state, _, err := opts.load()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		contents := state.Tree.ZooKeeperContents(last, nil, nil)
 		contents.Nodes = withConfig(contents.Nodes, test.config)
 		err = errors.Join(os.RemoveAll(folder(opts.Data)), files.Write(opts.Data, contents),
@@ -86,9 +82,7 @@ func TestFilesOfABackupRunAlone(t *testing.T) {
 		if test.log != 0 {
 			err = errors.Join(err, os.WriteFile(filepath.Join(folder(opts.Data), fmt.Sprintf("log.%x", test.log)), nil, 0o600))
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if test.epoch != "" {
 			writeEpoch(t, opts, []byte(test.epoch))
 		}
@@ -119,22 +113,16 @@ func withConfig(nodes iter.Seq[*wire.MirrorNode], config *wire.MirrorNode) iter.
 // TestCopyOfFencedFiles: an old backup job copies version-2, which no longer changes.
 func TestCopyOfFencedFiles(t *testing.T) {
 	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
-	if err := opts.Standalone(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, opts.Standalone())
 	restored := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
-	if err := os.Link(opts.fenceFile(), restored.fenceFile()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Link(opts.fenceFile(), restored.fenceFile()))
 	refusal := restored.Standalone()
 	for _, advice := range []string{"remove " + restored.fenceFile(), "move " + folder(restored.Data) + " away"} {
 		if refusal == nil || !strings.Contains(refusal.Error(), advice) {
 			t.Fatalf("got %v, want a refusal that says: %s", refusal, advice)
 		}
 	}
-	if err := os.Remove(restored.fenceFile()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(restored.fenceFile()))
 	if err := restored.Standalone(); err != nil {
 		t.Errorf("after the operator's confirmation: %v", err)
 	}

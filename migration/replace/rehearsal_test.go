@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/peer"
@@ -28,9 +29,7 @@ func TestRehearse(t *testing.T) {
 		"snap": "cannot", "version-2/currentEpoch": "should be a number", "version-2/acceptedEpoch": "should contain a number"} {
 		opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
 		name := filepath.Join(opts.Data, file)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o750), os.WriteFile(name, []byte("text"), 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(name), 0o750), os.WriteFile(name, []byte("text"), 0o600)))
 		list := func() string {
 			above, _ := filepath.Glob(opts.Data + "/*")
 			below, _ := filepath.Glob(opts.Data + "/*/*")
@@ -81,9 +80,7 @@ func TestLargeZnodeAfterTheStart(t *testing.T) {
 		z := f.last + 1
 		set := zookeeper.Change{Op: wire.OpSetData, Path: []byte("/"), Data: make([]byte, size)}
 		entry := zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Zxid: int64(z)}, []zookeeper.Change{set})
-		if err := f.append([]standin.Transaction{{Zxid: z, Data: entry}}, 0); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, f.append([]standin.Transaction{{Zxid: z, Data: entry}}, 0))
 		if err := f.rehearse(); (err != nil) != (size > 1) {
 			t.Errorf("with %d bytes: %v", size, err)
 		}

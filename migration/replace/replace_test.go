@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/disk"
@@ -26,9 +27,7 @@ const segmentBytes = 1 << 20
 func stoppedZooKeeper(t *testing.T, fsys vfs.FS, version string) *Options {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.CopyFS(folder(dir), os.DirFS("../files/testdata/"+version)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(folder(dir), os.DirFS("../files/testdata/"+version)))
 	return &Options{Place: Place{Data: dir}, Log: zerolog.Nop(),
 		Disk:   disk.Options{FS: fsys, Dir: dir, Server: 1, SegmentBytes: segmentBytes, SnapshotsKept: 3},
 		Member: zab.Member{ID: 1, Voter: true, Vote: quorum.Vote{Weight: 1}}}
@@ -38,15 +37,11 @@ func stoppedZooKeeper(t *testing.T, fsys vfs.FS, version string) *Options {
 func open(t *testing.T, opts *Options) (*replica.State, zab.Recovered) {
 	t.Helper()
 	d, state, rec, _, err := disk.Open(opts.Disk)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if got, want := zab.Incarnation(d.Identity().Incarnation), rec.Committed.Members[0].Incarnation; got != want {
 		t.Errorf("the configuration has the directory %x, not %x", want, got)
 	}
-	if err := d.Close(true); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, d.Close(true))
 	return state, rec
 }
 
@@ -54,12 +49,8 @@ func TestStandalone(t *testing.T) {
 	for _, version := range []string{"3.4.14", "3.5.10", "3.6.4", "3.8.6", "3.9.6", "3.9.6-gz", "3.9.6-snappy"} {
 		opts := stoppedZooKeeper(t, vfs.OS{}, version)
 		before, found, err := opts.load()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := opts.Standalone(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		require.NoError(t, opts.Standalone())
 		state, rec := open(t, opts)
 		if state.Tree.Digest() != before.Tree.Digest() || state.Tree.NodeCount() < 10 {
 			t.Errorf("%s: the tree has changed", version)
@@ -76,26 +67,18 @@ func TestStandalone(t *testing.T) {
 // TestBackAndForth: if ZooKeeper runs again, the server neither ignores its data nor deletes its own.
 func TestBackAndForth(t *testing.T) {
 	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
-	if err := opts.Standalone(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, opts.Standalone())
 	open(t, opts)
 	identity := filepath.Join(opts.Data, datadir.IdentityFile)
-	if err := os.Rename(identity, identity+".lost"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Rename(identity, identity+".lost"))
 	if err := opts.Standalone(); !errors.Is(err, datadir.ErrIdentityLost) {
 		t.Errorf("the server has run, and lost its identity: %v", err)
 	}
-	if err := errors.Join(os.Rename(identity+".lost", identity), os.Remove(opts.fenceFile())); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.Rename(identity+".lost", identity), os.Remove(opts.fenceFile())))
 	if _, err := opts.Owner(); !errors.Is(err, ErrBoth) || !strings.Contains(err.Error(), "remove "+identity) {
 		t.Errorf("ZooKeeper may have run again: %v", err)
 	}
-	if err := os.Remove(identity); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(identity))
 	if owner, err := opts.Owner(); owner != ZooKeeper || err != nil {
 		t.Errorf("owner %d, %v", owner, err)
 	}
@@ -110,19 +93,13 @@ func TestFounderLosesItsDirectory(t *testing.T) {
 	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
 	cfg := zab.Configuration{Cluster: [16]byte{1}, Members: []zab.Member{opts.Member}}
 	d := standin.Disk{Current: 5, Founding: &standin.Founding{Epoch: 5, Config: zab.AppendConfiguration(nil, &cfg)}}
-	if err := os.WriteFile(filepath.Join(folder(opts.Data), currentEpochFile), d.CurrentEpochFile(), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(folder(opts.Data), currentEpochFile), d.CurrentEpochFile(), 0o600))
 	identity := filepath.Join(opts.Data, datadir.IdentityFile)
 	for _, began := range []bool{false, true} {
 		if began {
-			if err := os.WriteFile(identity, nil, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(identity, nil, 0o600))
 		}
-		if err := opts.NoteFounding(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, opts.NoteFounding())
 		_ = os.Remove(identity)
 		if owner, err := opts.Owner(); (owner == Zabkeeper) != began || err != nil {
 			t.Errorf("it had a directory: %t; now the owner is %d, %v", began, owner, err)
@@ -138,25 +115,18 @@ func TestFounderLosesItsDirectory(t *testing.T) {
 func TestPowerCutEverywhere(t *testing.T) {
 	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
 	want, _, err := opts.load()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for at, done := 0, false; !done; at++ {
 		mem, n := vfs.NewMemory(), 0
-		if err := errors.Join(mem.MkdirAll(folder(opts.Data)), mem.SyncDir(opts.Data)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(mem.MkdirAll(folder(opts.Data)), mem.SyncDir(opts.Data)))
 		for dir := opts.Data; dir != "/"; dir = filepath.Dir(dir) {
-			if err := mem.SyncDir(filepath.Dir(dir)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, mem.SyncDir(filepath.Dir(dir)))
 		}
 		names, _ := vfs.OS{}.List(folder(opts.Data))
 		for _, name := range names {
 			b, err := os.ReadFile(filepath.Join(folder(opts.Data), name))
-			if err = errors.Join(err, vfs.WriteFile(mem, filepath.Join(folder(opts.Data), name), b)); err != nil {
-				t.Fatal(err)
-			}
+			err = errors.Join(err, vfs.WriteFile(mem, filepath.Join(folder(opts.Data), name), b))
+			require.NoError(t, err)
 		}
 		opts.Disk.FS = vfs.Faulty{Base: mem, Hook: func(op vfs.Op, _ string) error {
 			if op.Changes() {
@@ -205,9 +175,7 @@ func TestAdviceForMissingTransactions(t *testing.T) {
 		if c.isMember {
 			err = errors.Join(err, os.WriteFile(in(currentEpochFile), []byte("1"), 0o600))
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if c.logDiskMissing {
 			opts.Logs = t.TempDir()
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/refusal"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
@@ -40,9 +41,7 @@ func idleStandIn(t *testing.T) *server {
 		Peers: []peer.Peer{{ID: 1, Places: []peer.Place{silent}}}}
 	srv.core = standin.New(standin.Options{Self: standInID, Members: srv.ensemble.Members}, standin.Disk{})
 	srv.ctx, srv.stop = context.WithCancel(t.Context())
-	if err := srv.open(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, srv.open())
 	t.Cleanup(func() { _ = srv.close() })
 	return srv
 }
@@ -140,9 +139,8 @@ func TestWaitingServerOnlyAsksForVotes(t *testing.T) {
 	defer func() { _ = other.Close() }()
 	srv.background.Go(func() { srv.elections.exchange(own, 1) })
 	go func() { _, _ = io.Copy(io.Discard, other) }()
-	if _, err := other.Write(encode(standin.Vote{State: standin.VoteLeading, Leader: 1, Round: 1})); err != nil {
-		t.Fatal(err)
-	}
+	_, err := other.Write(encode(standin.Vote{State: standin.VoteLeading, Leader: 1, Round: 1}))
+	require.NoError(t, err)
 	for !srv.elections.isZooKeeper(1) {
 		(<-srv.links.events)(srv)
 	}
@@ -187,9 +185,8 @@ func TestSlowBorrower(t *testing.T) {
 	srv.background.Go(func() { b.send(srv, ended) })
 	defer close(ended)
 	b.sends <- standin.Send{Link: 1, Copy: true}
-	if _, err := other.Read(make([]byte, 1)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := other.Read(make([]byte, 1))
+	require.NoError(t, err)
 	srv.core.ReceiveFrom(1, standin.Packet{}) // it lends nothing
 	srv.lend()
 	if _, err := other.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
@@ -204,9 +201,8 @@ func TestMembersAreLent(t *testing.T) {
 	s := idleStandIn(t)
 	s.state, s.members = newState(tree.NewLoader().Tree()), "server.1=a:1:2:participant;0.0.0.0:3\nversion=0"
 	var sent bytes.Buffer
-	if _, err := zookeeper.WriteTree(&sent, s.contents()); err != nil {
-		t.Fatal(err)
-	}
+	_, err := zookeeper.WriteTree(&sent, s.contents())
+	require.NoError(t, err)
 	got := newReader(s.Log)
 	if err := zookeeper.ReadTree(&sent, got); err != nil || got.members != s.members {
 		t.Errorf("it gets %q, %v", got.members, err)
@@ -218,9 +214,7 @@ func TestReadsOnce(t *testing.T) {
 	options := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
 	options.Disk.Server = standInID
 	_, found, err := options.load()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	const otherID = 3
 	addressMismatch := &replica.MisconfiguredError{Err: errors.New("known as a")}
 	network := func(self, to zxid.ServerID, own, others []net.Listener) peer.Options {
@@ -231,18 +225,14 @@ func TestReadsOnce(t *testing.T) {
 	here, there := []net.Listener{listen(t), listen(t)}, []net.Listener{listen(t), listen(t)}
 	other := &links{}
 	agrees := func(zxid.ServerID, string) error { return nil }
-	if err := other.open(&Ensemble{Network: network(otherID, standInID, there, here), TableDiffers: agrees}, nil); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, other.open(&Ensemble{Network: network(otherID, standInID, there, here), TableDiffers: agrees}, nil))
 	defer func() { _ = other.close() }()
 	e := &Ensemble{Tick: time.Second, Leader: func(zxid.ServerID) {}, Network: network(standInID, otherID, here, there),
 		TableDiffers: func(zxid.ServerID, string) error { return addressMismatch }}
 	if err := options.Ensemble(t.Context(), e); !errors.Is(err, addressMismatch) {
 		t.Fatalf("it ends with %v", err)
 	}
-	if err := os.RemoveAll(folder(options.Data)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.RemoveAll(folder(options.Data)))
 	again := &server{Options: options, ensemble: &Ensemble{}}
 	if d, err := again.read(); err != nil || d.Last != zxid.Zxid(found.Zxid) || d.Digest == 0 {
 		t.Errorf("it reads ZooKeeper's files again: %+v, %v", d, err)

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -27,9 +29,8 @@ func newFollower(t *testing.T) *follower {
 	srv := &server{Options: stoppedZooKeeper(t, vfs.OS{}, "3.9.6"), ensemble: &Ensemble{}}
 	srv.SnapshotRecords, srv.Disk.SnapshotsKept = 10, 3
 	srv.ctx, srv.stop = context.WithCancel(t.Context())
-	if _, err := srv.read(); err != nil {
-		t.Fatal(err)
-	}
+	_, err := srv.read()
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		srv.stop()
 		srv.background.Wait()
@@ -43,9 +44,7 @@ func (f *follower) write(count int, committed zxid.Zxid) {
 	f.t.Helper()
 	for range count {
 		p := session(int64(f.last) + 1)
-		if err := f.append([]standin.Transaction{{Zxid: zxid.Zxid(p.Zxid), Data: p.Data}}, committed); err != nil {
-			f.t.Fatal(err)
-		}
+		require.NoError(f.t, f.append([]standin.Transaction{{Zxid: zxid.Zxid(p.Zxid), Data: p.Data}}, committed))
 		if f.saving != nil {
 			<-f.saving.ended
 		}
@@ -99,9 +98,7 @@ func TestSnapshotOfRemovedTransactions(t *testing.T) {
 	f := newFollower(t)
 	f.write(20, 0)
 	saved := f.saving.last
-	if err := f.truncate(saved - 1); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, f.truncate(saved-1))
 	f.write(1, allCommitted)
 	if _, err := os.Stat(filepath.Join(folder(f.Data), fmt.Sprintf("snapshot.%x", uint64(saved)))); err == nil || f.last != saved {
 		t.Errorf("after the removal, the last transaction is %s; files: %v", f.last, f.files("*"))

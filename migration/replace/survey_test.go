@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
@@ -37,9 +38,7 @@ func withFuzzySnapshot(t *testing.T, changes ...zookeeper.Change) *Options {
 		files.WriteTree(&snapshot, func(w io.Writer) error { return binary.Write(w, binary.BigEndian, zookeeper.AppendEnd(tree)) }),
 		os.WriteFile(filepath.Join(log.Folder, "snapshot.1"), snapshot.Bytes(), 0o600),
 		log.Append(2, zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Zxid: 2}, changes)), log.Close())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return opts
 }
 
@@ -49,9 +48,7 @@ func TestACLThatASnapshotLacks(t *testing.T) {
 	if s, err := opts.Rehearse([]zab.Member{opts.Member}, ""); err != nil || s.Schemes["digest"] != "/a" {
 		t.Errorf("got %+v, %v", s, err)
 	}
-	if err := opts.Standalone(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, opts.Standalone())
 	if locked := slices.Collect(opts.State.Tree.LockedNodes); locked != nil {
 		t.Errorf("%v have no ACL", locked)
 	}
@@ -106,28 +103,20 @@ func TestLogsBelowData(t *testing.T) {
 	for _, log := range logs {
 		err = errors.Join(err, os.Rename(log, filepath.Join(opts.logs(), filepath.Base(log))))
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for range 2 { // the second time after the way back
-		if err := opts.Standalone(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, opts.Standalone())
 		if state, _ := open(t, opts); state.Tree.NodeCount() < 10 || !exists(text) {
 			t.Errorf("%d znodes; the text log exists: %t", state.Tree.NodeCount(), exists(text))
 		}
-		if err := errors.Join(os.Remove(opts.fenceFile()), os.Remove(filepath.Join(opts.Data, datadir.IdentityFile))); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(os.Remove(opts.fenceFile()), os.Remove(filepath.Join(opts.Data, datadir.IdentityFile))))
 	}
 }
 
 func TestLogsInData(t *testing.T) {
 	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
 	opts.Logs = filepath.Join(t.TempDir(), "link")
-	if err := os.Symlink(opts.Data, opts.Logs); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink(opts.Data, opts.Logs))
 	dir, err := files.Find(opts.Data, opts.Logs)
 	if err == nil {
 		_, err = dir.Purge(3)
@@ -147,9 +136,7 @@ func TestNetworksAreAnnounced(t *testing.T) {
 	create := zookeeper.Change{Op: wire.OpCreate, Path: []byte("/a"), Created: 1,
 		ACL: wire.NewACLs(wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "ip", ID: "10.0.0.0/8"}})}
 	entry := zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Zxid: 1}, []zookeeper.Change{create})
-	if err := s.append([]standin.Transaction{{Zxid: 1, Data: entry}}, 0); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.append([]standin.Transaction{{Zxid: 1, Data: entry}}, 0))
 	if got.Last != 1 || len(got.Networks) != 1 || got.Networks[0].String() != "10.0.0.0/8" {
 		t.Errorf("got %+v", got)
 	}

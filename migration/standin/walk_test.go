@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -50,13 +52,9 @@ type machine struct {
 func (m *machine) disk(t *testing.T) (d Disk, joined bool) {
 	t.Helper()
 	accepted, err := strconv.Atoi(string(m.accepted))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	joined, err = d.ReadCurrentEpoch(m.current)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	d.Accepted = zxid.Epoch(accepted)
 	d.Last, d.Digest = m.end()
 	return d, joined

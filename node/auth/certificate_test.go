@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
 )
 
@@ -63,9 +65,7 @@ var subjects = []struct {
 func TestSubjectName(t *testing.T) {
 	for _, s := range subjects {
 		der, err := asn1.Marshal(s.name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if got, err := subjectName(der); err != nil || got != s.want {
 			t.Errorf("%x: got %q, %v, want %q", der, got, err, s.want)
 		}
@@ -75,9 +75,7 @@ func TestSubjectName(t *testing.T) {
 func FuzzSubjectName(f *testing.F) {
 	for _, s := range subjects {
 		der, err := asn1.Marshal(s.name)
-		if err != nil {
-			f.Fatal(err)
-		}
+		require.NoError(f, err)
 		f.Add(der)
 	}
 	f.Fuzz(func(t *testing.T, der []byte) {
@@ -96,13 +94,9 @@ func FuzzSubjectName(f *testing.F) {
 func issue(t *testing.T, subject pkix.RDNSequence, issuer *tls.Certificate) *tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	raw, err := asn1.Marshal(subject)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c := &x509.Certificate{SerialNumber: big.NewInt(1), RawSubject: raw, NotAfter: time.Now().Add(time.Hour), IsCA: issuer == nil,
 		BasicConstraintsValid: true, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth}}
 	parent, signer := c, any(key)
@@ -110,13 +104,9 @@ func issue(t *testing.T, subject pkix.RDNSequence, issuer *tls.Certificate) *tls
 		parent, signer = issuer.Leaf, issuer.PrivateKey
 	}
 	der, err := x509.CreateCertificate(rand.Reader, c, parent, &key.PublicKey, signer)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	leaf, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}
 }
 
@@ -133,14 +123,10 @@ func handshake(t *testing.T, server *tls.Config, offered ...tls.Certificate) *Co
 		done <- err
 	}()
 	s := tls.Server(near, server)
-	if err := s.HandshakeContext(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.HandshakeContext(t.Context()))
 	state := s.ConnectionState()
 	_ = s.Close()
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-done)
 	return &Connection{Address: "127.0.0.1", TLS: &state}
 }
 

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
@@ -15,9 +17,7 @@ var fromClient = &Connection{Address: "10.0.0.7"}
 func providers(t *testing.T, o Options) *Providers {
 	t.Helper()
 	p, err := New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return p
 }
 
@@ -120,9 +120,7 @@ func TestEnforcement(t *testing.T) {
 func answer(t *testing.T, user, password string, challenge []byte) []byte {
 	t.Helper()
 	b, _, err := sasl.NewDigestMD5Client(user, password).Respond(challenge)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return b
 }
 

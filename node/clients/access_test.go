@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/access"
 	"github.com/zabkeeper/zabkeeper/internal/policy"
@@ -30,9 +31,7 @@ func newSharedServer(t *testing.T, change ...func(*Options)) *sharedServer {
 	srv := &sharedServer{}
 	srv.policy.Store(&policy.Policy{Passwords: sasl.NewDigestMD5(map[string]string{"a": "pw", "b": "pw"})})
 	providers, err := auth.New(auth.Options{SASL: true, Policy: &srv.policy})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	srv.server = newServer(t, append(change, func(o *Options) {
 		o.Auth = providers
 		o.Log = zerolog.New(&srv.log)
@@ -89,9 +88,7 @@ func (p *peer) logIn(user, password string) {
 	p.srv.t.Helper()
 	login := sasl.NewDigestMD5Client(user, password)
 	token, err := login.First()
-	if err != nil {
-		p.srv.t.Fatal(err)
-	}
+	require.NoError(p.srv.t, err)
 	for done := false; !done; {
 		p.write(1, wire.OpSASL, (&wire.SASLToken{Token: token}).Append(nil))
 		p.srv.settle()
@@ -329,8 +326,6 @@ func TestRulesKnowTheNameForAnySASLUser(t *testing.T) {
 	srv := newSharedServer(t)
 	srv.setRules(ruleFor("/t/a", "anyone"))
 	client := srv.connected()
-	if err := client.conn.addIdentities([]tree.Identity{{Scheme: tree.SchemeAnyUser, ID: "anyone"}}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, client.conn.addIdentities([]tree.Identity{{Scheme: tree.SchemeAnyUser, ID: "anyone"}}))
 	client.expect(wire.OpGetData, get("/t/a"), wire.OK)
 }

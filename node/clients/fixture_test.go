@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
@@ -35,9 +37,7 @@ type server struct {
 
 func newServer(t testing.TB, change ...func(*Options)) *server {
 	providers, err := auth.New(auth.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	o := Options{Server: 1, IDs: LocalIDs(1, [16]byte{1}, 1), Auth: providers,
 		Limits: Limits{MinSessionMs: 1000, MaxSessionMs: 60_000, HandshakeTimeout: 10 * time.Second,
 			FrameBytesMax: wire.FrameBytesMax, OutstandingMax: 20_000, RequestsPerClient: 8192}}
@@ -77,9 +77,7 @@ func (srv *server) apply(n int) {
 	for ; n != 0 && len(srv.submits) > 0; n-- {
 		encoded, _, _ := tree.CutFramed(srv.submits)
 		var txn tree.Transaction
-		if err := tree.DecodeTransaction(encoded, &txn); err != nil {
-			srv.t.Fatal(err)
-		}
+		require.NoError(srv.t, tree.DecodeTransaction(encoded, &txn))
 		srv.zxid++
 		st := srv.service.state.Current()
 		st.Zxid = srv.zxid

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -203,9 +205,7 @@ func oneLongFrame(o *Options) { o.WriteBytesMax = 64 << 10 }
 func TestUnauthenticatedClientsHaveTheirOwnBudget(t *testing.T) {
 	srv := newServer(t, oneLongFrame, func(o *Options) {
 		providers, err := auth.New(auth.Options{Enforce: []string{"digest"}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		o.Auth = providers
 	})
 	client := srv.connected()

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -14,9 +16,7 @@ import (
 func TestHiddenTree(t *testing.T) {
 	srv := newServer(t, func(o *Options) {
 		providers, err := auth.New(auth.Options{SuperDigest: "super:D/InIHSb7yEEbrWz8b9l71RjZJU="}) // super:test
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		o.Auth = providers
 	})
 	srv.service.SetMode(state.Hidden, true)

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -20,9 +22,7 @@ func (srv *server) advanceTime(d time.Duration) {
 }
 
 func slowAll(t *testing.T, srv *server, rate float64, matches func(tree.Client) bool) {
-	if err := srv.service.Slow(Slowdown{Name: "all", Rate: rate, Left: time.Hour, Matches: matches}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, srv.service.Slow(Slowdown{Name: "all", Rate: rate, Left: time.Hour, Matches: matches}))
 }
 
 func anyone(tree.Client) bool { return true }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -29,22 +31,14 @@ var update = flag.Bool("update", false, "write testdata/bytes.txt")
 func TestBytesOnDisk(t *testing.T) {
 	const golden = "testdata/bytes.txt"
 	m := vfs.NewMemory()
-	if err := writeEverything(m); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, writeEverything(m))
 	got, err := dump(m, "/data")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if *update {
-		if err := os.WriteFile(golden, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(golden, []byte(got), 0o644))
 	}
 	b, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	want, line := strings.Split(string(b), "\n"), 0
 	for text := range strings.Lines(got) {
 		if line >= len(want) || strings.TrimSuffix(text, "\n") != want[line] {

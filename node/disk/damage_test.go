@@ -5,6 +5,8 @@ import (
 	"path"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
@@ -16,15 +18,10 @@ func TestDamageAfterAnOrderlyStop(t *testing.T) {
 	fsys := vfs.NewMemory()
 	model := diskModel{state: replica.NewState()}
 	var err error
-	if model.disk, _, _, _, err = Open(options(fsys)); err != nil {
-		t.Fatal(err)
-	}
-	if err := model.write(10); err != nil {
-		t.Fatal(err)
-	}
-	if err := model.disk.Close(true); err != nil {
-		t.Fatal(err)
-	}
+	model.disk, _, _, _, err = Open(options(fsys))
+	require.NoError(t, err)
+	require.NoError(t, model.write(10))
+	require.NoError(t, model.disk.Close(true))
 	damageLog(t, fsys)
 	for start := range 3 {
 		if d, _, _, _, err := Open(options(fsys)); !errors.Is(err, wal.ErrCorrupt) {
@@ -38,18 +35,13 @@ func TestDamageAfterAnOrderlyStop(t *testing.T) {
 func damageLog(t *testing.T, fsys vfs.FS) {
 	t.Helper()
 	names, err := fsys.List("/data/log")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, name := range names {
 		f, err := fsys.OpenWrite(path.Join("/data/log", name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		const header = 512
 		_, err = f.WriteAt(make([]byte, 4096-header), header)
-		if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-			t.Fatal(err)
-		}
+		err = errors.Join(err, f.Sync(), f.Close())
+		require.NoError(t, err)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -17,9 +19,8 @@ func TestAppendsAreCombined(t *testing.T) {
 	fsys := vfs.NewMemory()
 	model := diskModel{state: replica.NewState()}
 	var err error
-	if model.disk, _, _, _, err = Open(options(fsys)); err != nil {
-		t.Fatal(err)
-	}
+	model.disk, _, _, _, err = Open(options(fsys))
+	require.NoError(t, err)
 	seq := uint64(0)
 	op := func(o zab.PersistOp, n int) zab.PersistOp {
 		for range n {
@@ -58,9 +59,7 @@ func TestAppendsAreCombined(t *testing.T) {
 		t.Errorf("the log says that %v is committed, want 1.5", got)
 	}
 	raw, err := model.disk.ReadLog(0, 1<<20)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got, err := record.DecodeAll(raw, nil)
 	if err != nil || len(got) != len(model.records) {
 		t.Fatalf("the log has %d records, %v: want %d", len(got), err, len(model.records))
@@ -84,9 +83,8 @@ func TestOutOfResourcesMidway(t *testing.T) {
 	}})
 	model := diskModel{state: replica.NewState()}
 	var err error
-	if model.disk, _, _, _, err = Open(o); err != nil {
-		t.Fatal(err)
-	}
+	model.disk, _, _, _, err = Open(o)
+	require.NoError(t, err)
 	ops := []zab.PersistOp{{Kind: zab.PersistAppend}, {Kind: zab.PersistMark, Zxid: zxid.New(1, 0), Cluster: cluster},
 		{Kind: zab.PersistAppend}}
 	for i, n := range []int{5, 0, 50} { // the last ones do not fit into the segment
@@ -96,12 +94,9 @@ func TestOutOfResourcesMidway(t *testing.T) {
 		}
 		ops[i].Seq = uint64(i + 1)
 	}
-	if _, err := model.disk.Execute(ops[:1], func(*zab.PersistOp) {}); err != nil {
-		t.Fatal(err)
-	}
-	if err := model.disk.bind(cluster); err != nil {
-		t.Fatal(err)
-	}
+	_, err = model.disk.Execute(ops[:1], func(*zab.PersistOp) {})
+	require.NoError(t, err)
+	require.NoError(t, model.disk.bind(cluster))
 	ops = ops[1:]
 	exhausted = true
 	reported := uint64(0)

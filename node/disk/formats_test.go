@@ -6,6 +6,8 @@ import (
 	"hash/crc32"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -21,9 +23,7 @@ func withFewRecords(t *testing.T, fsys vfs.FS) *diskModel {
 	if model.disk, _, _, _, err = Open(options(fsys)); err == nil {
 		err = model.write(5)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return model
 }
 
@@ -31,15 +31,13 @@ func withFewRecords(t *testing.T, fsys vfs.FS) *diskModel {
 func raiseVersion(t *testing.T, f vfs.File, headerBytes int) {
 	t.Helper()
 	b := make([]byte, headerBytes)
-	if _, err := f.ReadAt(b, 0); err != nil {
-		t.Fatal(err)
-	}
+	_, err := f.ReadAt(b, 0)
+	require.NoError(t, err)
 	b[8]++
 	sum := headerBytes - 4
 	binary.LittleEndian.PutUint32(b[sum:], crc32.Checksum(b[:sum], crc32.MakeTable(crc32.Castagnoli)))
-	if _, err := f.WriteAt(b, 0); err != nil {
-		t.Fatal(err)
-	}
+	_, err = f.WriteAt(b, 0)
+	require.NoError(t, err)
 }
 
 // TestLaterVersions: what a later version wrote is not taken for damage, and not skipped.
@@ -49,9 +47,8 @@ func TestLaterVersions(t *testing.T) {
 		err := withFewRecords(t, m).disk.Close(true)
 		name := "/data/log/log.0000000000000000"
 		f, openErr := m.OpenWrite(name)
-		if err = errors.Join(err, openErr); err != nil {
-			t.Fatal(err)
-		}
+		err = errors.Join(err, openErr)
+		require.NoError(t, err)
 		raiseVersion(t, f, 68)
 		if _, _, _, _, err := Open(options(m)); !formats.IsUnknown(err) {
 			t.Errorf("got %v", err)
@@ -63,18 +60,15 @@ func TestLaterVersions(t *testing.T) {
 		for range 2 {
 			err := model.write(1)
 			model.apply()
-			if err = errors.Join(err, model.snapshot()); err != nil {
-				t.Fatal(err)
-			}
+			err = errors.Join(err, model.snapshot())
+			require.NoError(t, err)
 		}
 		f, err := m.OpenWrite(model.disk.NewestSnapshotFile())
-		if err = errors.Join(err, model.disk.Close(true)); err != nil {
-			t.Fatal(err)
-		}
+		err = errors.Join(err, model.disk.Close(true))
+		require.NoError(t, err)
 		size := make([]byte, 4)
-		if _, err := f.ReadAt(size, 12); err != nil {
-			t.Fatal(err)
-		}
+		_, err = f.ReadAt(size, 12)
+		require.NoError(t, err)
 		raiseVersion(t, f, int(binary.LittleEndian.Uint32(size)))
 		if _, _, _, _, err := Open(options(m)); !formats.IsUnknown(err) {
 			t.Errorf("the older snapshot was used: %v", err)

@@ -1,23 +1,17 @@
 package disk
 
 import (
-	"errors"
 	"path"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
-
-func must(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
 
 // emptyServer returns a server with an empty directory in memory, which has promised epoch 1.
 func emptyServer(t *testing.T) (*diskModel, *vfs.Memory) {
@@ -26,8 +20,8 @@ func emptyServer(t *testing.T) (*diskModel, *vfs.Memory) {
 	model := &diskModel{state: replica.NewState()}
 	var err error
 	model.disk, _, _, _, err = Open(options(fsys))
-	must(t, err)
-	must(t, model.persistPromise(1))
+	require.NoError(t, err)
+	require.NoError(t, model.persistPromise(1))
 	return model, fsys
 }
 
@@ -35,7 +29,7 @@ func emptyServer(t *testing.T) (*diskModel, *vfs.Memory) {
 func (model *diskModel) fill(t *testing.T) {
 	t.Helper()
 	for range 50 {
-		must(t, model.write(1))
+		require.NoError(t, model.write(1))
 	}
 	model.apply()
 }
@@ -46,7 +40,8 @@ func withSnapshots(t *testing.T) (*diskModel, *vfs.Memory) {
 	model, fsys := emptyServer(t)
 	for range 2 {
 		model.fill(t)
-		must(t, model.snapshot(), model.trim())
+		require.NoError(t, model.snapshot())
+		require.NoError(t, model.trim())
 	}
 	model.fill(t)
 	return model, fsys
@@ -57,7 +52,7 @@ func (model *diskModel) expectReopens(t *testing.T, fsys *vfs.Memory) {
 	t.Helper()
 	fsys.Kill()
 	_, _, rec, _, err := Open(options(fsys))
-	must(t, err)
+	require.NoError(t, err)
 	if rec.Last != model.reportedDurable {
 		t.Errorf("the server starts with %s, but has acknowledged %s", rec.Last, model.reportedDurable)
 	}
@@ -72,9 +67,9 @@ func (model *diskModel) repair(t *testing.T) {
 			return
 		case damage.SnapshotFrom != 0:
 			model.apply()
-			must(t, model.snapshot())
+			require.NoError(t, model.snapshot())
 		default:
-			must(t, model.trim())
+			require.NoError(t, model.trim())
 		}
 	}
 	t.Fatalf("the damage stays: %v", model.disk.Damage().Err)
@@ -84,7 +79,7 @@ func (model *diskModel) repair(t *testing.T) {
 func filesOf(t *testing.T, fsys vfs.FS, prefix string) (paths []string) {
 	t.Helper()
 	names, err := fsys.List(path.Dir(prefix))
-	must(t, err)
+	require.NoError(t, err)
 	for _, name := range names {
 		if file := path.Join(path.Dir(prefix), name); strings.HasPrefix(file, prefix) {
 			paths = append(paths, file)
@@ -97,8 +92,9 @@ func truncateFiles(t *testing.T, fsys vfs.FS, size int64, paths ...string) {
 	t.Helper()
 	for _, name := range paths {
 		f, err := fsys.OpenWrite(name)
-		must(t, err)
-		must(t, f.Truncate(size), f.Close())
+		require.NoError(t, err)
+		require.NoError(t, f.Truncate(size))
+		require.NoError(t, f.Close())
 	}
 }
 
@@ -112,7 +108,7 @@ func TestWriteNoticesALogThatWasCutShort(t *testing.T) {
 		model, fsys := withSnapshots(t)
 		files := filesOf(t, fsys, segments)
 		truncateFiles(t, fsys, size, files[len(files)-1])
-		must(t, model.write(1))
+		require.NoError(t, model.write(1))
 		model.repair(t)
 		model.expectReopens(t, fsys)
 	}
@@ -121,10 +117,11 @@ func TestWriteNoticesALogThatWasCutShort(t *testing.T) {
 // A seal makes an emptied file as long as its frames were, but not as long as it was.
 func TestSealDoesNotHideAnEmptiedLog(t *testing.T) {
 	model, fsys := withSnapshots(t)
-	must(t, model.write(1))
+	require.NoError(t, model.write(1))
 	files := filesOf(t, fsys, segments)
 	truncateFiles(t, fsys, 0, files[len(files)-1])
-	must(t, model.disk.Idle(model.reportedDurable), model.write(1))
+	require.NoError(t, model.disk.Idle(model.reportedDurable))
+	require.NoError(t, model.write(1))
 	model.repair(t)
 	model.expectReopens(t, fsys)
 }
@@ -132,10 +129,10 @@ func TestSealDoesNotHideAnEmptiedLog(t *testing.T) {
 // The snapshot has all earlier records, so the server starts even if it crashes before any repair.
 func TestWriteAfterAnEmptiedLogFileSurvives(t *testing.T) {
 	model, fsys := withSnapshots(t)
-	must(t, model.snapshot())
+	require.NoError(t, model.snapshot())
 	files := filesOf(t, fsys, segments)
 	truncateFiles(t, fsys, 0, files[len(files)-1])
-	must(t, model.write(1))
+	require.NoError(t, model.write(1))
 	model.expectReopens(t, fsys)
 }
 
@@ -151,11 +148,11 @@ func TestStopNoticesFilesThatWereCutShort(t *testing.T) {
 			model, fsys := withSnapshots(t)
 			corrupt(fsys, filesOf(t, fsys, segments))
 			needsSnapshot, err := model.disk.PrepareStop()
-			must(t, err)
+			require.NoError(t, err)
 			if needsSnapshot {
-				must(t, model.snapshot())
+				require.NoError(t, model.snapshot())
 			}
-			must(t, model.disk.Close(true))
+			require.NoError(t, model.disk.Close(true))
 			model.expectReopens(t, fsys)
 		})
 	}
@@ -167,13 +164,16 @@ func TestRepairLooksForMoreDamage(t *testing.T) {
 		t.Run("log and "+path.Base(second), func(t *testing.T) {
 			model, fsys := withSnapshots(t)
 			files := filesOf(t, fsys, segments)
-			must(t, fsys.Remove(files[len(files)-1]), fsys.Remove(second), model.write(1))
+			require.NoError(t, fsys.Remove(files[len(files)-1]))
+			require.NoError(t, fsys.Remove(second))
+			require.NoError(t, model.write(1))
 			model.repair(t)
 			model.expectReopens(t, fsys)
 		})
 		t.Run("snapshot and "+path.Base(second), func(t *testing.T) {
 			model, fsys := withSnapshots(t)
-			must(t, fsys.Remove(model.disk.NewestSnapshotFile()), fsys.Remove(second))
+			require.NoError(t, fsys.Remove(model.disk.NewestSnapshotFile()))
+			require.NoError(t, fsys.Remove(second))
 			model.disk.ScrubSnapshot(model.disk.NewestSnapshot()).Step()
 			model.repair(t)
 			model.expectReopens(t, fsys)
@@ -189,7 +189,8 @@ func TestTrimLooksForMoreDamage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			model, fsys := withSnapshots(t)
-			must(t, fsys.Remove(filesOf(t, fsys, segments)[0]), fsys.Remove(second(model.disk)))
+			require.NoError(t, fsys.Remove(filesOf(t, fsys, segments)[0]))
+			require.NoError(t, fsys.Remove(second(model.disk)))
 			base, _ := model.disk.log.Base()
 			if _, err := model.disk.ReadLog(base, 1); err == nil {
 				t.Fatal("a deleted segment was read")
@@ -206,15 +207,15 @@ func TestLogIsKeptWhileSnapshotsAreDamaged(t *testing.T) {
 	var written []string
 	for range 2 {
 		model.fill(t)
-		must(t, model.snapshot())
+		require.NoError(t, model.snapshot())
 		written = append(written, snapshot.Name(model.state.Zxid))
 	}
 	for _, name := range written {
-		must(t, fsys.Corrupt("/data/snap/"+name, 400))
+		require.NoError(t, fsys.Corrupt("/data/snap/"+name, 400))
 	}
 	for scrub, done := model.disk.ScrubAll(), false; !done; {
 		_, done = scrub.Step()
 	}
-	must(t, model.trim())
+	require.NoError(t, model.trim())
 	model.expectReopens(t, fsys)
 }

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
@@ -27,9 +29,7 @@ func TestReleasedDirectories(t *testing.T) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			m := unpack(t, file)
 			d, state, _, found, err := Open(options(m))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			compareDigests(t, m, state.Tree.NotedDigests(), 1)
 			newest := state.Tree.Digest()
 			if found.Damaged != nil || state.Tree.SessionCount() != 3 || state.Tree.EphemeralCount() == 0 {
@@ -37,30 +37,22 @@ func TestReleasedDirectories(t *testing.T) {
 			}
 			// What this version writes into the directory opens, too.
 			model := diskModel{disk: d, state: state}
-			if err := errors.Join(model.snapshot(), d.Close(true)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, errors.Join(model.snapshot(), d.Close(true)))
 			if d, state, _, found, err = Open(options(m)); err != nil || found.Replayed != 0 || state.Tree.Digest() != newest {
 				t.Fatalf("after a new snapshot: %+v, %v", found, err)
 			}
-			if err := d.Close(true); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, d.Close(true))
 			// The log alone gives the same tree, because it still has the first transaction.
 			snapshots, err := m.List("/data/snap")
 			for _, name := range snapshots {
 				err = errors.Join(err, m.Remove("/data/snap/"+name))
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if d, state, _, _, err = Open(options(m)); err != nil || state.Tree.Digest() != newest {
 				t.Fatalf("without snapshots: digest %x, want %x, %v", state.Tree.Digest(), newest, err)
 			}
 			compareDigests(t, m, state.Tree.NotedDigests(), 10)
-			if err := d.Close(true); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, d.Close(true))
 		})
 	}
 }
@@ -69,9 +61,7 @@ func TestReleasedDirectories(t *testing.T) {
 func compareDigests(t *testing.T, m *vfs.Memory, noted []tree.NotedDigest, least int) {
 	t.Helper()
 	b, err := vfs.ReadFile(m, "/data/digests", 1<<20)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	old := map[string]string{}
 	for line := range strings.Lines(string(b)) {
 		zxid, digest, _ := strings.Cut(strings.TrimSpace(line), ": ")
@@ -95,14 +85,10 @@ func compareDigests(t *testing.T, m *vfs.Memory, noted []tree.NotedDigest, least
 func unpack(t *testing.T, file string) *vfs.Memory {
 	t.Helper()
 	f, err := os.Open(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer func() { _ = f.Close() }()
 	unzipped, err := gzip.NewReader(f)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	m := vfs.NewMemory()
 	for archive := tar.NewReader(unzipped); ; {
 		h, err := archive.Next()
@@ -118,8 +104,6 @@ func unpack(t *testing.T, file string) *vfs.Memory {
 				err = vfs.WriteFile(m, name, b)
 			}
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 }

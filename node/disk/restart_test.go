@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -19,7 +21,8 @@ func (model *diskModel) appendRecord(r record.Record) error {
 func withTenRecords(t *testing.T) (*diskModel, *vfs.Memory) {
 	t.Helper()
 	model, fsys := emptyServer(t)
-	must(t, model.write(10), model.execute(zab.PersistOp{Kind: zab.PersistMark, Zxid: zxid.New(1, 0), Cluster: cluster}, func() {}))
+	require.NoError(t, model.write(10))
+	require.NoError(t, model.execute(zab.PersistOp{Kind: zab.PersistMark, Zxid: zxid.New(1, 0), Cluster: cluster}, func() {}))
 	return model, fsys
 }
 
@@ -29,7 +32,9 @@ func withDivergedLog(t *testing.T) (*diskModel, *vfs.Memory) {
 	t.Helper()
 	model, fsys := withTenRecords(t)
 	orphan := record.View(record.Append(nil, model.records[9].Chain, zxid.New(2, 0), record.Epoch, nil))
-	must(t, model.persistPromise(2), model.appendRecord(orphan), model.persistPromise(3))
+	require.NoError(t, model.persistPromise(2))
+	require.NoError(t, model.appendRecord(orphan))
+	require.NoError(t, model.persistPromise(3))
 	for range 10 {
 		model.records = append(model.records, model.next())
 	}
@@ -40,7 +45,7 @@ func withDivergedLog(t *testing.T) (*diskModel, *vfs.Memory) {
 // Rule compare-epochs-not-zxids: a log that ends with a higher zxid may still lack the snapshot's records.
 func TestSnapshotWaitsForTruncation(t *testing.T) {
 	model, _ := withDivergedLog(t)
-	must(t, model.snapshot())
+	require.NoError(t, model.snapshot())
 	if z := model.disk.NewestSnapshot(); z != 0 {
 		t.Errorf("there is a snapshot of %s, although the log lacks that record", z)
 	}
@@ -50,9 +55,9 @@ func TestSnapshotWaitsForTruncation(t *testing.T) {
 func TestSnapshotReplacesAnotherBranch(t *testing.T) {
 	model, fsys := withDivergedLog(t)
 	_, err := WriteState(fsys, "/data/snap", model.state)
-	must(t, err)
+	require.NoError(t, err)
 	content, err := Read(fsys, "/data", false)
-	must(t, err)
+	require.NoError(t, err)
 	if content.Zxid != model.state.Zxid {
 		t.Errorf("a reader finds %s, want %s", content.Zxid, model.state.Zxid)
 	}
@@ -65,7 +70,8 @@ func TestSnapshotKeepsRecordsOfThePromisedEpoch(t *testing.T) {
 	model, fsys := withDivergedLog(t)
 	orphan := record.View(record.Append(nil, model.disk.log.LastChain(), zxid.New(3, 0), record.Epoch, nil))
 	_, err := WriteState(fsys, "/data/snap", model.state)
-	must(t, err, model.appendRecord(orphan))
+	require.NoError(t, err)
+	require.NoError(t, model.appendRecord(orphan))
 	fsys.Kill()
 	if _, _, rec, _, err := Open(options(fsys)); err == nil {
 		t.Errorf("the server starts with %s, although its log has reached %s", rec.Last, orphan.Zxid)
@@ -81,7 +87,7 @@ func TestSupersededSnapshotDoesNotWait(t *testing.T) {
 	for !s.Taken() {
 		s.Take()
 	}
-	must(t, model.install(5))
+	require.NoError(t, model.install(5))
 	if s.Lags() {
 		t.Error("the snapshot waits for a log that begins after it")
 	}
@@ -91,9 +97,11 @@ func TestSupersededSnapshotDoesNotWait(t *testing.T) {
 func TestStartAfterAStopNoticesALostSegment(t *testing.T) {
 	model, fsys := emptyServer(t)
 	for len(filesOf(t, fsys, segments)) < 2 {
-		must(t, model.write(1), model.disk.Idle(model.reportedDurable))
+		require.NoError(t, model.write(1))
+		require.NoError(t, model.disk.Idle(model.reportedDurable))
 	}
-	must(t, model.disk.Close(true), fsys.Remove(filesOf(t, fsys, segments)[1]))
+	require.NoError(t, model.disk.Close(true))
+	require.NoError(t, fsys.Remove(filesOf(t, fsys, segments)[1]))
 	if _, _, rec, _, err := Open(options(fsys)); !errors.Is(err, wal.ErrMissing) {
 		t.Errorf("got %v and the last record %s; want an error, because the server has acknowledged %s", err, rec.Last, model.reportedDurable)
 	}
@@ -104,10 +112,10 @@ func TestPendingMembersStayPending(t *testing.T) {
 	model, fsys := withTenRecords(t)
 	next := zab.Configuration{Cluster: cluster, Members: []zab.Member{{ID: 2, Voter: true, Incarnation: zab.Incarnation{2}}}}
 	change := record.Append(nil, model.records[9].Chain, zxid.New(1, 10), record.Config, zab.AppendConfiguration(nil, &next))
-	must(t, model.appendRecord(record.View(change)))
+	require.NoError(t, model.appendRecord(record.View(change)))
 	fsys.Kill()
 	_, _, rec, _, err := Open(options(fsys))
-	must(t, err)
+	require.NoError(t, err)
 	if want := zxid.New(1, 0); rec.CommittedAt != want {
 		t.Errorf("the server takes the members of %s for committed, want those of %s", rec.CommittedAt, want)
 	}

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -17,9 +19,8 @@ import (
 func TestSnapshotWaitsForLog(t *testing.T) {
 	model := diskModel{state: replica.NewState()}
 	var err error
-	if model.disk, _, _, _, err = Open(options(vfs.NewMemory())); err != nil {
-		t.Fatal(err)
-	}
+	model.disk, _, _, _, err = Open(options(vfs.NewMemory()))
+	require.NoError(t, err)
 	for range 10 {
 		model.records = append(model.records, model.next())
 	}
@@ -40,9 +41,7 @@ func TestSnapshotWaitsForLog(t *testing.T) {
 	if write(100) || err != nil || model.disk.NewestSnapshot() != 0 {
 		t.Errorf("there is a snapshot of %s before the log has its records, %v", model.disk.NewestSnapshot(), err)
 	}
-	if err := model.execute(zab.PersistOp{Kind: zab.PersistAppend, Records: model.records}, func() {}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, model.execute(zab.PersistOp{Kind: zab.PersistAppend, Records: model.records}, func() {}))
 	if !write(100) || model.disk.NewestSnapshot() != model.state.Zxid {
 		t.Errorf("the snapshot is of %s, %v, want %s after the log has it", model.disk.NewestSnapshot(), err, model.state.Zxid)
 	}
@@ -54,20 +53,15 @@ func TestSnapshotOfChangedTree(t *testing.T) {
 	fsys := vfs.NewMemory()
 	model := diskModel{state: replica.NewState()}
 	var err error
-	if model.disk, _, _, _, err = Open(options(fsys)); err != nil {
-		t.Fatal(err)
-	}
-	if err := model.write(20 * imageNodes); err != nil {
-		t.Fatal(err)
-	}
+	model.disk, _, _, _, err = Open(options(fsys))
+	require.NoError(t, err)
+	require.NoError(t, model.write(20*imageNodes))
 	model.apply()
 	want, at := model.state.Tree.NodeCount(), model.state.Zxid
 	s := model.disk.BeginSnapshot(model.state)
 	for _, r := range model.records[1:] {
 		var txn tree.Transaction
-		if err := tree.DecodeTransaction(r.Body(), &txn); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, tree.DecodeTransaction(r.Body(), &txn))
 		var req wire.CreateRequest
 		body := wire.NewReader(txn.Body)
 		req.Decode(&body)
@@ -78,9 +72,8 @@ func TestSnapshotOfChangedTree(t *testing.T) {
 		if !s.Taken() {
 			s.Take()
 		}
-		if done, err = s.Write(); err != nil {
-			t.Fatal(err)
-		}
+		done, err = s.Write()
+		require.NoError(t, err)
 	}
 	s.Release()
 	found, err := ReadState(fsys, "/data/snap", snapshot.Name(at), tree.OneByOne)
@@ -94,12 +87,9 @@ func TestSaveGivesUp(t *testing.T) {
 	fsys := vfs.NewMemory()
 	model := diskModel{state: replica.NewState()}
 	var err error
-	if model.disk, _, _, _, err = Open(options(fsys)); err != nil {
-		t.Fatal(err)
-	}
-	if err := model.write(20 * imageNodes); err != nil {
-		t.Fatal(err)
-	}
+	model.disk, _, _, _, err = Open(options(fsys))
+	require.NoError(t, err)
+	require.NoError(t, model.write(20*imageNodes))
 	model.apply()
 	steps := 0
 	complete, err := model.disk.Save(model.state, func() bool { steps++; return steps > 5 })

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -17,18 +19,11 @@ func foundedAlone(t *testing.T, znodes int) *vfs.Memory {
 	fsys := vfs.NewMemory()
 	model := &diskModel{state: replica.NewState()}
 	var err error
-	if model.disk, _, _, _, err = Open(options(fsys)); err != nil {
-		t.Fatal(err)
-	}
-	if err := model.write(1 + znodes); err != nil {
-		t.Fatal(err)
-	}
-	if err := model.execute(zab.PersistOp{Kind: zab.PersistMark, Zxid: zxid.New(1, 0), Cluster: cluster}, func() {}); err != nil {
-		t.Fatal(err)
-	}
-	if err := model.disk.Close(true); err != nil {
-		t.Fatal(err)
-	}
+	model.disk, _, _, _, err = Open(options(fsys))
+	require.NoError(t, err)
+	require.NoError(t, model.write(1+znodes))
+	require.NoError(t, model.execute(zab.PersistOp{Kind: zab.PersistMark, Zxid: zxid.New(1, 0), Cluster: cluster}, func() {}))
+	require.NoError(t, model.disk.Close(true))
 	return fsys
 }
 

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -18,12 +20,9 @@ func serverInRealDirectory(t *testing.T) (*diskModel, Options) {
 	o.SegmentBytes = 2048
 	model := &diskModel{state: replica.NewState()}
 	var err error
-	if model.disk, _, _, _, err = Open(o); err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(model.persistPromise(1), model.write(2), model.write(1), model.write(1), model.disk.Headroom()); err != nil {
-		t.Fatal(err)
-	}
+	model.disk, _, _, _, err = Open(o)
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(model.persistPromise(1), model.write(2), model.write(1), model.write(1), model.disk.Headroom()))
 	return model, o
 }
 
@@ -60,13 +59,9 @@ func TestNoWriteGoesToAnUnlinkedFile(t *testing.T) {
 			if spares, _ := filepath.Glob(o.Dir + "/log/spare.*"); len(spares) != 1 {
 				t.Fatalf("the spares are %v", spares)
 			}
-			if err := errors.Join(corrupt(o.Dir), model.persistPromise(2), model.write(10), model.disk.Close(false)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, errors.Join(corrupt(o.Dir), model.persistPromise(2), model.write(10), model.disk.Close(false)))
 			d, _, rec, _, err := Open(o)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			defer d.Close(false)
 			if rec.Last != model.reportedDurable || rec.Accepted != 2 {
 				t.Errorf("the server has %s and epoch %d, but has acknowledged %s and epoch 2", rec.Last, rec.Accepted, model.reportedDurable)
@@ -77,9 +72,7 @@ func TestNoWriteGoesToAnUnlinkedFile(t *testing.T) {
 
 func TestEmptiedDirectoryStaysEmpty(t *testing.T) {
 	model, o := serverInRealDirectory(t)
-	if err := errors.Join(os.RemoveAll(o.Dir), os.Mkdir(o.Dir, 0o700)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.RemoveAll(o.Dir), os.Mkdir(o.Dir, 0o700)))
 	model.disk.ScrubAll().Step()
 	model.disk.AskTrim()
 	_, _, repairErr := model.disk.TrimIfAsked()

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
@@ -23,9 +25,8 @@ func TestHeartbeatsExposeAnOlderCopy(t *testing.T) {
 		r.Configure(cfg, []*zab.Configuration{cfg}, func(zxid.ServerID) bool { return false })
 	})
 	hello := peer.Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, Boot: roster.RunNumber(1, 0), Progress: zxid.New(3, 5)}
-	if _, err := m.e.Greet(&hello); err != nil {
-		t.Fatal(err)
-	}
+	_, err := m.e.Greet(&hello)
+	require.NoError(t, err)
 	m.e.ElectionMessage(&election.Message{Kind: election.Heartbeat, From: 2, Last: zxid.New(3, 10)})
 
 	hello.Boot = roster.RunNumber(2, 0)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/node/disk"
@@ -72,9 +73,7 @@ func (m *machine) SetMode(mode state.Mode, _ bool) {
 func bootMachine(t *testing.T, fsys vfs.FS, change func(*Options), table ...Member) *machine {
 	t.Helper()
 	d, recovered, rec, _, err := disk.Open(disk.Options{FS: fsys, Dir: "/data", Server: 1, Incarnation: [16]byte{1}, SegmentBytes: 1 << 16, SnapshotsKept: 2})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	recovered.Watches = tree.NewWatchRegistry()
 	m := &machine{t: t, now: time.Second, state: state.New(recovered)}
 	random := rand.New(rand.NewPCG(1, 2))
@@ -183,9 +182,7 @@ func TestStandaloneServer(t *testing.T) {
 		t.Error("an idle log was not sealed")
 	}
 	nodes, applied := m.state.Current().Tree.NodeCount(), m.state.Applied()
-	if err := m.e.disk.Close(true); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, m.e.disk.Close(true))
 	again := bootMachine(t, disk, nil, Member{ID: 1, Voter: true})
 	if got := again.state.Current().Tree.NodeCount(); got != nodes || again.state.Applied() != applied {
 		t.Errorf("after a restart there are %d znodes at %s, before there were %d at %s", got, again.state.Applied(), nodes, applied)
@@ -226,9 +223,8 @@ func TestAbsentGuestsAreForgotten(t *testing.T) {
 	m.run(3 * time.Second) // founded
 	guest := tableRow(5)
 	h := peer.Hello{Server: 5, Incarnation: zab.Incarnation{5}, TableHash: 1, Row: "server.5=" + guest.Row}
-	if _, err := m.e.Greet(&h); err != nil {
-		t.Fatal(err)
-	}
+	_, err := m.e.Greet(&h)
+	require.NoError(t, err)
 	m.settle()
 	if !transport.has(5) {
 		t.Fatal("a guest is not among the peers")

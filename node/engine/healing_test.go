@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -81,9 +83,7 @@ func TestDamageIsFoundAndReplaced(t *testing.T) {
 			if test.offset == deleted {
 				damage = func() error { return fsys.Remove(file) }
 			}
-			if err := damage(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, damage())
 			m.run(3 * scrubPauseMin)
 			if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, file[strings.LastIndex(file, "/")+1:]) {
 				t.Errorf("want one line about %s:\n%s", file, text)
@@ -92,9 +92,7 @@ func TestDamageIsFoundAndReplaced(t *testing.T) {
 			m.run(time.Second)
 			checkFiles(t, fsys)
 			want := m.state.Current().Tree.Digest()
-			if err := m.e.disk.Close(true); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, m.e.disk.Close(true))
 			if bootMachine(t, fsys, nil, Member{ID: 1, Voter: true}).state.Current().Tree.Digest() != want {
 				t.Error("the tree differs after a restart")
 			}
@@ -113,9 +111,7 @@ func TestDamagedSegmentOutlastsFailingSnapshots(t *testing.T) {
 	}})
 	broken = true
 	file := storedFile(t, memory, "/data/log log.", -1)
-	if err := memory.Corrupt(file, 600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, memory.Corrupt(file, 600))
 	m.run(3 * scrubPauseMin)
 	if _, err := memory.Stat(file); err != nil || m.e.disk.Damage().Err == nil {
 		t.Fatalf("without a snapshot: %v, damage %v", err, m.e.disk.Damage().Err)
@@ -136,9 +132,7 @@ func TestBusyWriterTrimsAndRepairs(t *testing.T) {
 	fsys := vfs.NewMemory()
 	m, _ := bootWithData(t, fsys)
 	oldest := storedFile(t, fsys, "/data/log log.", 0)
-	if err := fsys.Corrupt("/data/identity", 20); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, fsys.Corrupt("/data/identity", 20))
 	for end := m.now + 2*scrubPauseMin; m.now < end; m.now += TickEvery {
 		m.create(6)
 		for m.e.Step().State == worker.Again {
@@ -155,16 +149,13 @@ func TestBusyWriterTrimsAndRepairs(t *testing.T) {
 
 func checkFiles(t *testing.T, fsys vfs.FS) {
 	t.Helper()
-	if _, _, err := wal.Inspect(fsys, "/data/log", func(record.Record) error { return nil }); err != nil {
-		t.Error(err)
-	}
+	_, _, err := wal.Inspect(fsys, "/data/log", func(record.Record) error { return nil })
+	assert.NoError(t, err)
 	list, err := snapshot.List(fsys, "/data/snap")
 	for i := 0; err == nil && i < len(list); i++ {
 		err = snapshot.Verify(fsys, "/data/snap", list[i].Name)
 	}
-	if err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, err)
 }
 
 // snapshotTransport is a transport whose transfers end with err.
@@ -248,9 +239,7 @@ func TestDamagedSnapshotIsNotSent(t *testing.T) {
 	m, _ := bootWithData(t, fsys)
 	transport := &snapshotTransport{}
 	m.e.SetTransport(transport)
-	if err := fsys.Corrupt(storedFile(t, fsys, "/data/snap snapshot.", -1), 500); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, fsys.Corrupt(storedFile(t, fsys, "/data/snap snapshot.", -1), 500))
 	m.e.Post(func() { m.askForSnapshot(7) })
 	m.run(time.Second)
 	checkFiles(t, fsys)
@@ -326,12 +315,8 @@ func TestServerStartsDespiteUnneededDamagedFiles(t *testing.T) {
 			fsys := vfs.NewMemory()
 			m, file := damage(t, fsys)
 			want := m.state.Current().Tree.NodeCount()
-			if err := m.e.disk.Close(true); err != nil {
-				t.Fatal(err)
-			}
-			if err := fsys.Corrupt(file, 600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, m.e.disk.Close(true))
+			require.NoError(t, fsys.Corrupt(file, 600))
 			m = bootMachine(t, fsys, func(o *Options) { o.SnapshotRecords = 1 << 20 }, Member{ID: 1, Voter: true})
 			m.run(3 * time.Second)
 			checkFiles(t, fsys)

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -148,9 +150,7 @@ func TestRestartsDoNotDelaySnapshots(t *testing.T) {
 		if found := m.e.disk.NewestSnapshot() != 0; start == 0 && found || start == 3 && !found {
 			t.Errorf("start %d: there is a snapshot: %v", start+1, found)
 		}
-		if err := m.e.disk.Close(true); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, m.e.disk.Close(true))
 	}
 }
 
@@ -197,13 +197,10 @@ func TestLeaderSendsTwoSnapshots(t *testing.T) {
 	}
 	leader.run(time.Second)
 	z, file, err := leader.e.disk.OpenSnapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	raw := make([]byte, file.Size)
-	if _, err := file.ReadAt(raw, 0); err != nil {
-		t.Fatal(err)
-	}
+	_, err = file.ReadAt(raw, 0)
+	require.NoError(t, err)
 	follower, transport := bootMachine(t, vfs.NewMemory(), nil, tableRow(1), tableRow(2)), &peers{}
 	follower.e.SetTransport(transport)
 	const link = 7
@@ -221,9 +218,7 @@ func TestLeaderSendsTwoSnapshots(t *testing.T) {
 		if err == nil {
 			err = sink.Finish()
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	follower.run(5 * TickEvery)
 	if follower.state.Applied() != z || !slices.Contains(transport.closed, link) {

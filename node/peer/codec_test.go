@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"github.com/vmihailenco/msgpack/v5"
 	"pgregory.net/rapid"
 
@@ -216,9 +217,7 @@ func TestHelloRoundTrip(t *testing.T) {
 func TestHelloOfFormat1(t *testing.T) {
 	b, err := hex.DecodeString("9bce5a41424b01c4100102000000000000000000000000000002c410040000000000000000000000000000000507c40b32203132372e302e302e3102" +
 		"c400c4227365727665722e323d3132372e302e302e313a313a323a7061727469636970616e74")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	h, err := decodeHello(b)
 	if err != nil || h.Server != 2 {
 		t.Fatalf("got %+v, %v", h, err)
@@ -245,9 +244,7 @@ func TestLaterVersions(t *testing.T) {
 	e := msgpack.NewEncoder(&b)
 	extra := map[string]any{"a": []any{1, -1, "x", nil, 1.5, []byte{1}, map[string]int{"k": 1}}}
 	for _, v := range [][]any{{int(zab.Commit), nil, 1, 2, 7, 1, extra, extra}, {77777, extra}, {40, extra, 1, 2}, {int(zab.Commit), nil, 1, 3, 7, 1}} {
-		if err := e.Encode(v); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, e.Encode(v))
 	}
 	var got []zxid.Zxid
 	err := DecodeMessages(b.Bytes(), 7, func(m *zab.Message) error { got = append(got, m.Zxid); return nil })

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -16,14 +18,10 @@ func socketPair(t *testing.T) (near, far net.Conn) {
 	t.Helper()
 	listener := listenLoopback(t)
 	near, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { near.Close() })
 	far, err = listener.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { far.Close() })
 	return near, far
 }
@@ -34,9 +32,7 @@ func expectRounds(t *testing.T, c net.Conn, last uint64) {
 	frames := newFrameReader(c, ElectionFrameBytesMax)
 	for want := uint64(1); want <= last; {
 		p, err := frames.next()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		err = decodeElection(p, func(m *election.Message) error {
 			if m.Round != want {
 				t.Fatalf("got round %d, want %d", m.Round, want)
@@ -44,9 +40,7 @@ func expectRounds(t *testing.T, c net.Conn, last uint64) {
 			want++
 			return nil
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 }
 

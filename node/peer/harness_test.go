@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -112,9 +114,7 @@ func (s *sink) Abort()        { close(s.aborted) }
 func listenLoopback(t testing.TB) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	return l
 }
@@ -153,9 +153,7 @@ func cluster(t testing.TB, n int) []*server {
 func (s *server) start(t testing.TB) {
 	t.Helper()
 	transport, err := Start(s.opt)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s.Transport = transport
 	t.Cleanup(func() { _ = transport.Close() })
 }
@@ -178,17 +176,12 @@ func linked(t testing.TB, change func(a, b *Options)) (a, b *server, ab, ba zab.
 func (s *server) raw(t testing.TB, from zxid.ServerID) *connection {
 	t.Helper()
 	c, err := (&net.Dialer{}).DialContext(context.Background(), "tcp", s.leader.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	conn := &connection{Conn: c, frames: newFrameReader(c, FrameBytesMax)}
-	if err := conn.writeHello(&Hello{Version: protocolVersion, Server: from, port: portLeader}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := conn.readHello(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, conn.writeHello(&Hello{Version: protocolVersion, Server: from, port: portLeader}))
+	_, err = conn.readHello()
+	require.NoError(t, err)
 	return conn
 }
 
@@ -199,9 +192,8 @@ func (c *connection) sendRaw(t testing.TB, from zxid.ServerID, m ...zab.Message)
 	for i := range m {
 		p = AppendMessage(p, from, &m[i])
 	}
-	if _, err := c.Write(appendFrame(nil, p)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.Write(appendFrame(nil, p))
+	require.NoError(t, err)
 }
 
 // await waits until server id is connected to the server_port of s, or until it is not.

@@ -5,6 +5,8 @@ import (
 	"net"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -38,13 +40,9 @@ func TestSendNowKeepsTheOrder(t *testing.T) {
 func TestPushNeedsNoWriter(t *testing.T) {
 	listener := listenLoopback(t)
 	near, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	far, err := listener.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	l := newLink(&Transport{opt: Options{Self: 1}}, &connection{Conn: near, frames: newFrameReader(near, FrameBytesMax)}, Hello{Server: 2})
 	defer l.fail(ErrLinkEnded)
 	frames := newFrameReader(far, FrameBytesMax)
@@ -65,9 +63,7 @@ func TestPushNeedsNoWriter(t *testing.T) {
 func TestNewestPingsAreKept(t *testing.T) {
 	l := &link{t: &Transport{}}
 	for i := range uint64(urgentMax + 5) {
-		if err := l.enqueue(&zab.Message{Kind: zab.Ping, Seq: i}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.enqueue(&zab.Message{Kind: zab.Ping, Seq: i}))
 	}
 	if n := len(l.urgent); n != urgentMax || l.urgent[0].Seq != 5 || l.urgent[n-1].Seq != urgentMax+4 {
 		t.Errorf("%d pings wait, from %d to %d", n, l.urgent[0].Seq, l.urgent[n-1].Seq)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -60,9 +62,7 @@ func TestBrokenTransfer(t *testing.T) {
 			if c.fails && send(c.zxid, bytes.NewReader(c.data), len(c.data)) == nil {
 				t.Fatal("parts of two files were accepted as one")
 			}
-			if err := send(c.zxid, bytes.NewReader(c.data), len(c.data)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, send(c.zxid, bytes.NewReader(c.data), len(c.data)))
 			last := sinks[len(sinks)-1]
 			if resumed := len(sinks) == 1 && last.link == ba; resumed != c.resumes || !bytes.Equal(last.got.Bytes(), c.data) {
 				t.Errorf("resumed: %v; %d of %d bytes arrived", resumed, last.got.Len(), len(c.data))

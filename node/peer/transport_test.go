@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -156,9 +158,8 @@ func TestBadFramesEndTheLink(t *testing.T) {
 		if got := <-s[0].messages; got.Kind != zab.AskInfo {
 			t.Errorf("%s: got %v first", test.name, got.Kind)
 		}
-		if _, err := c.Write(test.bytes); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.Write(test.bytes)
+		require.NoError(t, err)
 		if got := <-s[0].downs; !errors.Is(got.why, test.want) {
 			t.Errorf("%s: got %v, want %v", test.name, got.why, test.want)
 		}
@@ -301,12 +302,9 @@ func TestConnectionsWithoutAHelloAreClosed(t *testing.T) {
 	s[0].start(t)
 	for _, hello := range []string{"GET / HTTP/1.1\r\n\r\n", string(appendFrame(nil, []byte{0x92, 1, 1})), "\x00\x00\x00\x01"} {
 		c, err := net.Dial("tcp", s[0].server.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := io.WriteString(c, hello); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		_, err = io.WriteString(c, hello)
+		require.NoError(t, err)
 		_ = c.(*net.TCPConn).CloseWrite()
 		if n, _ := io.Copy(io.Discard, c); n != 0 {
 			t.Errorf("%q: got an answer of %d bytes", hello, n)
@@ -323,9 +321,7 @@ func TestSilentConnectionsDelayNoServer(t *testing.T) {
 	var silent []net.Conn
 	for range handshakesMax + 10 {
 		c, err := net.Dial("tcp", s[0].leader.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(func() { _ = c.Close() })
 		silent = append(silent, c)
 	}
@@ -401,16 +397,12 @@ func TestElectionReconnectsAfterRestart(t *testing.T) {
 	s[0].SendElection(2, &election.Message{Kind: election.Election, From: 1, Round: 1})
 	<-s[1].election
 	address := s[1].server.Addr().String()
-	if err := s[1].Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s[1].Close())
 	if got := <-s[0].refused; got != 2 {
 		t.Errorf("refused: got %d, want 2", got)
 	}
 	l, err := net.Listen("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s[1].opt.ServerListener, s[1].opt.LeaderListener = l, listenLoopback(t)
 	s[1].start(t)
 	for round := uint64(2); len(s[1].election) == 0; round++ { // what is sent too early is lost

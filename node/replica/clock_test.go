@@ -3,6 +3,8 @@ package replica
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -20,9 +22,7 @@ func TestTimestampsAfterClockJump(t *testing.T) {
 		leader.ready()
 		var txn tree.Transaction
 		records := leader.disk[len(leader.disk)-1].Records
-		if err := tree.DecodeTransaction(records[len(records)-1].Body(), &txn); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, tree.DecodeTransaction(records[len(records)-1].Body(), &txn))
 		leader.completeWrites(len(leader.disk))
 		return txn.TimeMs
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -45,9 +47,8 @@ func TestGreeterStillWorks(t *testing.T) {
 	}
 
 	voter := &Introduction{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 1}
-	if _, err := greeter.Greet(voter); err != nil {
-		t.Fatal(err)
-	}
+	_, err = greeter.Greet(voter)
+	require.NoError(t, err)
 	greeter.Witness(2, voter.Incarnation, Progress(3, zxid.New(3, 9)))
 	voter.Run = RunNumber(2, 0)
 	if _, err := greeter.Greet(voter); !errors.As(err, new(*OlderCopyError)) {

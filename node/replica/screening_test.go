@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -25,9 +27,7 @@ func newScreeningLeader(t *testing.T, nodes ...wire.MirrorNode) *screeningLeader
 	loader := tree.NewLoader()
 	for _, n := range nodes {
 		n.ACL = openACL
-		if err := loader.Node(&n); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, loader.Node(&n))
 	}
 	s := &screeningLeader{loneLeader: newLoneLeader(t, zab.DefaultCounterLimit)}
 	s.state.Tree = loader.Tree()

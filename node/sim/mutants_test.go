@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 var simulatorFirst = flag.Bool("simulator-first", false, "try the simulator on a mutant before the tests of its package, which are quicker")
@@ -34,9 +36,7 @@ type change struct {
 func readMutants(t *testing.T) []mutant {
 	t.Helper()
 	text, err := os.ReadFile("mutants.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, paragraphs, _ := strings.Cut(string(text), "\n\n") // after the explanation
 	var all []mutant
 	for paragraph := range strings.SplitSeq(strings.TrimSpace(paragraphs), "\n\n") {
@@ -92,18 +92,14 @@ func (m *mutant) mutate(t *testing.T) map[string][]string {
 func readPackage(t *testing.T, dir string) map[string][]string {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join("..", "..", dir, "*.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	files := map[string][]string{}
 	for _, name := range names {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}
 		source, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		files[path.Join(dir, filepath.Base(name))] = strings.Split(string(source), "\n")
 	}
 	return files
@@ -146,13 +142,9 @@ func (m *mutant) detect(t *testing.T) string {
 	var touched []string
 	for file, lines := range m.mutate(t) {
 		original, err := filepath.Abs(filepath.Join("..", "..", file))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		replace[original] = filepath.Join(dir, strings.ReplaceAll(file, "/", "_"))
-		if err := os.WriteFile(replace[original], []byte(strings.Join(lines, "\n")), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(replace[original], []byte(strings.Join(lines, "\n")), 0o600))
 		touched = append(touched, "./"+path.Dir(file))
 		if strings.HasPrefix(file, "zab/internal/") { // its tests need a Core
 			touched = append(touched, "./zab")
@@ -164,9 +156,7 @@ func (m *mutant) detect(t *testing.T) string {
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o600)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	tested := func(name string, args ...string) string {
 		out, err := run(t, "go", append([]string{"test", "-overlay", dir + "/overlay.json", "-count=1", "-vet=off", "-failfast", "-timeout=5m"}, args...)...)
 		if err == nil {

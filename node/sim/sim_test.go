@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/internal/flow"
 )
 
@@ -23,9 +25,7 @@ func modes(t *testing.T) []Mode {
 		return Modes()
 	}
 	m, err := ParseMode(*modeFlag)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return []Mode{m}
 }
 
@@ -108,9 +108,7 @@ func TestLateReportOfAFailedSync(t *testing.T) {
 // TestSeedsThatFailed replays seeds that once failed.
 func TestSeedsThatFailed(t *testing.T) {
 	b, err := os.ReadFile("seeds.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for line := range strings.Lines(string(b)) {
 		if strings.HasPrefix(line, "#") {
 			continue

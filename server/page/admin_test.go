@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
 
@@ -24,9 +26,7 @@ func (b browser) Connect() (net.Conn, error)           { return b() }
 func newPage(t *testing.T, write bool) *Page {
 	t.Helper()
 	address, stop, err := clienttest.New().Listen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(stop)
 	p := New(Options{Admit: browser(func() (net.Conn, error) { return net.Dial("tcp", address) }).admit, Commands: "/commands", Write: write})
 	t.Cleanup(p.Close)

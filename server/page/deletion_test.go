@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -23,9 +25,7 @@ func TestDeletion(t *testing.T) {
 	c := processes.Connect(t, client.Options{Servers: []string{address}})
 	must := func(_ any, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	remove := func(path string, concurrently func(), status int, want string) {
 		t.Helper()

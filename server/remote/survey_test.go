@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
@@ -35,14 +37,10 @@ func FuzzSrvr(f *testing.F) {
 // newCertManager returns the certificates of a new CA.
 func newCertManager(t *testing.T) *certificates.Manager {
 	dir := t.TempDir()
-	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}))
 	certs, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, "own.pem"), AnyHost: true,
 		Trusted: filepath.Join(dir, certificates.AuthorityFile), ClientAuth: tls.RequireAndVerifyClientCert})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return certs
 }
 
@@ -78,9 +76,7 @@ func TestCauseIsDiagnosedOnlyWithEvidence(t *testing.T) {
 		{"TLS", encrypted, ours.Dial, time.Minute, "", ""},
 	} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		c.server(l)
 		s := Asker{Dial: c.dial, Timeout: c.timeout}.Server(t.Context(), l.Addr().String())
 		l.Close()

@@ -18,6 +18,9 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -135,9 +138,8 @@ func TestDownload(t *testing.T) {
 		if name == "" || name == "all" {
 			t.Skip("-applications names no program")
 		}
-		if _, _, err := install(name); err != nil {
-			t.Error(err)
-		}
+		_, _, err := install(name)
+		assert.NoError(t, err)
 	}
 }
 
@@ -224,9 +226,7 @@ func (r *run) runScenario() string {
 
 func (r *run) startServer(s *compatibility.Server) {
 	r.Helper()
-	if err := s.Start(); err != nil {
-		r.Fatal(err)
-	}
+	require.NoError(r, s.Start())
 }
 
 // during does something to the servers while the application works. The application goes on for some more steps. It
@@ -252,15 +252,11 @@ func (r *run) during(change func()) time.Duration {
 	}()
 	change()
 	changed.Store(true)
-	if err := <-worked; err != nil {
-		r.Fatal(err)
-	}
+	require.NoError(r, <-worked)
 	for _, s := range r.servers {
 		if s.Running() {
 			u, err := process.Read(s.PID())
-			if err != nil {
-				r.Fatal(err)
-			}
+			require.NoError(r, err)
 			r.memory = max(r.memory, u.Resident)
 		}
 	}

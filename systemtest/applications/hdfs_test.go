@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -51,15 +53,11 @@ func startHDFS(t *testing.T, jars, servers string) work {
 	}
 	config := filepath.Dir(write(t, "hdfs-site.xml", site(fmt.Sprintf(hdfsSite, append(values, data)...))))
 	for _, pages := range []string{"hdfs", "datanode"} { // the jars lack the web pages, but the servers need the directories
-		if err := os.MkdirAll(filepath.Join(config, "webapps", pages), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(filepath.Join(config, "webapps", pages), 0o755))
 	}
 	jars = config + ":" + jars
 	runJava(t, jars, "-Dnode=nn1", nameNode, "-format", "-nonInteractive")
-	if err := os.CopyFS(filepath.Join(data, "nn2"), os.DirFS(filepath.Join(data, "nn1"))); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(filepath.Join(data, "nn2"), os.DirFS(filepath.Join(data, "nn1"))))
 	runJava(t, jars, "-Dnode=nn1", controller, "-formatZK", "-nonInteractive")
 	for _, node := range []string{"nn1", "nn2"} {
 		startJava(t, jars, "-Dnode="+node, nameNode)

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -33,9 +35,7 @@ func startProgram(t *testing.T, name string, command ...string) *process.Process
 	t.Helper()
 	log := filepath.Join(t.TempDir(), "log")
 	proc, err := process.Start(exec.Command(command[0], command[1:]...), log)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		ended := proc.Ended()
 		proc.Kill()
@@ -56,9 +56,7 @@ func runJava(t *testing.T, jars string, args ...string) {
 func write(t *testing.T, name, text string) (file string) {
 	t.Helper()
 	file = filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 	return file
 }
 
@@ -90,9 +88,8 @@ func startClient(t *testing.T, name string, command ...string) work {
 		}
 	})
 	w := &clientWork{requests, bufio.NewScanner(answers)}
-	if _, err := w.answer(); err != nil {
-		t.Fatal(err)
-	}
+	_, err := w.answer()
+	require.NoError(t, err)
 	return w
 }
 

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -37,12 +39,8 @@ func newCredentials(t *testing.T) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	request := certificates.Request{File: "own.pem", Name: "localhost", Hosts: []string{"localhost", "127.0.0.1"}}
-	if err := certificates.Make(dir, 24*time.Hour, []certificates.Request{request}); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "jaas.conf"), []byte(logins), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, certificates.Make(dir, 24*time.Hour, []certificates.Request{request}))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "jaas.conf"), []byte(logins), 0o600))
 	return dir
 }
 

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -33,9 +35,7 @@ const (
 func startSolr(t *testing.T, jars, servers string) work {
 	config := t.TempDir()
 	for name, text := range map[string]string{"solrconfig.xml": solrConfig, "schema.xml": solrSchema} {
-		if err := os.WriteFile(filepath.Join(config, name), []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(config, name), []byte(text), 0o644))
 	}
 	classes := processes.Compile(t, jars, "SolrNode.java")
 	for _, port := range processes.FreePorts(t, 2) {

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -38,16 +40,13 @@ func TestApplicationsSideBySide(t *testing.T) {
 		t.Skip("takes minutes and downloads Kafka; 'make applications ONLY=Teams' runs it")
 	}
 	kafkaJars, _, err := install("Kafka")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	curatorJars := processes.Compile(t, processes.NeedJavaClients(t), "Work.java", "CuratorTeamWork.java")
 	s := &teams{T: t, rulesFile: write(t, "access.toml", teamRules)}
 	s.cluster = processes.NewWith(t, 3, s.settings("first", ""))
 	s.servers = strings.Join(s.cluster.Addresses(), ",")
-	if _, err := s.connectAs("admin", "admin").Create(t.Context(), "/teams", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.connectAs("admin", "admin").Create(t.Context(), "/teams", nil, client.CreateOptions{})
+	require.NoError(t, err)
 
 	var files, addresses []string
 	var brokers []*process.Process
@@ -86,9 +85,7 @@ func TestApplicationsSideBySide(t *testing.T) {
 
 	for _, w := range []work{s.kafka, s.curator} {
 		found, err := w.check(s.steps)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Log(found)
 	}
 	if s.logged("sasl:kafka", "has refused") || s.logged("", "no longer valid") {
@@ -119,9 +116,7 @@ func (s *teams) connectAs(user, password string) *client.Client {
 }
 
 func (s *teams) stopCurator() {
-	if err := s.curator.(*clientWork).requests.(io.Closer).Close(); err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, s.curator.(*clientWork).requests.(io.Closer).Close())
 }
 
 func (s *teams) work() {

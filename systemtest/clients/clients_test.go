@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -87,14 +88,10 @@ func TestZkCli(t *testing.T) {
 func TestGoZookeeper(t *testing.T) {
 	cluster := processes.New(t, 3)
 	conn, _, err := zk.Connect(cluster.Addresses(), 6*time.Second, zk.WithLogger(silent))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	lock := zk.NewLock(conn, "/lock", zk.WorldACL(zk.PermAll))
-	if err := errors.Join(lock.Lock(), lock.Unlock()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(lock.Lock(), lock.Unlock()))
 	if _, err := conn.Create("/live", nil, zk.FlagEphemeral, zk.WorldACL(zk.PermAll)); err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
@@ -42,16 +44,12 @@ func startBalancer(t *testing.T, host string, servers []*compatibility.Server) s
 		host, port, _ := strings.Cut(s.Address, ":")
 		table += fmt.Sprintf("%d %s 1 2 %s\n", i+1, host, port)
 	}
-	if err := os.WriteFile(filepath.Join(dir, "nodes.txt"), []byte(table), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "nodes.txt"), []byte(table), 0o600))
 	ports := processes.FreePorts(t, 2)
 	address := fmt.Sprintf("%s:%d", host, ports[0])
 	balancer, err := process.Start(exec.Command(processes.Binary, "balance", "--nodes", filepath.Join(dir, "nodes.txt"), "--listen", address,
 		"--status", fmt.Sprint("127.0.0.1:", ports[1])), filepath.Join(dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { balancer.Kill() })
 	return address
 }
@@ -87,9 +85,8 @@ func TestDeployedApplications(t *testing.T) {
 		SessionTimeout: 30 * time.Second})
 	var all []deployed
 	for chroot, program := range programs {
-		if _, err := session.Create(t.Context(), chroot, nil, client.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := session.Create(t.Context(), chroot, nil, client.CreateOptions{})
+		require.NoError(t, err)
 		args := slices.Concat(space.Enter(1), program, []string{balancer + chroot})
 		cmd := command(t, args[0], args[1:]...)
 		in, out := processes.Pipes(t, cmd)
@@ -111,9 +108,7 @@ func TestDeployedApplications(t *testing.T) {
 	for round := range 2 {
 		for _, s := range servers {
 			s.End(10 * time.Second)
-			if err := s.Start(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Start())
 		}
 		work(fmt.Sprint("/after-restart-", round))
 	}
@@ -125,17 +120,13 @@ func TestDeployedApplications(t *testing.T) {
 func expire(t *testing.T, k *client.Client, all []deployed, path string) {
 	t.Helper()
 	for _, a := range all {
-		if err := a.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, a.cmd.Process.Signal(syscall.SIGSTOP))
 	}
 	for _, a := range all {
 		processes.Eventually(t, "the session of "+a.chroot+" expires", func() bool {
 			_, _, err := k.Get(t.Context(), a.chroot+path)
 			return errors.Is(err, client.ErrNoNode)
 		})
-		if err := a.cmd.Process.Signal(syscall.SIGCONT); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, a.cmd.Process.Signal(syscall.SIGCONT))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -45,13 +46,6 @@ func (g *goRows) stat(s *zk.Stat, err error) string {
 	}
 	return fmt.Sprintf("version=%d cversion=%d aversion=%d length=%d children=%d owner=%s new=%v", s.Version,
 		s.Cversion, s.Aversion, s.DataLength, s.NumChildren, owner, s.Czxid == s.Mzxid)
-}
-
-func (g *goRows) must(err error) {
-	g.t.Helper()
-	if err != nil {
-		g.t.Fatal(err)
-	}
 }
 
 // event waits for the event of a watch.
@@ -125,35 +119,35 @@ func (g *goRows) multis() {
 func (g *goRows) watches() {
 	w := goRoot + "/w"
 	_, _, created, err := g.zk.ExistsW(w)
-	g.must(err)
+	require.NoError(g.t, err)
 	_, err = g.another.Create(w, nil, 0, zk.WorldACL(zk.PermAll))
-	g.must(err)
+	require.NoError(g.t, err)
 	g.record("W02", g.event(created))
 	_, _, changed, err := g.zk.GetW(w)
-	g.must(err)
+	require.NoError(g.t, err)
 	_, err = g.another.Set(w, []byte("x"), -1)
-	g.must(err)
+	require.NoError(g.t, err)
 	g.record("W01", g.event(changed))
 	_, _, child, err := g.zk.ChildrenW(w)
-	g.must(err)
+	require.NoError(g.t, err)
 	_, err = g.another.Create(w+"/a", nil, 0, zk.WorldACL(zk.PermAll))
-	g.must(err)
+	require.NoError(g.t, err)
 	g.record("W03", g.event(child))
 	_, _, gone, err := g.zk.GetW(w + "/a")
-	g.must(err)
+	require.NoError(g.t, err)
 	_, _, gone2, err := g.zk.ChildrenW(w + "/a")
-	g.must(err)
-	g.must(g.another.Delete(w+"/a", -1))
+	require.NoError(g.t, err)
+	require.NoError(g.t, g.another.Delete(w+"/a", -1))
 	g.record("W04", g.event(gone), g.event(gone2))
 }
 
 func (g *goRows) acls() {
 	path := goRoot + "/acl"
-	g.must(g.zk.AddAuth("digest", []byte("bob:pw")))
+	require.NoError(g.t, g.zk.AddAuth("digest", []byte("bob:pw")))
 	_, err := g.zk.Create(path, nil, 0, zk.DigestACL(zk.PermAll, "bob", "pw"))
-	g.must(err)
+	require.NoError(g.t, err)
 	_, err = g.another.Sync("/")
-	g.must(err)
+	require.NoError(g.t, err)
 	_, _, err = g.another.Get(path)
 	g.record("A03", err, g.stat(g.another.Set(path, nil, -1)),
 		outcome(g.another.Create(path+"/x", nil, 0, zk.WorldACL(zk.PermAll))))
@@ -167,9 +161,9 @@ func (g *goRows) acls() {
 
 func (g *goRows) sessions(r *relays) {
 	_, err := g.zk.Create(goRoot+"/live", nil, zk.FlagEphemeral, zk.WorldACL(zk.PermAll))
-	g.must(err)
+	require.NoError(g.t, err)
 	_, _, created, err := g.zk.ExistsW(goRoot + "/comes")
-	g.must(err)
+	require.NoError(g.t, err)
 	id := g.zk.SessionID()
 	r.drop()
 	for _, c := range []*zk.Conn{g.zk, g.another} {
@@ -181,10 +175,10 @@ func (g *goRows) sessions(r *relays) {
 	_, stat, err := g.zk.Get(goRoot + "/live")
 	g.record("C08", g.zk.SessionID() == id, g.stat(stat, err))
 	_, err = g.another.Create(goRoot+"/comes", nil, 0, zk.WorldACL(zk.PermAll))
-	g.must(err)
+	require.NoError(g.t, err)
 	g.record("W11", g.event(created))
 	_, _, gone, err := g.another.ExistsW(goRoot + "/live")
-	g.must(err)
+	require.NoError(g.t, err)
 	g.zk.Close()
 	g.record("S05", g.event(gone))
 }
@@ -197,9 +191,7 @@ func TestGoRows(t *testing.T) {
 	compareRows(t, func(t *testing.T, r *relays) []string {
 		connect := func() *zk.Conn {
 			conn, _, err := zk.Connect(r.addresses, 20*time.Second, zk.WithLogger(silent))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			t.Cleanup(conn.Close)
 			return conn
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/gssapi"
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/spnego"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
@@ -71,9 +72,7 @@ func startKDC(t *testing.T) *kdc {
 		k.conf:  fmt.Sprintf(clientConfiguration, realm, port),
 		profile: fmt.Sprintf(serverConfiguration, realm, port, k.dir),
 	} {
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
 	environment := append(os.Environ(), "KRB5_CONFIG="+k.conf, "KRB5_KDC_PROFILE="+profile)
 	run := func(name string, args ...string) {
@@ -93,9 +92,7 @@ func startKDC(t *testing.T) *kdc {
 	cmd := exec.Command("krb5kdc", "-n", "-P", filepath.Join(k.dir, "pid"))
 	cmd.Env = environment
 	server, err := process.Start(cmd, filepath.Join(k.dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(server.Kill)
 	processes.Eventually(t, "the Kerberos server accepts connections", func() bool {
 		nc, err := net.DialTimeout("tcp", fmt.Sprintf("127.0.0.1:%d", port), time.Second)
@@ -134,30 +131,18 @@ func TestZkCliLogsInWithKerberos(t *testing.T) {
 func (k *kdc) ticket(t *testing.T, key, principal, target string, flags ...int) []byte {
 	t.Helper()
 	conf, err := krbconfig.Load(k.conf)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	keys, err := keytab.Load(k.keytab(key))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	login := krbclient.NewWithKeytab(principal, realm, keys, conf)
-	if err := login.Login(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, login.Login())
 	t.Cleanup(login.Destroy)
 	serviceTicket, session, err := login.GetServiceTicket(target)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	token, err := spnego.NewKRB5TokenAPREQ(login, serviceTicket, session, flags, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	b, err := token.Marshal()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return b
 }
 
@@ -167,9 +152,7 @@ func (k *kdc) ticket(t *testing.T, key, principal, target string, flags ...int) 
 func TestKerberosTokens(t *testing.T) {
 	kdc := startKDC(t)
 	m, err := kerberos.New(kerberos.Options{Keytab: kdc.keytab("server"), Principal: service + "@" + realm})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	refused := func(what string, conversation sasl.Conversation, token []byte) {
 		t.Helper()
 		if answer, err := conversation.Respond(token); err == nil || answer != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -33,9 +34,7 @@ func TestCuratorTakesTurnsWithOurLocks(t *testing.T) {
 			}
 		},
 		"release": func(string) {
-			if err := held.Release(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, held.Release(t.Context()))
 		},
 		"refused": func(kind string) {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -52,16 +51,12 @@ func TestGoZooKeeperTakesTurnsWithOurLocks(t *testing.T) {
 	c := processes.New(t, 1)
 	k := c.Connect(t)
 	conn, _, err := zk.Connect(c.Addresses(), 30*time.Second, zk.WithLogger(silent))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	for _, curator := range []bool{false, true} {
 		ours, theirs := recipes.NewRWLock(k, "/l", recipes.LockOptions{Curator: curator}).Write(), zk.NewLock(conn, "/l", zk.WorldACL(zk.PermAll))
 		held, err := ours.Acquire(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		locked := make(chan error, 1)
 		go func() { locked <- theirs.Lock() }()
 		processes.Eventually(t, "go-zookeeper has queued", func() bool {
@@ -73,14 +68,10 @@ func TestGoZooKeeperTakesTurnsWithOurLocks(t *testing.T) {
 			t.Fatal("go-zookeeper did not wait:", err)
 		case <-time.After(100 * time.Millisecond):
 		}
-		if err := errors.Join(held.Release(t.Context()), <-locked); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(held.Release(t.Context()), <-locked))
 		if _, err := ours.TryAcquire(t.Context()); !errors.Is(err, recipes.ErrTaken) {
 			t.Errorf("got %v while go-zookeeper holds the lock", err)
 		}
-		if err := theirs.Unlock(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, theirs.Unlock())
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -58,9 +60,8 @@ func TestOwnClientLogsIn(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	bob := processes.Connect(t, client.Options{Servers: cluster.Addresses(), SASL: &client.SASL{User: "bob", Password: "pw"}})
-	if _, err := bob.Create(ctx, "/go", []byte("x"), client.CreateOptions{ACL: client.CreatorACL()}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := bob.Create(ctx, "/go", []byte("x"), client.CreateOptions{ACL: client.CreatorACL()})
+	require.NoError(t, err)
 	cluster.ServerAt(bob.Server()).Kill()
 	processes.Eventually(t, "bob reads his node through another server", func() bool {
 		data, _, err := bob.Get(ctx, "/go")

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -78,9 +80,7 @@ func typeInto(t *testing.T, shell *exec.Cmd, commands ...string) string {
 func zkCliAs(t *testing.T, c *processes.Cluster, module, javaFlags string, commands ...string) string {
 	t.Helper()
 	jaas := filepath.Join(t.TempDir(), "client.conf")
-	if err := os.WriteFile(jaas, []byte("Client {\n "+module+";\n};\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(jaas, []byte("Client {\n "+module+";\n};\n"), 0o600))
 	cmd := command(t, zkCli, "-server", strings.Join(c.Addresses(), ","))
 	cmd.Env = append(os.Environ(), "CLIENT_JVMFLAGS=-Djava.security.auth.login.config="+jaas+" "+javaFlags)
 	return typeInto(t, cmd, commands...)

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -13,9 +15,8 @@ import (
 func readOnlyServer(t *testing.T) (c *processes.Cluster, survivor *processes.Server) {
 	t.Helper()
 	c = processes.NewWith(t, 3, "read_only_mode = true\n")
-	if _, err := c.Connect(t).Create(t.Context(), "/seen", []byte("here"), client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.Connect(t).Create(t.Context(), "/seen", []byte("here"), client.CreateOptions{})
+	require.NoError(t, err)
 	c.Settle()
 	survivor = c.Servers[0]
 	processes.KillTogether(c.Servers[1:]...)

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -23,9 +25,8 @@ func writeDuring(t *testing.T, o client.Options, change func()) {
 	o.SessionTimeout = 20 * time.Second
 	conn := processes.Connect(t, o)
 	session := conn.SessionID()
-	if _, err := conn.Create(ctx, "/during", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := conn.Create(ctx, "/during", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	changed, written := make(chan struct{}), make(chan []string, 1)
 	go func() {
 		var names []string
@@ -47,9 +48,7 @@ func writeDuring(t *testing.T, o client.Options, change func()) {
 	close(changed)
 	names := <-written
 	children, err := conn.Children(ctx, "/during")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, name := range names {
 		if !slices.Contains(children, name) {
 			t.Errorf("the acknowledged write of /during/%s was lost", name)
@@ -64,9 +63,8 @@ func writeDuring(t *testing.T, o client.Options, change func()) {
 func makeCertificates(t *testing.T) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	if _, err := processes.Run("cert", "--dir", dir); err != nil {
-		t.Fatal(err)
-	}
+	_, err := processes.Run("cert", "--dir", dir)
+	require.NoError(t, err)
 	return dir
 }
 
@@ -98,19 +96,13 @@ func TestNewAuthority(t *testing.T) {
 	files, renewed := makeCertificates(t), makeCertificates(t)
 	read := func(dir, name string) []byte {
 		b, err := os.ReadFile(filepath.Join(dir, name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return b
 	}
 	replace := func(name string, content []byte) {
 		file := filepath.Join(files, name)
-		if err := os.WriteFile(file+".new", content, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Rename(file+".new", file); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file+".new", content, 0o600))
+		require.NoError(t, os.Rename(file+".new", file))
 	}
 	tlsFiles := fmt.Sprintf("certificate = %q\ntrusted = %q\n", filepath.Join(files, "server-1.pem"),
 		filepath.Join(files, "ca.pem"))
@@ -118,9 +110,7 @@ func TestNewAuthority(t *testing.T) {
 		tlsFiles)
 	k, err := certificates.New(certificates.Options{Certificate: filepath.Join(files, "client.pem"),
 		Trusted: filepath.Join(files, "ca.pem")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	writeDuring(t, client.Options{Servers: cluster.Addresses(), Dialer: k.Dial}, func() {
 		before, after := read(files, "ca.pem"), read(renewed, "ca.pem")
 		replace("ca.pem", append(before, after...))

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
@@ -90,39 +92,31 @@ func TestClientsWithTLS(t *testing.T) {
 	t.Run("Curator", func(t *testing.T) { testCurator(t, cluster, secureJava(dir)...) })
 	t.Run("go-zookeeper", func(t *testing.T) {
 		k, err := certificates.New(certificates.Options{Certificate: dir + "/client.pem", Trusted: dir + "/ca.pem"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		dial := func(network, address string, limit time.Duration) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
 			defer cancel()
 			return k.Dial(ctx, network, address)
 		}
 		z, _, err := zk.Connect(cluster.Addresses(), 20*time.Second, zk.WithLogger(silent), zk.WithDialer(dial))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer z.Close()
 		acl := []zk.ACL{{Perms: zk.PermAll, Scheme: "x509", ID: "CN=client"}}
-		if _, err := z.Create("/go", []byte("mine"), 0, acl); err != nil {
-			t.Fatal(err)
-		}
+		_, err = z.Create("/go", []byte("mine"), 0, acl)
+		require.NoError(t, err)
 		if data, _, err := z.Get("/go"); err != nil || string(data) != "mine" {
 			t.Errorf("a node that only this certificate may read: %q, %v", data, err)
 		}
 	})
 	t.Run("zabkeeper cli", func(t *testing.T) {
 		out, err := processes.Run("cli", "--ca", dir+"/ca.pem", "--cert", dir+"/client.pem", servers, "whoami")
-		if err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, err)
 		wantAll(t, out, "x509: CN=client")
 	})
 	t.Run("without TLS, while a server restarts", func(t *testing.T) {
 		k := cluster.Connect(t)
 		cluster.Restart(cluster.AwaitLeader())
-		if _, err := k.Create(t.Context(), "/plain", nil, client.CreateOptions{}); err != nil {
-			t.Error(err)
-		}
+		_, err := k.Create(t.Context(), "/plain", nil, client.CreateOptions{})
+		assert.NoError(t, err)
 	})
 }

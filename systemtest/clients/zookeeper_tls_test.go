@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -16,9 +18,7 @@ import (
 func TestZooKeepersUpgradeToTLS(t *testing.T) {
 	const size, idle = 3, 50
 	dir := t.TempDir()
-	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "zookeeper"}}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "zookeeper"}}))
 	cluster := processes.Empty(t)
 	for i, spec := range processes.Loopback(t, size) {
 		cluster.Add(i+1, spec)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -43,9 +45,7 @@ func overHTTP(t *testing.T, method string, port int, path, authorization, body s
 	processes.Eventually(t, "the admin server answers", func() bool {
 		r, err := http.NewRequestWithContext(t.Context(), method, fmt.Sprintf("http://127.0.0.1:%d%s", port, path),
 			strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if authorization != "" {
 			r.Header.Set("Authorization", authorization)
 		}

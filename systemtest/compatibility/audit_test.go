@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	zab "github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -19,9 +21,7 @@ func TestAuditLog(t *testing.T) {
 	server := New(t, Zabkeeper, Configuration{Lines: "audit.enable=true\n"})
 	ctx := t.Context()
 	session := processes.Connect(t, zab.Options{Servers: []string{server.Address}})
-	if err := session.AddAuth(ctx, "digest", []byte("bob:secret")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, session.AddAuth(ctx, "digest", []byte("bob:secret")))
 	_, _ = session.Create(ctx, "/p", nil, zab.CreateOptions{})
 	_, _ = session.Create(ctx, "/p", nil, zab.CreateOptions{}) // exists
 	_, _ = session.Create(ctx, "/e-", nil, zab.CreateOptions{Mode: zab.ModeEphemeralSequential})

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -33,9 +35,7 @@ func TestPublishedConfigurations(t *testing.T) {
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".cfg"), func(t *testing.T) {
 			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			first, _, _ := strings.Cut(string(text), "\n")
 			refused, isRefused := strings.CutPrefix(first, "# refused: ")
 			warned, _ := strings.CutPrefix(first, "# warns: ")
@@ -109,9 +109,7 @@ var (
 func prepareEnsemble(t *testing.T, text string) *processes.Cluster {
 	t.Helper()
 	dir := t.TempDir()
-	if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "zookeeper"}}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "zookeeper"}}))
 	text = strings.ReplaceAll(text, "/etc/zookeeper/", dir+"/")
 	if !strings.Contains(text, "admin.serverPort") { // ZooKeeper's servers start even if another program uses the port
 		text += fmt.Sprintf("admin.serverAddress=127.0.0.1\nadmin.serverPort=%d\n", processes.FreePorts(t, 1)[0])
@@ -120,13 +118,9 @@ func prepareEnsemble(t *testing.T, text string) *processes.Cluster {
 	text = serverLine.ReplaceAllStringFunc(text, func(line string) string {
 		m := serverLine.FindStringSubmatch(line)
 		id, err := strconv.Atoi(m[1])
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		s := cluster.Add(id, processes.Loopback(t, 1)[0])
-		if err := s.WriteMyID(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.WriteMyID())
 		line = fmt.Sprintf("server.%s=%s:%d:%d%s", m[1], s.Host, s.Ports[1], s.Ports[0], m[2])
 		if m[3] != "" {
 			line += fmt.Sprintf(";%d", s.Ports[2])
@@ -137,9 +131,7 @@ func prepareEnsemble(t *testing.T, text string) *processes.Cluster {
 		cluster.Add(1, processes.Loopback(t, 1)[0])
 	}
 	for _, s := range cluster.Servers {
-		if err := writeOwnFiles(t, s, text); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, writeOwnFiles(t, s, text))
 	}
 	return cluster
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -76,9 +78,7 @@ func (u *user) answerTo(name, password string) string {
 		u.t.Fatalf("no challenge: %v", code)
 	}
 	answer, _, err := sasl.NewDigestMD5Client(name, password).Respond(challenge)
-	if err != nil {
-		u.t.Fatal(err)
-	}
+	require.NoError(u.t, err)
 	return string(answer)
 }
 
@@ -92,9 +92,7 @@ func checkLogin(t *testing.T, s *Server) {
 	session, bob, super := connect(t, s), connect(t, s), connect(t, s)
 	conversation := sasl.NewDigestMD5Client("bob", "pw")
 	token, err := conversation.First()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for done := false; !done; {
 		answer, code := bob.token(token)
 		if token, done, err = conversation.Respond(answer); err != nil || code != wire.OK {
@@ -188,9 +186,7 @@ func checkEnsemble(t *testing.T, server *Server) {
 	for _, name := range []string{"gamma", "alpha,beta"} {
 		u := connect(t, server)
 		p := wire.AuthPacket{Scheme: []byte("ensemble"), Auth: []byte(name)}
-		if err := u.conn.Request(wire.XidAuth, wire.OpAuth, p.Append(nil)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, u.conn.Request(wire.XidAuth, wire.OpAuth, p.Append(nil)))
 		u.wantClosed()
 	}
 	u := connect(t, server)
@@ -221,9 +217,7 @@ func checkEnforcement(t *testing.T, server *Server) {
 	session = connect(t, server)
 	two := AppendRequest(AppendRequest(nil, 1, wire.OpExists, watchRecord("/", false)), 2, wire.OpExists,
 		watchRecord("/", false))
-	if err := session.conn.Write(two); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, session.conn.Write(two))
 	equal(t, "the first of two", session.receive().Err, wire.ErrSessionClosedRequireSASLAuth)
 	session.wantClosed()
 	session = connect(t, server)

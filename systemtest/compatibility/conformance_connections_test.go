@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -22,9 +24,7 @@ func framed(payload []byte) []byte {
 func dial(t *testing.T, s *Server) *RawConn {
 	t.Helper()
 	c, err := Dial(s.next())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
 }
@@ -52,9 +52,7 @@ var connectionRows = []row{
 	{"C01", "", func(t *testing.T, s *Server) {
 		conn := dial(t, s)
 		for _, b := range framed(newSession().Append(nil)) {
-			if err := conn.Write([]byte{b}); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, conn.Write([]byte{b}))
 		}
 		if b, err := conn.ReadFrame(); err != nil || len(b) != 37 {
 			t.Fatalf("answer %x, %v", b, err)
@@ -112,9 +110,7 @@ var connectionRows = []row{
 		b = AppendRequest(b, wire.XidAuth, wire.OpAuth, auth.Append(nil))
 		b = AppendRequest(b, wire.XidSetWatches, wire.OpSetWatches, watches.Append(nil))
 		b = AppendRequest(b, 1, wire.OpGetData, watchRecord("/", false))
-		if err := conn.Write(b); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, conn.Write(b))
 		if b, err := conn.ReadFrame(); err != nil || len(b) != 37 {
 			t.Fatalf("answer %x, %v", b, err)
 		}

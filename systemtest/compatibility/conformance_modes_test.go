@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -232,9 +234,7 @@ func checkReadOnlyMode(t *testing.T, server *Server, others ...*Server) {
 	_ = conn.Send(resumeGlobal.Append(nil))
 	wantClosed(t, "a global session", conn)
 
-	if err := others[0].Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, others[0].Start())
 	processes.Eventually(t, "a server leads", func() bool { return server.Word("isro") == "rw" })
 	wantClosed(t, "the read-only connection", session.conn)
 	v := attach(t, server, readOnly)

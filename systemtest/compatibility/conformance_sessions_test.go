@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -33,9 +35,7 @@ var sessionRows = []row{
 			return slowest <= TickMs*time.Millisecond
 		})
 		r := session.do(wire.OpExists, watchRecord("/", false))
-		if err := session.conn.Request(77, wire.OpPing, nil); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, session.conn.Request(77, wire.OpPing, nil))
 		if p := session.receive(); p.Xid != wire.XidPing || p.Zxid < r.Zxid {
 			t.Errorf("a ping with xid 77: got %+v", p.ReplyHeader)
 		}
@@ -83,9 +83,7 @@ var sessionRows = []row{
 		b := AppendRequest(nil, 1, wire.OpCloseSession, nil)
 		b = AppendRequest(b, 2, wire.OpExists, watchRecord("/", false))
 		b = AppendRequest(b, 3, wire.OpCreate, createRecord(path+"/late", "", 0, openACL))
-		if err := u.conn.Write(b); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, u.conn.Write(b))
 		equal(t, "reply", u.receive().Xid, 1)
 		u.wantClosed()
 		equal(t, "children", connect(t, server).children(path), []string{})
@@ -128,9 +126,7 @@ var sessionRows = []row{
 			b = AppendRequest(b, 4*i+3, wire.OpSync, pathRecord(p))
 			b = AppendRequest(b, 4*i+4, wire.OpDelete, pathVersion(p, -1))
 		}
-		if err := session.conn.Write(b); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, session.conn.Write(b))
 		for i := range int32(4 * n) {
 			if r := session.receive(); r.Xid != i+1 || r.Err != wire.OK {
 				t.Fatalf("reply %d: got xid %d, %v", i+1, r.Xid, r.Err)
@@ -172,9 +168,7 @@ func TestRestart(t *testing.T) {
 	before, children := session.stat(path), session.children(path)
 	for range 3 {
 		server.Kill()
-		if err := server.Start(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, server.Start())
 	}
 	v := session.reconnect()
 	equal(t, "Stat", v.stat(path), before)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -15,15 +17,11 @@ func startAll(t *testing.T, all []*Server) {
 	t.Helper()
 	for _, s := range all {
 		if s.Ended() {
-			if err := s.Launch(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Launch())
 		}
 	}
 	for _, s := range all {
-		if err := s.await(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.await())
 	}
 }
 
@@ -133,9 +131,7 @@ func TestEnsembleRestarts(t *testing.T) {
 		session = session.resume(all[(i+1)%3], all[(i+2)%3])
 		equal(t, "a write while a server is down", session.mustCreate(path+"/s-", "", wire.FlagPersistentSequential),
 			fmt.Sprintf("%s/s-%010d", path, 22+i))
-		if err := s.Start(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Start())
 		session.conn.Close()
 		session = session.resume(s) // once it has caught up
 		equal(t, "the write on the restarted server", session.read(wire.OpExists, fmt.Sprintf("%s/s-%010d", path, 22+i),
@@ -164,9 +160,7 @@ func TestObserver(t *testing.T) {
 	equal(t, "a write by the observer", session.set(path, "observer", 1), wire.OK)
 	observer.Kill()
 	equal(t, "a write without the observer", other.set(path, "without", 2), wire.OK)
-	if err := observer.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, observer.Start())
 	session = session.resume(observer)
 	session.do(wire.OpSync, pathRecord(path))
 	data, _ = session.get(path)

@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	zabclient "github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/process"
@@ -251,9 +253,7 @@ func startOwn(t *testing.T, file string, options []string, address string) *proc
 	c := exec.Command(processes.Binary, "serve", "--log-level", "error", "--zoocfg", file)
 	c.Env = append(os.Environ(), "SERVER_JVMFLAGS="+strings.Join(options, " "))
 	p, err := process.Start(c, file+".log")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for processes.Status(address, "Mode") == "" && !p.Ended() {
 		time.Sleep(5 * time.Millisecond)
 	}

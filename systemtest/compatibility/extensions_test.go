@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	zab "github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -19,15 +21,13 @@ func TestExtensionsAgainstZooKeeper(t *testing.T) {
 	if set, err := conn.Extensions(ctx); set != 0 || err != nil {
 		t.Errorf("extensions: got %b, %v, want none", set, err)
 	}
-	if _, err := conn.Create(ctx, "/x", nil, zab.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := conn.Create(ctx, "/x", nil, zab.CreateOptions{})
+	require.NoError(t, err)
 	var want []string
 	for i := range 30 {
 		want = append(want, fmt.Sprintf("n%02d", i))
-		if _, err := conn.Create(ctx, "/x/"+want[i], []byte("data"), zab.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := conn.Create(ctx, "/x/"+want[i], []byte("data"), zab.CreateOptions{})
+		require.NoError(t, err)
 	}
 	session := conn.SessionID()
 	_, _, get := conn.Linearizable().Get(ctx, "/x")

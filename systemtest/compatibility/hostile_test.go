@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -19,9 +21,7 @@ const memoryGrowthMax = 256 << 20
 func residentBytes(t *testing.T, s *Server) int64 {
 	t.Helper()
 	use, err := process.Read(s.PID())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return use.Resident
 }
 
@@ -37,9 +37,7 @@ func dialMany(t *testing.T, s *Server, n int, b []byte) []*RawConn {
 	all := make([]*RawConn, n)
 	for i := range all {
 		c, err := Dial(s.Address)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		all[i] = c
 		_ = c.Write(b)
 	}
@@ -273,9 +271,7 @@ func TestHostileFrames(t *testing.T) {
 	}
 	equal(t, "the server runs", server.Running(), true)
 	server.Kill()
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, server.Start())
 	data, _ := session.reconnect().get(path)
 	equal(t, "after a restart", string(data), "during "+attacks[len(attacks)-1].name)
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -23,9 +25,7 @@ func newInstallation(t *testing.T) *installation {
 	i := &installation{t, t.TempDir()}
 	i.write("bin/README", "")
 	for _, name := range []string{"zkServer.sh", "zkCli.sh"} {
-		if err := os.Symlink(processes.Binary, filepath.Join(i.dir, "bin", name)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Symlink(processes.Binary, filepath.Join(i.dir, "bin", name)))
 	}
 	return i
 }
@@ -33,12 +33,8 @@ func newInstallation(t *testing.T) *installation {
 func (i *installation) write(name, text string) (file string) {
 	i.Helper()
 	file = filepath.Join(i.dir, name)
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		i.Fatal(err)
-	}
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		i.Fatal(err)
-	}
+	require.NoError(i, os.MkdirAll(filepath.Dir(file), 0o755))
+	require.NoError(i, os.WriteFile(file, []byte(text), 0o600))
 	return file
 }
 
@@ -64,9 +60,7 @@ func TestLinksUseZooKeepersSettings(t *testing.T) {
 	i.write("conf/zookeeper-env.sh", "ZOOCFG=own.cfg\nSERVER_JVMFLAGS=-Djava.security.auth.login.config=$ZOOBINDIR/../conf/jaas.conf\n")
 	trust := "-Djavax.net.ssl.trustStore=" + i.dir + "/tls/ca.pem"
 	server, err := process.Start(i.command("JAVA_TOOL_OPTIONS="+trust, "zkServer.sh", "start-foreground"), i.dir+"/log")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer server.Kill()
 	processes.Eventually(t, "the server serves", func() bool { return server.Ended() || processes.Status(plain, "Mode") != "" })
 	if server.Ended() {
@@ -99,9 +93,7 @@ func TestLinkWithoutAutocreate(t *testing.T) {
 	i.write("conf/zoo.cfg", fmt.Sprintf("dataDir=%s/data\nclientPort=%d\nclientPortAddress=127.0.0.1\n", i.dir, processes.FreePorts(t, 1)[0]))
 	i.write("conf/zookeeper-env.sh", "ZOO_DATADIR_AUTOCREATE_DISABLE=1")
 	server, err := process.Start(i.command("", "zkServer.sh", "start-foreground"), i.dir+"/log")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer server.Kill()
 	processes.Eventually(t, "the server refuses to start", server.Ended)
 	if _, err := os.Stat(i.dir + "/data"); err == nil || !strings.Contains(server.LogTail(), "AUTOCREATE") {

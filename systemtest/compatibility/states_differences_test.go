@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // acceptedDifference is a known difference between two views, which the comparison ignores.
@@ -84,9 +86,7 @@ var remainingDifferences = []acceptedDifference{
 func missingMetrics(t *testing.T) acceptedDifference {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/operate/monitoring.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(page), "### ZooKeeper's metrics that are missing")
 	section, _, _ = strings.Cut(section, "\n#")
 	var names []string

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -101,9 +103,7 @@ func (st *testbed) start(kind, dir string) (all []*Server) {
 	} else {
 		all, err = startEnsemble(kind, dir, st.ports, st.config)
 	}
-	if err != nil {
-		st.Fatal(err)
-	}
+	require.NoError(st, err)
 	return all
 }
 
@@ -183,12 +183,8 @@ func TestStatesDuringReplacement(t *testing.T) {
 	theirs := look(old[followerIndex])
 	old[followerIndex].Kill()
 	replacing, err := Zabkeepers(dir, testbed.ports, testbed.config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(replacing[followerIndex].Kill)
-	if err := replacing[followerIndex].Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, replacing[followerIndex].Start())
 	compareViews(t, theirs, look(replacing[followerIndex]))
 }

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -158,9 +160,7 @@ func flatten(b *strings.Builder, path string, value any) {
 func (st *testbed) wordWithTLS(s *Server, word string) string {
 	file := filepath.Join(st.tls, "own.pem")
 	own, err := tls.LoadX509KeyPair(file, file)
-	if err != nil {
-		st.Fatal(err)
-	}
+	require.NoError(st, err)
 	var c *tls.Conn
 	processes.Eventually(st, "the port for TLS is open", func() bool {
 		c, err = tls.Dial("tcp", fmt.Sprint("127.0.0.1:", st.config.SecurePorts[s.server.ID-1]),

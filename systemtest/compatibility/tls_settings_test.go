@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -39,14 +41,10 @@ func TestTLSSettings(t *testing.T) {
 		var seen [2]string
 		for which := range seen {
 			dir, ports := memoryDir(t), processes.FreePorts(t, 2)
-			if err := certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "zookeeper", Hosts: []string{"127.0.0.1"}}}); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "zookeeper", Hosts: []string{"127.0.0.1"}}}))
 			file, address := filepath.Join(dir, "zoo.cfg"), fmt.Sprintf("127.0.0.1:%d", ports[0])
 			text := fmt.Sprintf(firstLines, filepath.Join(dir, "data"), ports[0]) + fmt.Sprintf(tlsLines, ports[1], dir) + setting + "\n"
-			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 			if which == 1 {
 				p := startOwn(t, file, nil, address)
 				seen[which] = whoConnects(t, dir, ports[1])
@@ -72,13 +70,9 @@ func TestTLSSettings(t *testing.T) {
 func whoConnects(t *testing.T, dir string, port int) (seen string) {
 	t.Helper()
 	own, err := tls.LoadX509KeyPair(filepath.Join(dir, "own.pem"), filepath.Join(dir, "own.pem"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	authority, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM(authority)
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -37,9 +39,7 @@ func connectFor(t *testing.T, s *Server, timeoutMs int32) *user {
 func attach(t *testing.T, s *Server, req *wire.ConnectRequest) *user {
 	t.Helper()
 	conn, err := Dial(s.next())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(conn.Close)
 	u := &user{t: t, server: s, conn: conn}
 	if u.resp, err = conn.Connect(req); err != nil {
@@ -149,9 +149,7 @@ func (u *user) catchUp() {
 		return
 	}
 	const xid = 1<<31 - 2
-	if err := u.conn.Request(xid, wire.OpSync, pathRecord("/")); err != nil {
-		u.t.Fatal(err)
-	}
+	require.NoError(u.t, u.conn.Request(xid, wire.OpSync, pathRecord("/")))
 	if r := u.receive(); r.Xid != xid || r.Err != wire.OK {
 		u.t.Fatalf("sync: got %+v", r.ReplyHeader)
 	}
@@ -172,9 +170,7 @@ func (u *user) events() []string {
 func (u *user) doWithXid(xid int32, op wire.OpCode, body []byte) Reply {
 	u.t.Helper()
 	u.catchUp()
-	if err := u.conn.Request(xid, op, body); err != nil {
-		u.t.Fatal(err)
-	}
+	require.NoError(u.t, u.conn.Request(xid, op, body))
 	if r := u.receive(); r.Xid != xid {
 		u.t.Fatalf("%v: reply to xid %d, want %d", op, r.Xid, xid)
 	}

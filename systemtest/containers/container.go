@@ -9,6 +9,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -33,26 +35,16 @@ func New(t testing.TB, root, name, hosts string) *Container {
 	c.installProgram()
 	for _, name := range []string{"passwd", "group", "zabkeeper-image"} {
 		text, err := os.ReadFile(filepath.Join(imageFiles(), name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		c.Write("etc/"+name, text, 0o644)
 	}
 	c.Write("etc/hosts", []byte(hosts), 0o644)
-	if err := os.Mkdir(filepath.Join(root, "bin"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(filepath.Join(root, "bin"), 0o755))
 	for _, script := range []string{"zkServer.sh", "zkCli.sh"} {
-		if err := os.Symlink("zabkeeper", filepath.Join(root, "usr/bin", script)); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Symlink("../usr/bin/"+script, filepath.Join(root, "bin", script)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Symlink("zabkeeper", filepath.Join(root, "usr/bin", script)))
+		require.NoError(t, os.Symlink("../usr/bin/"+script, filepath.Join(root, "bin", script)))
 	}
-	if err := os.Mkdir(filepath.Join(root, "tmp"), 0o777); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(filepath.Join(root, "tmp"), 0o777))
 	t.Cleanup(func() {
 		if c.Kill(); t.Failed() && c.Process != nil {
 			t.Logf("%s:\n%s", name, c.LogTail())
@@ -65,16 +57,12 @@ func New(t testing.TB, root, name, hosts string) *Container {
 func (c *Container) installProgram() {
 	c.t.Helper()
 	file := filepath.Join(c.Root, "usr/bin/zabkeeper")
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, os.MkdirAll(filepath.Dir(file), 0o755))
 	if os.Link(processes.Binary, file) == nil {
 		return
 	}
 	binary, err := os.ReadFile(processes.Binary)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, err)
 	c.Write("usr/bin/zabkeeper", binary, 0o755)
 }
 
@@ -85,12 +73,8 @@ func imageFiles() string { return filepath.Join("..", "..", "packaging", "contai
 func (c *Container) Write(name string, text []byte, mode os.FileMode) {
 	c.t.Helper()
 	file := filepath.Join(c.Root, name)
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		c.t.Fatal(err)
-	}
-	if err := os.WriteFile(file, text, mode); err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, os.MkdirAll(filepath.Dir(file), 0o755))
+	require.NoError(c.t, os.WriteFile(file, text, mode))
 }
 
 // Command returns a command that runs a program in the container.
@@ -113,7 +97,6 @@ func (c *Container) Command(args ...string) *exec.Cmd {
 func (c *Container) Start(args ...string) {
 	c.t.Helper()
 	var err error
-	if c.Process, err = process.Start(c.Command(args...), c.Root+".log"); err != nil {
-		c.t.Fatal(err)
-	}
+	c.Process, err = process.Start(c.Command(args...), c.Root+".log")
+	require.NoError(c.t, err)
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -29,9 +31,7 @@ var (
 func readCompose(t *testing.T, file string) (all []service) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("..", "..", "packaging", "container", file))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for line := range strings.Lines(string(text)) {
 		line = strings.TrimRight(line, "\n")
 		if m := serviceLine.FindStringSubmatch(line); m != nil {
@@ -48,9 +48,7 @@ func readCompose(t *testing.T, file string) (all []service) {
 func uid(t *testing.T, pid int) string {
 	t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return regexp.MustCompile(`(?m)^Uid:\t(\d+)`).FindStringSubmatch(string(status))[1]
 }
 
@@ -110,13 +108,10 @@ func TestComposeFiles(t *testing.T) {
 func use(t *testing.T, writer, reader, path string) {
 	t.Helper()
 	w := processes.Connect(t, client.Options{Servers: []string{writer}})
-	if _, err := w.Create(t.Context(), path, []byte("x"), client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := w.Create(t.Context(), path, []byte("x"), client.CreateOptions{})
+	require.NoError(t, err)
 	r := processes.Connect(t, client.Options{Servers: []string{reader}})
-	if err := r.Sync(t.Context(), path); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.Sync(t.Context(), path))
 	if data, _, err := r.Get(t.Context(), path); err != nil || string(data) != "x" {
 		t.Fatalf("read %q, %v", data, err)
 	}

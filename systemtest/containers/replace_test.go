@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
@@ -51,9 +53,8 @@ func (o *official) start() {
 	all := slices.Concat(o.Enter, []string{"unshare", "--uts", "--mount", "sh", "-c", startJava, o.name, volume("etc/hosts"),
 		"setpriv", "--reuid", user, "--regid", user, "--clear-groups", "--pdeathsig", "KILL"}, compatibility.Java("", "-Xmx128m", "-XX:TieredStopAtLevel=1"), []string{volume("conf-official/zoo.cfg")})
 	var err error
-	if o.java, err = process.Start(exec.Command(all[0], all[1:]...), o.Root+".zookeeper.log"); err != nil {
-		o.t.Fatal(err)
-	}
+	o.java, err = process.Start(exec.Command(all[0], all[1:]...), o.Root+".zookeeper.log")
+	require.NoError(o.t, err)
 	o.t.Cleanup(o.java.Kill)
 }
 

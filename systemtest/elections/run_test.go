@@ -15,6 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/history"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
@@ -96,9 +99,7 @@ func (r *run) encrypt(specs []processes.Spec) string {
 	processes.Must(r, command...)
 	ca := filepath.Join(r.certificates, "ca.pem")
 	text, err := os.ReadFile(ca)
-	if err != nil {
-		r.Fatal(err)
-	}
+	require.NoError(r, err)
 	d := &tls.Dialer{Config: &tls.Config{RootCAs: x509.NewCertPool()}}
 	d.Config.RootCAs.AppendCertsFromPEM(text)
 	r.dial = func(ctx context.Context, address string) (net.Conn, error) { return d.DialContext(ctx, "tcp", address) }
@@ -220,13 +221,9 @@ func (r *run) finish() {
 		return !slices.ContainsFunc(r.all, func(w *witness) bool { return !w.ended })
 	})
 	r.checkWrites()
-	if err := recorded.Check(r.cluster.Addresses()); err != nil {
-		r.Error(err)
-	}
+	assert.NoError(r, recorded.Check(r.cluster.Addresses()))
 	r.cluster.SameHistories()
-	if err := recorded.CheckAgainst(r.cluster.History(r.cluster.Servers[0], "--output=json")); err != nil {
-		r.Error(err)
-	}
+	assert.NoError(r, recorded.CheckAgainst(r.cluster.History(r.cluster.Servers[0], "--output=json")))
 	r.Logf("%v; history: %+v", r.steps, recorded.Traffic())
 }
 
@@ -234,9 +231,7 @@ func (r *run) finish() {
 func (r *run) checkWrites() {
 	c := processes.Connect(r, client.Options{Servers: r.cluster.Addresses()}).Linearizable()
 	names, _, err := c.Children(r.Context(), "/queue")
-	if err != nil {
-		r.Fatal(err)
-	}
+	require.NoError(r, err)
 	stored, perWitness := map[string]int{}, map[string]int{}
 	for _, name := range names {
 		owner, _, _ := strings.Cut(name, "-")
@@ -251,9 +246,7 @@ func (r *run) checkWrites() {
 			}
 		}
 		_, stat, err := c.Get(r.Context(), "/"+w.name)
-		if err != nil {
-			r.Fatal(err)
-		}
+		require.NoError(r, err)
 		if more := perWitness[w.name] - w.created + int(stat.Version) - w.counted; more != 0 && (more != 1 || !w.inDoubt) {
 			r.Errorf("%s on server %d got answers to %d creates and %d sets, but %d and %d were carried out; it noticed %q",
 				w.name, w.server.ID, w.created, w.counted, perWitness[w.name], stat.Version, w.noticed)
@@ -280,8 +273,6 @@ func (r *run) keepLogs() {
 		return
 	}
 	for _, s := range r.cluster.Servers {
-		if err := os.WriteFile(filepath.Join(*keepFlag, fmt.Sprintf("%s.%d.log", r.name, s.ID)), []byte(s.ReadLog()), 0o644); err != nil {
-			r.Error(err)
-		}
+		assert.NoError(r, os.WriteFile(filepath.Join(*keepFlag, fmt.Sprintf("%s.%d.log", r.name, s.ID)), []byte(s.ReadLog()), 0o644))
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/frames"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -26,15 +28,12 @@ func TestDrainEnds(t *testing.T) {
 			cluster := processes.NewWith(t, 2, "[timing]\nfollow_timeout = \"9s\"\nquorum_timeout = \"8s\"\n")
 			leader := cluster.AwaitLeader()
 			nc, err := net.Dial("tcp", leader.Client)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			defer nc.Close()
 			_ = nc.SetDeadline(time.Now().Add(time.Minute))
 			conn := frames.New(nc, frames.BufferMin)
-			if _, err := conn.Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)}); err != nil {
-				t.Fatal(err)
-			}
+			_, err = conn.Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)})
+			require.NoError(t, err)
 			cluster.Followers()[0].Signal(syscall.SIGSTOP)
 			processes.Eventually(t, "a write waits", func() bool {
 				_, err := conn.Write(frames.AppendRequest(nil, 1, wire.OpSetData, &wire.SetDataRequest{Path: []byte("/"), Version: -1}))

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/names"
@@ -54,7 +56,7 @@ var policies = map[string]policy{
 // protectSecret restricts the secret to its owner. It then lets the outsider make itself the administrator of the open root znode.
 func protectSecret(s *site) {
 	_, err := s.owner.SetACL(s.Context(), "/secret", client.CreatorACL(), client.AnyVersion)
-	s.must(err)
+	require.NoError(s, err)
 	taken := outsider{}.inSession(s.Context(), s.address("client_port"), func(k *client.Client) bool {
 		_, err := k.SetACL(s.Context(), "/", append(client.CreatorACL(), client.ReadACL()...), client.AnyVersion)
 		return err == nil
@@ -66,9 +68,7 @@ func protectSecret(s *site) {
 
 func TestEveryEntranceKeepsEveryPolicy(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/operate/security.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, table, _ := strings.Cut(string(manual), "\n## Ports\n")
 	table, _, _ = strings.Cut(table, "\n## ")
 	for name, policy := range policies {
@@ -167,7 +167,7 @@ func TestThePageTrustsOnlyTheClientPortsCA(t *testing.T) {
 	site := newSite(t, "", optionalTLS) // for its certificates
 	processes.Must(t, processes.Binary, "cert", "--nodes", site.path("nodes"), "--dir", site.path("other"))
 	other, err := certificates.New(certificates.Options{Certificate: site.path("other/client.pem"), Trusted: site.path("other/ca.pem")})
-	site.must(err)
+	require.NoError(site, err)
 	admin := site.open("admin.address")
 	site.write("zoo.cfg", strings.ReplaceAll(`dataDir=DIR/zoo
 secureClientPort=`+port(site.open("client_port"))+`

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node/monitor"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -45,9 +47,7 @@ type team struct {
 func TestOutsider(t *testing.T) {
 	t.Parallel()
 	rules := filepath.Join(t.TempDir(), "access.toml")
-	if err := os.WriteFile(rules, []byte(teamRule), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(rules, []byte(teamRule), 0o600))
 	ports := processes.FreePorts(t, 2)
 	teamA := &team{T: t, admin: fmt.Sprint("127.0.0.1:", ports[0]), metrics: fmt.Sprint("127.0.0.1:", ports[1])}
 	cluster := processes.NewWith(t, 1, fmt.Sprintf(`access_file = %q
@@ -72,9 +72,8 @@ restore = true
 }
 
 func (a *team) must(_ any, err error) {
-	if a.Helper(); err != nil {
-		a.Fatal(err)
-	}
+	a.Helper()
+	require.NoError(a, err)
 }
 
 // fill creates the team's znodes, or creates them again.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -15,9 +17,7 @@ func TestRefusedBackupSaysWhy(t *testing.T) {
 	c, dir := processes.NewWith(t, 1, "operators = []"), t.TempDir()
 	log := filepath.Join(dir, "log")
 	p, err := process.Start(exec.Command(processes.Binary, "backup", "create", filepath.Join(dir, "backups"), c.Addresses()[0]), log)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer p.Kill()
 	processes.Eventually(t, "the command names the refusal", func() bool {
 		output, _ := os.ReadFile(log)

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/process"
@@ -60,15 +62,14 @@ trusted = "tls/ca.pem"
 	s.start("server", "serving the web page", "serve", "--id", "1", "--nodes", s.path("nodes"), "--data", s.path("data"),
 		"--config", s.path("server.toml"), "--pprof", s.open("--pprof"))
 	var err error
-	if s.certs, err = certificates.New(certificates.Options{Certificate: s.path("tls/client.pem"), Trusted: s.path("tls/ca.pem")}); err != nil {
-		t.Fatal(err)
-	}
+	s.certs, err = certificates.New(certificates.Options{Certificate: s.path("tls/client.pem"), Trusted: s.path("tls/ca.pem")})
+	require.NoError(t, err)
 	s.owner = processes.Connect(t, client.Options{Servers: []string{s.address("tls.address")}, Dialer: s.certs.Dial,
 		SASL: &client.SASL{User: "owner", Password: "password"}})
 	_, err = s.owner.Create(t.Context(), "/secret", []byte(secret), client.CreateOptions{})
-	s.must(err)
+	require.NoError(s, err)
 	_, err = s.owner.Create(t.Context(), secretName, nil, client.CreateOptions{Mode: client.ModeEphemeral})
-	s.must(err)
+	require.NoError(s, err)
 	return s
 }
 
@@ -110,7 +111,7 @@ func (s *site) start(name, ready string, args ...string) {
 		c.Env = append(c.Env, "ZABKEEPER_AUTH=sasl:owner:password", "ZABKEEPER_CA="+s.path("tls/ca.pem"), "ZABKEEPER_CERT="+s.path("tls/client.pem"))
 	}
 	p, err := process.Start(c, s.path(name+".log"))
-	s.must(err)
+	require.NoError(s, err)
 	s.running[name] = p
 	processes.Eventually(s, name+" is ready", func() bool { return strings.Contains(s.read(name+".log"), ready) || p.Ended() })
 }
@@ -151,15 +152,11 @@ func (s *site) end() {
 
 func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
 
-func (s *site) write(name, text string) { s.must(os.WriteFile(s.path(name), []byte(text), 0o600)) }
+func (s *site) write(name, text string) {
+	require.NoError(s, os.WriteFile(s.path(name), []byte(text), 0o600))
+}
 
 func (s *site) read(name string) string {
 	text, _ := os.ReadFile(s.path(name)) // it may not exist yet
 	return string(text)
-}
-
-func (s *site) must(err error) {
-	if s.Helper(); err != nil {
-		s.Fatal(err)
-	}
 }

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -17,9 +19,7 @@ import (
 // newTeam starts a server with teamRule and an admin port. configure replaces its further settings.
 func newTeam(t *testing.T, more string) (teamA *team, configure func(more string)) {
 	rules := filepath.Join(t.TempDir(), "access.toml")
-	if err := os.WriteFile(rules, []byte(teamRule), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(rules, []byte(teamRule), 0o600))
 	teamA = &team{T: t, admin: fmt.Sprint("127.0.0.1:", processes.FreePorts(t, 1)[0])}
 	settings := func(more string) string {
 		return fmt.Sprintf("access_file = %q\nfour_letter_words = ['*']\n%s\n[admin]\naddress = %q\n", rules, more, teamA.admin)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -20,9 +22,7 @@ func (o *operator) startBackup() {
 		o.backups, o.cluster.Servers[0].Client}
 	var err error
 	o.backup, err = process.Start(exec.Command(processes.Binary, append(args, o.credentials()...)...), filepath.Join(o.TempDir(), "backup.log"))
-	if err != nil {
-		o.Fatal(err)
-	}
+	require.NoError(o, err)
 }
 
 func (o *operator) endBackup() {
@@ -66,7 +66,5 @@ func (o *operator) compareWithBackup() {
 	}
 	o.Logf("restored the backup: %s", strings.TrimSpace(out))
 	scratchCluster.Drop(restored)
-	if err := os.RemoveAll(restored.Data); err != nil {
-		o.Fatal(err)
-	}
+	require.NoError(o, os.RemoveAll(restored.Data))
 }

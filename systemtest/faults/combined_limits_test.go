@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
@@ -46,9 +48,7 @@ func (o *operator) fillTree() {
 		acknowledged, refused, err = leak(o.Context(), o.session)
 		return err
 	})
-	if err != nil {
-		o.Fatal(err)
-	}
+	require.NoError(o, err)
 	if bytes := len(acknowledged) * leakNodeBytes; bytes < treeBytesMax/2 {
 		o.Errorf("the tree was full after %d bytes, but its limit is %d", bytes, treeBytesMax)
 	}

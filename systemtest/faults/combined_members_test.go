@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -88,9 +90,7 @@ func (o *operator) shrink() {
 	o.runUntilAchieved(o.votersAre(o.cluster.Servers[:o.scenario.voters]), args...)
 	for _, p := range leaving {
 		o.cluster.Drop(p)
-		if err := os.RemoveAll(p.Data); err != nil {
-			o.Fatal(err)
-		}
+		require.NoError(o, os.RemoveAll(p.Data))
 	}
 	for _, spec := range o.spares {
 		spec.Data = filepath.Join(o.TempDir(), "data") // a joined server also keeps files next to its directory

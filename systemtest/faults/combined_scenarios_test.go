@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -168,8 +170,7 @@ func (o *operator) deleteLoad() {
 		if !strings.HasPrefix(name, "history-") {
 			continue
 		}
-		if _, err := processes.Run(o.command("deleteall", "/"+name)...); err != nil {
-			o.Fatal(err)
-		}
+		_, err := processes.Run(o.command("deleteall", "/"+name)...)
+		require.NoError(o, err)
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -28,9 +30,7 @@ func useTLSAndLittleMemory(f *fixture, specs []processes.Spec) {
 		fmt.Fprintln(&table, i+1, s.Host, s.Ports[0], s.Ports[1], s.Ports[2])
 	}
 	nodes := filepath.Join(dir, "nodes")
-	if err := os.WriteFile(nodes, []byte(table.String()), 0o644); err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, os.WriteFile(nodes, []byte(table.String()), 0o644))
 	// The backup follows the cluster from the clients' machine, so it needs a server's certificate for that address.
 	processes.Must(f, processes.Binary, "cert", "--nodes", nodes, "--dir", f.certificates, "--host", f.namespaces.ClientHost())
 	dialer := tls.Dialer{Config: f.clientTLS()}
@@ -46,13 +46,9 @@ func (f *fixture) clientFile() string { return filepath.Join(f.certificates, "cl
 func (f *fixture) clientTLS() *tls.Config {
 	f.Helper()
 	own, err := tls.LoadX509KeyPair(f.clientFile(), f.clientFile())
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	authority, err := os.ReadFile(f.authorityFile())
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(authority)
 	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{own}}
@@ -69,15 +65,11 @@ func (o *operator) renewCertificates() {
 		_, err := processes.Run("cert", "--dir", o.certificates)
 		return err
 	})
-	if err != nil {
-		o.Fatal(err)
-	}
+	require.NoError(o, err)
 	for _, p := range o.cluster.Servers {
 		file := filepath.Join(o.certificates, fmt.Sprintf("server-%d.pem", p.ID))
 		renewed, err := tls.LoadX509KeyPair(file, file)
-		if err != nil {
-			o.Fatal(err)
-		}
+		require.NoError(o, err)
 		o.retry("the renewal", func() error { return o.checkCertificate(p, renewed.Leaf) })
 	}
 }

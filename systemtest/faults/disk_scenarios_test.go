@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/disks"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -237,9 +239,7 @@ func (f *fixture) startWiped(server *processes.Server) (votes func() bool) {
 	f.Helper()
 	server.Kill()
 	f.faults++
-	if err := os.RemoveAll(server.Data); err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, os.RemoveAll(server.Data))
 	last := f.cluster.LastZxid()
 	begin := len(server.ReadLog())
 	f.cluster.Start(server)

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -113,12 +115,9 @@ func startProbe(t *testing.T, addresses []string) *probe {
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
 	c, err := client.Dial(ctx, client.Options{Servers: addresses, SessionTimeout: 10 * time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Create(ctx, "/probe", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	_, err = c.Create(ctx, "/probe", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	p := &probe{cancel: cancel, c: c}
 	p.wg.Go(func() {
 		tick := time.NewTicker(probeEvery)

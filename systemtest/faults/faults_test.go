@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -31,9 +32,7 @@ func TestEmptiedDirectory(t *testing.T) {
 	victim, other := followers[0], followers[1]
 	// Without the other follower the leader has no quorum. The empty server must not count.
 	victim.Kill()
-	if err := os.RemoveAll(victim.Data); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.RemoveAll(victim.Data))
 	other.Kill()
 	cluster.Start(victim)
 	processes.Eventually(t, "the leader has stepped down, and the empty server has no leader", func() bool {
@@ -78,22 +77,18 @@ func TestSnapshotForAFollower(t *testing.T) {
 	// Overwriting one node makes the log grow, but not the tree: with a larger tree snapshots would be less frequent.
 	overwriter := connect(t, cluster.Addresses()...)
 	defer overwriter.Close()
-	if _, err := overwriter.Create("/overwritten", nil, 0, zk.WorldACL(zk.PermAll)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := overwriter.Create("/overwritten", nil, 0, zk.WorldACL(zk.PermAll))
+	require.NoError(t, err)
 	processes.Eventually(t, "the leader has trimmed its log", func() bool {
 		for range 20 {
-			if _, err := overwriter.Set("/overwritten", make([]byte, 100_000), -1); err != nil {
-				t.Fatal(err)
-			}
+			_, err := overwriter.Set("/overwritten", make([]byte, 100_000), -1)
+			require.NoError(t, err)
 		}
 		return trimmed()
 	})
 	for _, prepare := range []func(){
 		func() {
-			if err := os.RemoveAll(victim.Data); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.RemoveAll(victim.Data))
 		},
 		func() { damageSnapshots(t, victim) },
 	} {
@@ -108,9 +103,7 @@ func TestSnapshotForAFollower(t *testing.T) {
 			if log := victim.ReadLog(); !strings.Contains(log, "snapshot.") || !strings.Contains(log, "empty") {
 				t.Fatalf("the server does not name the snapshot and the remedy:\n%s", victim.LastLines(3))
 			}
-			if err := os.RemoveAll(victim.Data); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.RemoveAll(victim.Data))
 			cluster.Start(victim)
 		}
 		cluster.AwaitServing(victim)
@@ -131,13 +124,9 @@ func damageSnapshots(t *testing.T, p *processes.Server) {
 	}
 	for _, name := range names {
 		b, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		b[len(b)/2] ^= 1
-		if err := os.WriteFile(name, b, 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(name, b, 0o644))
 	}
 }
 
@@ -155,37 +144,28 @@ func TestCorruption(t *testing.T) {
 	victim.Kill()
 	name := newestLog(t, victim)
 	b, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	used := len(bytes.TrimRight(b, "\x00"))
 	b[used/2] ^= 0x10
-	if err := os.WriteFile(name, b, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(name, b, 0o644))
 	cluster.Start(victim)
 	victim.Wait()
 	if log := victim.ReadLog(); !strings.Contains(log, filepath.Base(name)) || !strings.Contains(log, "at byte") {
 		t.Errorf("the server does not name the file and the offset:\n%s", victim.LastLines(3))
 	}
-	if err := os.RemoveAll(victim.Data); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.RemoveAll(victim.Data))
 	cluster.Start(victim)
 	cluster.AwaitServing(victim)
 	w.check(victim)
 
 	victim.Kill()
 	name = newestLog(t, victim)
-	if b, err = os.ReadFile(name); err != nil {
-		t.Fatal(err)
-	}
+	b, err = os.ReadFile(name)
+	require.NoError(t, err)
 	// The end of the last frame is missing, as after a crash during a write.
 	used = len(bytes.TrimRight(b, "\x00"))
 	clear(b[used-2 : used])
-	if err := os.WriteFile(name, b, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(name, b, 0o644))
 	cluster.Start(victim)
 	cluster.AwaitServing(victim)
 	w.check(victim)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+	"github.com/stretchr/testify/assert"
 
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -49,9 +50,8 @@ func TestFiveServers(t *testing.T) {
 	wantNoServer(t, left[0])
 	before := w.answered()
 	for _, p := range left {
-		if _, _, err := zk.Connect([]string{p.Client}, time.Second, zk.WithLogger(silent)); err != nil {
-			t.Error(err)
-		}
+		_, _, err := zk.Connect([]string{p.Client}, time.Second, zk.WithLogger(silent))
+		assert.NoError(t, err)
 	}
 	if w.answered() != before {
 		t.Error("a write was acknowledged without a quorum")

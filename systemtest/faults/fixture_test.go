@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/disks"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/history"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
@@ -163,9 +165,7 @@ func (f *fixture) saveLogs(seed uint64) {
 		history, _ := processes.Run("history", "--output=json", p.Data)
 		for name, text := range map[string]string{"log": p.ReadLog(), "history": history} {
 			file := filepath.Join(dir, fmt.Sprintf("server-%d.%s", p.ID, name))
-			if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
-				f.Error(err)
-			}
+			assert.NoError(f, os.WriteFile(file, []byte(text), 0o644))
 		}
 	}
 	f.Logf("logs and histories: %s", dir)

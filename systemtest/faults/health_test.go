@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/disks"
@@ -71,9 +73,7 @@ func TestStuckDisksShow(t *testing.T) {
 	leader, followers := c.AwaitLeader(), c.Followers()
 	victim := followers[0]
 	watch, err := process.Start(exec.Command(processes.Binary, "status", "--watch", leader.Client), filepath.Join(t.TempDir(), "watch"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer watch.Kill()
 	writer := processes.Connect(t, client.Options{Servers: []string{leader.Client}, SessionTimeout: 40 * time.Second})
 	go func() {

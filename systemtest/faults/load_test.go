@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/history"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -37,14 +39,10 @@ func (f *fixture) stopLoad() *history.History {
 func (f *fixture) check(h *history.History) {
 	f.Helper()
 	begin := time.Now()
-	if err := h.Check(clientAddresses(f.cluster.Servers)); err != nil {
-		f.Error(err)
-	}
+	assert.NoError(f, h.Check(clientAddresses(f.cluster.Servers)))
 	checked := time.Now()
 	f.cluster.SameHistories()
-	if err := h.CheckAgainst(f.cluster.History(f.cluster.Servers[0], "--output=json")); err != nil {
-		f.Error(err)
-	}
+	assert.NoError(f, h.CheckAgainst(f.cluster.History(f.cluster.Servers[0], "--output=json")))
 	f.Logf("checked in %.1f s, histories compared in %.1f s", checked.Sub(begin).Seconds(), time.Since(checked).Seconds())
 	if f.afterCheck != nil {
 		f.afterCheck()

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -38,9 +40,7 @@ func TestGrowAndShrink(t *testing.T) {
 func voters(t *testing.T, c *processes.Cluster, want int, args ...string) {
 	t.Helper()
 	out, err := processes.Run(args...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if !strings.Contains(out, fmt.Sprintf(" %d voter", want)) {
 		t.Fatalf("want %d voters, got: %s", want, out)
 	}

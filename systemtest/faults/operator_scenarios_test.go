@@ -13,6 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -40,9 +43,7 @@ func growUnderKill(f *fixture) {
 		}()
 		p := f.cluster.Servers[f.random.IntN(3)]
 		f.restart(p, 200*time.Millisecond)
-		if err := <-done; err != nil {
-			f.Error(err)
-		}
+		assert.NoError(f, <-done)
 		f.cluster.AwaitServing(f.cluster.Servers[:3]...)
 	}
 	for !f.timeIsUp() {
@@ -63,14 +64,10 @@ const counterLimit = 2000
 func shortCounters(t *testing.T) string {
 	t.Helper()
 	out, err := exec.Command("go", "list", "-f", "{{.Dir}}", "github.com/zabkeeper/zabkeeper/zab").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	source := filepath.Join(strings.TrimSpace(string(out)), "options.go")
 	b, err := os.ReadFile(source)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	const original = "DefaultCounterLimit  = 0xF000_0000"
 	if strings.Count(string(b), original) != 1 {
 		t.Fatalf("%s does not contain %q once", source, original)
@@ -78,14 +75,10 @@ func shortCounters(t *testing.T) string {
 	dir := t.TempDir()
 	changed := filepath.Join(dir, "options.go")
 	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{source: changed}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	text := strings.Replace(string(b), original, fmt.Sprintf("DefaultCounterLimit = %d", counterLimit), 1)
 	for file, content := range map[string]string{changed: text, filepath.Join(dir, "overlay.json"): string(overlay)} {
-		if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(content), 0o644))
 	}
 	program := filepath.Join(dir, "zabkeeper")
 	build := exec.Command("go", "build", "-overlay", filepath.Join(dir, "overlay.json"), "-o", program,

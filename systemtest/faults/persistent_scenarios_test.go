@@ -14,6 +14,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/disks"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
@@ -145,9 +148,7 @@ func useNames(f *fixture, specs []processes.Spec) {
 		s.Command = append(s.Command, "unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, f.hosts)
 		fmt.Fprintln(&text, s.Host, s.Name)
 	}
-	if err := os.WriteFile(f.hosts, []byte(text.String()), 0o644); err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, os.WriteFile(f.hosts, []byte(text.String()), 0o644))
 }
 
 func killWithoutNames(f *fixture) {
@@ -164,7 +165,5 @@ func killWithoutNames(f *fixture) {
 		f.cluster.Start(killed)
 		f.cluster.AwaitServing(killed)
 	}
-	if err != nil {
-		f.Error(err)
-	}
+	assert.NoError(f, err)
 }

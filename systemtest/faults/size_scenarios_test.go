@@ -13,6 +13,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -58,9 +61,8 @@ func fill(f *fixture, megabytes int) {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	defer cancel()
 	c := processes.Connect(f, client.Options{Servers: f.cluster.Addresses(), SessionTimeout: 30 * time.Second})
-	if _, err := c.Create(ctx, "/big", nil, client.CreateOptions{}); err != nil {
-		f.Fatal(err)
-	}
+	_, err := c.Create(ctx, "/big", nil, client.CreateOptions{})
+	require.NoError(f, err)
 	data := make([]byte, bigNode)
 	for i := range megabytes << 20 / bigNode {
 		for k := range data {
@@ -107,9 +109,8 @@ func reconnectStorm(f *fixture) {
 				}
 			}
 			var err error
-			if clients[i], err = client.Dial(ctx, options); err != nil {
-				f.Error(err)
-			}
+			clients[i], err = client.Dial(ctx, options)
+			assert.NoError(f, err)
 		})
 	}
 	wg.Wait()

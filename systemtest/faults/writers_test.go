@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -38,9 +39,7 @@ const workersPerConnection = 8
 func connect(t *testing.T, addresses ...string) *zk.Conn {
 	t.Helper()
 	conn, _, err := zk.Connect(addresses, 10*time.Second, zk.WithLogger(silent))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return conn
 }
 
@@ -52,9 +51,8 @@ func startWriters(t *testing.T, cluster *processes.Cluster, connections int) *wr
 	for i := range connections {
 		for j := range workersPerConnection {
 			worker := &worker{path: fmt.Sprintf("/worker-%d-%d", i, j)}
-			if _, err := first.Create(worker.path, nil, 0, zk.WorldACL(zk.PermAll)); err != nil {
-				t.Fatal(err)
-			}
+			_, err := first.Create(worker.path, nil, 0, zk.WorldACL(zk.PermAll))
+			require.NoError(t, err)
 			w.workers = append(w.workers, worker)
 		}
 	}

@@ -4,14 +4,14 @@ import (
 	"os"
 	"regexp"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // An upgrade restarts the services whose command line matches a pattern in the package's script.
 func TestWhichBackupsAnUpgradeRestarts(t *testing.T) {
 	script, err := os.ReadFile("../../packaging/after-install.sh")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	found := regexp.MustCompile(`/cmdline" \| grep -Eq '(.*)'`).FindSubmatch(script)
 	if found == nil {
 		t.Fatal("the script has no pattern for command lines")

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -77,9 +79,7 @@ func buildPackages(t *testing.T) string {
 		t.Skip("needs root")
 	}
 	dir, err := packages()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return dir
 }
 
@@ -128,34 +128,26 @@ func TestServiceManager(t *testing.T) {
 	dir := t.TempDir()
 	socket := filepath.Join(dir, "notify")
 	manager, err := net.ListenPacket("unixgram", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer manager.Close()
 	settings, log := filepath.Join(dir, "server.toml"), filepath.Join(dir, "server.log")
 	write := func(level string) {
 		text := "data = \"data\"\nclient_address = \"127.0.0.1:0\"\n[log]\nfile = \"server.log\"\nlevel = \"" + level +
 			"\"\n"
-		if err := os.WriteFile(settings, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(settings, []byte(text), 0o600))
 	}
 	write("info")
 	server := exec.Command(processes.Binary, "serve", "--config", settings)
 	server.Dir = dir
 	server.Env = append(os.Environ(), "NOTIFY_SOCKET="+socket, "WATCHDOG_USEC=200000")
 	server.Stderr = os.Stderr
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, server.Start())
 	defer server.Process.Kill()
 	await := func(want string) {
 		t.Helper()
 		b := make([]byte, 1024)
 		for {
-			if err := manager.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, manager.SetReadDeadline(time.Now().Add(time.Minute)))
 			n, _, err := manager.ReadFrom(b)
 			if err != nil {
 				t.Fatalf("no notification %q: %v", want, err)
@@ -168,19 +160,13 @@ func TestServiceManager(t *testing.T) {
 	await("READY=1")
 	await("WATCHDOG=1\nSTATUS=standalone")
 	write("warn\"\nformat = \"json")
-	if err := os.Rename(log, log+".1"); err != nil {
-		t.Fatal(err)
-	}
-	if err := server.Process.Signal(syscall.SIGHUP); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Rename(log, log+".1"))
+	require.NoError(t, server.Process.Signal(syscall.SIGHUP))
 	processes.Eventually(t, "the new log file says which settings need a restart", func() bool {
 		text, _ := os.ReadFile(log)
 		return strings.Contains(string(text), `"settings":"log.format"`)
 	})
-	if err := server.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, server.Process.Signal(syscall.SIGTERM))
 	await("STOPPING=1")
 	if err := server.Wait(); err != nil {
 		t.Errorf("the server ended with %v", err)

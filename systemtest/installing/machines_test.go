@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -80,9 +82,7 @@ func newMachine(t *testing.T, name string, directories, enter []string, argument
 	m := &machine{T: t, root: filepath.Join(dir, "root"), name: fmt.Sprintf("%s%d-%s", namesPrefix, os.Getpid(), name),
 		enter: enter, arguments: arguments}
 	for _, name := range []string{"changes", "work", "root"} {
-		if err := os.Mkdir(filepath.Join(dir, name), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Mkdir(filepath.Join(dir, name), 0o755))
 	}
 	processes.Must(t, "mount", "-t", "overlay", m.name, "-o", fmt.Sprintf("lowerdir=%s,upperdir=%s/changes,workdir=%s/work",
 		strings.Join(directories, ":"), dir, dir), m.root)
@@ -98,9 +98,7 @@ func (m *machine) boot() {
 	command := slices.Concat(m.enter, []string{"sh", "-ec", bootScript, "sh", m.root, m.name}, m.arguments)
 	m.manager = exec.Command(command[0], command[1:]...)
 	m.manager.Stderr = os.Stderr
-	if err := m.manager.Start(); err != nil {
-		m.Fatal(err)
-	}
+	require.NoError(m, m.manager.Start())
 }
 
 // systemd returns the process ID of the machine's systemd.
@@ -135,9 +133,7 @@ func (m *machine) run(command string) string {
 	m.Helper()
 	enter := []string{"nsenter", "--all", "--root", "--wd", "--target", m.systemd(), "/bin/sh", "-ec", command}
 	out, err := processes.Command("", enter...)
-	if err != nil {
-		m.Fatal(err)
-	}
+	require.NoError(m, err)
 	return out
 }
 
@@ -194,12 +190,8 @@ func newServer(t *testing.T, id int, enter []string, debian, packaged, table str
 	t.Helper()
 	m := newMachine(t, strconv.Itoa(id), []string{debian}, enter, "--bind", t.TempDir()+":/var/lib/zabkeeper")
 	processes.Must(t, "cp", packaged, filepath.Join(m.root, "opt/zabkeeper.deb"))
-	if err := os.Mkdir(filepath.Join(m.root, "etc/zabkeeper"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(m.root, "etc/zabkeeper/nodes.txt"), []byte(table), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(filepath.Join(m.root, "etc/zabkeeper"), 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(m.root, "etc/zabkeeper/nodes.txt"), []byte(table), 0o644))
 	m.run(configureScript)
 	return m
 }
@@ -245,9 +237,8 @@ func keepWriting(t *testing.T, addresses []string) (stop func()) {
 	t.Helper()
 	conn := processes.Connect(t, client.Options{Servers: addresses, SessionTimeout: 40 * time.Second})
 	session := conn.SessionID()
-	if _, err := conn.Create(t.Context(), "/here", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := conn.Create(t.Context(), "/here", nil, client.CreateOptions{Mode: client.ModeEphemeral})
+	require.NoError(t, err)
 	written := make(chan int)
 	ctx, end := context.WithCancel(t.Context())
 	go func() {

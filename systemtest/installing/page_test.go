@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // command is a command of a page.
@@ -153,9 +155,7 @@ func firstMissingLine(shown []string, output string) string {
 
 func TestBlocks(t *testing.T) {
 	text, err := os.ReadFile("testdata/page.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var got strings.Builder
 	for _, b := range blocks(string(text)) {
 		if b.file != "" {

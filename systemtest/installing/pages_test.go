@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -71,9 +73,7 @@ func TestPages(t *testing.T) {
 	})
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Run(strings.TrimSuffix(filepath.Base(page), ".md"), func(t *testing.T) {
 			t.Parallel()
 			r := reader{T: t, page: page, text: string(text), skipped: skipped}
@@ -89,9 +89,7 @@ func pagesOfManual(t *testing.T) []string {
 	var pages []string
 	for _, pattern := range []string{"../../docs/*.md", "../../docs/*/[a-z]*.md"} {
 		found, err := filepath.Glob(pattern)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		pages = append(pages, found...)
 	}
 	return slices.DeleteFunc(pages, func(page string) bool { return filepath.Base(page) == "index.md" })

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 var withArchive = flag.Bool("archive", false, "TestSecuredCluster also restores from continuous backups, which takes most of a minute")
@@ -46,9 +48,7 @@ func TestSecuredCluster(t *testing.T) {
 	needMachines(t)
 	read := func(page string) string {
 		text, err := os.ReadFile(filepath.Join("../..", page))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return string(text)
 	}
 	tutorial, page := read(firstCluster), read(procedures)

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -70,9 +72,7 @@ func todaysVersionOf(t *testing.T, page string) string {
 			continue
 		}
 		text, err := os.ReadFile(today)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return string(text)
 	}
 	return ""
@@ -173,9 +173,7 @@ func TestUpgradeOfPackages(t *testing.T) {
 	t.Parallel()
 	needMachines(t)
 	today, err := os.ReadFile(filepath.Join("../..", firstCluster))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, version := range releases.Compared(t) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -16,13 +18,9 @@ func TestZooKeepersScripts(t *testing.T) {
 	address := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
 	_, port, _ := strings.Cut(address, ":")
 	settings := "dataDir=" + dir + "/data\nclientPortAddress=127.0.0.1\nclientPort=" + port + "\n"
-	if err := os.WriteFile(filepath.Join(dir, "zoo.cfg"), []byte(settings), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "zoo.cfg"), []byte(settings), 0o600))
 	for _, name := range []string{"zkServer.sh", "zkCli.sh"} {
-		if err := os.Symlink(processes.Binary, filepath.Join(dir, name)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Symlink(processes.Binary, filepath.Join(dir, name)))
 	}
 	script := func(command string) (string, error) {
 		return processes.Command("", dir+"/zkServer.sh", "--config", dir, command)

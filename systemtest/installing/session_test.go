@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -73,9 +75,7 @@ func (s *session) enter(command string, otherTerminal bool) (status int, output 
 func readOutput(s *session, output string) string {
 	s.Helper()
 	b, err := os.ReadFile(output)
-	if err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, err)
 	return string(b)
 }
 

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -70,15 +72,11 @@ cat /run/$2.log
 
 func newHost(t *testing.T, name string, enterNetwork []string) *host {
 	dir := t.TempDir()
-	if err := os.Mkdir(filepath.Join(dir, "files"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "files"), 0o755))
 	command := slices.Concat(enterNetwork, []string{"unshare", "--mount", "--pid", "--fork", "--kill-child",
 		"sh", "-c", hostScript, "sh", filepath.Join(dir, "files"), processes.Binary})
 	p, err := process.Start(exec.Command(command[0], command[1:]...), filepath.Join(dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(p.Kill) // and with it all processes of the host
 	h := &host{t: t, name: name}
 	processes.Eventually(t, name+" is up", func() bool {
@@ -130,9 +128,7 @@ func (h *host) read(file string) string {
 
 func (h *host) write(file, text string) {
 	h.t.Helper()
-	if err := os.WriteFile(h.root+file, []byte(text), 0o700); err != nil {
-		h.t.Fatal(err)
-	}
+	require.NoError(h.t, os.WriteFile(h.root+file, []byte(text), 0o700))
 }
 
 func (h *host) log() string { return h.read("/run/zabkeeper.log") }
@@ -226,8 +222,6 @@ func (s *site) setUpServer(t *testing.T, n int, enterNetwork []string) *host {
 func readFile(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return string(text)
 }

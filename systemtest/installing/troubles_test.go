@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/disks"
@@ -332,9 +334,7 @@ func oldBackups(e *entry) {
 func expiringCertificate(e *entry) {
 	renew := func() { e.servers[2].write("/etc/zabkeeper/server.pem", e.workstation.read(home+"/tls/server-2.pem")) }
 	request := certificates.Request{File: "server-2.pem", Name: "server-2", Hosts: []string{"10.0.0.2"}}
-	if err := certificates.Make(e.workstation.root+home+"/tls", 10*time.Minute, []certificates.Request{request}); err != nil {
-		e.Fatal(err)
-	}
+	require.NoError(e, certificates.Make(e.workstation.root+home+"/tls", 10*time.Minute, []certificates.Request{request}))
 	renew()
 	e.awaitDiagnosis(e.servers[1], cause{diagnosis.CertificateExpires, 2})
 	e.follow(e.servers[1])

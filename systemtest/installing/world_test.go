@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -88,9 +90,7 @@ func (r *reader) start() {
 		return
 	}
 	src, err := sources()
-	if err != nil {
-		r.Fatal(err)
-	}
+	require.NoError(r, err)
 	name := strings.TrimSuffix(filepath.Base(r.page), ".md") + strings.ReplaceAll(r.release, ".", "")
 	arguments := []string{"--resolv-conf=off", "--overlay=" + src + "::/root/zabkeeper"}
 	var m *machine
@@ -108,12 +108,8 @@ func (r *reader) start() {
 		for i, enterNetwork := range enterNetworks[1:] {
 			server := newMachine(r.T, name+string(rune('1'+i)), []string{debian(r.T)}, enterNetwork)
 			server.run("echo 127.0.0.1 localhost >>/etc/hosts") // as an installer would
-			if err := os.MkdirAll(filepath.Join(server.root, "root/.ssh"), 0o700); err != nil {
-				r.Fatal(err)
-			}
-			if err := os.WriteFile(filepath.Join(server.root, "root/.ssh/authorized_keys"), []byte(key), 0o600); err != nil {
-				r.Fatal(err)
-			}
+			require.NoError(r, os.MkdirAll(filepath.Join(server.root, "root/.ssh"), 0o700))
+			require.NoError(r, os.WriteFile(filepath.Join(server.root, "root/.ssh/authorized_keys"), []byte(key), 0o600))
 		}
 	} else {
 		m = newMachine(r.T, name, []string{"/"}, nil, append(arguments, "--private-network", "--", "--unit=basic.target")...)

@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -124,9 +126,7 @@ func (a *applications) retryUntilOK(command string, deadline time.Time) {
 		})
 	}
 	running.Wait()
-	if err := errors.Join(errs...); err != nil {
-		a.t.Fatal(err)
-	}
+	require.NoError(a.t, errors.Join(errs...))
 }
 
 // configuration is what the caches follow. In version N, /config/version has the digit N, and /config has 10-N children. So no
@@ -145,9 +145,8 @@ func createConfig(t *testing.T, admin *client.Client) *configuration {
 		paths = append(paths, fmt.Sprint("/config/", i))
 	}
 	for _, path := range paths {
-		if _, err := admin.Create(t.Context(), path, []byte("0"), client.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := admin.Create(t.Context(), path, []byte("0"), client.CreateOptions{})
+		require.NoError(t, err)
 	}
 	return &configuration{t: t, admin: admin}
 }

@@ -20,6 +20,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node/top"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -56,9 +58,8 @@ func TestLeaks(t *testing.T) {
 		bystanders = append(bystanders, processes.Connect(t, client.Options{Servers: []string{s.Client}, SessionTimeout: 40 * time.Second}))
 	}
 	for _, path := range []string{"/app", "/app/jobs", "/others"} {
-		if _, err := bystanders[0].Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := bystanders[0].Create(t.Context(), path, nil, client.CreateOptions{})
+		require.NoError(t, err)
 	}
 	first := cluster.Followers()[0]
 	leakers := []*leaker{leakZnodes(znodesFrom, first.Client, 20_000), leakWatches(watchesFrom, first.Client), leakSessions(sessionsFrom, first.Client)}

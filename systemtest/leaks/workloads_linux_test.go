@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/groups"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -203,9 +205,7 @@ func logBase(t *testing.T, server *processes.Server) uint64 {
 		t.Fatalf("server %d has no log: %v", server.ID, err)
 	}
 	base, err := strconv.ParseUint(strings.TrimPrefix(filepath.Base(segments[0]), "log."), 16, 64)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return base
 }
 
@@ -252,9 +252,7 @@ func (w workload) startCluster(t *testing.T) (cluster *processes.Cluster, secure
 		runOperatorCommand(t, "cert", "--dir", dir)
 		settings += fmt.Sprintf("[tls]\nunified = true\nclients = 'none'\ncertificate = %q\n", filepath.Join(dir, "server-1.pem"))
 		authority, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		secure = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1"}
 		secure.RootCAs.AppendCertsFromPEM(authority)
 	}

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -16,9 +18,7 @@ func TestCertificateOfANewMember(t *testing.T) {
 	start := func(h *host, number string, table ...*host) {
 		t.Helper()
 		request := certificates.Request{File: "server-" + number + ".pem", Name: number, Hosts: []string{h.Host}}
-		if err := certificates.Make(dir, 365*24*time.Hour, []certificates.Request{request}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, certificates.Make(dir, 365*24*time.Hour, []certificates.Request{request}))
 		h.serve("--id", number, h.nodesFlag(table...), "--tls", dir)
 	}
 	for i, number := range []string{"1", "2", "3"} {

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -76,9 +78,7 @@ func (s *site) newMachine(number int, host string) *processes.Server {
 func (s *site) write(m *processes.Server, name, text string) (file string) {
 	s.Helper()
 	file = filepath.Join(m.Dir, name)
-	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, os.WriteFile(file, []byte(text), 0o644))
 	return file
 }
 
@@ -146,9 +146,8 @@ func (s *site) writeAlways(addresses []string) (stop func()) {
 	s.Helper()
 	s.writer = processes.Connect(s, client.Options{Servers: addresses, SessionTimeout: 40 * time.Second})
 	s.session = s.writer.SessionID()
-	if _, err := s.writer.Create(s.Context(), "/here", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
-		s.Fatal(err)
-	}
+	_, err := s.writer.Create(s.Context(), "/here", nil, client.CreateOptions{Mode: client.ModeEphemeral})
+	require.NoError(s, err)
 	ctx, cancel := context.WithCancel(s.Context())
 	var writer sync.WaitGroup
 	writer.Go(func() {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -16,9 +18,7 @@ import (
 func (s *site) packaged(member *processes.Server, httpPort int, appended string) {
 	s.Helper()
 	sample, err := os.ReadFile("../../config/sample.toml")
-	if err != nil {
-		s.Fatal(err)
-	}
+	require.NoError(s, err)
 	var text strings.Builder // the package has all settings as comments
 	for line := range strings.Lines(string(sample)) {
 		text.WriteString("# " + line)
@@ -41,9 +41,8 @@ func TestInstalledBeforeTheNodeTable(t *testing.T) {
 		s.packaged(members[i], httpPorts[i], "")
 	}
 	s.writer = processes.Connect(t, client.Options{Servers: []string{members[0].Client}})
-	if _, err := s.writer.Create(t.Context(), "/kept", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.writer.Create(t.Context(), "/kept", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	for i, at := range members {
 		s.writeTable(at, members)
 		s.packaged(at, httpPorts[i], fmt.Sprintf("nodes = \"nodes.txt\"\nid = %d\n", at.ID))

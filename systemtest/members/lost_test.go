@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -56,9 +58,7 @@ func (h *host) nodesFlag(all ...*host) string {
 		text += "\n"
 	}
 	file := filepath.Join(h.Dir, "nodes.txt")
-	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
-		h.t.Fatal(err)
-	}
+	require.NoError(h.t, os.WriteFile(file, []byte(text), 0o644))
 	return "--nodes=" + file
 }
 
@@ -71,9 +71,7 @@ func (h *host) joinFlags(member *host, more ...string) []string {
 func (h *host) lose() {
 	h.t.Helper()
 	h.Kill()
-	if err := os.RemoveAll(filepath.Dir(h.Data)); err != nil {
-		h.t.Fatal(err)
-	}
+	require.NoError(h.t, os.RemoveAll(filepath.Dir(h.Data)))
 }
 
 // awaitAnswer waits until the server runs, whether or not it serves clients.
@@ -252,9 +250,7 @@ func TestJoinedServerFindsItsClusterAgain(t *testing.T) {
 
 	// An earlier release took other ports at each start.
 	stale := fmt.Sprintf("2 127.0.0.2 %d %d %d\n1 127.0.0.1 1 2 3\n", guest.Ports[0], guest.Ports[1], guest.Ports[2])
-	if err := os.WriteFile(guest.Data+".nodes", []byte(stale), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(guest.Data+".nodes", []byte(stale), 0o644))
 	first.serve("--client-address", first.Client)
 	first.awaitServing()
 	guest.serve(guest.joinFlags(first)...)

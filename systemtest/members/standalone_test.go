@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -24,9 +27,7 @@ func TestMain(m *testing.M) {
 func run(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := processes.Run(args...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return out
 }
 
@@ -50,14 +51,11 @@ func TestWithoutANodeTable(t *testing.T) {
 	folder := t.TempDir()
 	backup := exec.Command(processes.Binary, "backup", "create", "--continuous", folder, addresses[0])
 	archive, err := process.Start(backup, filepath.Join(t.TempDir(), "backup.log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(archive.Kill)
 	processes.Eventually(t, "there is a backup", func() bool { return strings.Contains(run(t, "backup", "list", folder), folder) })
-	if _, err := session.Create(t.Context(), "/later", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = session.Create(t.Context(), "/later", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	archive.Signal(syscall.SIGTERM)
 	archive.Wait()
 	if shown := run(t, "backup", "show", folder); !strings.Contains(shown, `"/later"`) {
@@ -74,9 +72,8 @@ func TestWithoutANodeTable(t *testing.T) {
 		t.Fatalf("after node add:\n%s", list)
 	}
 	first.End(time.Minute)
-	if _, err := session.Create(t.Context(), "/without-the-first", nil, client.CreateOptions{}); err != nil {
-		t.Error(err)
-	}
+	_, err = session.Create(t.Context(), "/without-the-first", nil, client.CreateOptions{})
+	assert.NoError(t, err)
 	cluster.Start(first)
 	processes.Eventually(t, "the first server follows, still without a table", func() bool { return first.Mode() == "follower" })
 }

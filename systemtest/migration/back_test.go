@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -29,9 +31,7 @@ func (m *move) moveBack(t *testing.T, dir string, old []*compatibility.Server,
 		lines = append(lines, fmt.Sprintf("server.%d=127.0.0.2:%d:%d;%s", i+1, ports[2*i], ports[2*i+1], port))
 	}
 	file := filepath.Join(t.TempDir(), "ensemble")
-	if err := os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600))
 	at := fmt.Sprintf("127.0.0.1:%d:%d", ports[2*len(old)], ports[2*len(old)+1])
 	args := []string{"lead", "--at", at, file, new.Addresses()[0]}
 	lead := exec.Command(processes.Binary, args...)
@@ -78,9 +78,7 @@ func (m *move) moveBack(t *testing.T, dir string, old []*compatibility.Server,
 		}
 	}
 	_ = lead.Process.Signal(os.Interrupt)
-	if err := lead.Wait(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, lead.Wait())
 	args = append(args, "--hand-over")
 	end := map[victim]os.Signal{killNone: os.Kill, killAny: syscall.SIGHUP}[m.kill]
 	if end != nil { // end the command at the worst moment, and repeat it
@@ -89,9 +87,7 @@ func (m *move) moveBack(t *testing.T, dir string, old []*compatibility.Server,
 		if err == nil {
 			err = first.Start()
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		lines := bufio.NewScanner(out)
 		for lines.Scan() && !strings.Contains(lines.Text(), "turning clients away now") {
 			t.Log(lines.Text())

@@ -14,6 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/migration/backup/storetest"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
@@ -23,9 +26,7 @@ import (
 func run(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := processes.Run(args...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return strings.TrimSpace(out)
 }
 
@@ -36,9 +37,8 @@ func TestBackup(t *testing.T) {
 	cluster := newCluster(t)
 	session := connect(t, cluster.Addresses()...)
 	fill(t, session, 5000)
-	if _, err := session.Create(t.Context(), "/session", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := session.Create(t.Context(), "/session", nil, client.CreateOptions{Mode: client.ModeEphemeral})
+	require.NoError(t, err)
 	folder := t.TempDir()
 	made := run(t, "backup", "create", folder, cluster.Addresses()[0])
 	t.Log(made)
@@ -57,19 +57,15 @@ func TestBackup(t *testing.T) {
 	if _, ok, err := restored.Exists(t.Context(), "/data/0004999"); !ok || err != nil {
 		t.Errorf("the last write before the backup is missing: %v", err)
 	}
-	if err := session.Delete(t.Context(), "/session", client.AnyVersion); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, session.Delete(t.Context(), "/session", client.AnyVersion))
 
-	if _, err := session.Create(t.Context(), "/first", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = session.Create(t.Context(), "/first", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	time.Sleep(20 * time.Millisecond) // the times of transactions are in ms
 	between := time.Now().Format(time.RFC3339Nano)
 	time.Sleep(20 * time.Millisecond)
-	if _, err := session.Create(t.Context(), "/second", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = session.Create(t.Context(), "/second", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	leader := cluster.AwaitLeader()
 	if out, err := processes.Run("backup", "restore", "--at", between, leader.Data, cluster.Addresses()[0]); err == nil {
 		t.Errorf("a cluster in use was replaced without a word: %s", out)
@@ -82,9 +78,8 @@ func TestBackup(t *testing.T) {
 	if _, ok, err := session.Exists(t.Context(), "/second"); ok || err != nil {
 		t.Errorf("the second write is there: %v", err)
 	}
-	if _, err := session.Create(t.Context(), "/third", nil, client.CreateOptions{}); err != nil {
-		t.Error(err)
-	}
+	_, err = session.Create(t.Context(), "/third", nil, client.CreateOptions{})
+	assert.NoError(t, err)
 	folder = t.TempDir() // a folder holds one backup a second
 	if own := run(t, "backup", "create", "--data", leader.Data, folder); !strings.Contains(own, filepath.Base(folder)) {
 		t.Errorf("a backup of a data directory: %s", own)
@@ -101,9 +96,7 @@ func TestContinuousBackup(t *testing.T) {
 	folder := t.TempDir()
 	command := exec.Command(processes.Binary, "backup", "create", "--continuous", "--every", "2s", folder, c.Addresses()[0])
 	command.Stderr = os.Stderr
-	if err := command.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, command.Start())
 	defer command.Process.Kill() // usually it has ended
 	awaitBackups := func(n int) {
 		processes.Eventually(t, "there are enough backups", func() bool {
@@ -112,9 +105,8 @@ func TestContinuousBackup(t *testing.T) {
 		})
 	}
 	create := func(path string) {
-		if _, err := session.Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := session.Create(t.Context(), path, nil, client.CreateOptions{})
+		require.NoError(t, err)
 	}
 	awaitBackups(2)
 	create("/first")
@@ -124,9 +116,7 @@ func TestContinuousBackup(t *testing.T) {
 	create("/second")
 	awaitBackups(4)
 	create("/last")
-	if err := command.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, command.Process.Signal(syscall.SIGTERM))
 	if err := command.Wait(); err != nil {
 		t.Errorf("the backup did not end in order: %v", err)
 	}
@@ -135,9 +125,7 @@ func TestContinuousBackup(t *testing.T) {
 	restored := func(at ...string) string {
 		t.Log(run(t, append([]string{"backup", "restore", "--replace", folder, other.Addresses()[0]}, at...)...))
 		names, err := connect(t, other.Addresses()...).Children(t.Context(), "/")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		slices.Sort(names)
 		return strings.Join(names, " ")
 	}
@@ -157,21 +145,15 @@ func TestTheWayBack(t *testing.T) {
 	session := connect(t, cluster.Addresses()...)
 	change(t, rand.New(rand.NewPCG(5, 5)), session, 2000)
 	paths, err := session.GetEphemerals(t.Context(), "/")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, path := range paths { // the session is ours, and does not survive the export
-		if err := session.Delete(t.Context(), path, client.AnyVersion); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, session.Delete(t.Context(), path, client.AnyVersion))
 	}
 	backupDir, _, _ := strings.Cut(run(t, "backup", "create", t.TempDir(), cluster.Addresses()[0]), " ")
 	dir := t.TempDir()
 	run(t, "backup", "zookeeper", backupDir, filepath.Join(dir, "data"))
 	old, err := compatibility.StartZooKeeper(dir, processes.FreePorts(t, 1)[0], compatibility.Configuration{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(old.Kill)
 	checkSameTrees(t, session, connect(t, old.Address))
 }
@@ -184,9 +166,7 @@ func TestBackupLeavesNothing(t *testing.T) {
 	k := cluster.Connect(t)
 	left := func() []string {
 		names, err := k.Children(t.Context(), "/zookeeper/config")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return names
 	}
 	folder := t.TempDir()
@@ -195,9 +175,7 @@ func TestBackupLeavesNothing(t *testing.T) {
 		t.Errorf("a backup has left %v", names)
 	}
 	command := exec.Command(processes.Binary, "backup", "create", "--continuous", folder, cluster.Addresses()[0])
-	if err := command.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, command.Start())
 	processes.Eventually(t, "the follower is invited", func() bool { return len(left()) > 0 })
 	_ = command.Process.Kill()
 	_ = command.Wait() // it was killed
@@ -214,13 +192,9 @@ func TestBackupInAFailingStore(t *testing.T) {
 	command := exec.Command(processes.Binary, "backup", "create", "--continuous", "--every", "2s", "--keep", "1", "s3://backups/test",
 		cluster.Addresses()[0])
 	output, err := command.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	store.Fail(storetest.NoDeletions)
-	if err := command.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, command.Start())
 	defer command.Process.Kill() // usually it has ended
 	lines := bufio.NewScanner(output)
 	await := func(text string) {
@@ -238,9 +212,7 @@ func TestBackupInAFailingStore(t *testing.T) {
 	var states []state // one for each time; several writes can have the same time
 	write := func() {
 		stat, err := session.Set(t.Context(), "/", nil, client.AnyVersion)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		at := time.UnixMilli(stat.Mtime).UTC().Format(time.RFC3339Nano)
 		if n := len(states); n > 0 && states[n-1].at == at {
 			states = states[:n-1]
@@ -256,9 +228,7 @@ func TestBackupInAFailingStore(t *testing.T) {
 	store.Fail(storetest.NoDeletions)
 	await("works again")
 	write()
-	if err := command.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, command.Process.Signal(syscall.SIGTERM))
 	go io.Copy(io.Discard, output)
 	if err := command.Wait(); err != nil {
 		t.Errorf("the backup did not end in order: %v", err)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -33,9 +35,7 @@ func TestSnapshotAheadOfLog(t *testing.T) {
 	backdate(t, snapshot, 50)
 
 	refusing := hosts.new[follower]
-	if err := refusing.Launch(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, refusing.Launch())
 	processes.Eventually(t, "the server refuses the files", refusing.Ended)
 	if log := refusing.LogTail(); !strings.Contains(log, "run it again until it has served") {
 		t.Errorf("the server gives no advice:\n%s", log)
@@ -46,9 +46,8 @@ func TestSnapshotAheadOfLog(t *testing.T) {
 
 func zxidOfSnapshot(t *testing.T, path string) (last int64) {
 	t.Helper()
-	if _, err := fmt.Sscanf(filepath.Base(path), "snapshot.%x", &last); err != nil {
-		t.Fatal(err)
-	}
+	_, err := fmt.Sscanf(filepath.Base(path), "snapshot.%x", &last)
+	require.NoError(t, err)
 	return last
 }
 
@@ -56,9 +55,7 @@ func zxidOfSnapshot(t *testing.T, path string) (last int64) {
 func backdate(t *testing.T, snapshot string, transactions int64) {
 	t.Helper()
 	content, err := os.ReadFile(snapshot)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	folder, end := filepath.Dir(snapshot), zxidOfSnapshot(t, snapshot)-transactions
 	directory, err := files.Find(folder, "")
 	if err == nil {
@@ -67,7 +64,5 @@ func backdate(t *testing.T, snapshot string, transactions int64) {
 	if err == nil {
 		err = os.WriteFile(filepath.Join(folder, fmt.Sprintf("snapshot.%x", end)), content, 0o600)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 }

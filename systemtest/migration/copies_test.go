@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
@@ -70,9 +72,7 @@ func (o *original) start(t *testing.T) {
 	var err error
 	o.servers, err = compatibility.StartZooKeepers(o.dir, processes.FreePorts(t, compatibility.EnsemblePorts), configuration)
 	t.Cleanup(func() { kill(o.servers) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 }
 
 func (o *original) run(t *testing.T) {
@@ -83,12 +83,10 @@ func (o *original) run(t *testing.T) {
 	at.Store(&o.servers[0].Address)
 	longLived := connectTo(t, &at)
 	w := newTraffic(t, o.random, o.servers)
-	if _, err := longLived.Create(t.Context(), "/lasting", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := w.session.Create(t.Context(), "/long", make([]byte, longRequest/2), client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := longLived.Create(t.Context(), "/lasting", nil, client.CreateOptions{Mode: client.ModeEphemeral})
+	require.NoError(t, err)
+	_, err = w.session.Create(t.Context(), "/long", make([]byte, longRequest/2), client.CreateOptions{})
+	require.NoError(t, err)
 	everything := func(steps int) {
 		change(t, o.random, w.session, steps)
 		w.multis(steps / 2)
@@ -101,14 +99,11 @@ func (o *original) run(t *testing.T) {
 	follow := exec.Command(processes.Binary, "follow", from, to)
 	var output strings.Builder
 	follow.Stderr = &output
-	if err := follow.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, follow.Start())
 	t.Cleanup(func() { _ = follow.Process.Kill() })
 	everything(*copySteps / 3)
-	if _, err := w.session.Create(t.Context(), "/followed", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = w.session.Create(t.Context(), "/followed", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	k := connect(t, copied.Addresses()...)
 	processes.Eventually(t, "the copy is up to date", func() bool {
 		_, ok, err := k.Exists(t.Context(), "/followed")
@@ -152,9 +147,7 @@ func newest(t *testing.T, ensemble string) (dir string) {
 	for i := range compatibility.EnsembleSize {
 		d := filepath.Join(ensemble, fmt.Sprint(i+1))
 		f, err := files.Find(filepath.Join(d, "data"), filepath.Join(d, "logs"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if found, err := f.Check(); err != nil {
 			t.Fatal(err)
 		} else if found.Zxid > last {
@@ -168,9 +161,7 @@ func newest(t *testing.T, ensemble string) (dir string) {
 func (o *original) importFiles(t *testing.T) string {
 	t.Helper()
 	from := t.TempDir()
-	if err := os.CopyFS(from, os.DirFS(newest(t, o.dir))); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(from, os.DirFS(newest(t, o.dir))))
 	// In a slow start, the servers elect a second leader before the first transaction, and the log cannot show that there
 	// was none.
 	_, firstLogErr := os.Stat(from + "/" + o.logFolder() + "/version-2/log.100000001")
@@ -190,9 +181,7 @@ func (o *original) importFiles(t *testing.T) string {
 			out, err = processes.Run(args...)
 		}
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Log(out)
 	return to
 }
@@ -202,9 +191,7 @@ func moveFiles(t *testing.T, files, dir string) int {
 	t.Helper()
 	names, _ := filepath.Glob(files)
 	for _, name := range names {
-		if err := os.Rename(name, filepath.Join(dir, filepath.Base(name))); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Rename(name, filepath.Join(dir, filepath.Base(name))))
 	}
 	return len(names)
 }
@@ -223,9 +210,7 @@ func (o *original) restart(t *testing.T) *compatibility.Server {
 	s, err := compatibility.StartZooKeeper(newest(t, o.dir), processes.FreePorts(t, 1)[0],
 		compatibility.Configuration{Jars: o.jars, Logs: o.logs,
 			Java: append(quickJava, fmt.Sprintf("-Djute.maxbuffer=%d", longRequest)), Lines: "maxSessionTimeout=600000\n"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(s.Kill)
 	return s
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -26,9 +28,7 @@ func TestFencedCopiesStartNoCluster(t *testing.T) {
 			s.Data, s.Ports[2], s.Host, processes.ServerLines(cluster.Servers...)))
 		folder := filepath.Join(s.Data, "version-2")
 		err := os.CopyFS(folder, os.DirFS("../../migration/files/testdata/3.9.6"))
-		if err := errors.Join(err, os.WriteFile(filepath.Join(folder, "currentEpoch"), fence, 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(err, os.WriteFile(filepath.Join(folder, "currentEpoch"), fence, 0o600)))
 		cluster.Start(s)
 	}
 	refuses := func(s *processes.Server) bool { return strings.Contains(s.ReadLog(), "so they start no new one") }
@@ -47,9 +47,7 @@ func TestFencedCopiesStartNoCluster(t *testing.T) {
 		if advice := "move " + folder + " away"; !strings.Contains(s.ReadLog(), advice) {
 			t.Errorf("the log of server %d does not say: %s", s.ID, advice)
 		}
-		if err := os.RemoveAll(folder); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.RemoveAll(folder))
 	}
 	cluster.StartAll()
 }

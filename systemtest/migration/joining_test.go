@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -19,9 +21,8 @@ func TestJoinAHandedOverCluster(t *testing.T) {
 	c := newCluster(t)
 	fill(t, connect(t, c.Addresses()...), 500)
 	operator := dial(t, client.Options{Servers: c.Addresses(), ReadOnly: true})
-	if _, err := operator.Mirror(t.Context(), &wire.MirrorRequest{Step: wire.MirrorHandOver}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := operator.Mirror(t.Context(), &wire.MirrorRequest{Step: wire.MirrorHandOver})
+	require.NoError(t, err)
 	t.Log(run(t, "backup", "create", t.TempDir(), c.Addresses()[0]))
 }
 
@@ -31,17 +32,13 @@ func TestLeadRefusesACopy(t *testing.T) {
 	cluster := newCluster(t)
 	operator := dial(t, client.Options{Servers: cluster.Addresses(), ReadOnly: true})
 	begun, err := operator.Mirror(t.Context(), &wire.MirrorRequest{Step: wire.MirrorBegin})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	processes.Eventually(t, "the copy has begun", func() bool { // the servers close all connections first
 		_, err := operator.Mirror(t.Context(), &wire.MirrorRequest{Step: wire.MirrorClear, Copy: begun.Zxid})
 		return err == nil
 	})
 	file := filepath.Join(t.TempDir(), "ensemble")
-	if err := os.WriteFile(file, []byte("server.1=127.0.0.2:1:2;3"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte("server.1=127.0.0.2:1:2;3"), 0o600))
 	ports := processes.FreePorts(t, 2)
 	out, err := processes.Run("lead", "--at", fmt.Sprintf("127.0.0.1:%d:%d", ports[0], ports[1]), file, cluster.Addresses()[0])
 	if err == nil || !strings.Contains(err.Error()+out, "copy of another") {

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -113,13 +115,10 @@ func startLoad(t *testing.T, old, new []string) *load {
 		} else {
 			w.session = dial(t, client.Options{Servers: new, SessionTimeout: sessionTimeout, Dialer: byName})
 		}
-		if _, err := w.session.Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
-		_, err := w.session.Create(t.Context(), path+"-lock", nil, client.CreateOptions{Mode: client.ModeEphemeral})
-		if err != nil {
-			t.Fatal(err)
-		}
+		_, err := w.session.Create(t.Context(), path, nil, client.CreateOptions{})
+		require.NoError(t, err)
+		_, err = w.session.Create(t.Context(), path+"-lock", nil, client.CreateOptions{Mode: client.ModeEphemeral})
+		require.NoError(t, err)
 		l.all.Go(func() { w.run(ctx, path) })
 		l.all.Go(func() { w.change(ctx, path) })
 	}
@@ -170,9 +169,7 @@ func (l *load) stop(t *testing.T, session *client.Client) {
 	for _, p := range l.programs {
 		p.stop(t)
 	}
-	if err := session.Sync(t.Context(), "/"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, session.Sync(t.Context(), "/"))
 	answered := int64(0)
 	for i := range l.workers {
 		w, path := &l.workers[i], fmt.Sprintf("/worker%d", i)
@@ -181,9 +178,7 @@ func (l *load) stop(t *testing.T, session *client.Client) {
 			t.Errorf("worker %d lost its session", i)
 		}
 		names, err := session.Children(t.Context(), path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		slices.Sort(names)
 		if lost := lostWrites(w.created, names); len(lost) > 0 {
 			t.Errorf("%d acknowledged writes are lost, such as %s", len(lost), lost[0])

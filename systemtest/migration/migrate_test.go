@@ -14,6 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -76,9 +79,7 @@ func (m *move) run(t *testing.T) {
 	old, new := newEnsembleIn(t, dir, m.version), newCluster(t)
 	fill(t, connect(t, addresses(old)...), m.nodes)
 	follow := exec.CommandContext(t.Context(), processes.Binary, "follow", "--hide", addresses(old)[0], new.Addresses()[0])
-	if err := follow.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, follow.Start())
 	operator := dial(t, client.Options{Servers: new.Addresses(), ReadOnly: true})
 	processes.Eventually(t, "the hidden copy is complete", func() bool {
 		n, err := operator.GetAllChildrenNumber(t.Context(), "/")
@@ -138,9 +139,8 @@ func sameDigests(t *testing.T, servers []*compatibility.Server) {
 	var all sync.WaitGroup
 	for range 128 {
 		all.Go(func() {
-			if _, err := k.Set(t.Context(), "/", nil, client.AnyVersion); err != nil {
-				t.Error(err)
-			}
+			_, err := k.Set(t.Context(), "/", nil, client.AnyVersion)
+			assert.NoError(t, err)
 		})
 	}
 	all.Wait()
@@ -167,12 +167,8 @@ func runMigrate(t *testing.T, old []*compatibility.Server, new *processes.Cluste
 	args := []string{"migrate", strings.Join(addresses(old), ","), strings.Join(new.Addresses(), ",")}
 	cmd := exec.CommandContext(ctx, processes.Binary, append(args, flags...)...)
 	out, err := cmd.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		t.Log(lines.Text())
 		if strings.Contains(lines.Text(), "ending the ensemble now") {
@@ -180,17 +176,14 @@ func runMigrate(t *testing.T, old []*compatibility.Server, new *processes.Cluste
 			ending()
 		}
 	}
-	if err := cmd.Wait(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Wait())
 }
 
 // fill creates n znodes below /data, many at a time.
 func fill(t *testing.T, session *client.Client, n int) {
 	t.Helper()
-	if _, err := session.Create(t.Context(), "/data", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := session.Create(t.Context(), "/data", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	const perMulti = 500
 	var all sync.WaitGroup
 	limit := make(chan struct{}, 8)
@@ -202,9 +195,8 @@ func fill(t *testing.T, session *client.Client, n int) {
 			for i := first; i < min(n, first+perMulti); i++ {
 				ops.Create(fmt.Sprintf("/data/%07d", i), []byte("some data of a usual length"), client.CreateOptions{})
 			}
-			if _, err := session.Multi(t.Context(), &ops); err != nil {
-				t.Error(err)
-			}
+			_, err := session.Multi(t.Context(), &ops)
+			assert.NoError(t, err)
 		})
 	}
 	all.Wait()

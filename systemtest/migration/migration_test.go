@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
@@ -53,9 +55,7 @@ func dial(t *testing.T, o client.Options) *client.Client {
 	t.Helper()
 	k := processes.Connect(t, o)
 	// A cluster closes all connections when a copy begins.
-	if err := retryOnConnectionLoss(t, func(ctx context.Context) error { return k.AddAuth(ctx, "digest", []byte(compatibility.SuperPassword)) }); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, retryOnConnectionLoss(t, func(ctx context.Context) error { return k.AddAuth(ctx, "digest", []byte(compatibility.SuperPassword)) }))
 	return k
 }
 
@@ -144,9 +144,7 @@ func checkSameTrees(t *testing.T, a, b *client.Client) {
 		t.Errorf("%s: %s", d.Path, d.What)
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Logf("%d nodes compared", nodes)
 }
 
@@ -164,9 +162,7 @@ func newEnsembleIn(t *testing.T, dir, version string) []*compatibility.Server {
 			Host: "127.0.0.2", // clients cannot reach servers that only listen on 127.0.0.1
 			Jars: jars(t, version)})
 	t.Cleanup(func() { kill(old) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return old
 }
 
@@ -234,20 +230,14 @@ func TestFollow(t *testing.T) {
 		strings.Join(addresses(old), ","), strings.Join(new.Addresses(), ","))
 	var out strings.Builder
 	follow.Stdout, follow.Stderr = &out, &out
-	if err := follow.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, follow.Start())
 	t.Cleanup(func() { _ = follow.Process.Kill() })
 	feed := exec.Command(processes.Binary, "follow", "--json", addresses(old)[0])
 	feedFile, err := os.Create(filepath.Join(t.TempDir(), "feed"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer feedFile.Close()
 	feed.Stdout = feedFile
-	if err := feed.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, feed.Start())
 	t.Cleanup(func() { _ = feed.Process.Kill() })
 	for round := range 2 {
 		change(t, r, session, 500)
@@ -255,9 +245,7 @@ func TestFollow(t *testing.T) {
 			if leader := leaderOf(old); leader != nil {
 				leader.Kill()
 				change(t, r, session, 200)
-				if err := leader.Start(); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, leader.Start())
 			}
 		} else {
 			leader := new.AwaitLeader()
@@ -268,9 +256,7 @@ func TestFollow(t *testing.T) {
 	}
 	copied := connect(t, new.Addresses()...)
 	last, err := session.Create(t.Context(), "/last", nil, client.CreateOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	processes.Eventually(t, "the copy is up to date", func() bool {
 		_, ok, err := copied.Exists(t.Context(), last)
 		return err == nil && ok
@@ -295,9 +281,8 @@ func TestFollow(t *testing.T) {
 	t.Logf("%s", out.String())
 
 	change(t, r, session, 100)
-	if last, err = session.Create(t.Context(), "/very-last", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	last, err = session.Create(t.Context(), "/very-last", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	kill(old)
 	finish := []string{"migrate", "--finish", filepath.Join(newest(t, dir), "data"), strings.Join(new.Addresses(), ",")}
 	if out, err := processes.Run(finish...); err != nil {

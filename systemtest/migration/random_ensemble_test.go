@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -175,9 +177,7 @@ func setUp(t *testing.T, d *ensembleSpec) *randomEnsemble {
 
 func (e *randomEnsemble) write(file, text string) {
 	e.t.Helper()
-	if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o750), os.WriteFile(file, []byte(text), 0o600)); err != nil {
-		e.t.Fatal(err)
-	}
+	require.NoError(e.t, errors.Join(os.MkdirAll(filepath.Dir(file), 0o750), os.WriteFile(file, []byte(text), 0o600)))
 }
 
 func (e *randomEnsemble) configure(m *machine, servers string) {
@@ -240,9 +240,7 @@ func (e *randomEnsemble) makeCertificates() {
 		all.Hosts = append(all.Hosts, m.Host)
 		requests = append(requests, certificates.Request{File: m.Host + ".pem", Name: m.Host, Hosts: []string{m.Host}})
 	}
-	if err := certificates.Make(e.dir, 1000*time.Hour, append(requests, all)); err != nil {
-		e.t.Fatal(err)
-	}
+	require.NoError(e.t, certificates.Make(e.dir, 1000*time.Hour, append(requests, all)))
 }
 
 const randomKerberos = `[libdefaults]
@@ -271,14 +269,11 @@ func (e *randomEnsemble) startKDC() {
 		script += fmt.Sprintf("addprinc -randkey zookeeper/%[2]s\nktadd -k %[1]s/%[2]s.keytab zookeeper/%[2]s\n", e.dir, m.Host)
 	}
 	processes.Must(e.t, e.kerberized(processes.NeedProgram(e.t, "kdb5_util"), "create", "-s", "-P", "master")...)
-	if _, err := processes.Command(script, e.kerberized("kadmin.local")...); err != nil {
-		e.t.Fatal(err)
-	}
+	_, err := processes.Command(script, e.kerberized("kadmin.local")...)
+	require.NoError(e.t, err)
 	command := e.kerberized("krb5kdc", "-n")
 	kdc, err := process.Start(exec.Command(command[0], command[1:]...), e.dir+"/kdc.log")
-	if err != nil {
-		e.t.Fatal(err)
-	}
+	require.NoError(e.t, err)
 	e.t.Cleanup(kdc.Kill)
 	processes.Eventually(e.t, "the client gets a ticket", func() bool {
 		_, err := processes.Command("", e.kerberized("kinit", "-k", "-t", e.dir+"/app.keytab", "app")...)
@@ -331,9 +326,7 @@ func (e *randomEnsemble) archiveFlag(m *machine) string {
 func absolute(t *testing.T, file string) string {
 	t.Helper()
 	whole, err := filepath.Abs(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return whole
 }
 

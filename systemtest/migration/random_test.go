@@ -25,6 +25,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/migration/files"
@@ -80,9 +82,7 @@ func (e *randomEnsemble) startFresh() {
 		m.Kill()
 	}
 	for _, m := range e.machines {
-		if err := errors.Join(os.RemoveAll(m.Dir+"/data"), os.RemoveAll(m.Dir+"/log")); err != nil {
-			e.t.Fatal(err)
-		}
+		require.NoError(e.t, errors.Join(os.RemoveAll(m.Dir+"/data"), os.RemoveAll(m.Dir+"/log")))
 		e.write(filepath.Join(m.Data, "myid"), fmt.Sprintln(m.ID))
 	}
 }
@@ -293,9 +293,7 @@ func (e *randomEnsemble) compare(want map[string]string, when string) {
 	e.t.Helper()
 	for i, m := range e.machines {
 		k := e.client(20+i, false, m)
-		if err := errors.Join(k.AddAuth(e.t.Context(), "digest", []byte(compatibility.SuperPassword)), k.Sync(e.t.Context(), "/")); err != nil {
-			e.t.Fatal(err)
-		}
+		require.NoError(e.t, errors.Join(k.AddAuth(e.t.Context(), "digest", []byte(compatibility.SuperPassword)), k.Sync(e.t.Context(), "/")))
 		got := readTree(e.t, k)
 		for _, p := range slices.Concat(slices.Sorted(maps.Keys(want)), slices.Sorted(maps.Keys(got))) {
 			if got[p] != want[p] {
@@ -309,9 +307,7 @@ func (e *randomEnsemble) compare(want map[string]string, when string) {
 func (e *randomEnsemble) loadCertificates() *certificates.Manager {
 	e.t.Helper()
 	k, err := certificates.New(certificates.Options{Certificate: e.dir + "/app.pem", Trusted: e.dir + "/ca.pem"})
-	if err != nil {
-		e.t.Fatal(err)
-	}
+	require.NoError(e.t, err)
 	return k
 }
 
@@ -331,9 +327,7 @@ func (e *randomEnsemble) client(number int, secure bool, servers ...*machine) *c
 	ctx, cancel := context.WithTimeout(e.t.Context(), time.Minute)
 	defer cancel()
 	k, err := client.Dial(ctx, o)
-	if err != nil {
-		e.t.Fatal(err)
-	}
+	require.NoError(e.t, err)
 	e.t.Cleanup(func() { _ = k.Close(ctx) }) // at once, because the servers end, too
 	return k
 }
@@ -365,9 +359,7 @@ func (e *randomEnsemble) startClients(r *rand.Rand, leader, first *machine) *use
 			u.holders[p] = k
 		}
 	}
-	if err := u.super.AddAuth(t.Context(), "digest", []byte(compatibility.SuperPassword)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, u.super.AddAuth(t.Context(), "digest", []byte(compatibility.SuperPassword)))
 	create(u.super, "/written", client.ModePersistent, "world", "anyone")
 	create(u.super, "/tenants", client.ModePersistent, "world", "anyone")
 	known := map[bool][]*machine{true: e.machines, false: {first}}
@@ -473,9 +465,7 @@ func (u *users) noteFuzzy(m *machine) {
 	if err == nil {
 		_, err = dir.Load(func() zookeeper.Receiver { *o = overlap{}; return o })
 	}
-	if err != nil {
-		u.t.Fatal(err)
-	}
+	require.NoError(u.t, err)
 	if o.found {
 		u.fuzzy++
 	}

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
@@ -25,9 +27,8 @@ func TestBackupsOfReleases(t *testing.T) {
 			old.StartAll()
 			k := old.Connect(t)
 			create := func(path string) {
-				if _, err := k.Create(t.Context(), path, []byte(version), client.CreateOptions{}); err != nil {
-					t.Fatal(err)
-				}
+				_, err := k.Create(t.Context(), path, []byte(version), client.CreateOptions{})
+				require.NoError(t, err)
 			}
 			create("/first")
 			folder := filepath.Join(t.TempDir(), "link")
@@ -72,9 +73,7 @@ func TestBackupsOfReleases(t *testing.T) {
 func archiveWith(t *testing.T, c *processes.Cluster, folder string, write func()) {
 	proc, err := process.Start(exec.Command(c.Program, "backup", "create", "--continuous", folder, c.Addresses()[0]),
 		filepath.Join(t.TempDir(), "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer proc.Kill()
 	processes.Eventually(t, "the continuous backup has begun", func() bool { return strings.Contains(proc.LogTail(), "up to") })
 	write()

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -50,18 +52,13 @@ func replaceStandalone(t *testing.T, configuration compatibility.Configuration) 
 		}
 	}
 	first, err := longLived.Create(t.Context(), "/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var n int
-	if _, err := fmt.Sscanf(first, "/lock-%d", &n); err != nil {
-		t.Fatal(err)
-	}
+	_, err = fmt.Sscanf(first, "/lock-%d", &n)
+	require.NoError(t, err)
 	old.Kill()
 	copied := t.TempDir()
-	if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
 
 	new := startIn(t, compatibility.StartZabkeeper, dir, ports[0], configuration)
 	if _, ok, err := longLived.Exists(t.Context(), first); !ok || err != nil {
@@ -86,17 +83,13 @@ func replaceStandalone(t *testing.T, configuration compatibility.Configuration) 
 	if len(closing) != 1 {
 		t.Fatalf("files that close ZooKeeper's: %v", closing)
 	}
-	if err := os.Remove(closing[0]); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(closing[0]))
 	startIn(t, compatibility.StartZooKeeper, dir, ports[0], configuration).Kill()
 	if _, err := compatibility.StartZabkeeper(dir, ports[0], configuration); err == nil ||
 		!strings.Contains(err.Error(), "both ZooKeeper and zabkeeper have data here") {
 		t.Errorf("after ZooKeeper has run again: %v", err)
 	}
-	if err := os.Remove(dir + "/data/identity"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(dir+"/data/identity"))
 	startIn(t, compatibility.StartZabkeeper, dir, ports[0], configuration)
 }
 
@@ -106,9 +99,7 @@ func startIn(t *testing.T, start func(string, int, compatibility.Configuration) 
 ) *compatibility.Server {
 	t.Helper()
 	s, err := start(dir, port, c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(s.Kill)
 	return s
 }
@@ -133,19 +124,13 @@ func replaceEnsemble(t *testing.T, singly bool, configuration compatibility.Conf
 	dir, ports := t.TempDir(), processes.FreePorts(t, compatibility.EnsemblePorts)
 	old, err := compatibility.StartZooKeepers(dir, ports, configuration)
 	t.Cleanup(func() { kill(old) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	new, err := compatibility.Zabkeepers(dir, ports, configuration)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	session := connect(t, addresses(old)...)
 	change(t, rand.New(rand.NewPCG(1, 1)), session, 300)
 	first, err := session.Create(t.Context(), "/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	stop := writeUntil(t, addresses(old))
 	if singly {
 		old[0].Kill()
@@ -194,9 +179,7 @@ func replaceEnsemble(t *testing.T, singly bool, configuration compatibility.Conf
 	}
 	if singly {
 		for _, name := range []string{"identity", "meta", "log", "snap"} { // of a founder
-			if err := os.RemoveAll(fmt.Sprintf("%s/1/data/%s", dir, name)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.RemoveAll(fmt.Sprintf("%s/1/data/%s", dir, name)))
 		}
 		await(t, startAll(t, new))
 		processes.Eventually(t, "the server without data has copied it, and has a vote again", func() bool {
@@ -217,18 +200,14 @@ func replaceEnsemble(t *testing.T, singly bool, configuration compatibility.Conf
 	}
 	back, err = compatibility.StartZooKeepers(dir, ports, configuration)
 	t.Cleanup(func() { kill(back) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	// Later writes may have gone to the new cluster.
 	if _, ok, err := connect(t, addresses(back)...).Exists(t.Context(), acknowledged[0]); !ok || err != nil {
 		t.Errorf("ZooKeeper lacks what it had: %v", err)
 	}
 	kill(back)
 	for i := range new {
-		if err := os.Remove(fmt.Sprintf("%s/%d/data/identity", dir, i+1)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Remove(fmt.Sprintf("%s/%d/data/identity", dir, i+1)))
 	}
 	await(t, startAll(t, new)) // replacing it a second time
 	if _, ok, err := connect(t, addresses(new)...).Exists(t.Context(), acknowledged[0]); !ok || err != nil {
@@ -274,9 +253,7 @@ func await(t *testing.T, started ...<-chan error) {
 	t.Helper()
 	for _, results := range started {
 		for err := range results {
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
@@ -43,9 +45,7 @@ func newHosts(t *testing.T, znodes int, configuration compatibility.Configuratio
 		if znodes == 0 {
 			break
 		}
-		if err := files.Write(fmt.Sprintf("%s/%d/data", dir, i+1), largeTree(znodes)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, files.Write(fmt.Sprintf("%s/%d/data", dir, i+1), largeTree(znodes)))
 	}
 	configuration.StartTime = 3 * time.Minute // reading a large tree takes long on a busy machine
 	if configuration.Java = smallJava; znodes > 100_000 {
@@ -58,9 +58,7 @@ func newHosts(t *testing.T, znodes int, configuration compatibility.Configuratio
 	if err == nil {
 		p.new, err = compatibility.Zabkeepers(dir, ports, configuration)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return p
 }
 
@@ -119,9 +117,7 @@ func (p *hosts) completeLog(i int) {
 		return
 	}
 	p.t.Logf("ZooKeeper %d was still catching up, so it runs again", i+1)
-	if err := p.old[i].Start(); err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, p.old[i].Start())
 	processes.Eventually(p.t, "ZooKeeper's log is complete", func() bool {
 		_, err := p.checkFiles(i)
 		return err == nil
@@ -154,9 +150,7 @@ func TestReplaceOneByOne(t *testing.T) {
 	session := connect(t, addresses(hosts.old)...)
 	change(t, rand.New(rand.NewPCG(1, 1)), session, 300)
 	first, err := session.Create(t.Context(), "/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	leader := hosts.leader()
 	replaced, other := (leader+1)%3, (leader+2)%3
 	acknowledged := hosts.putBack(replaced, other)
@@ -190,9 +184,7 @@ func TestReplaceOldVersion(t *testing.T) {
 	t.Log("with the leader and zabkeeper:", load.pause(t))
 	hosts.old[leader].Kill() // the other one lacks what was written since, and gets it from zabkeeper
 	for _, i := range []int{other, leader} {
-		if err := hosts.old[i].Start(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, hosts.old[i].Start())
 	}
 	t.Log("after a failure of the leader:", load.pause(t))
 	for _, i := range []int{replaced, replaced, other, leader} {
@@ -220,9 +212,7 @@ func (p *hosts) putBack(replaced, other int) (acknowledged []string) {
 		return err == nil
 	})
 	acknowledged = acknowledged[len(acknowledged)-1:]
-	if err := p.old[other].Start(); err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, p.old[other].Start())
 	p.swap(replaced)
 	return append(acknowledged, stop()...)
 }
@@ -231,13 +221,9 @@ func (p *hosts) putBack(replaced, other int) (acknowledged []string) {
 func checkNoneMissing(t *testing.T, k *client.Client, acknowledged []string) {
 	t.Helper()
 	err := k.Sync(t.Context(), "/") // its server may lag behind the one that has acknowledged the last write
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	names, err := k.Children(t.Context(), "/")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	lost := lostWrites(acknowledged, names)
 	if t.Logf("%d writes were acknowledged", len(acknowledged)); len(lost) > 0 || len(acknowledged) == 0 {
 		t.Errorf("%d of %d acknowledged writes are lost: %.200s", len(lost), len(acknowledged), strings.Join(lost, " "))

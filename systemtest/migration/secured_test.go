@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
@@ -28,9 +30,7 @@ func TestSecuredEnsemble(t *testing.T) {
 	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())
 	tls, dir := t.TempDir(), t.TempDir()
 	request := certificates.Request{File: "server.pem", Name: "server", Hosts: []string{"127.0.0.1", "localhost"}}
-	if err := certificates.Make(tls, time.Hour, []certificates.Request{request}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, certificates.Make(tls, time.Hour, []certificates.Request{request}))
 	cert, ca := filepath.Join(tls, "server.pem"), filepath.Join(tls, certificates.AuthorityFile)
 	c := compatibility.Configuration{JAAS: quorumUsers,
 		Lines: "initLimit=20\nsyncLimit=10\nreconfigEnabled=true\nsslQuorum=true\n" +
@@ -38,9 +38,7 @@ func TestSecuredEnsemble(t *testing.T) {
 			"quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true\nquorum.auth.serverRequireSasl=true\n"}
 	old, err := compatibility.StartZooKeepers(dir, processes.FreePorts(t, compatibility.EnsemblePorts), c)
 	t.Cleanup(func() { kill(old) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	session := connect(t, addresses(old)...)
 	change(t, rand.New(rand.NewPCG(7, 7)), session, 300)
 	port := serveObservers(t, dir, old)
@@ -52,12 +50,9 @@ func TestSecuredEnsemble(t *testing.T) {
 	follow := exec.CommandContext(t.Context(), processes.Binary, append(args, secured...)...)
 	var out strings.Builder
 	follow.Stderr = &out
-	if err := follow.Start(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := session.Create(t.Context(), "/last", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, follow.Start())
+	_, err = session.Create(t.Context(), "/last", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	copied := connect(t, new.Addresses()...)
 	processes.Eventually(t, "the copy is up to date", func() bool {
 		_, ok, err := copied.Exists(t.Context(), "/last")
@@ -89,9 +84,7 @@ func serveObservers(t *testing.T, dir string, old []*compatibility.Server) (port
 		}
 		server.Kill()
 		cfg, err := os.OpenFile(filepath.Join(dir, fmt.Sprint(i+1), "zoo.cfg"), os.O_APPEND|os.O_WRONLY, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		_, err = fmt.Fprintf(cfg, "\nobserverMasterPort=%d\n", port)
 		if err == nil {
 			err = cfg.Close()
@@ -99,9 +92,7 @@ func serveObservers(t *testing.T, dir string, old []*compatibility.Server) (port
 		if err == nil {
 			err = server.Start()
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return port
 	}
 	t.Fatal("the ensemble has no follower")

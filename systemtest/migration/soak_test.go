@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -33,9 +35,7 @@ func TestFollowForLong(t *testing.T) {
 	fill(t, session, *nodes)
 	follow := exec.Command(processes.Binary, "follow",
 		strings.Join(addresses(old), ","), strings.Join(new.Addresses(), ","))
-	if err := follow.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, follow.Start())
 	defer func() {
 		_ = follow.Process.Kill()
 		_ = follow.Wait()
@@ -50,9 +50,8 @@ func TestFollowForLong(t *testing.T) {
 			time.Sleep(20 * time.Millisecond)
 		}
 	})
-	if _, err := session.Create(t.Context(), "/lag", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := session.Create(t.Context(), "/lag", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	copied := connect(t, new.Addresses()...)
 	var lags []time.Duration
 	all.Go(func() {
@@ -79,9 +78,7 @@ func TestFollowForLong(t *testing.T) {
 				leader.Kill()
 				kills++
 				time.Sleep(2 * time.Second)
-				if err := leader.Start(); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, leader.Start())
 			}
 		}
 	}

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -32,9 +34,7 @@ func startMinIO(t *testing.T) string {
 	command := exec.Command(program, "server", "--quiet", "--address", address, "--certs-dir", dir+"/certs", dir+"/data")
 	command.Env = append(os.Environ(), "MINIO_ROOT_USER=tester", "MINIO_ROOT_PASSWORD=password", "MINIO_BROWSER=off", "MINIO_UPDATE=off")
 	p, err := process.Start(command, filepath.Join(dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(p.Kill)
 	processes.Eventually(t, "MinIO serves", func() bool {
 		answer, err := http.Get("http://" + address + "/minio/health/cluster")
@@ -85,9 +85,8 @@ func TestBackupInMinIOThatLosesAnswers(t *testing.T) {
 	create := func(path string, size int) {
 		data := make([]byte, size)
 		_, _ = rand.Read(data) // never fails
-		if _, err := k.Create(t.Context(), path, data, client.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := k.Create(t.Context(), path, data, client.CreateOptions{})
+		require.NoError(t, err)
 	}
 	for i := range 20 {
 		create(fmt.Sprint("/", i), 1_000_000)
@@ -95,9 +94,7 @@ func TestBackupInMinIOThatLosesAnswers(t *testing.T) {
 
 	command := exec.Command(processes.Binary, "backup", "create", "--continuous", folder, cluster.Addresses()[0])
 	p, err := process.Start(command, filepath.Join(t.TempDir(), "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer p.Kill()
 	processes.Eventually(t, "the store has the snapshot", func() bool { return strings.Contains(p.LogTail(), "up to") })
 	create("/later", 10)

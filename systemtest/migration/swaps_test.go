@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -140,9 +142,7 @@ func (p *hosts) failSoon(r *rand.Rand) {
 		s := p.running[i]
 		mode := processes.Status(s.Address, "Mode")
 		s.Kill()
-		if err := s.Launch(); err != nil {
-			p.t.Error(err)
-		}
+		assert.NoError(p.t, s.Launch())
 		p.t.Logf("server %d failed while it ran %s (%s)", i+1, s.Name, mode)
 	})
 }

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -44,9 +46,8 @@ func newTraffic(t *testing.T, r *rand.Rand, old []*compatibility.Server) *traffi
 		session: dial(t, client.Options{Servers: addresses(old), SessionTimeout: longSessionTimeout,
 			FrameBytesMax: longRequest})}
 	for _, path := range []string{"/multi", "/multi/always", "/sessions"} {
-		if _, err := w.session.Create(t.Context(), path, nil, client.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := w.session.Create(t.Context(), path, nil, client.CreateOptions{})
+		require.NoError(t, err)
 	}
 	return w
 }
@@ -174,13 +175,10 @@ func (w *traffic) endSessions(n int) {
 				conn.Store(&c)
 				return c, nil
 			}})
-		if err != nil {
-			w.t.Fatal(err)
-		}
+		require.NoError(w.t, err)
 		parent := fmt.Sprintf("/sessions/%d", w.sessions)
-		if _, err := w.session.Create(w.t.Context(), parent, nil, client.CreateOptions{}); err != nil {
-			w.t.Fatal(err)
-		}
+		_, err = w.session.Create(w.t.Context(), parent, nil, client.CreateOptions{})
+		require.NoError(w.t, err)
 		ctx, cancel := context.WithCancel(w.t.Context())
 		var all sync.WaitGroup
 		for i := range 10 {
@@ -216,9 +214,8 @@ func (w *traffic) reconfigure() {
 	w.t.Helper()
 	text, _, err := w.session.GetConfig(w.t.Context())
 	members, parseErr := wire.ParseEnsemble(string(text))
-	if err = errors.Join(err, parseErr); err != nil {
-		w.t.Fatal(err)
-	}
+	err = errors.Join(err, parseErr)
+	require.NoError(w.t, err)
 	for i, s := range w.old {
 		m := members[i]
 		if processes.Status(s.Address, "Mode") != "follower" || m.Addresses()[0].Anywhere() {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -41,23 +43,17 @@ func start(t *testing.T, targets []string, standaloneTarget string) *prometheus 
 	processes.NeedProgram(t, "prometheus")
 	dir := t.TempDir()
 	rules, err := os.ReadFile(filepath.Join(files, "alerts.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	rules = regexp.MustCompile(`(?m)^ *for: .*\n`).ReplaceAll(rules, nil) // alerts fire at once
 	settings := fmt.Sprintf(configuration, strings.Join(targets, "', '"), standaloneTarget)
 	for name, text := range map[string]string{"alerts.yaml": string(rules), "prometheus.yml": settings} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	p := &prometheus{t: t, address: fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])}
 	cmd := exec.Command("prometheus", "--config.file", filepath.Join(dir, "prometheus.yml"),
 		"--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", p.address)
 	server, err := process.Start(cmd, filepath.Join(dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		server.Kill()
 		if t.Failed() {
@@ -109,9 +105,7 @@ func TestPrometheus(t *testing.T) {
 	prometheus.eventually("sum(up) == 4")
 
 	text, err := os.ReadFile(filepath.Join(files, "dashboard.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var dashboard struct {
 		Panels []struct{ Targets []struct{ Expr string } }
 	}
@@ -154,15 +148,11 @@ func standalone(t *testing.T) string {
 	dir := t.TempDir()
 	settings := filepath.Join(dir, "server.toml")
 	text := fmt.Sprintf("data = \"data\"\nclient_address = \"127.0.0.1:%d\"\nhttp_address = %q\n", ports[0], address)
-	if err := os.WriteFile(settings, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(settings, []byte(text), 0o600))
 	cmd := exec.Command(processes.Binary, "serve", "--config", settings)
 	cmd.Dir = dir
 	server, err := process.Start(cmd, filepath.Join(dir, "server.log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(server.Kill)
 	return address
 }
@@ -173,9 +163,8 @@ func use(t *testing.T, addresses []string) {
 	for _, address := range addresses {
 		c := processes.Connect(t, client.Options{Servers: []string{address}})
 		o := client.CreateOptions{Mode: client.ModePersistentSequential}
-		if _, err := c.Create(t.Context(), "/n-", nil, o); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.Create(t.Context(), "/n-", nil, o)
+		require.NoError(t, err)
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
@@ -22,9 +24,7 @@ func background(t *testing.T, args ...string) (log func() string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "log")
 	p, err := process.Start(exec.Command(processes.Binary, args...), file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	log = func() string {
 		all, _ := os.ReadFile(file) // it may not exist yet
 		return string(all)
@@ -76,9 +76,7 @@ func TestBackupWithKeyStores(t *testing.T) {
 	dir, ports := t.TempDir(), processes.FreePorts(t, 9)
 	write := func(name, text string) string {
 		processes.Must(t, "mkdir", "-p", filepath.Dir(filepath.Join(dir, name)))
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 		return filepath.Join(dir, name)
 	}
 	processes.Must(t, processes.Binary, "cert", "--nodes", write("nodes", "1 127.0.0.1 3888 2888 2181\n"), "--dir", dir+"/tls")
@@ -147,18 +145,13 @@ func TestPathIsRestoredWhateverItsACLs(t *testing.T) {
 	t.Parallel()
 	site := newSite(t, 1)
 	session := site.Connect(t)
-	if err := session.AddAuth(t.Context(), "digest", []byte("app:secret")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, session.AddAuth(t.Context(), "digest", []byte("app:secret")))
 	for _, path := range []string{"/app", "/app/key"} {
-		if _, err := session.Create(t.Context(), path, []byte("good"), client.CreateOptions{ACL: client.CreatorACL()}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := session.Create(t.Context(), path, []byte("good"), client.CreateOptions{ACL: client.CreatorACL()})
+		require.NoError(t, err)
 	}
 	before := site.now()
-	if err := session.Delete(t.Context(), "/app/key", client.AnyVersion); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, session.Delete(t.Context(), "/app/key", client.AnyVersion))
 	restore := []string{"backup", "restore", "--path", "/app", "--at", before, site.Servers[0].Data}
 	for _, flag := range []string{"--dry-run", "--dry-run=false"} {
 		if _, found, err := session.Exists(t.Context(), "/app/key"); found || err != nil {
@@ -182,9 +175,8 @@ func TestRestoreMustFit(t *testing.T) {
 	large := newSite(t, 1)
 	k := large.Connect(t)
 	for range 4 {
-		if _, err := k.Create(t.Context(), "/n", make([]byte, 500_000), client.CreateOptions{Mode: client.ModePersistentSequential}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := k.Create(t.Context(), "/n", make([]byte, 500_000), client.CreateOptions{Mode: client.ModePersistentSequential})
+		require.NoError(t, err)
 	}
 	small := processes.NewWith(t, 1, "tree_bytes_max = 1000000\n")
 	small.StartAll()
@@ -208,9 +200,8 @@ func TestBackupOutlivesItsAddress(t *testing.T) {
 	others := slices.DeleteFunc(site.Addresses(), func(address string) bool { return address == given.Client })
 	// A client with only that address, and a longer timeout than the backup's, shows when sessions that depend on it have expired.
 	canary := processes.Connect(t, client.Options{Servers: []string{given.Client}, SessionTimeout: 15 * time.Second})
-	if _, err := canary.Create(t.Context(), "/doomed", nil, client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := canary.Create(t.Context(), "/doomed", nil, client.CreateOptions{Mode: client.ModeEphemeral})
+	require.NoError(t, err)
 	given.Kill()
 	session := processes.Connect(t, client.Options{Servers: others})
 	processes.Eventually(t, "the sessions of the lost server have expired", func() bool {

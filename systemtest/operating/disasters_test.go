@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -38,9 +40,7 @@ func (s *site) flagsFile(id int) string { return filepath.Join(s.dir, fmt.Sprint
 func (s *site) run(args ...string) string {
 	s.t.Helper()
 	out, err := processes.Run(args...)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
 	return out
 }
 
@@ -74,9 +74,7 @@ func (s *site) rebuild(from string) {
 	var address string
 	for i, port := range processes.FreePorts(s.t, len(s.Servers)) {
 		address = fmt.Sprint("127.0.0.1:", port)
-		if err := os.WriteFile(s.flagsFile(i+1), []byte("--client-address "+address), 0o600); err != nil {
-			s.t.Fatal(err)
-		}
+		require.NoError(s.t, os.WriteFile(s.flagsFile(i+1), []byte("--client-address "+address), 0o600))
 		s.Start(s.Servers[i])
 	}
 	processes.Eventually(s.t, "the new cluster serves", func() bool { return processes.Status(address, "Mode") != "" })

@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -18,9 +21,7 @@ func newAuthority(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	request := certificates.Request{File: "server.pem", Name: "server", Hosts: []string{"127.0.0.1"}}
-	if err := certificates.Make(dir, time.Hour, []certificates.Request{request}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{request}))
 	return dir
 }
 
@@ -39,9 +40,7 @@ func startWith(t *testing.T, variable string, args ...string) *process.Process {
 	cmd := exec.Command(processes.Binary, args...)
 	cmd.Env = append(cmd.Environ(), variable)
 	p, err := process.Start(cmd, filepath.Join(t.TempDir(), "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(p.Kill)
 	return p
 }
@@ -53,9 +52,8 @@ func TestNodeTableWithVariablesOfAnotherCluster(t *testing.T) {
 	c.StartAll()
 	otherCA := "ZABKEEPER_CA=" + filepath.Join(newAuthority(t), "ca.pem")
 	for _, variable := range []string{otherCA, "ZABKEEPER_CA=missing.pem", "ZABKEEPER_AUTH=anna"} {
-		if _, err := processes.Command("", "env", variable, processes.Binary, "status", "--nodes", table); err != nil {
-			t.Error(err)
-		}
+		_, err := processes.Command("", "env", variable, processes.Binary, "status", "--nodes", table)
+		assert.NoError(t, err)
 	}
 
 	address := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
@@ -84,9 +82,8 @@ func TestMembersOfServersThatRequireTLS(t *testing.T) {
 
 	list := startWith(t, "ZABKEEPER_CA=", "node", "list", "--server", server.Client)
 	check := []string{"env", "ZABKEEPER_CA=" + ca, processes.Binary, "config", "check", "--text-only", "--nodes", table, "--server", server.Client}
-	if _, err := processes.Command("", check...); err != nil {
-		t.Error(err)
-	}
+	_, err := processes.Command("", check...)
+	assert.NoError(t, err)
 	list.Wait()
 	if output := list.LogTail(); !strings.Contains(output, "add --ca and --cert") {
 		t.Errorf("without TLS, node list said: %s", output)

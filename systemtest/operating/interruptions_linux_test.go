@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -87,9 +89,7 @@ var services = []string{"balance", "container", "follow", "lead", "serve", "watc
 func commandNames(t *testing.T, parent ...string) (names []string) {
 	t.Helper()
 	out, err := exec.Command(processes.Binary, append(append([]string{"__complete"}, parent...), "")...).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for line := range strings.Lines(string(out)) {
 		name, _, isCommand := strings.Cut(line, "\t")
 		switch {
@@ -109,9 +109,8 @@ func TestStatusZeroMeansDone(t *testing.T) {
 	t.Parallel()
 	c := processes.New(t, 1)
 	b := &commandBench{cluster: c, session: c.Connect(t), saved: filepath.Join(t.TempDir(), "saved")}
-	if _, err := b.session.Create(t.Context(), "/saved", nil, client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := b.session.Create(t.Context(), "/saved", nil, client.CreateOptions{})
+	require.NoError(t, err)
 	processes.Must(t, processes.Binary, "backup", "create", b.saved, c.Addresses()[0])
 	for _, name := range commandNames(t) {
 		_, isFinite := finiteCommands[name]
@@ -147,9 +146,8 @@ func (b *commandBench) command(t *testing.T, line, server string) *exec.Cmd {
 	t.Helper()
 	b.runs++
 	path := fmt.Sprint("/run", b.runs)
-	if _, err := b.session.Create(t.Context(), path+"/a", nil, client.CreateOptions{Parents: true}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := b.session.Create(t.Context(), path+"/a", nil, client.CreateOptions{Parents: true})
+	require.NoError(t, err)
 	line = strings.NewReplacer("$SERVER", server, "$P", path, "$SAVED", b.saved, "$DATA", b.cluster.Servers[0].Data).Replace(line)
 	// The tests may have inherited an ignored INT.
 	cmd := exec.CommandContext(t.Context(), "env", append([]string{"--default-signal", processes.Binary}, strings.Fields(line)...)...)
@@ -168,9 +166,7 @@ func (b *commandBench) checkFullOutput(t *testing.T, line string) {
 		return
 	}
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer full.Close()
 	cmd := b.command(t, line, b.cluster.Addresses()[0])
 	cmd.Stdout = full
@@ -186,9 +182,7 @@ func (b *commandBench) interrupt(t *testing.T, line string, connected bool, sign
 	cmd := b.command(t, line, stall.address)
 	var output strings.Builder
 	cmd.Stderr = &output
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Start())
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	select {
@@ -225,9 +219,7 @@ type stall struct {
 func startStall(t *testing.T, server string, connected bool) *stall {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	ctx, end := context.WithCancel(t.Context())
 	s := &stall{address: l.Addr().String(), reached: make(chan struct{}), end: end}
 	t.Cleanup(func() { _ = l.Close() }) // not earlier, or another test could get the port

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
@@ -43,9 +45,7 @@ func (m *machines) start(id int, args ...string) *process.Process {
 	m.t.Helper()
 	command := slices.Concat(m.Enter(id), []string{processes.Binary, "serve"}, args)
 	p, err := process.Start(exec.Command(command[0], command[1:]...), filepath.Join(m.dir, fmt.Sprint(id, ".log")))
-	if err != nil {
-		m.t.Fatal(err)
-	}
+	require.NoError(m.t, err)
 	m.t.Cleanup(func() {
 		if p.Kill(); m.t.Failed() {
 			m.t.Logf("server %d:\n%s", id, p.LogTail())
@@ -57,12 +57,8 @@ func (m *machines) start(id int, args ...string) *process.Process {
 func (m *machines) write(name, text string) string {
 	m.t.Helper()
 	file := filepath.Join(m.dir, name)
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		m.t.Fatal(err)
-	}
-	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
-		m.t.Fatal(err)
-	}
+	require.NoError(m.t, os.MkdirAll(filepath.Dir(file), 0o755))
+	require.NoError(m.t, os.WriteFile(file, []byte(text), 0o644))
 	return file
 }
 
@@ -114,9 +110,7 @@ func (m *machines) original() *compatibility.Server {
 	zk, err := compatibility.StartZooKeeper(filepath.Join(m.dir, "zookeeper"), ports[0], compatibility.Configuration{Host: host,
 		Lines: fmt.Sprintf("initLimit=20\nsyncLimit=10\nreconfigEnabled=true\nstandaloneEnabled=false\nserver.1=%s:%d:%d:participant;%s:%d\n",
 			host, ports[1], ports[2], host, ports[0]), Java: []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(zk.Kill)
 	return zk
 }
@@ -152,9 +146,7 @@ func (m *machines) operate(super bool) {
 	runLocally := func(args ...string) string {
 		t.Helper()
 		out, err := processes.Command("", slices.Concat(m.Enter(1), []string{processes.Binary}, args)...)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return out
 	}
 	run := runLocally
@@ -162,9 +154,7 @@ func (m *machines) operate(super bool) {
 		run = func(args ...string) string {
 			t.Helper()
 			out, err := processes.Run(append(args, "--auth", "digest:"+compatibility.SuperPassword)...)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			return out
 		}
 	}
@@ -176,9 +166,8 @@ func (m *machines) operate(super bool) {
 	}
 	zk := m.original()
 	k := processes.Connect(t, client.Options{Servers: []string{zk.Address}})
-	if _, err := k.Create(t.Context(), "/original", []byte("x"), client.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := k.Create(t.Context(), "/original", []byte("x"), client.CreateOptions{})
+	require.NoError(t, err)
 
 	backups := t.TempDir()
 	runLocally("backup", "create", backups, at) // only on its own machine, a standalone server has backups
@@ -223,9 +212,7 @@ func (m *machines) follow(super bool, from, to string) {
 		command = slices.Concat(m.Enter(1), command)
 	}
 	p, err := process.Start(exec.Command(command[0], command[1:]...), filepath.Join(m.dir, "follow.log"))
-	if err != nil {
-		m.t.Fatal(err)
-	}
+	require.NoError(m.t, err)
 	defer p.Kill()
 	processes.Eventually(m.t, "clients can read the copy", func() bool {
 		if p.Ended() {

@@ -18,6 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/migration/backup/storetest"
@@ -194,9 +196,8 @@ func (d *randomSite) create(from *site) (address string, err error) {
 }
 
 func (d *randomSite) backUp() {
-	if _, err := d.create(d.site); err != nil {
-		d.t.Fatal(err)
-	}
+	_, err := d.create(d.site)
+	require.NoError(d.t, err)
 }
 
 func (d *randomSite) toggleArchiver() {
@@ -206,9 +207,7 @@ func (d *randomSite) toggleArchiver() {
 	}
 	command := exec.Command(processes.Binary, "backup", "create", "--continuous", "--keep", "1", d.backups, d.Addresses()[0])
 	proc, err := process.Start(command, filepath.Join(d.t.TempDir(), "log"))
-	if err != nil {
-		d.t.Fatal(err)
-	}
+	require.NoError(d.t, err)
 	d.t.Cleanup(func() {
 		proc.Kill()
 		if d.t.Failed() {
@@ -293,9 +292,7 @@ func (d *randomSite) backUpStaging() {
 func (d *randomSite) wrongClock() {
 	const layout = "2006-01-02T15-04-05Z"
 	address, err := d.create(d.site)
-	if err != nil {
-		d.t.Fatal(err)
-	}
+	require.NoError(d.t, err)
 	name := path.Base(address)
 	made, _ := time.Parse(layout, name)
 	off := 365 * 24 * time.Hour

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -20,13 +22,10 @@ func TestSalvage(t *testing.T) {
 	const marker = "The quick brown fox"
 	for i := 1; i <= 100; i++ {
 		data := map[int]string{90: marker}[i]
-		if _, err := k.Create(t.Context(), fmt.Sprint("/", i), []byte(data), client.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := k.Create(t.Context(), fmt.Sprint("/", i), []byte(data), client.CreateOptions{})
+		require.NoError(t, err)
 	}
-	if err := k.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, k.Close(t.Context()))
 	damaged := site.copyData(server)
 	for _, dir := range []string{server.Data, damaged} {
 		name := filepath.Join(dir, "log", "log.0000000000000000")
@@ -36,9 +35,7 @@ func TestSalvage(t *testing.T) {
 			t.Fatalf("the log lacks the 90th write: %v", err)
 		}
 		b[at] ^= 1
-		if err := os.WriteFile(name, b, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(name, b, 0o600))
 	}
 	site.Start(server)
 	if server.Wait(); !strings.Contains(server.ReadLog(), "--salvage") {

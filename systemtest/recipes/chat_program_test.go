@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -26,22 +28,17 @@ func TestChatProgram(t *testing.T) {
 	for i, name := range names {
 		cmd := exec.Command(processes.Binary, "chat", "--room", "kitchen", "--name", name, hosts)
 		in, err := cmd.StdinPipe()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		outs[i], notices[i] = &bytes.Buffer{}, &bytes.Buffer{}
 		cmd.Stdout, cmd.Stderr = outs[i], notices[i]
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, cmd.Start())
 		t.Cleanup(func() { _ = cmd.Process.Kill() })
 		programs, inputs = append(programs, cmd), append(inputs, in)
 	}
 	for n := range each {
 		for i, in := range inputs {
-			if _, err := fmt.Fprintf(in, "%d from %s 👋\n", n, names[i]); err != nil {
-				t.Fatal(err)
-			}
+			_, err := fmt.Fprintf(in, "%d from %s 👋\n", n, names[i])
+			require.NoError(t, err)
 		}
 		if n%20 == 10 {
 			cluster.Restart(cluster.Servers[n/20])
@@ -54,9 +51,7 @@ func TestChatProgram(t *testing.T) {
 		}
 	}
 	history, err := exec.Command(processes.Binary, "chat", "--room", "kitchen", "--name", "late", hosts).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var want, got []string
 	for _, name := range names {
 		for n := range each {

@@ -13,6 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -28,9 +31,7 @@ func newSection(t *testing.T, c *processes.Cluster, path string) *client.Client 
 	t.Helper()
 	k := processes.Connect(t, client.Options{Servers: c.Addresses(), SessionTimeout: sessionTimeout})
 	for _, p := range []string{"", "/enter", "/record", "/leave"} {
-		if err := create(t.Context(), k, path+p, nil); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, create(t.Context(), k, path+p, nil))
 	}
 	return k
 }
@@ -47,18 +48,12 @@ func visits(t *testing.T, session *client.Client, path string) []visit {
 	t.Helper()
 	found := map[string]*visit{}
 	for _, kind := range []string{"enter", "record", "leave"} {
-		if err := session.Sync(t.Context(), path); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, session.Sync(t.Context(), path))
 		names, err := session.Children(t.Context(), path+"/"+kind)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, name := range names {
 			data, stat, err := session.Get(t.Context(), path+"/"+kind+"/"+name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			v := found[name]
 			if v == nil {
 				v = &visit{stamp: string(data)}
@@ -217,9 +212,7 @@ func entries(t *testing.T, k *client.Client, path string) int {
 	if errors.Is(err, client.ErrConnectionLoss) {
 		return 0
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return int(stat.NumChildren)
 }
 
@@ -238,9 +231,8 @@ func TestHolderDies(t *testing.T) {
 				var held *recipes.Held
 				if phase == "waiting" {
 					var err error
-					if held, err = lock.Acquire(t.Context()); err != nil {
-						t.Fatal(err)
-					}
+					held, err = lock.Acquire(t.Context())
+					require.NoError(t, err)
 				}
 				victim := startWorker(t, cluster, path, workerStop+"="+phase)
 				victim.await(phase)
@@ -261,9 +253,7 @@ func TestHolderDies(t *testing.T) {
 					down.Kill()
 				}
 				if held != nil {
-					if err := held.Release(t.Context()); err != nil {
-						t.Error(err)
-					}
+					assert.NoError(t, held.Release(t.Context()))
 				}
 				for _, successor := range successors {
 					<-successor.ended
@@ -290,9 +280,7 @@ func TestTwoServersOfFiveDie(t *testing.T) {
 	const path = "/five"
 	session := newSection(t, cluster, path)
 	held, err := recipes.NewLock(session, path+"/lock", recipes.LockOptions{}).Acquire(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	successors := []*worker{startWorker(t, cluster, path, workerOnce+"=1"), startWorker(t, cluster, path, workerOnce+"=1")}
 	successors[0].await("waiting")
 	successors[1].await("waiting")

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/prometheus/procfs"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
@@ -73,9 +74,7 @@ func TestRandomJobControl(t *testing.T) {
 	t.Parallel()
 	processes.NeedProgram(t, "flock")
 	sequences, err := strconv.Atoi(cmp.Or(os.Getenv("JOB_SEQUENCES"), "20"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c := processes.New(t, 1)
 	rival := c.Connect(t)
 	var all sync.WaitGroup
@@ -153,9 +152,7 @@ func TestNestedLockEndsWithTheOuterOne(t *testing.T) {
 		exec sleep 600`)
 	outer := awaitProgram(t, dir, "outer")
 	child := awaitProgram(t, dir, "child")
-	if err := syscall.Kill(outer, syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, syscall.Kill(outer, syscall.SIGTERM))
 	processes.Eventually(t, "the outer lock ends", func() bool { return !runs(outer) })
 	if runs(child) {
 		t.Error("the inner command runs after the release")
@@ -201,9 +198,7 @@ func (s *shellUser) startShell(variable string) {
 	cmd.Stdout = program
 	cmd.Stderr = program
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	if err := cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, cmd.Start())
 	s.keyboard = user // too little is printed to fill the terminal, so it needs no reader
 	s.shell = cmd.Process
 	s.t.Cleanup(func() {
@@ -271,13 +266,9 @@ func (s *shellUser) jobExists() bool {
 func parentOf(t *testing.T, pid int) int {
 	t.Helper()
 	p, err := procfs.NewProc(pid)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	stat, err := p.Stat()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return stat.PPID
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/prometheus/procfs"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/zabkeeper/zabkeeper/client/recipes"
@@ -42,9 +43,7 @@ func TestLockEndsTheWholeJob(t *testing.T) {
 			if cmd.Dir = dir; test.onTerminal {
 				cmd.Stdin = openTerminal(t)
 			}
-			if err := cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, cmd.Start())
 			defer cmd.Process.Kill()
 			pids := []int{awaitNumber(t, filepath.Join(dir, "child")), awaitNumber(t, filepath.Join(dir, "orphan"))}
 			ended := func() bool { return !runs(pids[0]) && !runs(pids[1]) }
@@ -60,9 +59,7 @@ func TestLockEndsTheWholeJob(t *testing.T) {
 				err = cmd.Process.Kill()
 				processes.Eventually(t, "the job ends with zabkeeper", ended)
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != test.status || !ended() {
 				t.Errorf("got %v, want status %d; the job has ended: %v", cmd.ProcessState, test.status, ended())
 				for _, pid := range pids {
@@ -81,14 +78,10 @@ func TestInterruptedScriptLeavesNoProgram(t *testing.T) {
 		"sh", "-c", `trap 'exit 1' INT; sh -c 'echo $$ >child; exec sleep 600' & while :; do sleep 0.05; done`)
 	cmd.Dir = t.TempDir()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Start())
 	defer cmd.Process.Kill()
 	child := awaitNumber(t, filepath.Join(cmd.Dir, "child"))
-	if err := cmd.Process.Signal(syscall.SIGINT); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Process.Signal(syscall.SIGINT))
 	if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 1 {
 		t.Errorf("got %v, want the script's status 1", cmd.ProcessState)
 	}
@@ -108,13 +101,9 @@ func TestLockEndsProgramsBelowTimeout(t *testing.T) {
 		if cmd.Dir = t.TempDir(); onTerminal {
 			cmd.Stdin = openTerminal(t)
 		}
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, cmd.Start())
 		pid := awaitNumber(t, filepath.Join(cmd.Dir, "child"))
-		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
 		if _ = cmd.Wait(); runs(pid) {
 			t.Errorf("the program runs after the release; on a terminal: %v", onTerminal)
 			_ = syscall.Kill(pid, syscall.SIGKILL)
@@ -138,9 +127,7 @@ func TestLockEndsACommandThatLeavesItsGroup(t *testing.T) {
 				cmd.Dir = t.TempDir()
 				cmd.Stdout = program
 				cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true, Ctty: 1}
-				if err := cmd.Start(); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, cmd.Start())
 				defer cmd.Wait()
 				defer cmd.Process.Kill()
 				child := awaitNumber(t, filepath.Join(cmd.Dir, "child"))
@@ -162,9 +149,7 @@ func TestLockEndsACommandThatLeavesItsGroup(t *testing.T) {
 				case "ctrl-c":
 					_, err = io.WriteString(user, "\x03")
 				}
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				processes.Eventually(t, "the job and the lock end", func() bool { return !runs(child) && !runs(cmd.Process.Pid) })
 			})
 		}
@@ -174,9 +159,7 @@ func TestLockEndsACommandThatLeavesItsGroup(t *testing.T) {
 // awaitGuard waits until a lock on a terminal has told its watchdog about the command. Only after that does it reap an orphan.
 func awaitGuard(t *testing.T, orphan int) {
 	t.Helper()
-	if err := syscall.Kill(orphan, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, syscall.Kill(orphan, syscall.SIGKILL))
 	processes.Eventually(t, "the lock has reaped the orphan", func() bool { return state(orphan) == "" })
 }
 
@@ -189,16 +172,12 @@ func TestKillComesBeforeTheNextHolder(t *testing.T) {
 	// KILL comes a twentieth of the timeout before the deadline. A busy machine needs that to be a whole second.
 	cmd := exec.Command(processes.Binary, "lock", "--server", link.Address, "--session-timeout", "20s", "--grace", "1m", "/l", "sh", "-c", ignoresTERM)
 	cmd.Dir, cmd.Stderr = dir, &output
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Start())
 	defer cmd.Process.Kill()
 	pid := awaitNumber(t, filepath.Join(dir, "child"))
 	link.Blackhole()
 	held, err := recipes.NewLock(cluster.Connect(t), "/l", recipes.LockOptions{}).Acquire(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer held.Release(t.Context())
 	if runs(pid) {
 		t.Error("the command runs beside the next holder")
@@ -235,18 +214,13 @@ func TestSignalEndsAnElectionWhoseLeadIsLost(t *testing.T) {
 				while :; do sleep 0.05; done`)
 			cmd.Dir = dir
 			cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-			if err := cmd.Start(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, cmd.Start())
 			defer cmd.Process.Kill()
 			awaitNumber(t, filepath.Join(dir, "started"))
-			if err := cmd.Process.Signal(test.signal); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, cmd.Process.Signal(test.signal))
 			awaitNumber(t, filepath.Join(dir, "signaled"))
-			if _, err := session.DeleteAll(t.Context(), path, 10); err != nil {
-				t.Fatal(err)
-			}
+			_, err := session.DeleteAll(t.Context(), path, 10)
+			require.NoError(t, err)
 			want := 123
 			if test.standsAgain {
 				want = 7
@@ -293,13 +267,10 @@ func terminalEnds(t *testing.T) (user, program *os.File) {
 	}
 	t.Cleanup(func() { _ = user.Close() })
 	n, err := unix.IoctlGetInt(int(user.Fd()), unix.TIOCGPTN)
-	if err = errors.Join(err, unix.IoctlSetPointerInt(int(user.Fd()), unix.TIOCSPTLCK, 0)); err != nil {
-		t.Fatal(err)
-	}
+	err = errors.Join(err, unix.IoctlSetPointerInt(int(user.Fd()), unix.TIOCSPTLCK, 0))
+	require.NoError(t, err)
 	program, err = os.OpenFile(fmt.Sprint("/dev/pts/", n), os.O_RDWR|unix.O_NOCTTY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = program.Close() })
 	return user, program
 }

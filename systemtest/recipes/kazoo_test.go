@@ -12,6 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -65,9 +68,8 @@ func (python *kazoo) expect(want string) {
 // run evaluates an expression, which must have this result.
 func (python *kazoo) run(expression, want string) {
 	python.t.Helper()
-	if _, err := fmt.Fprintln(python.in, expression); err != nil {
-		python.t.Fatal(err)
-	}
+	_, err := fmt.Fprintln(python.in, expression)
+	require.NoError(python.t, err)
 	python.expect(want)
 }
 
@@ -86,9 +88,7 @@ func TestKazoo(t *testing.T) {
 		got := make(chan *recipes.Held)
 		go func() {
 			held, err := lock.Acquire(t.Context())
-			if err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, err)
 			got <- held
 		}()
 		processes.Eventually(t, "both are in the queue", func() bool {
@@ -99,22 +99,16 @@ func TestKazoo(t *testing.T) {
 		python.run(`d["l"].release()`, "True")
 		held := <-got
 		python.run(`k.Lock("/lock").acquire(blocking=False)`, "False")
-		if err := held.Release(t.Context()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, held.Release(t.Context()))
 		python.run(`k.Lock("/lock").acquire(blocking=False)`, "True")
 	})
 	t.Run("readers and writers", func(t *testing.T) {
 		lock := recipes.NewRWLock(session, "/rw", recipes.LockOptions{})
 		held, err := lock.Read().Acquire(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		python.run(`k.WriteLock("/rw").acquire(blocking=False)`, "False")
 		python.run(`d.setdefault("r", k.ReadLock("/rw")).acquire(blocking=False)`, "True")
-		if err := held.Release(t.Context()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, held.Release(t.Context()))
 		if _, err := lock.Write().TryAcquire(t.Context()); !errors.Is(err, recipes.ErrTaken) {
 			t.Errorf("got %v, want ErrTaken", err)
 		}
@@ -123,23 +117,17 @@ func TestKazoo(t *testing.T) {
 	t.Run("semaphore", func(t *testing.T) {
 		semaphore := recipes.NewSemaphore(session, "/s", 2, recipes.LockOptions{Identifier: "go"})
 		held, err := semaphore.Acquire(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		python.run(`d.setdefault("s", k.Semaphore("/s", "python", max_leases=2)).acquire(blocking=False)`, "True")
 		python.run(`k.Semaphore("/s", max_leases=2).acquire(blocking=False)`, "False")
 		python.run(`k.Semaphore("/s", max_leases=3).acquire(blocking=False)`, "ValueError")
 		python.run(`sorted(d["s"].lease_holders())`, "['go', 'python']")
-		if err := held.Release(t.Context()); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, held.Release(t.Context()))
 		python.run(`d["s"].release()`, "True")
 	})
 	t.Run("queue, counter, group, barrier", func(t *testing.T) {
 		queue := recipes.NewQueue(session, "/q")
-		if err := queue.Put(t.Context(), []byte("from go"), recipes.DefaultPriority); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, queue.Put(t.Context(), []byte("from go"), recipes.DefaultPriority))
 		python.run(`k.Queue("/q").put(b"from python", 50)`, "None")
 		if data, err := queue.Take(t.Context()); string(data) != "from python" || err != nil {
 			t.Errorf("got %s, %v", data, err)
@@ -153,9 +141,7 @@ func TestKazoo(t *testing.T) {
 			t.Errorf("got %d, %v", n, err)
 		}
 		group := recipes.NewGroup(session, "/g", "go")
-		if err := group.Join(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, group.Join(t.Context()))
 		python.run(`k.Party("/g", "python").join()`, "None")
 		python.run(`sorted(k.Party("/g"))`, "['go', 'python']")
 		if members, _, err := group.Members(t.Context()); len(members) != 2 || err != nil {
@@ -169,12 +155,8 @@ func TestKazoo(t *testing.T) {
 		}()
 		python.run(`d.setdefault("b", k.DoubleBarrier("/b", 2)).enter()`, "None")
 		// kazoo closes the barrier as soon as it begins to leave, so a participant that has not seen it open yet would wait for ever.
-		if err := <-entered; err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, <-entered)
 		python.run(`d["b"].leave()`, "None")
-		if err := <-entered; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, <-entered)
 	})
 }

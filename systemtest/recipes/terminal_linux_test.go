@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/prometheus/procfs"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -30,9 +31,8 @@ func awaitProgram(t *testing.T, dir, file string) int {
 
 func press(t *testing.T, user io.Writer, keys string) {
 	t.Helper()
-	if _, err := io.WriteString(user, keys); err != nil {
-		t.Fatal(err)
-	}
+	_, err := io.WriteString(user, keys)
+	require.NoError(t, err)
 }
 
 // state returns the letter by which ps shows the state of a process, or "" if there is no such process.
@@ -58,9 +58,7 @@ func TestOrphansEndWithTheJobOnATerminal(t *testing.T) {
 	lock := awaitProgram(t, dir, "lock")
 	earlier := awaitProgram(t, dir, "earlier")
 	orphans := map[string]int{"bare": awaitProgram(t, dir, "bare"), "grouped": awaitProgram(t, dir, "grouped")}
-	if err := syscall.Kill(lock, syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, syscall.Kill(lock, syscall.SIGTERM))
 	processes.Eventually(t, "the lock ends", func() bool { return !runs(lock) })
 	for name, pid := range orphans {
 		if runs(pid) {
@@ -78,9 +76,7 @@ func TestEndedOrphanLeavesNoZombie(t *testing.T) {
 	dir, _ := startOnTerminal(t, `$WRAP sh -c '(sleep 600 & echo $! >orphan); echo $PPID >lock; exec sleep 600'`)
 	awaitProgram(t, dir, "lock")
 	orphan := awaitProgram(t, dir, "orphan")
-	if err := syscall.Kill(orphan, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, syscall.Kill(orphan, syscall.SIGKILL))
 	processes.Eventually(t, "the orphan's process is gone", func() bool { return state(orphan) == "" })
 }
 
@@ -134,18 +130,14 @@ func TestMessageDoesNotPauseAJobThatMustEnd(t *testing.T) {
 		read -r _ </dev/tty`)
 	lock := awaitProgram(t, dir, "lock")
 	awaitProgram(t, dir, "child")
-	if err := syscall.Kill(lock, syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, syscall.Kill(lock, syscall.SIGTERM))
 	var printed atomic.Bool
 	go func() {
 		line, _ := bufio.NewReader(user).ReadString('\n')
 		printed.Store(strings.Contains(line, "has left programs running"))
 	}()
 	processes.Eventually(t, "the lock prints its message", printed.Load)
-	if err := os.WriteFile(filepath.Join(dir, "end"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "end"), nil, 0o600))
 	awaitNumber(t, filepath.Join(dir, "cleaned"))
 }
 
@@ -171,9 +163,7 @@ func TestLockDoesNotPauseWithoutATerminal(t *testing.T) {
 		processes.Binary, "lock", "--server", c.Addresses()[0], "/l", "sh", "-c", `echo $PPID >lock; until [ -e end ]; do sleep 0.05; done`)
 	cmd.Dir = t.TempDir()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Start())
 	defer cmd.Wait()
 	defer cmd.Process.Kill()
 	lock := awaitProgram(t, cmd.Dir, "lock")
@@ -182,12 +172,8 @@ func TestLockDoesNotPauseWithoutATerminal(t *testing.T) {
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", lock))
 		return catches.Match(status)
 	})
-	if err := syscall.Kill(lock, syscall.SIGTSTP); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(cmd.Dir, "end"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, syscall.Kill(lock, syscall.SIGTSTP))
+	require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "end"), nil, 0o600))
 	processes.Eventually(t, "the lock ends with its command", func() bool { return !runs(lock) })
 }
 

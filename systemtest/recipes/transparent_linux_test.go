@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -90,15 +92,12 @@ func TestLockLeavesTheTerminalToItsCommand(t *testing.T) {
 		cmd.Stdout = program
 		cmd.Stderr = program
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true, Ctty: 1}
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, cmd.Start())
 		_ = program.Close() // so that reading ends with the command
 		screen := bufio.NewScanner(user)
 		for _, step := range []struct{ keys, want string }{{"", "terminal"}, {"secret\n", "got secret"}, {"\x03", "interrupted"}, {"\x1c", "quit"}} {
-			if _, err := io.WriteString(user, step.keys); err != nil {
-				t.Fatal(err)
-			}
+			_, err := io.WriteString(user, step.keys)
+			require.NoError(t, err)
 			for !strings.HasSuffix(screen.Text(), step.want) {
 				if !screen.Scan() {
 					t.Fatalf("%s: the terminal never showed %q", verb, step.want)
@@ -121,9 +120,7 @@ func startOnTerminal(t *testing.T, script string) (dir string, user *os.File) {
 	cmd.Env = append(os.Environ(), fmt.Sprintf("WRAP=%s lock --server %s /l --", processes.Binary, c.Addresses()[0]))
 	cmd.Stdout = program
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true, Ctty: 1}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 		_ = cmd.Wait()
@@ -139,9 +136,7 @@ func TestKilledLockEndsItsJobOnATerminal(t *testing.T) {
 		echo $! >lock
 		exec sleep 600`)
 	child := awaitNumber(t, filepath.Join(dir, "child"))
-	if err := syscall.Kill(awaitNumber(t, filepath.Join(dir, "lock")), syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, syscall.Kill(awaitNumber(t, filepath.Join(dir, "lock")), syscall.SIGKILL))
 	processes.Eventually(t, "the job ends with zabkeeper", func() bool { return !runs(child) })
 	if !runs(awaitNumber(t, filepath.Join(dir, "caller"))) {
 		t.Error("the caller has ended, too")
@@ -157,17 +152,12 @@ func TestInterruptReachesTheCommandOnce(t *testing.T) {
 		echo $PPID >lock
 		while :; do sleep 0.05; done'`)
 	lock := awaitNumber(t, filepath.Join(dir, "lock"))
-	if err := syscall.Kill(lock, syscall.SIGINT); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, syscall.Kill(lock, syscall.SIGINT))
 	awaitNumber(t, filepath.Join(dir, "interrupt1"))
-	if _, err := io.WriteString(user, "\x03"); err != nil {
-		t.Fatal(err)
-	}
+	_, err := io.WriteString(user, "\x03")
+	require.NoError(t, err)
 	awaitNumber(t, filepath.Join(dir, "interrupt2"))
-	if err := syscall.Kill(lock, syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, syscall.Kill(lock, syscall.SIGTERM))
 	if total := awaitNumber(t, filepath.Join(dir, "total")); total != 2 {
 		t.Errorf("the command got INT %d times, want 2", total)
 	}

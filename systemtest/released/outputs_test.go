@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -19,9 +21,7 @@ func TestOutputs(t *testing.T) {
 	cluster := processes.New(t, 1)
 	cluster.StartAll()
 	dir := t.TempDir()
-	if err := os.Symlink(processes.Binary, filepath.Join(dir, "zabkeeper")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink(processes.Binary, filepath.Join(dir, "zabkeeper")))
 	script := "$ "
 	for _, block := range strings.Split("\n"+strings.Join(lines(t, "outputs.txt"), "\n"), "\n"+script)[1:] {
 		line, want, _ := strings.Cut(block, "\n")

@@ -13,6 +13,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -22,9 +25,7 @@ func TestMain(m *testing.M) { processes.Main(m) }
 func lines(t *testing.T, file string) (all []string) {
 	t.Helper()
 	f, err := os.Open(filepath.Join("testdata", file))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
 	for s := bufio.NewScanner(f); s.Scan(); {
 		all = append(all, s.Text())
@@ -40,17 +41,15 @@ func lines(t *testing.T, file string) (all []string) {
 func TestCommands(t *testing.T) {
 	t.Parallel()
 	for _, line := range lines(t, "commands.txt") {
-		if _, err := processes.Run(append(strings.Fields(line), "--help")...); err != nil {
-			t.Error(err)
-		}
+		_, err := processes.Run(append(strings.Fields(line), "--help")...)
+		assert.NoError(t, err)
 	}
 }
 
 func TestSettings(t *testing.T) {
 	t.Parallel()
-	if _, err := processes.Run("config", "check", "--config", filepath.Join("testdata", "settings.toml")); err != nil {
-		t.Error(err)
-	}
+	_, err := processes.Run("config", "check", "--config", filepath.Join("testdata", "settings.toml"))
+	assert.NoError(t, err)
 }
 
 func TestShell(t *testing.T) {
@@ -78,9 +77,7 @@ func TestNetwork(t *testing.T) {
 	c.StartAll()
 	router, err := process.Start(exec.Command(processes.Binary, "balance", "--server", server.Client,
 		"--listen", ports["clients"], "--status", ports["balance"]), filepath.Join(t.TempDir(), "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(router.Kill)
 
 	get := func(url string) (status int, body string) {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -26,9 +28,7 @@ func TestZooCfg(t *testing.T) {
 			c.WriteZooCfg(server, fmt.Sprintf("dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%d\n%s", server.Data,
 				server.Ports[2], text))
 			const jaas = `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_app="secret"; };`
-			if err := os.WriteFile(filepath.Join(server.Dir, "jaas.conf"), []byte(jaas), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(filepath.Join(server.Dir, "jaas.conf"), []byte(jaas), 0o600))
 			c.StartAll()
 			for line := range strings.SplitSeq(text, "\n") {
 				expect(t, server.Client, line)

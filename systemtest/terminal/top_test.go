@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -35,9 +37,7 @@ func newWindow(t *testing.T) *window {
 func (w *window) tmux(args ...string) string {
 	w.Helper()
 	out, err := processes.Command("", append([]string{"tmux", "-u", "-f", os.DevNull, "-S", filepath.Join(w.dir, "tmux")}, args...)...)
-	if err != nil {
-		w.Fatal(err)
-	}
+	require.NoError(w, err)
 	return out
 }
 
@@ -76,16 +76,12 @@ sh -c 'echo $$ >pid; exec %s top --interval 100ms --timeout 30s %s'
 status=$?
 [ "$(stty -g)" = "$before" ] && echo "%s: status $status, same modes"
 `, processes.Binary, server, name)
-	if err := os.WriteFile(filepath.Join(w.dir, "top.sh"), []byte(script), 0o600); err != nil {
-		w.Fatal(err)
-	}
+	require.NoError(w, os.WriteFile(filepath.Join(w.dir, "top.sh"), []byte(script), 0o600))
 	w.press("sh top.sh", "Enter")
 	w.awaitText("q quit")
 	text, _ := os.ReadFile(filepath.Join(w.dir, "pid"))
 	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
-	if err != nil {
-		w.Fatal(err)
-	}
+	require.NoError(w, err)
 	return pid
 }
 
@@ -94,13 +90,10 @@ func TestTop(t *testing.T) {
 	cluster := processes.New(t, 1)
 	server := cluster.Addresses()[0]
 	c := cluster.Connect(t)
-	if err := c.AddAuth(t.Context(), "digest", []byte("eve\x1b[?1049l:secret")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.AddAuth(t.Context(), "digest", []byte("eve\x1b[?1049l:secret")))
 	for i := range 37 {
-		if _, err := c.Create(t.Context(), fmt.Sprint("/app/workers/", i), nil, client.CreateOptions{Mode: client.ModeEphemeral, Parents: true}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.Create(t.Context(), fmt.Sprint("/app/workers/", i), nil, client.CreateOptions{Mode: client.ModeEphemeral, Parents: true})
+		require.NoError(t, err)
 	}
 
 	w.start(server, "keys")
@@ -124,9 +117,7 @@ func TestTop(t *testing.T) {
 	w.awaitRestored()
 
 	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
-		if err := syscall.Kill(w.start(server, signal.String()), signal); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, syscall.Kill(w.start(server, signal.String()), signal))
 		w.awaitText(signal.String() + ": status 0, same modes")
 		w.awaitRestored()
 	}

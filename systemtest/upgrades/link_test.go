@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/server"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -32,9 +34,7 @@ func upgradeLink(t *testing.T, version string) {
 	cluster.WriteZooCfg(s, fmt.Sprintf("dataDir=%s\nclientPort=%d\nclientPortAddress=%s\n", s.Data, s.Ports[2], s.Host))
 	bin := filepath.Join(s.Dir, "bin")
 	zkEnv := []byte("JVMFLAGS=-Dzookeeper.4lw.commands.whitelist=ruok,srvr\n")
-	if err := errors.Join(os.Mkdir(bin, 0o755), os.WriteFile(filepath.Join(bin, "zkEnv.sh"), zkEnv, 0o644)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.Mkdir(bin, 0o755), os.WriteFile(filepath.Join(bin, "zkEnv.sh"), zkEnv, 0o644)))
 	s.Args = []string{filepath.Join(bin, "zkServer.sh"), "--config", s.Dir, "start-foreground"}
 	processes.Must(t, "ln", "-s", releases.Program(t, version), s.Args[0])
 	cluster.StartAll()
@@ -53,8 +53,6 @@ func upgradeLink(t *testing.T, version string) {
 	}
 	restart(true)
 	restart(true) // the data directory no longer names the earlier version
-	if err := os.Remove(filepath.Join(s.Data, server.ReadingFile)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(filepath.Join(s.Data, server.ReadingFile)))
 	restart(false)
 }

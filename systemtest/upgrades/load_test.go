@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -44,9 +46,8 @@ func startLoad(t *testing.T, cluster *processes.Cluster) *load {
 
 func (l *load) mustCreate(session *client.Client, path string, mode client.CreateMode) {
 	l.t.Helper()
-	if _, err := session.Create(l.t.Context(), path, nil, client.CreateOptions{Mode: mode}); err != nil {
-		l.t.Fatal(err)
-	}
+	_, err := session.Create(l.t.Context(), path, nil, client.CreateOptions{Mode: mode})
+	require.NoError(l.t, err)
 }
 
 func child(writer int, number int64) string { return fmt.Sprintf("/writer-%d/%08d", writer, number) }
@@ -94,9 +95,7 @@ func (l *load) finish() {
 		for i := range l.written {
 			have := map[string]bool{}
 			names, err := session.Children(l.t.Context(), fmt.Sprintf("/writer-%d", i))
-			if err != nil {
-				l.t.Fatal(err)
-			}
+			require.NoError(l.t, err)
 			for _, name := range names {
 				have[fmt.Sprintf("/writer-%d/%s", i, name)] = true
 			}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
@@ -42,9 +44,7 @@ func TestEarlierBalancerIsNoOperator(t *testing.T) {
 	address := func(i int) string { return spec.Host + ":" + strconv.Itoa(spec.Ports[i]) }
 	balancer, err := process.Start(exec.Command(old, "balance", "--server", c.Servers[0].Client, "--listen", address(0), "--status", address(1)),
 		filepath.Join(t.TempDir(), "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer balancer.Kill()
 	processes.Must(t, old, "node", "invite", "--server", c.Servers[0].Client)
 	processes.Eventually(t, "the balancer serves", func() bool {

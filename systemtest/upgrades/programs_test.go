@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 )
 
@@ -22,9 +24,7 @@ var publicTestPattern = regexp.MustCompile(`(?m)^package (\w+_test|main)$`)
 func TestProgramsOfReleases(t *testing.T) {
 	t.Parallel()
 	top, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, version := range releases.Compared(t) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
@@ -52,9 +52,7 @@ func overlayOf(t *testing.T, top, version string) (file string, packages []strin
 	dir := t.TempDir()
 	write := func(name string, content []byte) string {
 		file := filepath.Join(dir, strings.ReplaceAll(name, "/", "-"))
-		if err := os.WriteFile(file, content, 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, content, 0o644))
 		return file
 	}
 	replace, folders := map[string]string{}, map[string]bool{}
@@ -77,8 +75,6 @@ func overlayOf(t *testing.T, top, version string) (file string, packages []strin
 		}
 	}
 	text, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return write("overlay.json", text), packages
 }

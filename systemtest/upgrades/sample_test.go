@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -32,13 +34,9 @@ func TestSample(t *testing.T) {
 	s := c.Servers[0]
 	digests := s.Word("hash")
 	processes.KillTogether(c.Servers...)
-	if err := os.WriteFile(filepath.Join(s.Data, "digests"), []byte(digests), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(s.Data, "digests"), []byte(digests), 0o644))
 	archive, err := filepath.Abs("../../node/disk/testdata/" + *sampleOf + ".tar.gz")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	processes.Must(t, "tar", "-C", s.Data, "--exclude", "lock", "--exclude", "spare.*", "--owner", "0", "--group", "0",
 		"-I", "gzip -9n", "-cf", archive, ".")
 }
@@ -47,9 +45,7 @@ func TestSample(t *testing.T) {
 func work(t *testing.T, session *client.Client, seed uint64) {
 	t.Helper()
 	r := rand.New(rand.NewPCG(seed, 1))
-	if err := session.AddAuth(t.Context(), "digest", []byte("alice:secret")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, session.AddAuth(t.Context(), "digest", []byte("alice:secret")))
 	name := func() string { return fmt.Sprintf("/%c/%c", 'a'+r.IntN(3), 'a'+r.IntN(9)) }
 	modes := []client.CreateMode{client.ModePersistent, client.ModePersistentSequential, client.ModeEphemeral,
 		client.ModeEphemeralSequential, client.ModeContainer, client.ModeTTL}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
@@ -28,9 +30,7 @@ func TestScreeningBesideAnOldServer(t *testing.T) {
 	})
 	defer to.Close()
 	counter := wire.MirrorNode{Path: []byte("/counter"), Version: -3, ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll))}
-	if err := errors.Join(to.Begin(), to.Node(&counter), to.Copied(1), to.TakeOver(1)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(to.Begin(), to.Node(&counter), to.Copied(1), to.TakeOver(1)))
 	old := cluster.Servers[0]
 	replace(t, cluster, old, released)
 	processes.Eventually(t, "a new server leads", func() bool {
@@ -44,9 +44,7 @@ func TestScreeningBesideAnOldServer(t *testing.T) {
 	var versions []int32
 	for range 3 {
 		stat, err := session.Set(ctx, "/counter", nil, -1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		versions = append(versions, stat.Version)
 	}
 	if want := []int32{-2, 1, 2}; !slices.Equal(versions, want) {
@@ -70,9 +68,7 @@ func TestScreeningBesideAnOldServer(t *testing.T) {
 	cluster.Program = processes.Binary
 	cluster.Configure("tree_bytes_max = 100000\n")
 	cluster.StartAll()
-	if err := cluster.Connect(t).Delete(ctx, paths[0], -1); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cluster.Connect(t).Delete(ctx, paths[0], -1))
 	cluster.Settle()
 	for _, s := range cluster.Servers {
 		session := processes.Connect(t, client.Options{Servers: []string{s.Client}})

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -25,9 +27,7 @@ func (s script) path() string { return "/" + strings.ReplaceAll(s.name, " ", "-"
 func readScripts(t *testing.T) (scripts []script) {
 	t.Helper()
 	file, err := os.ReadFile("testdata/scripts.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, part := range strings.Split(string(file), "\n== ")[1:] {
 		name, text, _ := strings.Cut(part, "\n")
 		scripts = append(scripts, script{name, text})
@@ -86,9 +86,7 @@ func runScripts(t *testing.T, scripts []script, commands, server string) []strin
 	cluster.StartAll()
 	defer cluster.Servers[0].Kill()
 	bin := t.TempDir()
-	if err := os.Symlink(commands, filepath.Join(bin, "zabkeeper")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink(commands, filepath.Join(bin, "zabkeeper")))
 	environment := append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+bin,
 		"ZABKEEPER_SERVERS="+cluster.Servers[0].Client)
 	results := make([]string, len(scripts))
@@ -102,9 +100,7 @@ func runScripts(t *testing.T, scripts []script, commands, server string) []strin
 	for i, s := range scripts {
 		results[i] += describeTree(t, k, s.path())
 	}
-	if err := k.Close(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, k.Close(t.Context()))
 	return results
 }
 
@@ -143,9 +139,8 @@ func awaitReaping(t *testing.T, session *client.Client) {
 		path += "/container"
 		ops.Create(path, nil, client.CreateOptions{Mode: client.ModeContainer})
 	}
-	if _, err := session.Multi(t.Context(), ops.Delete(path, 0)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := session.Multi(t.Context(), ops.Delete(path, 0))
+	require.NoError(t, err)
 	processes.Eventually(t, "the containers are deleted", func() bool {
 		_, exists, err := session.Exists(t.Context(), "/container")
 		return err == nil && !exists
@@ -159,19 +154,13 @@ func describeTree(t *testing.T, session *client.Client, root string) string {
 		return ""
 	}
 	paths, err := session.Subtree(t.Context(), root)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var lines strings.Builder
 	for _, path := range paths {
 		data, _, err := session.Get(t.Context(), path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		acl, stat, err := session.GetACL(t.Context(), path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		var entries []string
 		for _, entry := range acl {
 			entries = append(entries, entry.String())

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -29,9 +31,7 @@ func operateWith(t *testing.T, old string) {
 	run := func(args ...string) string {
 		t.Helper()
 		out, err := processes.Command("", append([]string{old}, args...)...)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return out
 	}
 	cluster := classicEnsemble(t)

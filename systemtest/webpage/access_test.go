@@ -7,15 +7,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 func TestSessionsWithAccessRules(t *testing.T) {
 	rules := filepath.Join(t.TempDir(), "access.toml")
-	if err := os.WriteFile(rules, []byte("['/closed']"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(rules, []byte("['/closed']"), 0o600))
 	page := newVisit(t, false, func(specs []processes.Spec) {
 		for i := range specs {
 			specs[i].Settings = fmt.Sprintf("access_file = %q\n", rules) + specs[i].Settings

@@ -3,6 +3,8 @@ package webpage
 import (
 	"fmt"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -10,9 +12,7 @@ import (
 func (v *visit) exists(c *client.Client, path string) bool {
 	v.Helper()
 	_, found, err := c.Exists(v.Context(), path)
-	if err != nil {
-		v.Fatal(err)
-	}
+	require.NoError(v, err)
 	return found
 }
 
@@ -79,9 +79,8 @@ func editACL(page *visit, session *client.Client) {
 	}
 	page.open("#/tree/payroll")
 	page.awaitText("figures")
-	if _, err := session.SetACL(page.Context(), "/payroll", client.OpenACL(), client.AnyVersion); err != nil {
-		page.Fatal(err)
-	}
+	_, err := session.SetACL(page.Context(), "/payroll", client.OpenACL(), client.AnyVersion)
+	require.NoError(page, err)
 	closeToOthers()
 	page.awaitText("Another client has changed this ACL")
 	page.click("Cancel")

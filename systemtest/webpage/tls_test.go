@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -20,9 +22,7 @@ import (
 func TestClusterWithRequiredTLS(t *testing.T) {
 	dir := t.TempDir()
 	table := filepath.Join(dir, "nodes")
-	if err := os.WriteFile(table, []byte("1 127.0.0.1 7101 7201 2181\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(table, []byte("1 127.0.0.1 7101 7201 2181\n"), 0o600))
 	processes.Must(t, processes.Binary, "cert", "--nodes", table, "--dir", dir)
 	page := fmt.Sprint("127.0.0.1:", processes.FreePorts(t, 1)[0])
 	specs := processes.Loopback(t, 3)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -15,9 +17,7 @@ const superUser = "super_digest = \"super:D/InIHSb7yEEbrWz8b9l71RjZJU=\"\n"
 func topAndOwners(page *visit) {
 	page.Helper()
 	c := processes.Connect(page, client.Options{Servers: page.cluster.Addresses()[1:2]})
-	if err := c.AddAuth(page.Context(), "digest", []byte("<b>billing\u202e:secret")); err != nil {
-		page.Fatal(err)
-	}
+	require.NoError(page, c.AddAuth(page.Context(), "digest", []byte("<b>billing\u202e:secret")))
 	page.create(c, "/workers", "", client.CreateOptions{})
 	for i := range 37 {
 		page.create(c, fmt.Sprint("/workers/", i), "", client.CreateOptions{Mode: client.ModeEphemeral})

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -12,9 +14,8 @@ import (
 
 func (v *visit) set(c *client.Client, path, data string) {
 	v.Helper()
-	if _, err := c.Set(v.Context(), path, []byte(data), client.AnyVersion); err != nil {
-		v.Fatal(err)
-	}
+	_, err := c.Set(v.Context(), path, []byte(data), client.AnyVersion)
+	require.NoError(v, err)
 }
 
 func (v *visit) wantData(c *client.Client, path, want string) {
@@ -58,9 +59,7 @@ func liveTree(page *visit, session *client.Client) {
 
 	page.open("#/tree/live/b")
 	page.awaitText("has not changed for 90 min")
-	if err := session.Delete(page.Context(), "/live/b", client.AnyVersion); err != nil {
-		page.Fatal(err)
-	}
+	require.NoError(page, session.Delete(page.Context(), "/live/b", client.AnyVersion))
 	page.awaitText("This znode has been deleted.")
 }
 
@@ -69,9 +68,7 @@ func lockHolder(page *visit, session *client.Client) {
 	page.Helper()
 	holder := processes.Connect(page, client.Options{Servers: page.cluster.Addresses()[2:]})
 	held, err := recipes.NewLock(holder, "/locks/backup", recipes.LockOptions{}).Acquire(page.Context())
-	if err != nil {
-		page.Fatal(err)
-	}
+	require.NoError(page, err)
 	for _, id := range []string{"00a41c7be2d94f6b8a53c0de19f7b264", "0009e5f3a8b1472c9d60b4e7c2a1f835"} { // they sort before the holder
 		page.create(session, "/locks/backup/"+id+"__lock__", "", client.CreateOptions{Mode: client.ModeEphemeralSequential})
 	}
@@ -89,9 +86,7 @@ func lockHolder(page *visit, session *client.Client) {
 	page.screenshot("session", 1280, 300, "light")
 	page.click("/locks/backup/")
 	page.awaitText("Lock held by")
-	if err := held.Release(page.Context()); err != nil {
-		page.Fatal(err)
-	}
+	require.NoError(page, held.Release(page.Context()))
 	page.awaitText(fmt.Sprintf("Lock held by session %#x; 1 waiting", session.SessionID()))
 }
 
@@ -151,9 +146,8 @@ func typedTextStays(page *visit, session *client.Client) {
 	page.click("Edit data")
 	page.fill("main textarea", "more work")
 	readOnly := []client.ACL{{Perms: client.PermRead, ID: client.ID{Scheme: "world", ID: "anyone"}}}
-	if _, err := session.SetACL(page.Context(), "/deep/up", readOnly, client.AnyVersion); err != nil {
-		page.Fatal(err)
-	}
+	_, err := session.SetACL(page.Context(), "/deep/up", readOnly, client.AnyVersion)
+	require.NoError(page, err)
 	page.click("Save")
 	processes.Eventually(page, "the page shows an error", func() bool { return page.run(`document.getElementById('trouble').hidden`) == false })
 	page.click("Log out")

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -44,9 +46,8 @@ func newVisit(t *testing.T, write bool, change ...func([]processes.Spec)) *visit
 	page.cluster = processes.Prepare(t, specs, "")
 	page.cluster.StartAll()
 	var err error
-	if page.browser, err = StartBrowser(chromium, t.TempDir()); err != nil {
-		t.Fatal(err)
-	}
+	page.browser, err = StartBrowser(chromium, t.TempDir())
+	require.NoError(t, err)
 	t.Cleanup(page.browser.Close)
 	return page
 }
@@ -54,18 +55,14 @@ func newVisit(t *testing.T, write bool, change ...func([]processes.Spec)) *visit
 func (v *visit) do(method string, parameters map[string]any) map[string]any {
 	v.Helper()
 	r, err := v.browser.Do(method, parameters)
-	if err != nil {
-		v.Fatal(err)
-	}
+	require.NoError(v, err)
 	return r
 }
 
 func (v *visit) run(code string) any {
 	v.Helper()
 	value, err := v.browser.Run(code)
-	if err != nil {
-		v.Fatal(err)
-	}
+	require.NoError(v, err)
 	return value
 }
 
@@ -125,9 +122,7 @@ func (v *visit) screenshot(name string, width, height int, scheme string) {
 	if err == nil {
 		err = os.WriteFile(filepath.Join(*pictures, name+".png"), b, 0o644)
 	}
-	if err != nil {
-		v.Fatal(err)
-	}
+	require.NoError(v, err)
 }
 
 func (v *visit) connect() *client.Client {
@@ -137,9 +132,8 @@ func (v *visit) connect() *client.Client {
 
 func (v *visit) create(c *client.Client, path, data string, o client.CreateOptions) {
 	v.Helper()
-	if _, err := c.Create(v.Context(), path, []byte(data), o); err != nil {
-		v.Fatal(err)
-	}
+	_, err := c.Create(v.Context(), path, []byte(data), o)
+	require.NoError(v, err)
 }
 
 func TestPage(t *testing.T) {
@@ -155,9 +149,7 @@ func TestPage(t *testing.T) {
 	page.create(session, "/services/leader", "\x00\x01binary\xff", client.CreateOptions{Mode: client.ModeEphemeral})
 	page.create(session, "/services/leader:1798166168156000000", "", client.CreateOptions{Mode: client.ModeEphemeral})
 	ann := page.connect()
-	if err := ann.AddAuth(t.Context(), "digest", []byte("ann:pass:word")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, ann.AddAuth(t.Context(), "digest", []byte("ann:pass:word")))
 	page.create(ann, "/secret", "for Ann", client.CreateOptions{ACL: client.CreatorACL()})
 
 	page.open("")
@@ -257,9 +249,8 @@ func exportAndImport(page *visit, session *client.Client) {
 	if _, found, err := session.Exists(page.Context(), "/production/search"); found || err != nil {
 		page.Errorf("the page has changed the tree without a confirmation: %v", err)
 	}
-	if _, err := session.Set(page.Context(), "/production/billing", []byte("theirs"), client.AnyVersion); err != nil {
-		page.Fatal(err)
-	}
+	_, err := session.Set(page.Context(), "/production/billing", []byte("theirs"), client.AnyVersion)
+	require.NoError(page, err)
 	page.click("Apply 2 changes")
 	page.awaitText("the tree has changed since you read the differences")
 	page.click("Cancel")
@@ -291,9 +282,8 @@ func edit(page *visit, session *client.Client) {
 	page.awaitText("two")
 	page.click("Edit")
 	page.fill("main textarea", "three")
-	if _, err := session.Set(page.Context(), "/services/from the page", []byte("theirs\r\n"), -1); err != nil {
-		page.Fatal(err)
-	}
+	_, err := session.Set(page.Context(), "/services/from the page", []byte("theirs\r\n"), -1)
+	require.NoError(page, err)
 	page.click("Save")
 	page.awaitText("Another client has changed this znode")
 	page.click("Cancel")

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
@@ -36,9 +38,7 @@ func TestOneRoundWithRealServers(t *testing.T) {
 		t.Fatalf("%v\n%s", err, output.String())
 	}
 	b, err := os.ReadFile(filepath.Join(out, "benchmarks", "latest.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var p report
 	if err := json.Unmarshal(b, &p); err != nil || len(p.Runs) != 7 {
 		t.Fatalf("%v: %s", err, b)
@@ -83,9 +83,7 @@ func TestPeersTakeTurnsOnEnsemblesOfTheirSetup(t *testing.T) {
 	both := []string{"a", "b"}
 	list := []measure{{setup: encrypted, peers: both, take: take}, {setup: plain, peers: both, take: take}}
 	for _, s := range setups {
-		if err := l.takeInTurns(t.Context(), s, list, &report{}, func(report) error { return nil }); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.takeInTurns(t.Context(), s, list, &report{}, func(report) error { return nil }))
 	}
 	want := []string{"a-1 false", "b-2 false", "a-1 false", "b-2 false", "a-3 true", "b-4 true", "a-3 true", "b-4 true"}
 	if !slices.Equal(turns, want) || len(l.loaded) > 0 {
@@ -98,9 +96,7 @@ func TestCPUClockOfAProcess(t *testing.T) {
 	var read []int64
 	for _, clock := range []int32{unix.CLOCK_PROCESS_CPUTIME_ID, cpuClock(os.Getpid()), unix.CLOCK_PROCESS_CPUTIME_ID} {
 		var used unix.Timespec
-		if err := unix.ClockGettime(clock, &used); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, unix.ClockGettime(clock, &used))
 		read = append(read, used.Nano())
 	}
 	if !slices.IsSorted(read) {
@@ -143,15 +139,11 @@ func TestAServerThatDoesNotStartSaysWhy(t *testing.T) {
 			return []string{"sh", "-c", "echo no disk left; exit 1"}, nil
 		}}
 	e, err := newEnsemble(k, filepath.Join(t.TempDir(), "e"), options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if err := e.start(t.Context()); !errors.Is(err, process.ErrEnded) || !strings.Contains(err.Error(), "no disk left") {
 		t.Errorf("got %v", err)
 	}
-	if err := e.remove(); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, e.remove())
 }
 
 func TestOnlyWritesDuringTheSnapshotCount(t *testing.T) {

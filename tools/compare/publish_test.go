@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/BurntSushi/toml"
@@ -137,13 +138,10 @@ func TestPublish(t *testing.T) {
 	out := t.TempDir()
 	page := filepath.Join(out, "benchmarks.md")
 	handWritten := "\n## What the profiles said\n\nBy hand.\n"
-	if err := os.WriteFile(page, []byte("# Title\n"+markerBegin+"\noutdated figures\n"+markerEnd+handWritten),
-		0o644); err != nil {
-		t.Fatal(err)
-	}
-	if err := publish(out, sample(), nil); err != nil {
-		t.Fatal(err)
-	}
+	err := os.WriteFile(page, []byte("# Title\n"+markerBegin+"\noutdated figures\n"+markerEnd+handWritten),
+		0o644)
+	require.NoError(t, err)
+	require.NoError(t, publish(out, sample(), nil))
 	b, err := os.ReadFile(page)
 	if text := string(b); err != nil || !strings.HasPrefix(text, "# Title\n") || !strings.HasSuffix(text, handWritten) ||
 		strings.Contains(text, "outdated figures") {
@@ -168,17 +166,12 @@ func TestPublish(t *testing.T) {
 // TestBenchmarkPageIsCurrent: the page shows what latest.json has, and every note has a row there.
 func TestBenchmarkPageIsCurrent(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/benchmarks.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	results, err := readReport("../../docs/reference/benchmarks/latest.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var notes map[string]string
-	if _, err := toml.DecodeFile("../../docs/reference/benchmarks/notes.toml", &notes); err != nil {
-		t.Fatal(err)
-	}
+	_, err = toml.DecodeFile("../../docs/reference/benchmarks/notes.toml", &notes)
+	require.NoError(t, err)
 	results.summarize()
 	for row := range notes {
 		if _, ok := results.row(row); !ok {

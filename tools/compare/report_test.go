@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
@@ -92,21 +93,15 @@ func TestSummaries(t *testing.T) {
 func TestJSONShape(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "latest.json")
 	results := sample()
-	if err := results.write(path); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, results.write(path))
 	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var got struct {
 		Machine map[string]any
 		Rows    []map[string]any
 		Runs    []map[string]any
 	}
-	if err := json.Unmarshal(b, &got); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(b, &got))
 	has := func(m map[string]any, names ...string) {
 		t.Helper()
 		for _, name := range names {

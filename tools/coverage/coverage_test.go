@@ -6,23 +6,19 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // TestCoverageIsCurrent: the page must match the tests.
 func TestCoverageIsCurrent(t *testing.T) {
 	root := filepath.Join("..", "..")
 	features, err := covered(root)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	want, err := page(features)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got, err := os.ReadFile(filepath.Join(root, pageFile))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if !bytes.Equal(got, want) {
 		t.Errorf("%s is out of date: run 'make coverage'", pageFile)
 	}
@@ -32,9 +28,7 @@ func TestCoverageIsCurrent(t *testing.T) {
 // length in their input.
 func TestEveryFuzzTargetBoundsMemory(t *testing.T) {
 	found, err := findTests(filepath.Join("..", ".."))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if len(found.unbounded) > 0 {
 		t.Errorf("%q do not measure their allocations", found.unbounded)
 	}
@@ -43,9 +37,7 @@ func TestEveryFuzzTargetBoundsMemory(t *testing.T) {
 func module(t *testing.T, test string) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "x_test.go"), []byte("package x\n"+test), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "x_test.go"), []byte("package x\n"+test), 0o644))
 	return dir
 }
 
@@ -66,9 +58,7 @@ func FuzzX(f *testing.F) { allocation.Bytes(nil) }
 
 func FuzzY(f *testing.F) {}
 `))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	want := map[coveringTest]bool{{"L02", "TestLimits L02"}: true, {"L03", "TestLimits L03b"}: true,
 		{"O05", "TestKill"}: true, {"O07", "TestKill"}: true}
 	if len(found.covering) != len(want) {

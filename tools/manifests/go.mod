@@ -3,6 +3,7 @@ module github.com/zabkeeper/zabkeeper/tools/manifests
 go 1.26.0
 
 require (
+	github.com/stretchr/testify v1.12.1
 	github.com/zabkeeper/zabkeeper v0.0.0
 	helm.sh/helm/v3 v3.22.2
 	k8s.io/api v0.37.4

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/zabkeeper/zabkeeper/systemtest/containers"
@@ -68,17 +69,10 @@ func newFakeKubernetes(t *testing.T, namespace string) *fakeKubernetes {
 	return k
 }
 
-func (k *fakeKubernetes) must(err error) {
-	k.t.Helper()
-	if err != nil {
-		k.t.Fatal(err)
-	}
-}
-
 func (k *fakeKubernetes) readFile(name string) string {
 	k.t.Helper()
 	text, err := os.ReadFile(name)
-	k.must(err)
+	require.NoError(k.t, err)
 	return string(text)
 }
 
@@ -89,7 +83,7 @@ func (k *fakeKubernetes) startAPI() {
 	processes.Must(k.t, processes.Binary, "cert", "--dir", dir, "--host", host)
 	k.apiCA = []byte(k.readFile(filepath.Join(dir, "ca.pem")))
 	own, err := tls.LoadX509KeyPair(filepath.Join(dir, "server-1.pem"), filepath.Join(dir, "server-1.pem"))
-	k.must(err)
+	require.NoError(k.t, err)
 	k.api = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path != "/apis/apps/v1/namespaces/"+k.namespace+"/statefulsets/zabkeeper/scale",
@@ -104,7 +98,7 @@ func (k *fakeKubernetes) startAPI() {
 	}))
 	_ = k.api.Listener.Close()
 	k.api.Listener, err = net.Listen("tcp", host+":0")
-	k.must(err)
+	require.NoError(k.t, err)
 	k.api.TLS = &tls.Config{Certificates: []tls.Certificate{own}}
 	k.api.StartTLS()
 	k.t.Cleanup(k.api.Close)
@@ -197,7 +191,7 @@ func (k *fakeKubernetes) create(i int) {
 	p.Write(account+"namespace", []byte(k.namespace), 0o644)
 	p.Write(account+"token", []byte("of-the-pods"), 0o644)
 	if _, err := os.Stat(k.claimOf(i)); err == nil {
-		k.must(errors.Join(os.Remove(filepath.Join(p.Root, "data")), os.Rename(k.claimOf(i), filepath.Join(p.Root, "data"))))
+		require.NoError(k.t, errors.Join(os.Remove(filepath.Join(p.Root, "data")), os.Rename(k.claimOf(i), filepath.Join(p.Root, "data"))))
 	}
 	k.pods[i].Store(p)
 	k.refresh()
@@ -212,7 +206,7 @@ func (k *fakeKubernetes) delete(i int) {
 	if log := p.LogTail(); strings.Contains(log, "the pod's time is up") {
 		k.t.Errorf("pod %d has waited in vain:\n%s", i, log)
 	}
-	k.must(os.Rename(filepath.Join(p.Root, "data"), k.claimOf(i)))
+	require.NoError(k.t, os.Rename(filepath.Join(p.Root, "data"), k.claimOf(i)))
 	k.pods[i].Store(nil)
 }
 
@@ -228,7 +222,7 @@ func (k *fakeKubernetes) newPod(name string, template corev1.PodTemplateSpec, ad
 	p.Environment = []string{"KUBERNETES_SERVICE_HOST=" + host, "KUBERNETES_SERVICE_PORT=" + port}
 	for _, m := range template.Spec.Containers[0].VolumeMounts {
 		dir := filepath.Join(p.Root, m.MountPath)
-		k.must(errors.Join(os.MkdirAll(dir, 0o755), os.Chmod(dir, 0o770), os.Chown(dir, 0, int(*security.FSGroup))))
+		require.NoError(k.t, errors.Join(os.MkdirAll(dir, 0o755), os.Chmod(dir, 0o770), os.Chown(dir, 0, int(*security.FSGroup))))
 	}
 	k.projectFiles(p)
 	return p
@@ -255,7 +249,7 @@ func (k *fakeKubernetes) projectFiles(p *pod) {
 	replace := func(name, text string) {
 		if old, _ := os.ReadFile(filepath.Join(p.Root, name)); string(old) != text {
 			p.Write("next", []byte(text), 0o644)
-			k.must(os.Rename(filepath.Join(p.Root, "next"), filepath.Join(p.Root, name)))
+			require.NoError(k.t, os.Rename(filepath.Join(p.Root, "next"), filepath.Join(p.Root, name)))
 		}
 	}
 	for _, m := range p.template.Spec.Containers[0].VolumeMounts {
@@ -290,7 +284,7 @@ func (k *fakeKubernetes) awaitReady(i int) {
 	main := p.template.Spec.Containers[0]
 	for _, probe := range []*corev1.Probe{main.LivenessProbe, main.ReadinessProbe} {
 		url := fmt.Sprintf("http://%s:7000%s", p.address, probe.HTTPGet.Path)
-		k.must(p.Await(k.t.Context(), time.Minute, func() bool {
+		require.NoError(k.t, p.Await(k.t.Context(), time.Minute, func() bool {
 			resp, err := prober.Get(url)
 			if err == nil {
 				_ = resp.Body.Close()

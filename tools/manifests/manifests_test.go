@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"helm.sh/helm/v3/pkg/chart"
 	"helm.sh/helm/v3/pkg/chart/loader"
 	"helm.sh/helm/v3/pkg/chartutil"
@@ -86,14 +87,10 @@ func render(t *testing.T, values ...string) string {
 func renderIn(t *testing.T, namespace string, values ...string) string {
 	t.Helper()
 	files, err := renderFiles(loadChart(t), namespace, values)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	delete(files, notes)
 	_, manifests, err := releaseutil.SortManifests(files, nil, releaseutil.InstallOrder)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var out strings.Builder
 	for _, m := range manifests {
 		fmt.Fprintf(&out, "---\n# Source: %s\n%s\n", m.Name, m.Content)
@@ -106,9 +103,7 @@ const notes = "zabkeeper/templates/NOTES.txt"
 func loadChart(t *testing.T) *chart.Chart {
 	t.Helper()
 	c, err := loader.Load(filepath.Join(kubernetes, "chart"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return c
 }
 
@@ -133,9 +128,7 @@ func read(t *testing.T, text string) (r release) {
 	t.Helper()
 	for _, document := range strings.Split(text, "\n---\n") {
 		var kind metav1.PartialObjectMetadata
-		if err := yaml.Unmarshal([]byte(document), &kind); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, yaml.Unmarshal([]byte(document), &kind))
 		if kind.Kind != "" {
 			r.all = append(r.all, kind.ObjectMeta)
 		}
@@ -236,9 +229,7 @@ func TestClusterSpecificValues(t *testing.T) {
 func selector(t *testing.T, s *metav1.LabelSelector) labels.Selector {
 	t.Helper()
 	out, err := metav1.LabelSelectorAsSelector(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return out
 }
 
@@ -249,9 +240,7 @@ func TestPlainManifests(t *testing.T) {
 	file := filepath.Join(kubernetes, "zabkeeper.yaml")
 	want := "# Generated from the chart beside this file by 'make manifests'.\n" + render(t)
 	if *update {
-		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(want), 0o644))
 	}
 	if got, err := os.ReadFile(file); err != nil || string(got) != want {
 		t.Errorf("%v: packaging/kubernetes/zabkeeper.yaml does not match the chart; run 'make manifests'", err)

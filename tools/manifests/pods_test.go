@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
@@ -101,7 +103,7 @@ func (d *deployment) keepWriting() (stop func()) {
 	d.client = d.connect()
 	session := d.client.SessionID()
 	_, err := d.client.Create(d.t.Context(), "/load", nil, client.CreateOptions{})
-	d.must(err)
+	require.NoError(d.t, err)
 	ctx, cancel := context.WithCancel(d.t.Context())
 	var writer sync.WaitGroup
 	writer.Go(func() {
@@ -136,9 +138,9 @@ func (d *deployment) awaitWrites() {
 
 func (d *deployment) checkWrites() {
 	d.t.Helper()
-	d.must(d.client.Sync(d.t.Context(), "/load"))
+	require.NoError(d.t, d.client.Sync(d.t.Context(), "/load"))
 	stored, err := d.client.Children(d.t.Context(), "/load")
-	d.must(err)
+	require.NoError(d.t, err)
 	slices.Sort(stored)
 	for _, name := range d.acknowledged {
 		if _, found := slices.BinarySearch(stored, name); !found {
@@ -155,7 +157,7 @@ func (d *deployment) makeCertificates() {
 		requests = append(requests, certificates.Request{File: certificates.ServerFile(uint32(i + 1)), Name: "server",
 			Hosts: []string{d.hostOf(i), "localhost"}})
 	}
-	d.must(certificates.Make(d.certificates, time.Hour*24*365, append(requests, certificates.Request{File: "client.pem", Name: "client"})))
+	require.NoError(d.t, certificates.Make(d.certificates, time.Hour*24*365, append(requests, certificates.Request{File: "client.pem", Name: "client"})))
 	d.secrets["tls"] = map[string]string{"ca.pem": d.certificate("ca.pem")}
 	for _, r := range requests {
 		d.secrets["tls"][r.File] = d.certificate(r.File)
@@ -172,7 +174,7 @@ func (d *deployment) switchToTLS() {
 	d.upgrade("tls.secret=tls", "settings=server_tls.unified = true")
 	keys, err := certificates.New(certificates.Options{Certificate: filepath.Join(d.certificates, "client.pem"),
 		Trusted: filepath.Join(d.certificates, "ca.pem")})
-	d.must(err)
+	require.NoError(d.t, err)
 	d.keys.Store(keys)
 	d.upgrade("settings=server_tls.unified = true\nserver_tls.enabled = true")
 	d.secrets["logins"] = map[string]string{"server.toml": "enforce_auth = [\"x509\", \"sasl\"]\n[sasl.users]\nanna = \"secret\"\n"}
@@ -184,11 +186,11 @@ func (d *deployment) checkUntrustedClients() {
 	t := d.t
 	t.Helper()
 	anonymous, err := certificates.New(certificates.Options{Trusted: filepath.Join(d.certificates, "ca.pem")})
-	d.must(err)
+	require.NoError(d.t, err)
 	for port, keys := range map[string]*certificates.Manager{"2181": anonymous, "2888": d.keys.Load(), "3888": d.keys.Load()} {
 		nc, err := d.dial(t.Context(), 0, port, keys)
 		if err == nil { // with TLS 1.3, the refusal follows the handshake
-			d.must(nc.SetDeadline(time.Now().Add(time.Minute)))
+			require.NoError(d.t, nc.SetDeadline(time.Now().Add(time.Minute)))
 			_, err = nc.Read(make([]byte, 1))
 			_ = nc.Close()
 		}
@@ -206,10 +208,10 @@ func (d *deployment) renew() {
 	for i := range int(d.replicas.Load()) {
 		file := filepath.Join(d.certificates, certificates.ServerFile(uint32(i+1)))
 		renewed, err := tls.LoadX509KeyPair(file, file)
-		d.must(err)
+		require.NoError(d.t, err)
 		processes.Eventually(d.t, "the server shows its new certificate", func() bool {
 			nc, err := d.dial(d.t.Context(), i, "2181", d.keys.Load())
-			d.must(err)
+			require.NoError(d.t, err)
 			defer nc.Close()
 			return nc.(*tls.Conn).ConnectionState().PeerCertificates[0].Equal(renewed.Leaf)
 		})
@@ -221,7 +223,7 @@ func (d *deployment) terminateNeededPod(i int, why string) {
 	d.t.Helper()
 	p := d.pod(i)
 	p.Signal(syscall.SIGTERM)
-	d.must(p.Await(d.t.Context(), time.Minute, func() bool { return strings.Contains(p.LogTail(), why) }))
+	require.NoError(d.t, p.Await(d.t.Context(), time.Minute, func() bool { return strings.Contains(p.LogTail(), why) }))
 	d.awaitWrites()
 }
 
@@ -239,7 +241,7 @@ func (d *deployment) updateWithoutAPod() {
 	d.delete(0)
 	d.apply("tls.secret=", "tls.certificate.enabled=true", "tls.certificate.issuerRef.name=ca")
 	spec := d.certManagerCertificate.Spec
-	d.must(certificates.Make(d.certificates, time.Hour*24*365,
+	require.NoError(d.t, certificates.Make(d.certificates, time.Hour*24*365,
 		[]certificates.Request{{File: "issued.pem", Name: "zabkeeper", Hosts: spec.DNSNames}}))
 	certificate, key, _ := strings.Cut(d.certificate("issued.pem"), "-----BEGIN PRIVATE")
 	d.secrets[spec.SecretName] = map[string]string{"ca.crt": d.certificate("ca.pem"), "tls.crt": certificate,

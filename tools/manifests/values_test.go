@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"helm.sh/helm/v3/pkg/chartutil"
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -64,14 +65,10 @@ func TestValuesOfEarlierCharts(t *testing.T) {
 	c.Values, err = chartutil.ReadValues([]byte(`{replicas: 3, image: {repository: zabkeeper, tag: "", pullPolicy: IfNotPresent},
 clusterDomain: cluster.local, settings: "", storage: {size: 10Gi, className: ""}, resources: {}, tls: {secret: keys},
 serviceMonitor: {enabled: true, interval: 15s}, nodeSelector: {}, tolerations: [], replicaCount: 5}`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, values := range [][]string{nil, allValues} {
 		files, err := renderFiles(c, "default", values)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if strings.Count(files[notes], "WARNING") != 1 || !strings.Contains(files[notes], "replicaCount") {
 			t.Errorf("the notes must warn of the unknown value only:\n%s", files[notes])
 		}
@@ -99,9 +96,7 @@ func TestEmptyValuesOfAnotherType(t *testing.T) {
 	c := loadChart(t)
 	for values, accepted := range cases {
 		parsed, err := chartutil.ReadValues([]byte(values))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if err := chartutil.ValidateAgainstSchema(c, parsed); (err == nil) != accepted {
 			t.Errorf("%s: got %v", values, err)
 		}
@@ -150,9 +145,7 @@ func TestWrongValues(t *testing.T) {
 func TestSettingsOverrideTheChart(t *testing.T) {
 	r := read(t, render(t, "settings=join_without_token = false\nmax_client_connections=10\n[sasl.users]\ndata = \"secret\""))
 	file := filepath.Join(t.TempDir(), "server.toml")
-	if err := os.WriteFile(file, []byte(r.settings.Data["server.toml"]), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(r.settings.Data["server.toml"]), 0o600))
 	c, err := config.Load(file)
 	if err != nil || c.JoinWithoutToken || c.MaxClientConnections != 10 || c.Data != "/data/zabkeeper" {
 		t.Errorf("got %+v, %v", c, err)

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestParseJUnit(t *testing.T) {
@@ -25,9 +27,7 @@ second</failure></testcase></testsuite>`))
 func TestGoResults(t *testing.T) {
 	dir := t.TempDir()
 	text := "=== RUN   TestIt\n    it_test.go:5: why\n--- FAIL: TestIt (0.01s)\nFAIL\n"
-	if err := os.WriteFile(filepath.Join(dir, "output"), []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "output"), []byte(text), 0o600))
 	results, err := (&goZooKeeper{}).results("TestIt", dir)
 	if err != nil || len(results) != 1 || results[0].outcome != failing || results[0].message != "why" || results[0].title() != "TestIt" {
 		t.Errorf("got %+v, %v", results, err)
@@ -40,9 +40,7 @@ func TestCResults(t *testing.T) {
 		"Zookeeper_multi::testCreate : assertion : elapsed 7\nTestMulti.cc:12: Assertion: equality assertion failed\n": {message: "equality assertion failed"},
 	} {
 		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, "output"), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "output"), []byte(text), 0o600))
 		want.group, want.test = "Zookeeper_multi::testCreate", "Zookeeper_multi::testCreate"
 		if results, err := (&cClient{}).results(want.group, dir); err != nil || len(results) != 1 || results[0] != want {
 			t.Errorf("got %+v, %v", results, err)

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -38,13 +40,9 @@ func TestSessionsLikeTTL(t *testing.T) {
 				}
 			}
 		}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	o := owners{got: make(map[string]wire.MirrorNode)}
-	if err := ReadTree(&b, &o); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, ReadTree(&b, &o))
 	for path, n := range want {
 		if got := o.got[path]; got.Kind != n.Kind || got.Owner != n.Owner {
 			t.Errorf("%s has kind %d and owner %x, want %d and %x", path, got.Kind, got.Owner, n.Kind, n.Owner)

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
+
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -60,9 +62,8 @@ func TestALostWriteIsFound(t *testing.T) {
 					return
 				}
 				defer c.close()
-				if _, err := c.call(wire.OpDelete, &wire.PathVersionRequest{Path: []byte(*acked.Load()), Version: -1}); err != nil {
-					t.Error(err)
-				}
+				_, err = c.call(wire.OpDelete, &wire.PathVersionRequest{Path: []byte(*acked.Load()), Version: -1})
+				assert.NoError(t, err)
 			})
 		}
 		return clienttest.Answer

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
 
@@ -17,9 +19,7 @@ func newServers(t *testing.T, addresses int) (*clienttest.Server, []string) {
 	t.Helper()
 	s := clienttest.New()
 	addr, stop, err := s.Listen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(stop)
 	return s, slices.Repeat([]string{addr}, addresses)
 }
@@ -48,9 +48,7 @@ func mustRun(t *testing.T, o Options) *Result {
 	}
 	for {
 		res, err := Run(ctx, o)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if res.Operations >= operationsMin || len(res.Errors) > 0 {
 			return res
 		}

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -226,13 +228,9 @@ func TestJSONShape(t *testing.T) {
 	_, servers := newServers(t, 1)
 	o := quickOptions(Mixed, servers)
 	b, err := json.Marshal(mustRun(t, o))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var got map[string]any
-	if err := json.Unmarshal(b, &got); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(b, &got))
 	delete(got, "client_cpu_us_per_operation") // missing if the run used less than one tick of CPU time
 	var names []string
 	for name := range got {

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
 	"github.com/zabkeeper/zabkeeper/internal/frames"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -50,12 +52,9 @@ func TestOperationsDoNotAllocate(t *testing.T) {
 			server.in = answers
 			for done := uint64(0); done < 4; {
 				payload, err := l.c.Next()
-				if err != nil {
-					t.Fatal(err)
-				}
-				if done, _, err = l.handleFrame(payload, 2, done, 0); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
+				done, _, err = l.handleFrame(payload, 2, done, 0)
+				require.NoError(t, err)
 			}
 		}
 		round()

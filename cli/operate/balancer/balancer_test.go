@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/cli/operate/balancer"
 	"github.com/zabkeeper/zabkeeper/client"
@@ -34,9 +36,7 @@ func newFake(t *testing.T, id uint32, mode string) *fake {
 	t.Helper()
 	s := clienttest.New()
 	addr, stop, err := s.Listen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(stop)
 	f := &fake{s, balancer.Server{ID: id, Address: addr}, stop}
 	f.mode(mode)
@@ -55,19 +55,13 @@ func options(servers ...balancer.Server) balancer.Options {
 func start(t *testing.T, o balancer.Options) (*balancer.Balancer, string) {
 	t.Helper()
 	b, err := balancer.New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(b.Close)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if err := b.AwaitExpected(ctx); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.AwaitExpected(ctx))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	go func() { _ = b.Serve(l) }()
 	return b, l.Addr().String()
 }
@@ -75,9 +69,7 @@ func start(t *testing.T, o balancer.Options) (*balancer.Balancer, string) {
 func dial(t *testing.T, address string) *client.Client {
 	t.Helper()
 	c, err := client.Dial(t.Context(), client.Options{Servers: []string{address}, SessionTimeout: 8 * time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close(t.Context()) })
 	return c
 }
@@ -141,9 +133,7 @@ func TestProbe(t *testing.T) {
 	o := options(a.row, b.row)
 	o.Expected = 2
 	router, err := balancer.New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer router.Close()
 	awaitState(t, router, 1, "up")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -159,9 +149,7 @@ func TestProbe(t *testing.T) {
 	b.Word("srvr", "srvr is not executed because it is not in the whitelist.\n")
 	b.Word("isro", "rw")
 	awaitState(t, router, 2, "up")
-	if err := router.AwaitExpected(t.Context()); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, router.AwaitExpected(t.Context()))
 	b.Word("isro", "null")
 	awaitState(t, router, 2, "down")
 	b.Word("conf", "clientPort=1\nserverId=7\n")
@@ -216,10 +204,9 @@ func TestDrain(t *testing.T) {
 		all = append(all, dial(t, addr))
 	}
 	for i, zk := range all {
-		if _, err := zk.Create(t.Context(), fmt.Sprintf("/e%d", i), nil,
-			client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := zk.Create(t.Context(), fmt.Sprintf("/e%d", i), nil,
+			client.CreateOptions{Mode: client.ModeEphemeral})
+		require.NoError(t, err)
 	}
 	if status, body := request(t, http.MethodPost, page.URL+"/servers/2/drain"); status != http.StatusOK ||
 		!strings.Contains(body, "drained") {
@@ -258,18 +245,12 @@ func TestDrain(t *testing.T) {
 func request(t *testing.T, method, url string) (int, string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer answer.Body.Close()
 	body, err := io.ReadAll(answer.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return answer.StatusCode, string(body)
 }
 
@@ -289,10 +270,9 @@ func TestKilledServer(t *testing.T) {
 	for i := range 6 {
 		all = append(all, dial(t, addr))
 		sessions[i] = all[i].SessionID()
-		if _, err := all[i].Create(t.Context(), fmt.Sprintf("/c%d", i), nil,
-			client.CreateOptions{Mode: client.ModeEphemeral}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := all[i].Create(t.Context(), fmt.Sprintf("/c%d", i), nil,
+			client.CreateOptions{Mode: client.ModeEphemeral})
+		require.NoError(t, err)
 	}
 	for _, p := range c.Servers {
 		p.Kill()
@@ -396,9 +376,7 @@ func TestFourLetterWordsAndGarbage(t *testing.T) {
 	for _, nonsense := range [][]byte{[]byte("GET / HTTP/1.1\r\n\r\n"), {0, 0, 0, 2, 1, 2},
 		bytes.Repeat([]byte{0xff}, 100)} {
 		nc, err := net.Dial("tcp", addr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		_, _ = nc.Write(nonsense)
 		if answer, _ := io.ReadAll(nc); len(answer) != 0 {
 			t.Errorf("got %q for %q, want a closed connection", answer, nonsense)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
@@ -88,9 +89,7 @@ func TestMarkedConnections(t *testing.T) {
 	} {
 		server := clienttest.New()
 		address, stop, err := server.Listen()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer stop()
 		for word, answer := range map[string]string{"srvr": c.srvr, "self": c.self, "isro": "rw", "conf": "serverId=1"} {
 			server.Word(word, answer)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/cli/operate/balancer"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -57,9 +59,7 @@ func TestFollow(t *testing.T) {
 	if s := state(b, 2); s != "" {
 		t.Errorf("server 2 has left but is still %s", s)
 	}
-	if err := b.Drain(t.Context(), 3); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.Drain(t.Context(), 3))
 	moved := newFake(t, 3, "follower")
 	setMembers(0x10000000b, []*fake{one, three, moved}, one, moved)
 	processes.Eventually(t, "server 3 is up at its new address", func() bool {

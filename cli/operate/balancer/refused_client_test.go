@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/cli/operate/balancer"
 	"github.com/zabkeeper/zabkeeper/internal/frames"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -14,9 +16,7 @@ import (
 // TestRefusedClientGetsTheNextServer: a server has begun to stop, and no probe has shown that yet. Its clients get the next server.
 func TestRefusedClientGetsTheNextServer(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
@@ -36,14 +36,11 @@ func TestRefusedClientGetsTheNextServer(t *testing.T) {
 	_, address := start(t, o)
 	for range 2 { // at least the second one goes to server 1 first
 		nc, err := net.Dial("tcp", address)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer nc.Close()
 		_ = nc.SetDeadline(time.Now().Add(time.Minute))
 		request := wire.ConnectRequest{TimeoutMs: 30_000, Password: make([]byte, wire.PasswordBytes)}
-		if _, err := frames.New(nc, frames.BufferMin).Connect(&request); err != nil {
-			t.Fatal(err)
-		}
+		_, err = frames.New(nc, frames.BufferMin).Connect(&request)
+		require.NoError(t, err)
 	}
 }

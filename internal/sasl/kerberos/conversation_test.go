@@ -18,6 +18,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/spnego"
 	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/stretchr/testify/require"
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
 )
@@ -28,21 +29,13 @@ const server = "zookeeper/localhost"
 func newRealm(t testing.TB, o Options) (*Mechanism, *keytab.Keytab) {
 	t.Helper()
 	keys := keytab.New()
-	if err := keys.AddEntry(server, "R", "secret", time.Now(), 1, etypeID.AES256_CTS_HMAC_SHA1_96); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, keys.AddEntry(server, "R", "secret", time.Now(), 1, etypeID.AES256_CTS_HMAC_SHA1_96))
 	b, err := keys.Marshal()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	o.Keytab, o.Principal = filepath.Join(t.TempDir(), "keytab"), server+"@R"
-	if err := os.WriteFile(o.Keytab, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(o.Keytab, b, 0o600))
 	m, err := New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return m, keys
 }
 
@@ -56,20 +49,12 @@ func newTicket(t testing.TB, keys *keytab.Keytab, name, realm string, from, to t
 	tkt, session, err := messages.NewTicket(cl.Credentials.CName(), realm,
 		types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, server), "R", types.NewKrbFlags(), keys,
 		etypeID.AES256_CTS_HMAC_SHA1_96, 1, at(from), at(from), at(to), at(to))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	token, err := spnego.NewKRB5TokenAPREQ(cl, tkt, session, flags, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	b, err := token.Marshal()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := token.APReq.DecryptAuthenticator(session); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, token.APReq.DecryptAuthenticator(session))
 	if sub := token.APReq.Authenticator.SubKey; len(sub.KeyValue) > 0 {
 		return b, sub
 	}
@@ -80,22 +65,16 @@ func newTicket(t testing.TB, keys *keytab.Keytab, name, realm string, from, to t
 func layerChoice(t testing.TB, key types.EncryptionKey, payload string) []byte {
 	t.Helper()
 	w, err := gssapi.NewInitiatorWrapToken([]byte(payload), key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	b, err := w.Marshal()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return b
 }
 
 func mustRespond(t *testing.T, c sasl.Conversation, token []byte) []byte {
 	t.Helper()
 	b, err := c.Respond(token)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return b
 }
 
@@ -117,9 +96,7 @@ func TestNames(t *testing.T) {
 			c := m.Begin()
 			offer := mustRespond(t, c, token)
 			var w gssapi.WrapToken
-			if err := w.Unmarshal(offer, true); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, w.Unmarshal(offer, true))
 			if ok, err := w.Verify(key, keyusage.GSSAPI_ACCEPTOR_SEAL); !ok || string(w.Payload) != "\x01\x00\x00\x00" {
 				t.Errorf("got the offer %q, %v", w.Payload, err)
 			}

@@ -23,6 +23,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/spnego"
 	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/stretchr/testify/require"
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
 )
 
@@ -34,23 +35,15 @@ func issue(t *testing.T, keys *keytab.Keytab, change func(*messages.EncTicketPar
 		EndTime: now.Add(time.Hour), Key: types.EncryptionKey{KeyType: etypeID.AES128_CTS_HMAC_SHA1_96, KeyValue: make([]byte, 16)}}
 	change(&part)
 	plain, err := asn1.Marshal(part)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	own := keys.Entries[len(keys.Entries)-1]
 	sealed, err := crypto.GetEncryptedData(asn1tools.AddASNAppTag(plain, asnAppTag.EncTicketPart), own.Key, keyusage.KDC_REP_TICKET, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	token, err := spnego.NewKRB5TokenAPREQ(cl, messages.Ticket{TktVNO: 5, Realm: own.Principal.Realm, EncPart: sealed,
 		SName: types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, server)}, part.Key, nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	b, err := token.Marshal()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return b
 }
 
@@ -60,14 +53,10 @@ func TestKeyVersions(t *testing.T) {
 		m, keys := newRealm(t, Options{})
 		m.keys.Store(keytab.New())
 		for version, password := range map[uint8]string{2: "old", 3: password} {
-			if err := m.keys.Load().AddEntry(server, "R", password, time.Now(), version, etypeID.AES256_CTS_HMAC_SHA1_96); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, m.keys.Load().AddEntry(server, "R", password, time.Now(), version, etypeID.AES256_CTS_HMAC_SHA1_96))
 		}
 		var token spnego.KRB5Token
-		if err := token.Unmarshal(issue(t, keys, func(*messages.EncTicketPart) {})); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, token.Unmarshal(issue(t, keys, func(*messages.EncTicketPart) {})))
 		if err := m.verify(&token.APReq, netip.Addr{}); (err == nil) != accepted {
 			t.Errorf("the newest key is from %q: got %v", password, err)
 		}
@@ -78,16 +67,12 @@ func TestKeyVersions(t *testing.T) {
 func TestDamagedKeytab(t *testing.T) {
 	m, _ := newRealm(t, Options{})
 	whole, err := os.ReadFile(m.opt.Keytab)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for i := range whole {
 		changed := bytes.Clone(whole)
 		changed[i] ^= 0x81
 		for _, b := range [][]byte{whole[:i], changed} {
-			if err := os.WriteFile(m.opt.Keytab, b, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(m.opt.Keytab, b, 0o600))
 			_, err := New(m.opt)
 			if err != nil && !strings.Contains(err.Error(), "is damaged") && !strings.Contains(err.Error(), "has no key of") {
 				t.Errorf("byte %d: the message is not this package's own: %q", i, err)
@@ -145,13 +130,9 @@ func mechanismWith(t *testing.T, keys *keytab.Keytab, realm string, kind int32) 
 	file := t.TempDir() + "/keytab"
 	err := keys.AddEntry(server, realm, "other secret", time.Now(), 1, kind)
 	b, failed := keys.Marshal()
-	if err := errors.Join(err, failed, os.WriteFile(file, b, 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(err, failed, os.WriteFile(file, b, 0o600)))
 	m, err := New(Options{Keytab: file, Principal: server + "@R"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return m
 }
 
@@ -177,21 +158,15 @@ func TestCheckKeys(t *testing.T) {
 func TestChangedKeytab(t *testing.T) {
 	m, _ := newRealm(t, Options{})
 	next := keytab.New()
-	if err := next.AddEntry(server, "R", "next secret", time.Now(), 2, etypeID.AES256_CTS_HMAC_SHA1_96); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, next.AddEntry(server, "R", "next secret", time.Now(), 2, etypeID.AES256_CTS_HMAC_SHA1_96))
 	whole, err := next.Marshal()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, step := range []struct {
 		name              string
 		file              []byte
 		changed, accepted bool
 	}{{"half written", whole[:20], false, false}, {"complete", whole, true, true}, {"unchanged", whole, false, true}, {"emptied", nil, false, true}} {
-		if err := os.WriteFile(m.opt.Keytab, step.file, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(m.opt.Keytab, step.file, 0o600))
 		changed, _ := m.Reload()
 		_, err := m.Begin().Respond(issue(t, next, func(*messages.EncTicketPart) {}))
 		if changed != step.changed || (err == nil) != step.accepted {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -89,9 +91,8 @@ func TestGuestsDisplaceOutsiders(t *testing.T) {
 	r, cfg := runningRoster()
 	guest := Hello{Server: 5, Incarnation: zab.Incarnation{5}, Cluster: cfg.Cluster, Row: "server.5=a5:1:2"}
 	outsider := Hello{Server: 5, Incarnation: zab.Incarnation{9}, Row: "server.5=x5:1:2"}
-	if _, err := r.Greet(&outsider); err != nil {
-		t.Fatal(err)
-	}
+	_, err := r.Greet(&outsider)
+	require.NoError(t, err)
 	guest.Present, outsider.Present = outsider.Incarnation, guest.Incarnation
 	if v, err := r.Greet(&guest); err != nil || !v.Replace {
 		t.Errorf("the guest after the outsider: %+v, %v", v, err)
@@ -115,9 +116,8 @@ func TestTableOfAnotherMemberGivesData(t *testing.T) {
 	if v, err := r.Greet(&moved); err == nil || v.Moved {
 		t.Errorf("before a member has its table: %+v, %v", v, err)
 	}
-	if _, err := r.Greet(&Hello{Server: 3, Incarnation: zab.Incarnation{3}, Cluster: cfg.Cluster, TableHash: 6}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := r.Greet(&Hello{Server: 3, Incarnation: zab.Incarnation{3}, Cluster: cfg.Cluster, TableHash: 6})
+	require.NoError(t, err)
 	if v, err := r.Greet(&moved); err != nil || !v.Moved || r.View().AtAddress(cfg.Member(2), moved.Incarnation) {
 		t.Errorf("want data, but no vote: %+v, %v", v, err)
 	}

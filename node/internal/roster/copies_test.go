@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -63,22 +65,20 @@ func TestEmptyStartsDoNotHideAnOlderCopy(t *testing.T) {
 	r, cfg := runningRoster()
 	voter := Hello{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 1,
 		Dialled: true, Address: "a2:2"}
-	if _, err := r.Greet(&voter); err != nil {
-		t.Fatal(err)
-	}
+	_, err := r.Greet(&voter)
+	require.NoError(t, err)
 	r.NoteDurable(2, voter.Incarnation, zxid.New(3, 1000))
 	for i := range byte(3 * directoriesMax) {
 		empty := voter
 		empty.Incarnation = zab.Incarnation{100 + i}
 		empty.Cluster = [16]byte{}
-		if _, err := r.Greet(&empty); err != nil {
-			t.Fatal(err)
-		}
+		_, err := r.Greet(&empty)
+		require.NoError(t, err)
 	}
 	older := voter
 	older.Run = RunNumber(2, 0)
 	older.Progress = zxid.New(3, 5)
-	_, err := r.Greet(&older)
+	_, err = r.Greet(&older)
 	if _, refused := errors.AsType[*OlderCopyError](err); !refused || len(r.find(2).directories) > directoriesMax {
 		t.Errorf("the older copy got %v, and %d directories are remembered", err, len(r.find(2).directories))
 	}

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -158,9 +161,7 @@ func TestGuestsAreLimited(t *testing.T) {
 		return err
 	}
 	for id := range zxid.ServerID(guestsMax) {
-		if err := greet(10 + id); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, greet(10+id))
 	}
 	if greet(1000) == nil {
 		t.Error("a guest above the limit was accepted")
@@ -185,9 +186,8 @@ func TestOnlyInvitedServersFollow(t *testing.T) {
 	}
 	// Its election messages are accepted, because it may be a member that this server does not know. That
 	// gives no access to the data.
-	if _, err := member.Greet(&outsider); err != nil {
-		t.Error(err)
-	}
+	_, err := member.Greet(&outsider)
+	assert.NoError(t, err)
 	if greet(outsider) == nil {
 		t.Error("an outsider may follow after sending election messages")
 	}
@@ -199,9 +199,7 @@ func TestOnlyInvitedServersFollow(t *testing.T) {
 		t.Errorf("a valid token: %v", err)
 	}
 	outsider.Permission = LetIn
-	if err := greet(outsider); err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, greet(outsider))
 	outsider.Permission = Uninvited // the state of this server lags
 	if err := greet(outsider); err != nil {
 		t.Errorf("again: %v", err)

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -70,9 +73,7 @@ func hostForServer2(t *testing.T, r *Roster, address string) string {
 	t.Helper()
 	r.Answered(2, zab.Incarnation{9}, address)
 	v, err := r.Greet(&Hello{Server: 2, Incarnation: zab.Incarnation{9}, Cluster: r.cluster, Row: "server.2=0.0.0.0:1:2"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return v.ReachedAt
 }
 
@@ -115,9 +116,8 @@ func TestHeartbeatsCountForTheDirectoryThatSendsThem(t *testing.T) {
 	r, cfg := runningRoster()
 	voter := Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 5, Follows: true}
 	for _, h := range []Hello{{Server: 2, Incarnation: formerDirectory, Cluster: cfg.Cluster}, voter} {
-		if _, err := r.Greet(&h); err != nil {
-			t.Fatal(err)
-		}
+		_, err := r.Greet(&h)
+		require.NoError(t, err)
 	}
 	r.NoteDurable(2, zab.Incarnation{}, 900)
 	voter.Run = RunNumber(2, 0)
@@ -130,7 +130,6 @@ func TestVoterThatHasMissedAChangeIsNotReplaced(t *testing.T) {
 	r, cfg := runningRoster()
 	r.NoteCommitted(100)
 	h := Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, Row: "server.2=a2:1:2", VotesAsOf: 50}
-	if _, err := r.Greet(&h); err != nil {
-		t.Error(err)
-	}
+	_, err := r.Greet(&h)
+	assert.NoError(t, err)
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -27,9 +29,8 @@ func TestLifeCycleOfARecord(t *testing.T) {
 		return func() { r.Sweep(connected) }
 	}
 	greet := func() {
-		if _, err := r.Greet(&Hello{Server: 5, Incarnation: zab.Incarnation{5}, Row: "server.5=a5:1:2"}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := r.Greet(&Hello{Server: 5, Incarnation: zab.Incarnation{5}, Row: "server.5=a5:1:2"})
+		require.NoError(t, err)
 	}
 	for _, step := range []struct {
 		what     string

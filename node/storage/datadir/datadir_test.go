@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -13,17 +15,10 @@ const dir = "/var/zk"
 
 var options = Options{ServerID: 3, Incarnation: [16]byte{7, 7}}
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func mustOpen(t *testing.T, fsys vfs.FS, dir string) *Dir {
 	t.Helper()
 	d, err := Open(fsys, dir, options)
-	must(t, err)
+	require.NoError(t, err)
 	return d
 }
 
@@ -41,14 +36,14 @@ func TestStateSurvivesReopening(t *testing.T) {
 			t.Errorf("second Open: got %v, want ErrLocked", err)
 		}
 		_, err := d.Boot()
-		must(t, err)
-		must(t, d.Promise(4, 2))
-		must(t, d.Promise(4, 2))
-		must(t, d.MarkConfig(zxid.New(4, 1)))
-		must(t, d.MarkConfig(zxid.New(3, 1)))
-		must(t, d.BindCluster([16]byte{5}))
-		must(t, d.SetClean(true))
-		must(t, d.Close())
+		require.NoError(t, err)
+		require.NoError(t, d.Promise(4, 2))
+		require.NoError(t, d.Promise(4, 2))
+		require.NoError(t, d.MarkConfig(zxid.New(4, 1)))
+		require.NoError(t, d.MarkConfig(zxid.New(3, 1)))
+		require.NoError(t, d.BindCluster([16]byte{5}))
+		require.NoError(t, d.SetClean(true))
+		require.NoError(t, d.Close())
 		d = mustOpen(t, fsys, dir)
 		want := Meta{Accepted: 4, PromisedTo: 2, Boots: 1, Config: zxid.New(4, 1), Clean: true}
 		if d.Meta() != want {
@@ -60,14 +55,14 @@ func TestStateSurvivesReopening(t *testing.T) {
 		if n, err := d.Boot(); n != 2 || err != nil || d.Meta().Clean {
 			t.Errorf("Boot: got %d, %v, clean %v, want 2, not clean", n, err, d.Meta().Clean)
 		}
-		must(t, d.Close())
+		require.NoError(t, d.Close())
 	}
 }
 
 func TestRefusals(t *testing.T) {
 	d := mustOpen(t, vfs.NewMemory(), dir)
-	must(t, d.Promise(4, 2))
-	must(t, d.BindCluster([16]byte{5}))
+	require.NoError(t, d.Promise(4, 2))
+	require.NoError(t, d.BindCluster([16]byte{5}))
 	if err := d.Promise(4, 1); !errors.Is(err, ErrPromised) {
 		t.Errorf("same epoch, other leader: got %v", err)
 	}
@@ -119,11 +114,11 @@ func TestMissingOrDamagedFiles(t *testing.T) {
 	for _, tt := range tests {
 		m := vfs.NewMemory()
 		d := mustOpen(t, m, dir)
-		must(t, d.Promise(4, 2))
+		require.NoError(t, d.Promise(4, 2))
 		_, err := m.Create(dir + "/log/log.0000000000000000")
-		must(t, err)
-		must(t, d.Close())
-		must(t, tt.change(m))
+		require.NoError(t, err)
+		require.NoError(t, d.Close())
+		require.NoError(t, tt.change(m))
 		o := options
 		o.ServerID = tt.server
 		d, err = Open(m, dir, o)
@@ -136,9 +131,9 @@ func TestMissingOrDamagedFiles(t *testing.T) {
 		if d.Meta().Accepted != 4 {
 			t.Errorf("%s: the promise is lost: %+v", tt.name, d.Meta())
 		}
-		must(t, d.Close())
+		require.NoError(t, d.Close())
 		// The repair was durable, so now the other slot can be damaged.
-		must(t, m.Corrupt(dir+"/meta", slotBytes+20))
+		require.NoError(t, m.Corrupt(dir+"/meta", slotBytes+20))
 		if d = mustOpen(t, m, dir); d.Meta().Accepted != 4 {
 			t.Errorf("%s: the first slot was not repaired: %+v", tt.name, d.Meta())
 		}
@@ -183,13 +178,13 @@ func TestCrashEverywhere(t *testing.T) {
 					continue
 				}
 				if rng.IntN(2) == 0 {
-					must(t, after.Corrupt(dir+"/meta", rng.Int64N(2)*slotBytes+20))
+					require.NoError(t, after.Corrupt(dir+"/meta", rng.Int64N(2)*slotBytes+20))
 				}
 				d, err = Open(after, dir, options)
 				if errors.Is(err, ErrMetaLost) && promised < 3 {
 					continue // both slots are damaged, and the unfinished promise was not reported
 				}
-				must(t, err)
+				require.NoError(t, err)
 				if got := d.Meta().Accepted; got < promised || got > promised+1 {
 					t.Errorf("fault at %d, seed %d: promised %d, remembered %d", at, seed, promised, got)
 				}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
@@ -18,17 +20,17 @@ func TestFormats(t *testing.T) {
 		m := vfs.NewMemory()
 		d := mustOpen(t, m, dir)
 		_, err := d.Boot()
-		must(t, errors.Join(err, d.Close(), vfs.WriteFile(m, dir+"/format", []byte(c.text))))
+		require.NoError(t, errors.Join(err, d.Close(), vfs.WriteFile(m, dir+"/format", []byte(c.text))))
 		before, err := vfs.ReadFile(m, dir+"/meta", 1<<20)
-		must(t, err)
+		require.NoError(t, err)
 		o := options
 		o.Program = "0.2.0"
 		d, err = Open(m, dir, o)
 		text, readErr := vfs.ReadFile(m, dir+"/format", 1<<10)
-		must(t, readErr)
+		require.NoError(t, readErr)
 		if c.refusal == "" {
-			must(t, err)
-			must(t, d.Close())
+			require.NoError(t, err)
+			require.NoError(t, d.Close())
 			if got := string(text); got != "format 2\nwritten by zabkeeper 0.2.0\n" {
 				t.Errorf("%q became %q", c.text, got)
 			}
@@ -47,10 +49,10 @@ func TestFormats(t *testing.T) {
 func TestUpgradeOnAFullDisk(t *testing.T) {
 	for text, starts := range map[string]bool{"": true, "format 2\nwritten by zabkeeper 0.1.0\n": true, "format 1\nwritten by zabkeeper 0.1.0\n": false} {
 		m := vfs.NewMemory()
-		must(t, mustOpen(t, m, dir).Close())
-		must(t, m.Remove(dir+"/format"))
+		require.NoError(t, mustOpen(t, m, dir).Close())
+		require.NoError(t, m.Remove(dir+"/format"))
 		if text != "" {
-			must(t, vfs.WriteFile(m, dir+"/format", []byte(text)))
+			require.NoError(t, vfs.WriteFile(m, dir+"/format", []byte(text)))
 		}
 		m.SetCapacity(m.Used())
 		o := options
@@ -60,7 +62,7 @@ func TestUpgradeOnAFullDisk(t *testing.T) {
 			t.Errorf("%q: got %v, want that it starts: %v", text, err, starts)
 		}
 		if err == nil {
-			must(t, d.Close())
+			require.NoError(t, d.Close())
 		}
 	}
 }

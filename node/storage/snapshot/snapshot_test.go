@@ -11,6 +11,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -22,9 +24,7 @@ const dir = "/snap"
 func newFS(t testing.TB) *vfs.Memory {
 	t.Helper()
 	m := vfs.NewMemory()
-	if err := errors.Join(m.MkdirAll(dir), m.SyncDir("/")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(m.MkdirAll(dir), m.SyncDir("/")))
 	return m
 }
 
@@ -62,9 +62,7 @@ func save(fsys vfs.FS, h Header, body []byte) (Info, error) {
 func mustSave(t testing.TB, fsys vfs.FS, z zxid.Zxid, size int) Info {
 	t.Helper()
 	info, err := save(fsys, headerOf(z), randomBytes(size))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return info
 }
 
@@ -102,30 +100,21 @@ func TestEveryDamageIsFound(t *testing.T) {
 	info := mustSave(t, fsys, 5, 1000)
 	file := dir + "/" + info.Name
 	for off := range info.Bytes {
-		if err := fsys.Corrupt(file, off); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, fsys.Corrupt(file, off))
 		if err := Verify(fsys, dir, info.Name); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("bit flipped at %d: got %v, want ErrCorrupt", off, err)
 		}
-		if err := fsys.Corrupt(file, off); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, fsys.Corrupt(file, off))
 	}
 	f, err := fsys.OpenWrite(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.WriteAt([]byte{0}, info.Bytes); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	_, err = f.WriteAt([]byte{0}, info.Bytes)
+	require.NoError(t, err)
 	if err := Verify(fsys, dir, info.Name); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("with an extra byte: got %v, want ErrCorrupt", err)
 	}
 	for size := info.Bytes - 1; size >= 0; size-- {
-		if err := f.Truncate(size); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, f.Truncate(size))
 		if err := Verify(fsys, dir, info.Name); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("truncated to %d bytes: got %v, want ErrCorrupt", size, err)
 		}
@@ -142,13 +131,10 @@ func TestRetainCountsGoodOnes(t *testing.T) {
 		names = append(names, mustSave(t, fsys, z, 500).Name)
 	}
 	for _, i := range []int{4, 1} {
-		if err := fsys.Corrupt(dir+"/"+names[i], 200); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, fsys.Corrupt(dir+"/"+names[i], 200))
 	}
-	if _, err := fsys.Create(dir + "/snapshot.0000000000000007.tmp"); err != nil {
-		t.Fatal(err)
-	}
+	_, err := fsys.Create(dir + "/snapshot.0000000000000007.tmp")
+	require.NoError(t, err)
 	good, err := Retain(fsys, dir, 3, nil)
 	var zs []zxid.Zxid
 	for _, g := range good {
@@ -157,9 +143,7 @@ func TestRetainCountsGoodOnes(t *testing.T) {
 	if err != nil || !slices.Equal(zs, []zxid.Zxid{6, 4, 3}) {
 		t.Errorf("Retain: got %v, %v, want 6 4 3", zs, err)
 	}
-	if err := RemoveTemporary(fsys, dir); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, RemoveTemporary(fsys, dir))
 	left, err := fsys.List(dir)
 	if want := []string{Name(3), Name(4), Name(5), Name(6)}; err != nil || !slices.Equal(left, want) {
 		t.Errorf("left: got %v, %v, want %v", left, err, want)
@@ -201,9 +185,7 @@ func TestReceive(t *testing.T) {
 		t.Errorf("other zxid: got %v, want ErrForeign", err)
 	}
 	in, err := Receive(to, dir, [16]byte{}, 9, 10)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if _, err := in.Write(make([]byte, 11)); !errors.Is(err, ErrLength) {
 		t.Errorf("too much: got %v, want ErrLength", err)
 	}
@@ -277,13 +259,9 @@ func TestPowerCutEverywhere(t *testing.T) {
 			}
 			done = err == nil
 			after := mem.Crash(rand.New(rand.NewPCG(seed, uint64(at))))
-			if err := RemoveTemporary(after, dir); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, RemoveTemporary(after, dir))
 			list, err := List(after, dir)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			for _, info := range list {
 				if err := Verify(after, dir, info.Name); err != nil {
 					t.Errorf("cut at %d, seed %d: %v", at, seed, err)
@@ -302,17 +280,13 @@ func FuzzVerify(f *testing.F) {
 	fsys := newFS(f)
 	info := mustSave(f, fsys, 5, 300)
 	seed, err := vfs.ReadFile(fsys, dir+"/"+info.Name, 1<<20)
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	f.Add(seed)
 	f.Add(seed[:len(seed)-1])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fsys := newFS(t)
 		file, err := fsys.Create(fmt.Sprintf("%s/%s", dir, Name(5)))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if _, err := file.WriteAt(b, 0); err != nil {
 			t.Fatal(err)
 		}

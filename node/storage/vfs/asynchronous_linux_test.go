@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 )
 
@@ -24,20 +26,20 @@ func TestAsynchronousSync(t *testing.T) {
 	r := ringFor(t)
 	defer syncRings.release(r)
 	f, err := os.Create(filepath.Join(t.TempDir(), "file"))
-	must(t, err)
+	require.NoError(t, err)
 	in, out, err := os.Pipe()
-	must(t, err)
-	defer func() { must(t, errors.Join(in.Close(), out.Close())) }()
+	require.NoError(t, err)
+	defer func() { require.NoError(t, errors.Join(in.Close(), out.Close())) }()
 	for range 3 {
 		_, err = f.WriteString("more")
-		must(t, err)
-		must(t, r.sync(f.Fd()))
+		require.NoError(t, err)
+		require.NoError(t, r.sync(f.Fd()))
 		if err := r.sync(in.Fd()); !errors.Is(err, errNotSubmitted) {
 			t.Fatalf("sync of a pipe: got %v, want errNotSubmitted", err)
 		}
 	}
 	fd := f.Fd()
-	must(t, f.Close())
+	require.NoError(t, f.Close())
 	if err := r.sync(fd); !errors.Is(err, unix.EBADF) {
 		t.Fatalf("sync of a closed file: got %v, want EBADF", err)
 	}
@@ -55,9 +57,8 @@ func TestRingsAreReused(t *testing.T) {
 				_, err = f.WriteAt([]byte("x"), int64(i))
 				err = errors.Join(err, f.Sync())
 			}
-			if err = errors.Join(err, f.Close()); err != nil {
-				t.Error(err)
-			}
+			err = errors.Join(err, f.Close())
+			assert.NoError(t, err)
 		})
 	}
 	all.Wait()
@@ -80,27 +81,27 @@ func TestFailedSyncIsReported(t *testing.T) {
 	}
 	broken := ringFor(t)
 	f, err := OS{}.Create(filepath.Join(t.TempDir(), "file"))
-	must(t, err)
-	must(t, broken.event.Close()) // last, so that its number stays free
+	require.NoError(t, err)
+	require.NoError(t, broken.event.Close()) // last, so that its number stays free
 	syncRings.release(broken)
 	if err := f.Sync(); err == nil {
 		t.Error("a failed sync was repeated with fdatasync")
 	}
-	must(t, f.Sync()) // with another ring
-	must(t, f.Close())
+	require.NoError(t, f.Sync()) // with another ring
+	require.NoError(t, f.Close())
 }
 
 // TestZeroFillKeepsContent: it replaces fallocate on file systems that do not support it.
 func TestZeroFillKeepsContent(t *testing.T) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "file"))
-	must(t, err)
+	require.NoError(t, err)
 	_, err = f.WriteString("abc")
-	must(t, err)
-	must(t, zeroFill(f, 3, 3<<20))
+	require.NoError(t, err)
+	require.NoError(t, zeroFill(f, 3, 3<<20))
 	b, err := os.ReadFile(f.Name())
-	must(t, err)
+	require.NoError(t, err)
 	if string(b[:4]) != "abc\x00" || len(b) != 3<<20 {
 		t.Errorf("got %d bytes, %q...", len(b), b[:4])
 	}
-	must(t, f.Close())
+	require.NoError(t, f.Close())
 }

@@ -4,15 +4,15 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // Without the kernel's path, every write of the log would look its name up, and no other test would notice.
 func TestOpenPathFollowsTheFile(t *testing.T) {
 	dir := t.TempDir()
 	created, err := OS{}.Create(dir + "/log")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	f := created.(osFile)
 	expect := func(end string) {
 		t.Helper()
@@ -21,18 +21,12 @@ func TestOpenPathFollowsTheFile(t *testing.T) {
 		}
 	}
 	expect("/log")
-	if err := os.Rename(dir+"/log", dir+"/moved"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Rename(dir+"/log", dir+"/moved"))
 	expect("/moved")
-	if err := os.Remove(dir + "/moved"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(dir+"/moved"))
 	expect("/moved (deleted)")
 
-	if err := f.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, f.Close())
 	if f.names.link.buffer != nil {
 		t.Error("the link is still open after the file was closed")
 	}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 )
 
@@ -14,22 +16,14 @@ import (
 func TestLockEndsAlthoughItsDescriptorWasCopied(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "lock")
 	first, err := OS{}.Lock(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	held, ok := first.(fileLock)
 	if !ok {
 		t.Fatalf("the lock is a %T", first)
 	}
 	inherited, err := unix.Dup(int(held.file.Fd())) // as between fork and exec
-	if err := errors.Join(err, first.Close()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(err, first.Close()))
 	second, err := OS{}.Lock(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(second.Close(), unix.Close(inherited)); err != nil {
-		t.Error(err)
-	}
+	require.NoError(t, err)
+	assert.NoError(t, errors.Join(second.Close(), unix.Close(inherited)))
 }

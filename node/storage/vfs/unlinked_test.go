@@ -4,28 +4,24 @@ import (
 	"errors"
 	"os"
 	"testing"
+
+	"github.com/stretchr/testify/require"
 )
 
 // The kernel's path for the open file stays the same here, so only the next lookup can notice.
 func TestUnlinkedNoticesAChangedSymbolicLink(t *testing.T) {
 	dir := t.TempDir()
-	if err := errors.Join(os.Mkdir(dir+"/a", 0o700), os.Mkdir(dir+"/b", 0o700), os.Symlink("a", dir+"/data")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.Mkdir(dir+"/a", 0o700), os.Mkdir(dir+"/b", 0o700), os.Symlink("a", dir+"/data")))
 	name := dir + "/data/log"
 	plain, err := os.Create(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer plain.Close()
 	f := osFile{File: plain, names: new(nameCheck)}
 	if Unlinked(f, name) {
 		t.Fatal("a new file counts as unlinked")
 	}
 
-	if err := errors.Join(os.Remove(dir+"/data"), os.Symlink("b", dir+"/data")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.Remove(dir+"/data"), os.Symlink("b", dir+"/data")))
 	f.names.checkedAt = f.names.checkedAt.Add(-nameCheckTTL)
 	for i := range 2 {
 		if !Unlinked(f, name) {
@@ -37,20 +33,14 @@ func TestUnlinkedNoticesAChangedSymbolicLink(t *testing.T) {
 func TestSizeIfDueNoticesAnEmptiedFile(t *testing.T) {
 	name := t.TempDir() + "/log"
 	f, err := OS{}.Create(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
-	if err := f.Preallocate(100); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, f.Preallocate(100))
 	if size, due := SizeIfDue(f); size != 100 || !due {
 		t.Errorf("at first: got %d, %t; want 100, true", size, due)
 	}
 
-	if err := os.Truncate(name, 0); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Truncate(name, 0))
 	names := f.(osFile).names
 	names.sizedAt = names.sizedAt.Add(-nameCheckTTL)
 	if size, due := SizeIfDue(f); size != 0 || !due {

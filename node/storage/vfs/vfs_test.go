@@ -11,14 +11,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"github.com/stretchr/testify/require"
+)
 
 // TestContract checks what every implementation must do.
 func TestContract(t *testing.T) {
@@ -35,8 +30,8 @@ func TestContract(t *testing.T) {
 	}
 	for _, tt := range tests {
 		d := tt.dir + "/x/y"
-		must(t, tt.fs.MkdirAll(d))
-		must(t, tt.fs.MkdirAll(d))
+		require.NoError(t, tt.fs.MkdirAll(d))
+		require.NoError(t, tt.fs.MkdirAll(d))
 		if _, err := tt.fs.Open(d + "/no"); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%s: Open: got %v, want ErrNotExist", tt.name, err)
 		}
@@ -44,50 +39,50 @@ func TestContract(t *testing.T) {
 			t.Errorf("%s: Stat: got %v, want ErrNotExist", tt.name, err)
 		}
 		f, err := tt.fs.Create(d + "/b")
-		must(t, err)
+		require.NoError(t, err)
 		_, err = f.WriteAt([]byte("hello"), 3)
-		must(t, err)
-		must(t, f.Preallocate(100))
-		must(t, f.Preallocate(50))
+		require.NoError(t, err)
+		require.NoError(t, f.Preallocate(100))
+		require.NoError(t, f.Preallocate(50))
 		if size, err := f.Size(); size != 100 || err != nil {
 			t.Errorf("%s: %d bytes after two preallocations, %v; want 100", tt.name, size, err)
 		}
-		must(t, f.Truncate(6))
-		must(t, f.Truncate(9))
-		must(t, f.Sync())
+		require.NoError(t, f.Truncate(6))
+		require.NoError(t, f.Truncate(9))
+		require.NoError(t, f.Sync())
 		b := make([]byte, 20)
 		if n, err := f.ReadAt(b, 0); string(b[:n]) != "\x00\x00\x00hel\x00\x00\x00" || err != io.EOF {
 			t.Errorf("%s: ReadAt: got %q, %v", tt.name, b[:n], err)
 		}
-		must(t, WriteFile(tt.fs, d+"/a", []byte("one")))
-		must(t, WriteFile(tt.fs, d+"/a", []byte("two")))
+		require.NoError(t, WriteFile(tt.fs, d+"/a", []byte("one")))
+		require.NoError(t, WriteFile(tt.fs, d+"/a", []byte("two")))
 		if got, err := ReadFile(tt.fs, d+"/a", 3); string(got) != "two" || err != nil {
 			t.Errorf("%s: ReadFile: got %q, %v", tt.name, got, err)
 		}
 		if _, err := ReadFile(tt.fs, d+"/a", 2); err == nil {
 			t.Errorf("%s: ReadFile beyond the limit: got nil", tt.name)
 		}
-		must(t, tt.fs.Rename(d+"/b", d+"/c"))
+		require.NoError(t, tt.fs.Rename(d+"/b", d+"/c"))
 		if names, err := tt.fs.List(d); err != nil || !slices.Equal(names, []string{"a", "c"}) {
 			t.Errorf("%s: List: got %v, %v", tt.name, names, err)
 		}
-		must(t, tt.fs.Remove(d+"/c"))
+		require.NoError(t, tt.fs.Remove(d+"/c"))
 		if n, err := f.ReadAt(b, 3); n != 6 || err != io.EOF {
 			t.Errorf("%s: an open file cannot be read after its removal: %d, %v", tt.name, n, err)
 		}
-		must(t, f.Close())
-		must(t, tt.fs.SyncDir(d))
+		require.NoError(t, f.Close())
+		require.NoError(t, tt.fs.SyncDir(d))
 		lock, err := tt.fs.Lock(d + "/lock")
-		must(t, err)
+		require.NoError(t, err)
 		if _, err := tt.fs.Lock(d + "/lock"); !errors.Is(err, ErrLocked) {
 			t.Errorf("%s: second Lock: got %v, want ErrLocked", tt.name, err)
 		} else if tt.name == "OS" && !strings.Contains(err.Error(), strconv.Itoa(os.Getpid())) {
 			t.Errorf("OS: %v does not name the process", err)
 		}
-		must(t, lock.Close())
+		require.NoError(t, lock.Close())
 		lock, err = tt.fs.Lock(d + "/lock")
-		must(t, err)
-		must(t, lock.Close())
+		require.NoError(t, err)
+		require.NoError(t, lock.Close())
 	}
 	if free, err := (OS{}).Free(t.TempDir()); free <= 0 || err != nil {
 		t.Errorf("Free: got %d, %v", free, err)
@@ -100,8 +95,8 @@ func outcomes(t *testing.T, scenario func(m *Memory)) map[string]bool {
 	seen := map[string]bool{}
 	for seed := range uint64(64) {
 		m := NewMemory()
-		must(t, m.MkdirAll("/d"))
-		must(t, m.SyncDir("/"))
+		require.NoError(t, m.MkdirAll("/d"))
+		require.NoError(t, m.SyncDir("/"))
 		scenario(m)
 		after := m.Crash(rand.New(rand.NewPCG(seed, 0)))
 		b, err := ReadFile(after, "/d/a", 1<<20)
@@ -109,7 +104,7 @@ func outcomes(t *testing.T, scenario func(m *Memory)) map[string]bool {
 			seen["absent"] = true
 			continue
 		}
-		must(t, err)
+		require.NoError(t, err)
 		seen[strings.TrimRight(string(b), "\x00")] = true
 	}
 	return seen
@@ -118,12 +113,12 @@ func outcomes(t *testing.T, scenario func(m *Memory)) map[string]bool {
 func TestCrash(t *testing.T) {
 	open := func(m *Memory) File {
 		f, err := m.Create("/d/a")
-		must(t, err)
+		require.NoError(t, err)
 		return f
 	}
 	write := func(f File, s string) {
 		_, err := f.WriteAt([]byte(s), 0)
-		must(t, err)
+		require.NoError(t, err)
 	}
 	tests := []struct {
 		name     string
@@ -133,27 +128,27 @@ func TestCrash(t *testing.T) {
 		{"all synced", func(m *Memory) {
 			f := open(m)
 			write(f, "one")
-			must(t, f.Sync())
-			must(t, m.SyncDir("/d"))
+			require.NoError(t, f.Sync())
+			require.NoError(t, m.SyncDir("/d"))
 		}, []string{"one"}},
 		{"name not synced", func(m *Memory) {
 			f := open(m)
 			write(f, "one")
-			must(t, f.Sync())
+			require.NoError(t, f.Sync())
 		}, []string{"absent", "one"}},
 		{"content overwritten twice", func(m *Memory) {
 			f := open(m)
 			write(f, "one")
-			must(t, f.Sync())
-			must(t, m.SyncDir("/d"))
+			require.NoError(t, f.Sync())
+			require.NoError(t, m.SyncDir("/d"))
 			write(f, "two")
 			write(f, "new")
 		}, []string{"new", "one", "two"}},
 		{"failed sync", func(m *Memory) {
 			f := open(m)
 			write(f, "one")
-			must(t, f.Sync())
-			must(t, m.SyncDir("/d"))
+			require.NoError(t, f.Sync())
+			require.NoError(t, m.SyncDir("/d"))
 			write(f, "two")
 			bad := Faulty{Base: m, Hook: func(op Op, _ string) error {
 				if op == OpSync {
@@ -162,24 +157,24 @@ func TestCrash(t *testing.T) {
 				return nil
 			}}
 			g, err := bad.OpenWrite("/d/a")
-			must(t, err)
+			require.NoError(t, err)
 			if err := g.Sync(); !errors.Is(err, syscall.EIO) {
 				t.Errorf("Sync: got %v, want EIO", err)
 			}
-			must(t, f.Sync()) // reports success although the data is lost
+			require.NoError(t, f.Sync()) // reports success although the data is lost
 		}, []string{"one"}},
 		{"rename and remove not synced", func(m *Memory) {
-			must(t, WriteFile(m, "/d/a", []byte("one")))
+			require.NoError(t, WriteFile(m, "/d/a", []byte("one")))
 			f, err := m.Create("/d/b")
-			must(t, err)
+			require.NoError(t, err)
 			write(f, "two")
-			must(t, f.Sync())
-			must(t, m.SyncDir("/d"))
-			must(t, m.Rename("/d/b", "/d/a"))
+			require.NoError(t, f.Sync())
+			require.NoError(t, m.SyncDir("/d"))
+			require.NoError(t, m.Rename("/d/b", "/d/a"))
 		}, []string{"one", "two"}},
 		{"removed, not synced", func(m *Memory) {
-			must(t, WriteFile(m, "/d/a", []byte("one")))
-			must(t, m.Remove("/d/a"))
+			require.NoError(t, WriteFile(m, "/d/a", []byte("one")))
+			require.NoError(t, m.Remove("/d/a"))
 		}, []string{"absent", "one"}},
 	}
 	for _, tt := range tests {
@@ -200,8 +195,8 @@ func TestCapacity(t *testing.T) {
 	m := NewMemory()
 	m.SetCapacity(1000)
 	f, err := m.Create("/a")
-	must(t, err)
-	must(t, f.Preallocate(900))
+	require.NoError(t, err)
+	require.NoError(t, f.Preallocate(900))
 	if _, err := f.WriteAt(make([]byte, 200), 850); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("write beyond the capacity: got %v, want ENOSPC", err)
 	}
@@ -212,8 +207,8 @@ func TestCapacity(t *testing.T) {
 
 func TestWriteFileIsDurable(t *testing.T) {
 	seen := outcomes(t, func(m *Memory) {
-		must(t, WriteFile(m, "/d/a", []byte("old")))
-		must(t, WriteFile(m, "/d/a", []byte("new")))
+		require.NoError(t, WriteFile(m, "/d/a", []byte("old")))
+		require.NoError(t, WriteFile(m, "/d/a", []byte("new")))
 	})
 	if len(seen) != 1 || !seen["new"] {
 		t.Errorf("after a power cut: got %v, want only the new content", seen)
@@ -223,7 +218,7 @@ func TestWriteFileIsDurable(t *testing.T) {
 func TestFailedWriteFileKeepsTheOldContent(t *testing.T) {
 	m := NewMemory()
 	m.SetCapacity(1000)
-	must(t, WriteFile(m, "/a", []byte("old")))
+	require.NoError(t, WriteFile(m, "/a", []byte("old")))
 	if err := WriteFile(m, "/a", make([]byte, 2000)); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("got %v, want ENOSPC", err)
 	}

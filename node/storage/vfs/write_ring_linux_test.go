@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 )
 
@@ -19,19 +20,19 @@ func TestWriteRing(t *testing.T) {
 	}
 	defer writeRings.release(r)
 	f, err := os.Create(filepath.Join(t.TempDir(), "file"))
-	must(t, err)
+	require.NoError(t, err)
 	read, err := os.Open(f.Name())
-	must(t, err)
+	require.NoError(t, err)
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
-	must(t, err)
+	require.NoError(t, err)
 	in, out, err := os.Pipe()
-	must(t, err)
+	require.NoError(t, err)
 	_, err = unix.FcntlInt(out.Fd(), unix.F_SETPIPE_SZ, 4096)
-	must(t, err)
-	must(t, unix.SetNonblock(int(out.Fd()), true))
+	require.NoError(t, err)
+	require.NoError(t, unix.SetNonblock(int(out.Fd()), true))
 	b := bytes.Repeat([]byte("0123456789"), 1000)
 	for i := range 9 {
-		must(t, r.write(f.Fd(), b, int64(i*len(b))))
+		require.NoError(t, r.write(f.Fd(), b, int64(i*len(b))))
 		for name, fd := range map[string]uintptr{"file open for reading": read.Fd(), "full disk": full.Fd()} {
 			if err := r.write(fd, b, 0); !errors.Is(err, errNotSubmitted) {
 				t.Errorf("%s: got %v, want errNotSubmitted", name, err)
@@ -42,7 +43,7 @@ func TestWriteRing(t *testing.T) {
 		t.Errorf("short write: got %v, want errNotSubmitted", err)
 	}
 	got, err := os.ReadFile(f.Name())
-	must(t, err)
+	require.NoError(t, err)
 	if !bytes.Equal(got, bytes.Repeat(b, 9)) {
 		t.Errorf("the file has %d other bytes", len(got))
 	}
@@ -52,6 +53,6 @@ func TestWriteRing(t *testing.T) {
 		t.Errorf("refused: got %v, want errNotSubmitted", err)
 	}
 	r.fd = uintptr(fd)
-	must(t, r.write(f.Fd(), b, 0))
-	must(t, errors.Join(f.Close(), read.Close(), full.Close(), in.Close(), out.Close()))
+	require.NoError(t, r.write(f.Fd(), b, 0))
+	require.NoError(t, errors.Join(f.Close(), read.Close(), full.Close(), in.Close(), out.Close()))
 }

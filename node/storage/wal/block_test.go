@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/s2"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -27,7 +28,7 @@ func frames(t *testing.T, l *Log) []frameAt {
 	s := l.active()
 	b := make([]byte, s.end)
 	_, err := s.f.ReadAt(b, 0)
-	must(t, err)
+	require.NoError(t, err)
 	var out []frameAt
 	for off := int64(segmentHeader); off < s.end; {
 		h, ok := getFrame(b[off:], off, s.header)
@@ -93,7 +94,7 @@ func TestFrames(t *testing.T) {
 		l, _ := mustOpen(t, fsys, largeSegments())
 		var hist history
 		recs := hist.noisy(tt.count, tt.size, tt.noise)
-		must(t, l.Append(recs))
+		require.NoError(t, l.Append(recs))
 		kinds, count := "", 0
 		for _, f := range frames(t, l) {
 			kinds += map[bool]string{true: "c", false: "."}[f.packed]
@@ -108,7 +109,7 @@ func TestFrames(t *testing.T) {
 		if got := content(t, l); !bytes.Equal(got, raw(recs)) {
 			t.Errorf("%s: read %d bytes, want %d", tt.name, len(got), len(raw(recs)))
 		}
-		must(t, l.Close())
+		require.NoError(t, l.Close())
 		o := largeSegments()
 		o.Clean = true
 		l, rec := mustOpen(t, fsys, o)
@@ -128,9 +129,9 @@ func bothKinds(t *testing.T, test func(t *testing.T, fsys *vfs.Memory, l *Log, r
 			var h history
 			recs := h.noisy(21, 90, noise)
 			for i := 0; i < len(recs); i += 7 {
-				must(t, l.Append(recs[i:i+7]))
+				require.NoError(t, l.Append(recs[i:i+7]))
 			}
-			must(t, l.Sync())
+			require.NoError(t, l.Sync())
 			all := frames(t, l)
 			if len(all) != 3 || all[2].packed != (noise < 90) {
 				t.Fatalf("got frames %+v, want three", all)
@@ -145,7 +146,7 @@ func TestEveryFlippedBitOfAFrame(t *testing.T) {
 	bothKinds(t, func(t *testing.T, fsys *vfs.Memory, l *Log, recs []record.Record, last frameAt) {
 		name, whole, before := dir+"/"+segmentName(0), raw(recs), raw(recs[:14])
 		file, err := vfs.ReadFile(fsys, name, 1<<20)
-		must(t, err)
+		require.NoError(t, err)
 		harmless := 0
 		for bit := range 8 * int(frameHeader+last.length) {
 			off := last.off + int64(bit/8)
@@ -181,11 +182,11 @@ func TestEveryFlippedBitOfAFrame(t *testing.T) {
 // putFile creates a file with the given content.
 func putFile(t *testing.T, fsys vfs.FS, name string, b []byte) {
 	t.Helper()
-	must(t, fsys.MkdirAll(dir))
+	require.NoError(t, fsys.MkdirAll(dir))
 	f, err := fsys.Create(name)
-	must(t, err)
+	require.NoError(t, err)
 	_, err = f.WriteAt(b, 0)
-	must(t, errors.Join(err, f.Sync(), f.Close()))
+	require.NoError(t, errors.Join(err, f.Sync(), f.Close()))
 }
 
 // TestFrameTruncatedAtEveryByte: an incomplete write is a torn tail, whether it is followed by
@@ -194,7 +195,7 @@ func TestFrameTruncatedAtEveryByte(t *testing.T) {
 	bothKinds(t, func(t *testing.T, fsys *vfs.Memory, _ *Log, recs []record.Record, last frameAt) {
 		name := dir + "/" + segmentName(0)
 		file, err := vfs.ReadFile(fsys, name, 1<<20)
-		must(t, err)
+		require.NoError(t, err)
 		end := int64(len(bytes.TrimRight(file, "\x00"))) // a block may end with zeros
 		for n := range end - last.off {
 			for _, rest := range []int{0, len(file) - int(last.off+n)} {
@@ -207,7 +208,7 @@ func TestFrameTruncatedAtEveryByte(t *testing.T) {
 				if got := content(t, l); !bytes.Equal(got, raw(recs[:14])) || (rec.Torn != nil) != known {
 					t.Fatalf("%d bytes of the frame, followed by %d zeros: got %d bytes, torn %+v", n, rest, len(got), rec.Torn)
 				}
-				must(t, l.Close())
+				require.NoError(t, l.Close())
 			}
 		}
 	})
@@ -218,7 +219,7 @@ func TestPositionsInsideAFrame(t *testing.T) {
 	bothKinds(t, func(t *testing.T, fsys *vfs.Memory, l *Log, recs []record.Record, _ frameAt) {
 		name := dir + "/" + segmentName(0)
 		file, err := vfs.ReadFile(fsys, name, 1<<20)
-		must(t, err)
+		require.NoError(t, err)
 		for i, r := range recs {
 			rest := raw(recs[i+1:])
 			if got, err := l.Read(r.Zxid, 1<<20, nil); err != nil || !bytes.Equal(got, rest) {
@@ -239,9 +240,9 @@ func TestPositionsInsideAFrame(t *testing.T) {
 			}
 			h := history{r.Zxid, chain}
 			more := append([]record.Record{h.add(zxid.New(2, 0), "two")}, h.run(9, 90)...)
-			must(t, cut.Append(more))
+			require.NoError(t, cut.Append(more))
 			want := append(raw(recs[:i+1]), raw(more)...)
-			must(t, cut.Close())
+			require.NoError(t, cut.Close())
 			if cut, _ = mustOpen(t, copied, smallSegments()); !bytes.Equal(content(t, cut), want) {
 				t.Errorf("reopened after TruncateAfter(%v): the records differ", r.Zxid)
 			}
@@ -253,7 +254,7 @@ func TestPositionsInsideAFrame(t *testing.T) {
 func TestInspectEndsInsideAFrame(t *testing.T) {
 	bothKinds(t, func(t *testing.T, fsys *vfs.Memory, l *Log, recs []record.Record, _ frameAt) {
 		l.NoteCommitted(recs[16].Zxid)
-		must(t, l.Seal())
+		require.NoError(t, l.Seal())
 		var got []byte
 		_, committed, err := Inspect(fsys, dir, func(r record.Record) error {
 			got = append(got, r.Raw...)
@@ -272,13 +273,13 @@ func TestCopyIsNotLonger(t *testing.T) {
 	l, _ := mustOpen(t, vfs.NewMemory(), Options{Dir: dir, SegmentBytes: 8 << 20, Create: true})
 	var h history
 	for range 40 {
-		must(t, l.Append(h.run(7, 976)))
-		must(t, l.Append(h.noisy(57, 976, 976)))
+		require.NoError(t, l.Append(h.run(7, 976)))
+		require.NoError(t, l.Append(h.noisy(57, 976, 976)))
 	}
 	before, end, last := frames(t, l), l.active().end, h.last
-	must(t, l.Append(h.run(1, 1)))
+	require.NoError(t, l.Append(h.run(1, 1)))
 	err := l.TruncateAfter(last)
-	must(t, err)
+	require.NoError(t, err)
 	if got := l.active().end; got != end || len(frames(t, l)) != len(before) {
 		t.Errorf("got %d bytes in %d frames, want %d in %d", got, len(frames(t, l)), end, len(before))
 	}
@@ -292,12 +293,12 @@ func TestReadersSkipFewFrames(t *testing.T) {
 	var h history
 	recs := h.run(300, 60_000)
 	for i := 0; i < len(recs); i += 3 {
-		must(t, l.Append(recs[i:i+3]))
+		require.NoError(t, l.Append(recs[i:i+3]))
 	}
-	must(t, l.Sync())
+	require.NoError(t, l.Sync())
 	again, _ := mustOpen(t, fsys, largeSegments())
 	err := again.TruncateAfter(recs[298].Zxid)
-	must(t, err)
+	require.NoError(t, err)
 	for name, s := range map[string]*segment{"written": l.active(), "copied": again.active()} {
 		all := frames(t, l)
 		for i := 2; i < 298; i++ {
@@ -367,7 +368,7 @@ func TestForgedFrames(t *testing.T) {
 		f := vfs.NewMemory()
 		putFile(t, f, dir+"/s", slices.Concat(head.encode(), headerBuf, tt.block))
 		s.f, err = f.Open(dir + "/s")
-		must(t, err)
+		require.NoError(t, err)
 		err = s.walk(s.cursor(segmentHeader, s.end), 0, func([]record.Record) (bool, error) { return true, nil })
 		if tt.takes > 0 && err != nil || tt.takes == 0 && !errors.Is(err, ErrCorrupt) {
 			t.Errorf("%s: walk: got %v", tt.name, err)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -221,7 +223,7 @@ func (f spyFile) WriteAt(b []byte, off int64) (int, error) {
 func TestScriptWritesBothKinds(t *testing.T) {
 	frames := map[bool]int{}
 	l, _ := mustOpen(t, frameCounter{vfs.NewMemory(), frames}, smallSegments())
-	must(t, script(l, new(allowedState)))
+	require.NoError(t, script(l, new(allowedState)))
 	if frames[false] < 10 || frames[true] < 10 {
 		t.Errorf("%d plain frames and %d compressed ones are longer than a sector, want 10 of each", frames[false],
 			frames[true])
@@ -307,18 +309,18 @@ func TestCopiedDirectoryIsSynced(t *testing.T) {
 	var h history
 	recs := h.run(30, 300)
 	mustAppend(t, l, recs)
-	must(t, l.Close())
-	must(t, to.MkdirAll(dir))
-	must(t, to.SyncDir("/"))
+	require.NoError(t, l.Close())
+	require.NoError(t, to.MkdirAll(dir))
+	require.NoError(t, to.SyncDir("/"))
 	names, err := from.List(dir)
-	must(t, err)
+	require.NoError(t, err)
 	for _, name := range names {
 		b, err := vfs.ReadFile(from, dir+"/"+name, 1<<20)
-		must(t, err)
+		require.NoError(t, err)
 		f, err := to.Create(dir + "/" + name)
-		must(t, err)
+		require.NoError(t, err)
 		_, err = f.WriteAt(b, 0)
-		must(t, err)
+		require.NoError(t, err)
 	}
 	mustOpen(t, to, smallSegments())
 	l, _ = mustOpen(t, to.Crash(rand.New(rand.NewPCG(1, 1))), smallSegments())

@@ -5,6 +5,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
@@ -52,7 +54,7 @@ func TestFullDiskBeforeTheEnd(t *testing.T) {
 		l, _ := mustOpen(t, copyOnWrite{disk, &full}, o)
 		h := new(history)
 		mustAppend(t, l, h.run(5, 100))
-		must(t, l.Seal())
+		require.NoError(t, l.Seal())
 		last := h.last
 		later := h.noisy(5, 900, 900)
 		full = true
@@ -60,7 +62,7 @@ func TestFullDiskBeforeTheEnd(t *testing.T) {
 			t.Fatalf("got %v, want no space", err)
 		}
 		if full = false; again {
-			must(t, l.AppendLast(later))
+			require.NoError(t, l.AppendLast(later))
 			last = h.last
 		}
 		o.Clean = l.Close() == nil
@@ -71,6 +73,6 @@ func TestFullDiskBeforeTheEnd(t *testing.T) {
 		if l.Last() != last {
 			t.Errorf("the log ends at %v, want %v", l.Last(), last)
 		}
-		must(t, l.Close())
+		require.NoError(t, l.Close())
 	}
 }

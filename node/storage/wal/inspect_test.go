@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -13,9 +16,7 @@ import (
 func TestInspectWhileTheLogIsOpen(t *testing.T) {
 	fs := vfs.NewMemory()
 	l, _, err := Open(fs, Options{Dir: "/log", SegmentBytes: 4096, Create: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	chain, z := uint64(0), zxid.New(1, 0)
 	for i := range 100 {
 		kind := record.Transaction
@@ -24,24 +25,14 @@ func TestInspectWhileTheLogIsOpen(t *testing.T) {
 		}
 		raw := record.Append(nil, chain, z, kind, []byte("some body of a transaction"))
 		r, err := record.Decode(raw)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := l.Append([]record.Record{r}); err != nil {
-			t.Fatal(err)
-		}
-		if err := l.Sync(); err != nil {
-			t.Fatal(err)
-		}
-		if err := l.Headroom(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		require.NoError(t, l.Append([]record.Record{r}))
+		require.NoError(t, l.Sync())
+		require.NoError(t, l.Headroom())
 		chain, z = r.Chain, z+1
 	}
 	l.NoteCommitted(zxid.New(1, 70))
-	if err := l.Seal(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.Seal())
 	var got []zxid.Zxid
 	base, committed, err := Inspect(fs, "/log", func(r record.Record) error {
 		got = append(got, r.Zxid)
@@ -67,12 +58,12 @@ func TestInspectWhileSegmentsAreRemoved(t *testing.T) {
 		mustAppend(t, l, recs)
 		last := recs[len(recs)-1].Zxid
 		l.NoteCommitted(last)
-		must(t, l.Seal())
+		require.NoError(t, l.Seal())
 		opened := 0
 		running := vfs.Faulty{Base: disk, Hook: func(op vfs.Op, name string) error {
 			if op == vfs.OpOpen && strings.Contains(name, segmentPrefix) {
 				if opened++; opened == removedAt+1 {
-					must(t, l.TrimThrough(last))
+					require.NoError(t, l.TrimThrough(last))
 				}
 			}
 			return nil
@@ -85,7 +76,7 @@ func TestInspectWhileSegmentsAreRemoved(t *testing.T) {
 		if err != nil || committed != last || got != last {
 			t.Errorf("segments were removed when the reader opened number %d: read up to %v, committed %v, %v; want %v", removedAt+1, got, committed, err, last)
 		}
-		must(t, l.Close())
+		require.NoError(t, l.Close())
 	}
 }
 
@@ -107,10 +98,9 @@ func TestInspectWhileTheLogGrows(t *testing.T) {
 		}
 		return nil
 	}}
-	if _, _, err := Inspect(running, dir, func(record.Record) error { return nil }); err != nil {
-		t.Error(err)
-	}
-	must(t, l.Close())
+	_, _, err := Inspect(running, dir, func(record.Record) error { return nil })
+	assert.NoError(t, err)
+	require.NoError(t, l.Close())
 }
 
 // TestInspectWhileSegmentsAreReused: the content of a segment that the server reuses is gone, but not damaged.
@@ -120,14 +110,14 @@ func TestInspectWhileSegmentsAreReused(t *testing.T) {
 	h := new(history)
 	mustAppend(t, l, h.run(100, 500))
 	l.NoteCommitted(h.last)
-	must(t, l.Seal())
+	require.NoError(t, l.Seal())
 	last := h.last
 	read := 0
 	_, _, err := Inspect(disk, dir, func(record.Record) error {
 		if read++; read == 1 {
-			must(t, l.TrimThrough(last))
+			require.NoError(t, l.TrimThrough(last))
 			mustAppend(t, l, h.noisy(100, 500, 500))
-			must(t, l.Seal())
+			require.NoError(t, l.Seal())
 		}
 		return nil
 	})
@@ -137,5 +127,5 @@ func TestInspectWhileSegmentsAreReused(t *testing.T) {
 	if l.Stats().Recycled == 0 {
 		t.Error("no segment was reused")
 	}
-	must(t, l.Close())
+	require.NoError(t, l.Close())
 }

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -76,26 +78,19 @@ func mustOpen(t *testing.T, fsys vfs.FS, o Options) (*Log, Recovered) {
 	return l, rec
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func mustAppend(t *testing.T, l *Log, recs []record.Record) {
 	t.Helper()
 	for _, r := range recs {
-		must(t, l.Append([]record.Record{r}))
+		require.NoError(t, l.Append([]record.Record{r}))
 	}
-	must(t, l.Sync())
+	require.NoError(t, l.Sync())
 }
 
 func content(t *testing.T, l *Log) []byte {
 	t.Helper()
 	base, _ := l.Base()
 	b, err := l.Read(base, 1<<30, nil)
-	must(t, err)
+	require.NoError(t, err)
 	return b
 }
 
@@ -127,21 +122,21 @@ func TestAppendReadReopen(t *testing.T) {
 		if got := l.Spans(); !slices.Equal(got, spans) {
 			t.Errorf("Spans: got %v, want %v", got, spans)
 		}
-		must(t, l.Close())
+		require.NoError(t, l.Close())
 		o.Create, o.Clean = false, true
 		l, rec = mustOpen(t, fsys, o)
 		if rec.Last != h.last || l.LastChain() != h.chain || rec.Rewritten {
 			t.Errorf("reopened: got %+v, want last %v", rec, h.last)
 		}
 		var got []byte
-		must(t, l.ForEach(0, func(recs []record.Record) error {
+		require.NoError(t, l.ForEach(0, func(recs []record.Record) error {
 			got = append(got, raw(recs)...)
 			return nil
 		}))
 		if !bytes.Equal(got, raw(recs)) || !slices.Equal(l.Spans(), spans) {
 			t.Errorf("reopened: %d bytes, spans %v, want %d, %v", len(got), l.Spans(), len(raw(recs)), spans)
 		}
-		must(t, l.Close())
+		require.NoError(t, l.Close())
 		if err := l.Append(h.run(1, 1)); !errors.Is(err, ErrClosed) {
 			t.Errorf("Append after Close: got %v, want ErrClosed", err)
 		}
@@ -181,7 +176,7 @@ func TestReadPositions(t *testing.T) {
 	var h history
 	mustAppend(t, l, h.run(100, 200))
 	mustAppend(t, l, []record.Record{h.add(zxid.New(3, 0), "")})
-	must(t, l.TrimThrough(zxid.New(1, 50)))
+	require.NoError(t, l.TrimThrough(zxid.New(1, 50)))
 	base, _ := l.Base()
 	tests := []struct {
 		after zxid.Zxid
@@ -231,7 +226,7 @@ func TestTruncateEverywhere(t *testing.T) {
 			t.Errorf("after TruncateAfter(%v): %d bytes, want %d", cut.last, len(got), len(want))
 		}
 		spans := l.Spans()
-		must(t, l.Close())
+		require.NoError(t, l.Close())
 		l, _ = mustOpen(t, fsys, smallSegments())
 		if !bytes.Equal(content(t, l), want) || !slices.Equal(l.Spans(), spans) {
 			t.Errorf("reopened after TruncateAfter(%v): spans %v, want %v", cut.last, l.Spans(), spans)
@@ -245,19 +240,19 @@ func TestRebase(t *testing.T) {
 	var h history
 	mustAppend(t, l, h.run(50, 300))
 	base := history{zxid.New(7, 3), 77}
-	must(t, l.Rebase(base.last, base.chain))
+	require.NoError(t, l.Rebase(base.last, base.chain))
 	if _, err := l.Read(zxid.New(1, 2), 1, nil); !errors.Is(err, ErrTrimmed) {
 		t.Errorf("Read before the base: got %v", err)
 	}
 	recs := base.run(4, 10)
 	mustAppend(t, l, recs)
-	must(t, l.Close())
+	require.NoError(t, l.Close())
 	l, rec := mustOpen(t, fsys, smallSegments())
 	if at, chain := l.Base(); at != zxid.New(7, 3) || chain != 77 || !bytes.Equal(content(t, l), raw(recs)) {
 		t.Errorf("after Rebase: got %+v", rec)
 	}
-	must(t, l.Close())
-	must(t, fsys.Corrupt(dir+"/"+segmentName(zxid.New(7, 3)), 20))
+	require.NoError(t, l.Close())
+	require.NoError(t, fsys.Corrupt(dir+"/"+segmentName(zxid.New(7, 3)), 20))
 	if _, _, err := Open(fsys, smallSegments()); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("rotten header: got %v, want ErrCorrupt", err)
 	}
@@ -270,13 +265,13 @@ func TestMissingAndForeign(t *testing.T) {
 	if _, _, err := Open(fsys, o); !errors.Is(err, ErrMissing) {
 		t.Errorf("no directory: got %v, want ErrMissing", err)
 	}
-	must(t, fsys.MkdirAll(dir))
+	require.NoError(t, fsys.MkdirAll(dir))
 	if _, _, err := Open(fsys, o); !errors.Is(err, ErrMissing) {
 		t.Errorf("no segment: got %v, want ErrMissing", err)
 	}
 	o.Create, o.ClusterID = true, [16]byte{1}
 	l, _ := mustOpen(t, fsys, o)
-	must(t, l.Close())
+	require.NoError(t, l.Close())
 	o.ClusterID = [16]byte{2}
 	if _, _, err := Open(fsys, o); !errors.Is(err, ErrForeign) {
 		t.Errorf("other cluster: got %v, want ErrForeign", err)
@@ -289,9 +284,9 @@ func TestRecycledSegmentsHideOldContent(t *testing.T) {
 	var h history
 	for range 40 {
 		mustAppend(t, l, h.run(10, 100))
-		must(t, l.Headroom())
-		must(t, l.TrimThrough(h.last))
-		must(t, l.Close())
+		require.NoError(t, l.Headroom())
+		require.NoError(t, l.TrimThrough(h.last))
+		require.NoError(t, l.Close())
 		var rec Recovered
 		l, rec = mustOpen(t, fsys, smallSegments())
 		if rec.Last != h.last || rec.Torn != nil {
@@ -299,7 +294,7 @@ func TestRecycledSegmentsHideOldContent(t *testing.T) {
 		}
 	}
 	mustAppend(t, l, h.run(200, 100))
-	must(t, l.TrimThrough(h.last))
+	require.NoError(t, l.TrimThrough(h.last))
 	if s := l.Stats(); s.Recycled == 0 {
 		t.Errorf("no segment was recycled: %+v", s)
 	}
@@ -320,7 +315,7 @@ func TestFullDiskIsDetectedEarly(t *testing.T) {
 		t.Fatalf("Append on a full disk: got nil")
 	}
 	fsys.SetCapacity(1 << 20)
-	must(t, l.Headroom())
+	require.NoError(t, l.Headroom())
 	mustAppend(t, l, recs)
 }
 
@@ -347,9 +342,9 @@ func TestNoDescriptors(t *testing.T) {
 		{"TruncateAfter", func() error { return l.TruncateAfter(early) }, early},
 		{"Rebase", func() error { return l.Rebase(h.last+100, 7) }, h.last + 100},
 	} {
-		must(t, l.Headroom())
+		require.NoError(t, l.Headroom())
 		for l.next.f != nil { // use up what was prepared
-			must(t, l.next.f.Close())
+			require.NoError(t, l.next.f.Close())
 			l.next = spare{}
 		}
 		l.spares = nil
@@ -359,7 +354,7 @@ func TestNoDescriptors(t *testing.T) {
 			t.Fatalf("%s: got %v and the last record %v, want no descriptor and %v", step.name, err, l.Last(), before)
 		}
 		exhausted = false
-		must(t, step.do())
+		require.NoError(t, step.do())
 		if l.Last() != step.last {
 			t.Errorf("%s: the last record is %v, want %v", step.name, l.Last(), step.last)
 		}
@@ -386,14 +381,14 @@ func TestOpenFiles(t *testing.T) {
 		t.Fatalf("the log has only %d segments", len(l.segs))
 	}
 	check()
-	must(t, l.ForEach(0, func([]record.Record) error { return nil }))
+	require.NoError(t, l.ForEach(0, func([]record.Record) error { return nil }))
 	check()
-	must(t, l.Close())
+	require.NoError(t, l.Close())
 	l, _ = mustOpen(t, fsys, smallSegments())
 	check()
-	must(t, l.TruncateAfter(l.segs[2].base+1))
+	require.NoError(t, l.TruncateAfter(l.segs[2].base+1))
 	check()
-	must(t, l.TrimThrough(l.Last()))
+	require.NoError(t, l.TrimThrough(l.Last()))
 	check()
 }
 
@@ -439,16 +434,16 @@ func TestReadersDuringChanges(t *testing.T) {
 	for i := range 300 {
 		mustAppend(t, l, h.run(3, 150))
 		if i%7 == 0 {
-			must(t, l.TrimThrough(h.last-20))
+			require.NoError(t, l.TrimThrough(h.last-20))
 		}
 		if i%11 == 0 {
 			err := l.TruncateAfter(h.last - 2)
 			chain := l.LastChain()
-			must(t, err)
+			require.NoError(t, err)
 			h = history{h.last - 2, chain}
 		}
 		if i%50 == 49 {
-			must(t, l.Rebase(h.last, h.chain))
+			require.NoError(t, l.Rebase(h.last, h.chain))
 		}
 	}
 	close(stop)
@@ -497,19 +492,19 @@ func TestSealedEmptySegmentStaysActive(t *testing.T) {
 	fsys := vfs.NewMemory()
 	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
-	must(t, l.Seal())
+	require.NoError(t, l.Seal())
 	mustAppend(t, l, h.run(40, 200))
-	must(t, l.Sync())
+	require.NoError(t, l.Sync())
 	mustAppend(t, l, h.run(40, 200))
-	must(t, l.Sync())
+	require.NoError(t, l.Sync())
 	last := l.Last()
-	must(t, l.TrimThrough(last))
-	must(t, l.Close())
+	require.NoError(t, l.TrimThrough(last))
+	require.NoError(t, l.Close())
 	l, rec := mustOpen(t, fsys, smallSegments())
 	if rec.Last != last {
 		t.Errorf("last record: got %v, want %v", rec.Last, last)
 	}
-	must(t, l.Close())
+	require.NoError(t, l.Close())
 }
 
 // TestSealAgainAfterACommit: the last records of an idle log are committed after it was sealed. The
@@ -519,18 +514,18 @@ func TestSealAgainAfterACommit(t *testing.T) {
 	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
 	mustAppend(t, l, h.run(5, 100))
-	must(t, l.Seal())
+	require.NoError(t, l.Seal())
 	size := l.Bytes()
-	must(t, l.Seal())
+	require.NoError(t, l.Seal())
 	if l.Bytes() != size {
 		t.Errorf("a repeated seal without news takes %d bytes", l.Bytes()-size)
 	}
 	l.NoteCommitted(h.last)
-	must(t, l.Seal())
+	require.NoError(t, l.Seal())
 	after := fsys.Crash(rand.New(rand.NewPCG(1, 1)))
 	l, rec := mustOpen(t, after, smallSegments())
 	if l.Committed() != h.last || rec.Last != h.last {
 		t.Errorf("got committed %v, last %v, want %v", l.Committed(), rec.Last, h.last)
 	}
-	must(t, l.Close())
+	require.NoError(t, l.Close())
 }

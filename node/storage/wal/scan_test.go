@@ -6,6 +6,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -16,11 +18,11 @@ import (
 func patch(t *testing.T, fsys vfs.FS, name string, off int64, b []byte) {
 	t.Helper()
 	f, err := fsys.OpenWrite(name)
-	must(t, err)
+	require.NoError(t, err)
 	_, err = f.WriteAt(b, off)
-	must(t, err)
-	must(t, f.Sync())
-	must(t, f.Close())
+	require.NoError(t, err)
+	require.NoError(t, f.Sync())
+	require.NoError(t, f.Close())
 }
 
 // TestEndOfLog is the table of rule damage-is-not-a-torn-tail. The frames after an invalid one
@@ -93,26 +95,26 @@ func testEndOfLog(t *testing.T, noise int, packed bool) {
 		l, _ := mustOpen(t, fsys, o)
 		recs, afterSeal := recs[:4], recs[4:]
 		for i, r := range recs {
-			must(t, l.Append([]record.Record{r}))
+			require.NoError(t, l.Append([]record.Record{r}))
 			if i < tt.synced {
-				must(t, l.Sync())
+				require.NoError(t, l.Sync())
 			}
 		}
 		if tt.seal {
-			must(t, l.Seal())
+			require.NoError(t, l.Seal())
 		}
 		if tt.afterSeal {
-			must(t, l.Append(afterSeal))
+			require.NoError(t, l.Append(afterSeal))
 		}
 		for _, d := range tt.damage {
 			if d.b == nil {
-				must(t, fsys.Corrupt(first, d.off))
+				require.NoError(t, fsys.Corrupt(first, d.off))
 			} else {
 				patch(t, fsys, first, d.off, d.b)
 			}
 		}
 		before, err := vfs.ReadFile(fsys, first, 1<<20)
-		must(t, err)
+		require.NoError(t, err)
 		o.Clean = tt.clean
 		l, rec, err := Open(fsys, o)
 		if tt.left < 0 {
@@ -153,18 +155,18 @@ func TestMiddleOfTheLogIsNeverRemoved(t *testing.T) {
 	mustAppend(t, l, h.run(40, 200))
 	name := dir + "/" + l.segs[1].name
 	end := l.segs[1].end
-	must(t, l.Close())
+	require.NoError(t, l.Close())
 	for off := int64(0); off < end; off += 13 {
 		if off >= headerBytes-4 && off < segmentHeader {
 			continue // unused
 		}
-		must(t, fsys.Corrupt(name, off))
+		require.NoError(t, fsys.Corrupt(name, off))
 		if _, _, err := Open(fsys, smallSegments()); !errors.Is(err, ErrCorrupt) {
 			t.Fatalf("bit flipped at %d: got %v, want ErrCorrupt", off, err)
 		}
-		must(t, fsys.Corrupt(name, off))
+		require.NoError(t, fsys.Corrupt(name, off))
 	}
-	must(t, fsys.Remove(name))
+	require.NoError(t, fsys.Remove(name))
 	if _, _, err := Open(fsys, smallSegments()); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("segment missing: got %v, want ErrCorrupt", err)
 	}
@@ -176,7 +178,7 @@ func TestDamageWhileTheLogIsOpen(t *testing.T) {
 	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
 	mustAppend(t, l, h.run(4, 100))
-	must(t, fsys.Corrupt(dir+"/"+segmentName(0), segmentHeader+frameHeader+50))
+	require.NoError(t, fsys.Corrupt(dir+"/"+segmentName(0), segmentHeader+frameHeader+50))
 	if _, err := l.Read(0, 1000, nil); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("Read: got %v, want ErrCorrupt", err)
 	}
@@ -209,36 +211,27 @@ func FuzzOpen(f *testing.F) {
 	var h history
 	mem := vfs.NewMemory()
 	l, _, err := Open(mem, smallSegments())
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	for _, r := range h.run(5, 100) {
-		if err := errors.Join(l.Append([]record.Record{r}), l.Sync()); err != nil {
-			f.Fatal(err)
-		}
+		require.NoError(f, errors.Join(l.Append([]record.Record{r}), l.Sync()))
 	}
 	seed, err := vfs.ReadFile(mem, dir+"/"+segmentName(0), 1<<20)
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	f.Add(seed[segmentHeader:l.active().end])
-	if err := errors.Join(l.Append(h.noisy(9, 80, 20)), l.Append(h.noisy(9, 80, 80)), l.Seal()); err != nil {
-		f.Fatal(err)
-	}
-	if seed, err = vfs.ReadFile(mem, dir+"/"+segmentName(0), 1<<20); err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, errors.Join(l.Append(h.noisy(9, 80, 20)), l.Append(h.noisy(9, 80, 80)), l.Seal()))
+	seed, err = vfs.ReadFile(mem, dir+"/"+segmentName(0), 1<<20)
+	require.NoError(f, err)
 	f.Add(seed[segmentHeader:l.active().end])
 	f.Add(seed[segmentHeader : l.active().end-30])
 	f.Add([]byte{})
 	head := header{generation: l.active().generation}.encode()
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fsys := vfs.NewMemory()
-		must(t, fsys.MkdirAll(dir))
+		require.NoError(t, fsys.MkdirAll(dir))
 		c, err := fsys.Create(dir + "/" + segmentName(0))
-		must(t, err)
+		require.NoError(t, err)
 		_, err = c.WriteAt(append(head, b...), 0)
-		must(t, err)
+		require.NoError(t, err)
 		var l *Log
 		var rec Recovered
 		allocated := allocation.Bytes(func() { l, rec, err = Open(fsys, smallSegments()) })

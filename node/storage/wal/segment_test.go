@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
@@ -35,10 +37,10 @@ func TestNoFileOperationHoldsTheLock(t *testing.T) {
 	if opened < 2 {
 		t.Fatalf("the readers opened %d files, want those of the full segments", opened)
 	}
-	must(t, l.TruncateAfter(recs[60].Zxid))
-	must(t, l.TrimThrough(recs[30].Zxid))
-	must(t, l.Rebase(h.last, h.chain))
-	must(t, l.Close())
+	require.NoError(t, l.TruncateAfter(recs[60].Zxid))
+	require.NoError(t, l.TrimThrough(recs[30].Zxid))
+	require.NoError(t, l.Rebase(h.last, h.chain))
+	require.NoError(t, l.Close())
 }
 
 // The writer goes on while a reader waits in open. What the reader then finds under the name is no damage.
@@ -55,11 +57,11 @@ func TestSegmentIsRemovedWhileItIsOpened(t *testing.T) {
 	recs := h.noisy(100, 200, 200)
 	mustAppend(t, l, recs)
 
-	inOpen = func() { must(t, l.TrimThrough(recs[30].Zxid)) }
+	inOpen = func() { require.NoError(t, l.TrimThrough(recs[30].Zxid)) }
 	if _, err := l.Read(0, 1000, nil); !errors.Is(err, ErrTrimmed) {
 		t.Errorf("a read of a segment that was trimmed returned %v", err)
 	}
-	inOpen = func() { must(t, l.TruncateAfter(recs[35].Zxid)) }
+	inOpen = func() { require.NoError(t, l.TruncateAfter(recs[35].Zxid)) }
 	got, err := l.Read(recs[34].Zxid, 1, nil)
 	if err == nil && string(got) != string(recs[35].Raw) {
 		t.Error("a read of a segment that was replaced returned other records")
@@ -67,6 +69,6 @@ func TestSegmentIsRemovedWhileItIsOpened(t *testing.T) {
 	if err != nil && !errors.Is(err, ErrTrimmed) {
 		t.Errorf("a read of a segment that was replaced returned %v", err)
 	}
-	must(t, l.Damage().Err)
-	must(t, l.Close())
+	require.NoError(t, l.Damage().Err)
+	require.NoError(t, l.Close())
 }

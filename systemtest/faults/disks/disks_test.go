@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -22,18 +23,12 @@ func TestPowerCut(t *testing.T) {
 	image := NewImage(t, 32)
 	name := filepath.Join(image.Dir, "file")
 	f, err := os.Create(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.WriteString("synced "); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Sync(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.WriteString("not synced"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	_, err = f.WriteString("synced ")
+	require.NoError(t, err)
+	require.NoError(t, f.Sync())
+	_, err = f.WriteString("not synced")
+	require.NoError(t, err)
 	image.CutPower()
 	if err := f.Sync(); !errors.Is(err, unix.EIO) {
 		t.Errorf("a sync without power: %v", err)
@@ -77,12 +72,9 @@ func TestThin(t *testing.T) {
 		}},
 		{"synced by a server", func(name string) error {
 			f, err := vfs.OS{}.Create(name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if _, err := f.WriteAt(make([]byte, 4<<20), 0); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
+			_, err = f.WriteAt(make([]byte, 4<<20), 0)
+			require.NoError(t, err)
 			return errors.Join(f.Sync(), f.Close())
 		}},
 	}
@@ -106,15 +98,12 @@ func TestSyncs(t *testing.T) {
 	cmd := exec.Command("/usr/bin/python3", "-c", script, filepath.Join(dir, "file"))
 	in, _ := cmd.StdinPipe()
 	out, _ := cmd.StdoutPipe()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Start())
 	defer func() { in.Close(); cmd.Wait() }()
 	lines := bufio.NewReader(out)
 	sync := func() string {
-		if _, err := in.Write([]byte("\n")); err != nil {
-			t.Fatal(err)
-		}
+		_, err := in.Write([]byte("\n"))
+		require.NoError(t, err)
 		line, _ := lines.ReadString('\n')
 		return line
 	}

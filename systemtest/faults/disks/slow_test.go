@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 )
 
@@ -22,16 +23,12 @@ func TestSlowDelaysSyncs(t *testing.T) {
 	if errors.Is(err, unix.EBUSY) {
 		t.Skip("skipped: the container engine has the only seccomp listener")
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer slowDisk.Close()
 	const delay = 300 * time.Millisecond
 	slowDisk.Set(delay)
 	cmd, begin := exec.Command("timeout", "-s", "KILL", "60", "sync", t.TempDir()), time.Now()
-	if err := slowDisk.Start(cmd.Start); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, slowDisk.Start(cmd.Start))
 	if err := cmd.Wait(); err != nil || time.Since(begin) < delay {
 		t.Errorf("a sync took %v: %v", time.Since(begin), err)
 	}

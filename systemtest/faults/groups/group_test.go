@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 // TestLimits checks that the kernel kills a process that exceeds its memory limit, and that a processor limit works.
@@ -14,9 +16,7 @@ func TestLimits(t *testing.T) {
 	Need(t)
 	cmd := exec.Command("/usr/bin/python3", "-c",
 		"import time\nl=[]\nwhile True: l.append(bytearray(1<<20)); time.sleep(0.005)")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Start())
 	stop := Squeeze(t, cmd.Process.Pid, 32<<20)
 	err := cmd.Wait()
 	stop()
@@ -25,9 +25,7 @@ func TestLimits(t *testing.T) {
 	}
 
 	cmd = exec.Command("/usr/bin/python3", "-c", "while True: pass")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Start())
 	stop = SlowDown(t, cmd.Process.Pid, 10)
 	<-time.After(time.Second)
 	_ = cmd.Process.Kill()

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -37,14 +39,10 @@ func finish(t *testing.T, cluster *processes.Cluster, l *Load) {
 		}
 	}
 	begin := time.Now()
-	if err := recorded.Check(cluster.Addresses()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, recorded.Check(cluster.Addresses()))
 	t.Logf("%d entries in %d parts checked in %v", len(recorded.all()), len(recorded.parts), time.Since(begin))
 	cluster.SameHistories()
-	if err := recorded.CheckAgainst(cluster.History(cluster.Servers[0], "--output=json")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, recorded.CheckAgainst(cluster.History(cluster.Servers[0], "--output=json")))
 }
 
 func TestHealthy(t *testing.T) {
@@ -106,7 +104,5 @@ func TestAllServersAway(t *testing.T) {
 	awaitAnswers(t, back, before+perSecondMin)
 	h := back.Stop()
 	t.Logf("%+v", h.Traffic())
-	if err := h.Check(cluster.Addresses()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, h.Check(cluster.Addresses()))
 }

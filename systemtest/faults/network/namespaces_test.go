@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -68,9 +70,7 @@ func serve(t *testing.T, s *Namespaces, id, port int) {
 	t.Helper()
 	args := append(s.Enter(id), "/usr/bin/python3", "-c", greeter, strconv.Itoa(port))
 	c := exec.Command(args[0], args[1:]...)
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Start())
 	t.Cleanup(func() {
 		_ = c.Process.Kill()
 		_ = c.Wait()

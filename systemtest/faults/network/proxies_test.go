@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
 )
 
@@ -20,37 +22,28 @@ func TestProxyCuts(t *testing.T) {
 	proxies := NewProxies(t, 2)
 	// Server 1 listens behind its proxies. Its settings contain the address.
 	listener, err := net.Listen("tcp", strings.Split(proxies.Specs()[0].Settings, `"`)[1])
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer listener.Close()
 	near, err := net.Dial("tcp", proxies.listeners[0].Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer near.Close()
-	if _, err := near.Write(introduction); err != nil {
-		t.Fatal(err)
-	}
+	_, err = near.Write(introduction)
+	require.NoError(t, err)
 	far, err := listener.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer far.Close()
 	expect(t, far, string(introduction))
 	proxies.Set(Cut{2, 1, ServerPort})
 	for _, c := range []net.Conn{near, far} {
-		if _, err := c.Write([]byte("ab")); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.Write([]byte("ab"))
+		require.NoError(t, err)
 	}
 	expect(t, near, "ab")
 	expectNothing(t, far)
 	proxies.Set(Cut{2, 1, LeaderPort}, Cut{1, 2, BothPorts})
 	expect(t, far, "ab")
-	if _, err := far.Write([]byte("cd")); err != nil {
-		t.Fatal(err)
-	}
+	_, err = far.Write([]byte("cd"))
+	require.NoError(t, err)
 	expectNothing(t, near)
 	proxies.Set()
 	expect(t, near, "cd")

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -29,9 +31,7 @@ const oldestCompared = "0.3.0"
 func All(t testing.TB) (versions []string) {
 	t.Helper()
 	text, err := os.ReadFile("../../CHANGELOG.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, row := range released.FindAllStringSubmatch(string(text), -1) {
 		versions = append(versions, row[1])
 	}
@@ -79,9 +79,7 @@ func Package(t testing.TB, version string) string {
 func Files(t testing.TB, version string, paths *regexp.Regexp) map[string]string {
 	t.Helper()
 	f, err := os.Open(build(t, version, "source"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close() //nolint:errcheck // only read
 	files := map[string]string{}
 	for archive := tar.NewReader(f); ; {
@@ -89,16 +87,12 @@ func Files(t testing.TB, version string, paths *regexp.Regexp) map[string]string
 		if errors.Is(err, io.EOF) {
 			return files
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if !paths.MatchString(entry.Name) {
 			continue
 		}
 		content, err := io.ReadAll(archive)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		files[entry.Name] = string(content)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -34,9 +36,7 @@ func Start(t *testing.T, server, path string) *Watcher {
 	w.Client = processes.Connect(t, client.Options{Servers: []string{"anywhere:1"}, Dialer: w.dial, SessionTimeout: timeout,
 		OnState: func(client.StateChange) {}})
 	watch, err := w.AddWatchWith(t.Context(), path, client.Recursive, client.WatchOptions{Replay: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	w.events = watch.Events()
 	return w
 }

@@ -38,10 +38,16 @@ search: DURATION ?= 2h
 search: PARALLEL ?= 0
 search: SEED ?= $(shell date +%s)
 
-.PHONY: help build install files packages release manifests try test test-all check layout lint exports vulncheck coverage site fuzz bench bench-compare search mutants faults cycles failover workloads procedures migrations applications states upstream run stop clients clean
+.PHONY: help build install files packages release manifests try test test-all check layout lint exports vulncheck coverage site fuzz cost bench bench-compare search mutants faults cycles failover workloads procedures migrations applications states upstream run stop clients clean
+
+DAILY := build try stop check test test-all
+DESCRIBE := awk -F ':.*\#\# ' '/^[a-z][a-z -]*:.*\#\# / {printf "  %-14s %s\n", $$1, $$2}'
 
 help: ## show this list
-	@awk -F ':.*## ' '/^[a-z][a-z -]*:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@echo "Every day:"
+	@for target in $(DAILY); do grep "^$$target:" Makefile; done | $(DESCRIBE)
+	@echo "Others:"
+	@grep -v $(DAILY:%=-e ^%:) Makefile | $(DESCRIBE)
 
 build: ## build the static binary, bin/zabkeeper
 	$(GO_BUILD) -o bin/zabkeeper .
@@ -142,6 +148,9 @@ fuzz: ## run every fuzz target for FUZZTIME (10s)
 	  for target in $$(go test -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
 	    echo "== $$pkg $$target"; go test -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) $$pkg; \
 	  done; done
+
+cost: ## count the instructions of a request, and compare them with the last release or with COMMIT (needs valgrind)
+	@./node/internal/cost/compare.sh $(COMMIT)
 
 bench: ## run the Go benchmarks of the hot paths, with allocations
 	go test -run '^$$' -bench . -benchmem ./zab/... ./tree/... ./wire/... ./node/storage/wal/... ./node/peer/...

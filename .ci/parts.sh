@@ -4,7 +4,7 @@
 waiting_parts=(migration installing compatibility race clients upgrades system faults clusters site)
 
 # These parts only compute, so they run at the lowest priority.
-computing_parts=(lint exports simulator platforms)
+computing_parts=(lint exports simulator cost platforms)
 
 # system_packages are those that have a part. Part 'system' runs all others, so a new package cannot be forgotten.
 system_packages='migration|installing|compatibility|clients|upgrades|faults|members|operating|recipes|released'
@@ -35,6 +35,8 @@ part_test() {
 part_lint() { GOGC=400 GOMEMLIMIT=3GiB make --no-print-directory lint; }
 
 part_exports() { make --no-print-directory exports; }
+
+part_cost() { make --no-print-directory cost; }
 
 part_race() {
   # The detector makes code ten times slower, and finds nothing in a single goroutine. The simulator runs each seed in one, and the

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+const (
+	znodes = 1000
+	// variants is the number of different rounds.
+	variants = 10
+)
+
+// load is a kind of requests, and how many of them are under way.
+type load struct {
+	kind                  string // "set", "create", "get" or "mix"
+	connections, inFlight int
+
+	clients []*client
+	batches [][]byte // the requests of one client in one round
+}
+
+// parents returns the znodes below which the load works. The mix has several applications.
+func (l *load) parents() []string {
+	if l.kind == "mix" {
+		return []string{"/kafka-cluster-one", "/solr-cloud-search", "/hbase-production", "/service-registry"}
+	}
+	return []string{"/bench-1234567890"}
+}
+
+func (l *load) path(n int) string {
+	parents := l.parents()
+	return fmt.Sprintf("%s/node-%08d", parents[n%len(parents)], n%znodes)
+}
+
+// prepare connects the clients, creates the znodes, and encodes the requests.
+func (l *load) prepare() {
+	for i := range l.connections {
+		l.clients = append(l.clients, connect(servers[i%len(servers)]))
+	}
+	finish(l.clients, time.Millisecond)
+
+	var creates []byte
+	for _, parent := range l.parents() {
+		creates = appendRequest(creates, wire.OpCreate, parent, 0)
+	}
+	for n := range znodes {
+		creates = appendRequest(creates, wire.OpCreate, l.path(n), 0)
+	}
+	l.clients[0].ask(creates, znodes+len(l.parents()))
+	finish(l.clients, time.Millisecond)
+
+	random := rand.New(rand.NewPCG(2, 2))
+	l.batches = make([][]byte, variants*l.connections)
+	for i := range l.batches {
+		for range l.inFlight {
+			l.batches[i] = l.appendRandom(l.batches[i], i%l.connections, random)
+		}
+	}
+}
+
+// appendRandom appends a request of a client. The mix has 40 % plain reads, 40 % reads with a watch, and 20 % writes.
+func (l *load) appendRandom(dst []byte, client int, random *rand.Rand) []byte {
+	const watch = 1
+	path := l.path(random.IntN(znodes))
+	dice := random.IntN(10)
+	switch {
+	case l.kind == "create":
+		return appendRequest(dst, wire.OpCreate, l.path(client)+"/n-", int32(wire.FlagPersistentSequential))
+	case l.kind == "get", l.kind == "mix" && dice < 4:
+		return appendRequest(dst, wire.OpGetData, path, 0)
+	case l.kind == "mix" && dice < 8:
+		return appendRequest(dst, wire.OpGetData, path, watch)
+	}
+	return appendRequest(dst, wire.OpSetData, path, 0)
+}
+
+// run lets each client send a batch and wait for its replies, this many times.
+func (l *load) run(rounds int) {
+	for n := range rounds {
+		for i, c := range l.clients {
+			c.ask(l.batches[n%variants*l.connections+i], l.inFlight)
+		}
+		finish(l.clients, time.Duration(l.connections*l.inFlight)*10*time.Microsecond)
+	}
+}
+
+// warmUp runs until the buffers and the histories are full.
+func (l *load) warmUp() { l.run(max(2, 6000/(l.connections*l.inFlight)/max(1, 10/l.inFlight))) }
+
+// value is the data of each znode.
+var value = func() (b []byte) {
+	for random := rand.New(rand.NewPCG(1, 1)); len(b) < 100; {
+		b = append(b, byte('a'+random.IntN(26)))
+	}
+	return b
+}()
+
+// appendRequest appends a frame. flags are those of a create, or 1 for a read with a watch.
+func appendRequest(dst []byte, op wire.OpCode, path string, flags int32) []byte {
+	b := wire.AppendString(wire.AppendInt(wire.AppendInt(wire.BeginFrame(dst), 1), int32(op)), path)
+	switch op {
+	case wire.OpCreate:
+		b = wire.AppendInt(wire.AppendInt(wire.AppendBuffer(b, value), 1), 31)
+		b = wire.AppendInt(wire.AppendString(wire.AppendString(b, "world"), "anyone"), flags)
+	case wire.OpSetData:
+		b = wire.AppendInt(wire.AppendBuffer(b, value), -1)
+	default:
+		b = append(b, byte(flags))
+	}
+	return wire.EndFrame(b, len(dst))
+}

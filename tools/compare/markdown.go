@@ -28,7 +28,7 @@ func writeSection(b *strings.Builder, s *section, results *report) {
 	table := [][]string{slices.Concat([]string{""}, peerNames, []string{"to ZooKeeper", "to floor", "runs"})}
 	for _, r := range s.rows {
 		if sum, ok := results.row(r.id); ok {
-			table = append(table, cells(&r, sum))
+			table = append(table, cells(&r, sum, usualRuns(results)))
 		}
 	}
 	if len(table) == 1 {
@@ -52,7 +52,23 @@ func writeSection(b *strings.Builder, s *section, results *report) {
 	b.WriteString(strings.Join(lines, "|\n") + "|\n")
 }
 
-func cells(r *tableRow, s *summary) []string {
+// runsOf says how many runs a row has, and of which version.
+func runsOf(s *summary) string { return fmt.Sprintf("%d of %s", s.Runs, s.Version) }
+
+// usualRuns returns the runs that most rows have. The page states them once, and the tables name only the exceptions.
+func usualRuns(results *report) (usual string) {
+	counts := map[string]int{}
+	for i := range results.Rows {
+		runs := runsOf(&results.Rows[i])
+		counts[runs]++
+		if counts[runs] > counts[usual] {
+			usual = runs
+		}
+	}
+	return usual
+}
+
+func cells(r *tableRow, s *summary, usualRuns string) []string {
 	cell := func(key string, v float64, form *tableRow) string {
 		ends, ok := s.Ranges[key]
 		switch {
@@ -69,7 +85,11 @@ func cells(r *tableRow, s *summary) []string {
 	for _, peer := range peerNames {
 		list = append(list, cell(peer, s.Medians[peer], r))
 	}
-	return append(list, cell(toZooKeeper, s.Ratio, ratio), cell(toFloor, s.Floor, ratio), fmt.Sprintf("%d of %s", s.Runs, s.Version))
+	runs := runsOf(s)
+	if runs == usualRuns {
+		runs = ""
+	}
+	return append(list, cell(toZooKeeper, s.Ratio, ratio), cell(toFloor, s.Floor, ratio), runs)
 }
 
 // number formats a figure of the row. A ratio has two significant digits, or more from 100 on: 20, 5.0, 0.083.
@@ -112,7 +132,7 @@ func writeConditions(b *strings.Builder, results *report) {
 		b.WriteString("`floor` is a program that only orders writes, syncs them on three members, and answers: what no " +
 			"replicated server can avoid.\n")
 	}
-	b.WriteString(methodText)
+	fmt.Fprintf(b, methodText, usualRuns(results))
 	for _, commit := range commits(results) {
 		writeCommit(b, commit, results.Runs)
 	}
@@ -123,8 +143,8 @@ Three servers of each kind and the load generator share the machine. zabkeeper a
 on connections. Values have 100 bytes unless a row says otherwise. Memory is that of the server that uses the most.
 
 A cell has the median of the runs, and below it the lowest and the highest. A ratio is zabkeeper's figure divided by the other one, run by
-run: more is better for rates, and less for time and memory. The last column says how many runs a row has, and of which version. These
-builds were measured:
+run: more is better for rates, and less for time and memory. Unless a row says otherwise, its runs are %s. These builds were
+measured:
 
 `
 
@@ -191,12 +211,18 @@ func betterPeer(r *tableRow, s *summary) string {
 		if peer == zooKeeper && math.Abs(s.Ratio-1) <= margin { // the ratio by rounds shows no difference
 			continue
 		}
+		if overlap(s.Ranges[zabkeeper], s.Ranges[peer]) {
+			continue
+		}
 		if o, measured := s.Medians[peer]; ok && measured && peer != floor && r.better(o, v) && math.Abs(v-o) > margin*o {
 			return peer
 		}
 	}
 	return ""
 }
+
+// overlap reports whether two ranges of runs have a figure in common, so that neither server is reliably ahead.
+func overlap(a, b [2]float64) bool { return a[0] <= b[1] && b[0] <= a[1] }
 
 // failureChars limits the length of an error on the page. latest.json has the complete text.
 const failureChars = 300

@@ -144,8 +144,8 @@ func takeFive(ctx context.Context, l *lab, three *ensemble, add func(values)) er
 			if err != nil {
 				return nil, err
 			}
-			return values{"three-set": withThree.PerSecond, "three-cpu": withThree.Use.CPUPerOperation,
-				"five-set": withFive.PerSecond, "five-cpu": withFive.Use.CPUPerOperation}, nil
+			return values{"five-set": withFive.PerSecond / withThree.PerSecond,
+				"five-cpu": withFive.Use.CPUPerOperation / withThree.Use.CPUPerOperation}, nil
 		})
 	})
 }

@@ -89,7 +89,7 @@ func (l *lab) withSessions(ctx context.Context, servers *ensemble, n int) (value
 	if err := errors.Join(withErr, err); err != nil {
 		return nil, err
 	}
-	return values{"sessions-rate": opened.PerSecond, "sessions-with": with, "sessions-share": with / without.PerSecond}, nil
+	return values{"sessions-rate": opened.PerSecond, "sessions-share": with / without.PerSecond}, nil
 }
 
 // openSessions returns how many connections the servers have.

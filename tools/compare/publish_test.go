@@ -43,11 +43,12 @@ func TestMarkdown(t *testing.T) {
 	text := markdown(sample(), map[string]string{"set-p99": "Batches wait for the sync."})
 	for _, want := range []string{
 		"|  | zabkeeper | ZooKeeper | to ZooKeeper | runs |\n|---|---|---|---|---|\n",
-		"| set 50x10 | 200,000/s<br>(100,000–300,000) | 20,000/s<br>(10,000–30,000) | 10x | 3 of 1.2.3 |\n",
-		"| set 50x10, p99 | 10.0 ms | 8.0 ms | 1.2x | 3 of 1.2.3 |\n",
+		"| set 50x10 | 200,000/s<br>(100,000–300,000) | 20,000/s<br>(10,000–30,000) | 10x |  |\n",
+		"| set 50x10, p99 | 10.0 ms | 8.0 ms | 1.2x |\n",
 		"| get 50x10 | 1,000,000/s | failed |  | 1 of 1.2.3 |\n",
 		"- **set 50x10, p99**: zabkeeper is behind ZooKeeper. Batches wait for the sync.\n",
 		"- ZooKeeper, get, round 1: `it | 'broke' quite`\n",
+		"its runs are 3 of 1.2.3.",
 		"on 2 cores of a <CPU>", "on version 17", "- 1.2.3 at commit `abc`: 2026-01-02, loads of up to 5 s. Other processes used at most 0 %",
 	} {
 		if !strings.Contains(text, want) {
@@ -57,6 +58,15 @@ func TestMarkdown(t *testing.T) {
 	if text := markdown(sample(), nil); !strings.Contains(text, "is behind ZooKeeper. The reason is not known yet.") {
 		t.Errorf("a row without a note is missing:\n%s", text)
 	}
+}
+
+func TestOverlappingRunsAreNotBehind(t *testing.T) {
+	row := &tableRow{lowerIsBetter: true}
+	s := &summary{Ratio: 1.07, Medians: map[string]float64{zabkeeper: 4.4, zooKeeper: 4.1},
+		Ranges: map[string][2]float64{zabkeeper: {4.0, 4.5}, zooKeeper: {3.9, 4.2}}}
+	require.Empty(t, betterPeer(row, s))
+	s.Ranges[zabkeeper] = [2]float64{4.3, 4.5}
+	require.Equal(t, zooKeeper, betterPeer(row, s))
 }
 
 func TestFiguresAndRatiosAsText(t *testing.T) {

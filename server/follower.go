@@ -19,19 +19,23 @@ import (
 // Follower is a server in this process that follows a cluster without a vote. It serves no clients.
 type Follower struct {
 	*node.Node
-	lease *lease
+	lease   *lease
+	cluster remote.Cluster
 }
 
 // Follow starts a follower, and waits until it has everything that was acknowledged before the call.
 func (f Flags) Follow(ctx context.Context, from remote.Cluster, data string, stderr io.Writer) (*Follower, error) {
 	f.Join, f.Data, f.helper = strings.Join(from.Addresses(), ","), data, true
-	f.Find = func(string) (remote.Cluster, error) { return from, nil }
+	if f.ownKeys != nil {
+		from = encryptedCluster{from, f.ownKeys}
+	}
 	if f.TLS != "" {
 		c := config.Defaults()
 		f.useTLS(c, nil)
-		_ = f.askWithOwnCertificate(ctx, c, from.Addresses()) // findCluster reports a failure
+		from, _ = f.withOwnCertificate(ctx, c, from) // findCluster reports a failure
 	}
-	for began := time.Now(); !hasLeader(ctx, from.Addresses()); time.Sleep(invitePause) {
+	f.Find = func(string) (remote.Cluster, error) { return from, nil }
+	for began := time.Now(); !hasLeader(ctx, from); time.Sleep(invitePause) {
 		if time.Since(began) > electionTimeout || ctx.Err() != nil { // longer than an election takes
 			return nil, errors.New("the cluster has no leader; see 'zabkeeper status'")
 		}
@@ -53,7 +57,7 @@ func (f Flags) Follow(ctx context.Context, from remote.Cluster, data string, std
 		lease.end()
 		return nil, err
 	}
-	follower := &Follower{n, lease}
+	follower := &Follower{n, lease, from}
 	members := func() []string { return follower.Addresses(from.Addresses()) }
 	lease.members.Store(&members)
 	if err = awaitLeader(ctx, n.Admitted, func() error { return checkSameEncryption(ctx, o) }, n.DialInternal); err == nil {
@@ -129,10 +133,10 @@ func (f *Follower) AwaitEverything(ctx context.Context) error {
 }
 
 // hasLeader reports whether one of the servers leads or knows who does. Those that do not answer may know.
-func hasLeader(ctx context.Context, servers []string) bool {
+func hasLeader(ctx context.Context, cluster remote.Cluster) bool {
 	answers := 0
-	for _, s := range servers {
-		self, err := remote.AskSelf(ctx, s)
+	for _, s := range cluster.Addresses() {
+		self, err := askerOf(cluster).Self(ctx, s)
 		if err == nil && (self.Leader != 0 || self.Serving) {
 			return true
 		}

@@ -43,7 +43,7 @@ func (f *Follower) KeepConfirming(ctx context.Context, confirmed func(backup.Pro
 // Stranded reports whether one of these servers serves clients, while the follower has no leader.
 func (f *Follower) Stranded(ctx context.Context, servers []string) bool {
 	return !f.Admitted() && slices.ContainsFunc(servers, func(s string) bool {
-		self, err := remote.AskSelf(ctx, s)
+		self, err := askerOf(f.cluster).Self(ctx, s)
 		return err == nil && self.Serving
 	})
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/names"
@@ -49,7 +48,7 @@ func hostOnThisMachine(self *remote.Self) string {
 }
 
 // UseKeysOf makes a Follower use the same encryption as the server whose settings are in zooCfg or toml, one of which is
-// empty. If the servers accept only TLS, and connections are not encrypted yet, all client connections of this process also
+// empty. If the servers accept only TLS, and connections are not encrypted yet, the Follower's client connections also
 // use that server's keys.
 func (f *Flags) UseKeysOf(zooCfg, toml string, servers []string, encrypted bool) (err error) {
 	var c *config.Config
@@ -71,6 +70,6 @@ func (f *Flags) UseKeysOf(zooCfg, toml string, servers []string, encrypted bool)
 	if err != nil {
 		return fmt.Errorf("TLS for clients: %w", err)
 	}
-	client.DefaultDialer = certs.Dial
+	f.ownKeys = certs.Dial
 	return nil
 }

@@ -162,8 +162,8 @@ func (f Flags) findCluster(ctx context.Context, c *config.Config) (remote.Cluste
 	if err != nil {
 		return cluster, nil, err
 	}
-	handshakeErr := f.askWithOwnCertificate(ctx, c, cluster.Addresses())
-	contact, err := findFollowable(ctx, cluster.Addresses())
+	cluster, handshakeErr := f.withOwnCertificate(ctx, c, cluster)
+	contact, err := findFollowable(ctx, cluster)
 	if err != nil {
 		if remote.Mute(err) && handshakeErr != nil { // the port waits for TLS
 			err = handshakeErr
@@ -193,10 +193,10 @@ func (p *Plan) withCurrentMembers(ctx context.Context) *Plan {
 	}
 	ctx, cancel := context.WithTimeout(ctx, memberRefreshTimeout)
 	defer cancel()
-	_ = p.askWithOwnCertificate(ctx, p.Config, cluster.Addresses()) // the server also starts without an answer
+	cluster, _ = p.withOwnCertificate(ctx, p.Config, cluster) // the server also starts without an answer
 	own := *p.own()
 	for _, address := range cluster.Addresses() {
-		contact, err := remote.AskSelf(ctx, address)
+		contact, err := askerOf(cluster).Self(ctx, address)
 		if err != nil || contact.Number == own.ID || len(contact.Ensemble()) == 0 {
 			continue
 		}
@@ -216,11 +216,11 @@ func (p *Plan) withCurrentMembers(ctx context.Context) *Plan {
 const clusterStartTimeout = 3 * time.Second
 
 // findFollowable returns the status of the first server that this machine can follow.
-func findFollowable(ctx context.Context, addresses []string) (*remote.Self, error) {
+func findFollowable(ctx context.Context, cluster remote.Cluster) (*remote.Self, error) {
 	for began := time.Now(); ; time.Sleep(invitePause) {
 		var problems []error
-		for _, address := range addresses {
-			contact, err := remote.AskSelf(ctx, address)
+		for _, address := range cluster.Addresses() {
+			contact, err := askerOf(cluster).Self(ctx, address)
 			if err == nil {
 				err = checkFollowable(ctx, contact)
 			}
@@ -283,7 +283,7 @@ func (f Flags) chooseRow(ctx context.Context, cluster remote.Cluster, contact *r
 	}
 	for _, member := range contact.Ensemble() {
 		if member.Number == own.ID { // it needs no token, because the members look for it at that member's address
-			return own, "", checkNotRunning(ctx, &member, contact)
+			return own, "", checkNotRunning(ctx, cluster, &member, contact)
 		}
 	}
 	token, reserved, err := f.firstToken(ctx, cluster)
@@ -292,7 +292,7 @@ func (f Flags) chooseRow(ctx context.Context, cluster remote.Cluster, contact *r
 	}
 	own.ID = cmp.Or(own.ID, reserved)
 	if own.ID == 0 { // without an invitation, none is reserved
-		own.ID = freeNumber(ctx, contact)
+		own.ID = freeNumber(ctx, cluster, contact)
 	}
 	return own, token, nil
 }
@@ -331,8 +331,8 @@ func checkAddressIsFree(own *config.Row, contact *remote.Self) error {
 }
 
 // checkNotRunning returns an error if the member that a server wants to replace is still running.
-func checkNotRunning(ctx context.Context, member *wire.EnsembleServer, contact *remote.Self) error {
-	leader := leaderOf(ctx, contact)
+func checkNotRunning(ctx context.Context, cluster remote.Cluster, member *wire.EnsembleServer, contact *remote.Self) error {
+	leader := leaderOf(ctx, cluster, contact)
 	follows := slices.ContainsFunc(leader.Followers, func(f wire.FollowerStatus) bool {
 		return f.Number == member.Number && f.UpToDate
 	})
@@ -344,12 +344,12 @@ func checkNotRunning(ctx context.Context, member *wire.EnsembleServer, contact *
 }
 
 // leaderOf returns the answer of a server's leader, or else that of the server itself.
-func leaderOf(ctx context.Context, contact *remote.Self) *remote.Self {
+func leaderOf(ctx context.Context, cluster remote.Cluster, contact *remote.Self) *remote.Self {
 	for _, s := range contact.Ensemble() {
 		if s.Number != contact.Leader || s.Number == contact.Number {
 			continue
 		}
-		if leader, err := remote.AskSelf(ctx, s.ClientAddress()); err == nil {
+		if leader, err := askerOf(cluster).Self(ctx, s.ClientAddress()); err == nil {
 			return leader
 		}
 	}
@@ -357,12 +357,12 @@ func leaderOf(ctx context.Context, contact *remote.Self) *remote.Self {
 }
 
 // freeNumber returns a number above those of all members and joined servers.
-func freeNumber(ctx context.Context, contact *remote.Self) uint32 {
+func freeNumber(ctx context.Context, cluster remote.Cluster, contact *remote.Self) uint32 {
 	highest := contact.Number
 	for _, s := range contact.Ensemble() {
 		highest = max(highest, s.Number)
 	}
-	for _, f := range leaderOf(ctx, contact).Followers {
+	for _, f := range leaderOf(ctx, cluster, contact).Followers {
 		if f.Number < replica.HelperNumbers {
 			highest = max(highest, f.Number)
 		}

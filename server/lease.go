@@ -23,6 +23,7 @@ import (
 type lease struct {
 	token    string // empty if the cluster does not allow leases to this user
 	denied   error  // why there is no token
+	connect  client.Dialer
 	cancel   context.CancelFunc
 	renewing sync.WaitGroup
 
@@ -38,7 +39,7 @@ const leasePause = time.Second
 // in another way: earlier versions do not know leases.
 func (f Flags) startLease(ctx context.Context, cluster remote.Cluster) (*lease, error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	l := &lease{cancel: cancel}
+	l := &lease{cancel: cancel, connect: askerOf(cluster).Dial}
 	given, err := f.givenToken()
 	if err != nil || given != "" {
 		l.token = given
@@ -97,14 +98,14 @@ const leaseDialTimeout = 2 * time.Second
 func (l *lease) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	members := l.members.Load()
 	if members == nil {
-		return client.DefaultDialer(ctx, network, address)
+		return l.connect(ctx, network, address)
 	}
 	others := slices.DeleteFunc((*members)(), func(a string) bool { return a == address })
 	all := append(others, address) //nolint:gocritic // others is not used again
 	attempt := l.dials.Add(1) - 1
 	ctx, cancel := context.WithTimeout(ctx, leaseDialTimeout)
 	defer cancel()
-	return client.DefaultDialer(ctx, network, all[attempt%uint32(len(all))])
+	return l.connect(ctx, network, all[attempt%uint32(len(all))])
 }
 
 // Addresses returns the given addresses for clients, and those of all members that the follower knows.

@@ -23,23 +23,54 @@ func ownDialer(c *config.Config) client.Dialer {
 	return certs.Dial
 }
 
-// askWithOwnCertificate lets a server that joins use its certificate at the cluster's client ports, if they demand TLS or a login.
-// That applies to all client connections of this process, unless the user has named other certificates. The error is that of the
-// last handshake, if no server has answered.
-func (f Flags) askWithOwnCertificate(ctx context.Context, c *config.Config, addresses []string) (err error) {
+// withOwnCertificate lets a server that joins use its certificate at the cluster's client ports, if they demand TLS or a login, unless
+// the user has named other certificates. The error is that of the last handshake, if no server has answered; the cluster is valid then, too.
+func (f Flags) withOwnCertificate(ctx context.Context, c *config.Config, cluster remote.Cluster) (_ remote.Cluster, err error) {
 	dial := ownDialer(c)
 	if dial == nil || f.Encrypted != nil && f.Encrypted() {
-		return nil
+		return cluster, nil
 	}
-	for _, address := range addresses {
+	encrypted := encryptedCluster{cluster, dial}
+	for _, address := range cluster.Addresses() {
 		var self *remote.Self
-		if self, err = (remote.Asker{Dial: dial, Timeout: remote.AskTime}).Self(ctx, address); err != nil {
+		if self, err = encrypted.Asker().Self(ctx, address); err != nil {
 			continue
 		}
 		if self.Clients.TLS || len(self.Clients.Logins) > 0 {
-			client.DefaultDialer = dial
+			return encrypted, nil
 		}
-		return nil
+		return cluster, nil
 	}
-	return err
+	return cluster, err
+}
+
+// encryptedCluster is a cluster that is reached with a server's certificate.
+type encryptedCluster struct {
+	remote.Cluster
+	dial client.Dialer
+}
+
+// Asker returns what asks the servers with that certificate.
+func (c encryptedCluster) Asker() remote.Asker {
+	return remote.Asker{Dial: c.dial, Timeout: remote.AskTime}
+}
+
+// Connect starts a session with that certificate.
+func (c encryptedCluster) Connect(ctx context.Context, o client.Options) (*client.Client, error) {
+	if o.Dialer == nil {
+		o.Dialer = c.dial
+	}
+	return c.Cluster.Connect(ctx, o)
+}
+
+// askerOf returns what asks a cluster's servers, with its encryption. The interface remote.Cluster was released without that method.
+func askerOf(cluster remote.Cluster) remote.Asker {
+	asker := remote.Asker{Timeout: remote.AskTime}
+	if c, ok := cluster.(interface{ Asker() remote.Asker }); ok {
+		asker = c.Asker()
+	}
+	if asker.Dial == nil {
+		asker.Dial = client.DefaultDialer
+	}
+	return asker
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/policy"
@@ -41,6 +42,7 @@ type Flags struct {
 	Version, Built string // of the program
 
 	ServerTLS *config.ServerTLS // of a Follower; see UseKeysOf
+	ownKeys   client.Dialer     // with which a Follower reaches client ports; see UseKeysOf
 	helper    bool              // the server is a Follower
 	joined    []byte            // the node table of a joined server, instead of the stored one
 }

@@ -38,7 +38,7 @@ func Invite(ctx context.Context, c remote.Cluster, valid time.Duration) (token r
 	_, _ = rand.Read(token[:]) // never fails
 	for {
 		var answer wire.ErrorCode
-		err = createInvitation(ctx, session, token.Invitation(), client.CreateOptions{Mode: client.ModeTTL, TTL: valid})
+		err = createInvitation(ctx, c, session, token.Invitation(), client.CreateOptions{Mode: client.ModeTTL, TTL: valid})
 		refused := errors.As(err, &answer) && answer != client.ErrConnectionLoss && answer != client.ErrNotReadOnly
 		if err == nil || ctx.Err() != nil || refused {
 			break
@@ -59,9 +59,9 @@ const inviteTimeout = 20 * time.Second
 const invitePause = 50 * time.Millisecond
 
 // createInvitation creates an invitation that lasts as long as o says.
-func createInvitation(ctx context.Context, session *client.Client, invitation string, o client.CreateOptions) error {
+func createInvitation(ctx context.Context, c remote.Cluster, session *client.Client, invitation string, o client.CreateOptions) error {
 	o.ACL = append(client.ReadACL(), replica.ServersOnly())
-	if err := reserveNumber(ctx, session, invitation, o); err != nil {
+	if err := reserveNumber(ctx, c, session, invitation, o); err != nil {
 		return err
 	}
 	_, err := session.Create(ctx, invitation, nil, o)
@@ -76,12 +76,12 @@ const numberPath = tree.PathInvitations + "number-"
 
 // reserveNumber reserves a number for the server with an invitation, because servers that join at the same time
 // would choose the same one.
-func reserveNumber(ctx context.Context, session *client.Client, invitation string, o client.CreateOptions) error {
-	self, err := remote.AskSelf(ctx, session.Server())
+func reserveNumber(ctx context.Context, c remote.Cluster, session *client.Client, invitation string, o client.CreateOptions) error {
+	self, err := askerOf(c).Self(ctx, session.Server())
 	if err != nil {
 		return err
 	}
-	for number := freeNumber(ctx, self); ; number++ {
+	for number := freeNumber(ctx, c, self); ; number++ {
 		_, err := session.Create(ctx, fmt.Sprintf("%s%d", numberPath, number), []byte(invitation), o)
 		if !errors.Is(err, client.ErrNodeExists) {
 			return err

@@ -1,8 +1,6 @@
 package cluster
 
 import (
-	"context"
-
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
@@ -16,19 +14,14 @@ const (
 	OperatorFrameBytesMax = remote.OperatorFrameBytesMax
 )
 
-// Functions that commands share with servers. Word sends a four-letter word, and Mute reports whether an error means that a
-// server accepted the connection but did not answer.
+// Functions that commands share with servers. Mute reports whether an error means that a server accepted the connection but did
+// not answer.
 var (
-	Word          = remote.Word
-	AskSelf       = remote.AskSelf
-	AskSelfWithin = remote.AskSelfWithin
-	Mute          = remote.Mute
-	Close         = remote.Close
-	NotOperator   = remote.NotOperator
-	ThisHost      = names.ThisHost
+	Mute        = remote.Mute
+	Close       = remote.Close
+	NotOperator = remote.NotOperator
+	ThisHost    = names.ThisHost
 )
 
-// Operate sends an operator's command to a server.
-func Operate(ctx context.Context, address, command string) (string, error) {
-	return Word(ctx, address, "oper "+command+"\n", AskTime)
-}
+// Asker returns what asks the cluster's servers questions that need no session.
+func (c *Cluster) Asker() remote.Asker { return remote.Asker{Dial: c.Dialer, Timeout: AskTime} }

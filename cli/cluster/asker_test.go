@@ -8,14 +8,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// simulateLatency makes every server take these times to accept a connection and to answer.
-func simulateLatency(t *testing.T, connect, answer time.Duration) {
-	before := client.DefaultDialer
-	t.Cleanup(func() { client.DefaultDialer = before })
-	client.DefaultDialer = func(ctx context.Context, network, _ string) (net.Conn, error) {
+// withLatency returns a cluster whose servers take these times to accept a connection and to answer.
+func withLatency(connect, answer time.Duration) *Cluster {
+	dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
 		select {
 		case <-time.After(connect):
 		case <-ctx.Done():
@@ -31,6 +29,7 @@ func simulateLatency(t *testing.T, connect, answer time.Duration) {
 		}()
 		return clientEnd, nil
 	}
+	return &Cluster{Dialer: dial}
 }
 
 func TestFarServersGetMoreTime(t *testing.T) {
@@ -45,13 +44,13 @@ func TestFarServersGetMoreTime(t *testing.T) {
 		{time.Hour, 0, RoleDown, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			simulateLatency(t, c.connect, c.answer)
+			far := withLatency(c.connect, c.answer)
 			servers, began := []ServerStatus{{Address: "192.0.2.1:2181"}}, time.Now()
-			AskServers(t.Context(), servers, time.Second)
+			askServers(t.Context(), remote.Asker{Dial: far.Dialer, Timeout: time.Second}, servers)
 			if took := time.Since(began); servers[0].Role != c.role || c.role == RoleDown && took > 1010*time.Millisecond {
 				t.Errorf("%+v: got %+v after %v", c, servers[0], took)
 			}
-			if got := ignoresWords(t.Context(), servers[0].Address); got != c.silent {
+			if got := far.ignoresWords(t.Context(), servers[0].Address); got != c.silent {
 				t.Errorf("%+v: the port seems to serve no clients: %v", c, got)
 			}
 		})

@@ -168,7 +168,7 @@ func TestAnotherPortIsNotALeaderlessServer(t *testing.T) {
 		}
 		short, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
-		if ignoresWords(short, l.Addr().String()) {
+		if new(Cluster).ignoresWords(short, l.Addr().String()) {
 			t.Error("a port was judged without enough time for its answer")
 		}
 	}

@@ -26,10 +26,12 @@ import (
 // that was started just before the command has this time to come up.
 const refusalGrace = 500 * time.Millisecond
 
-// Cluster has the addresses of a command's servers and the credentials to log in with.
+// Cluster has the addresses of a command's servers, the credentials to log in with, and the encryption.
 type Cluster struct {
 	Servers []string // host:port
 	Chroot  string
+	// Dialer encrypts the connections to this cluster; nil for plain ones.
+	Dialer client.Dialer
 	// Patient makes Dial keep trying until its context ends, even if every server refuses connections.
 	Patient bool
 
@@ -39,19 +41,18 @@ type Cluster struct {
 	table               *config.Table
 }
 
-// Old returns the ZooKeeper ensemble that a migration reads from. It ignores the flags that name a cluster and a user,
-// because those apply to the new cluster.
-func Old(ctx context.Context, address string) (*Cluster, error) {
+// Old returns the ZooKeeper ensemble from which a migration fills c. It has the encryption of c, but not the login.
+func (c *Cluster) Old(ctx context.Context, address string) (*Cluster, error) {
 	servers, chroot, err := parse(address)
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(servers, func(s string) bool { _, err := AskSelf(ctx, s); return err != nil }) {
+	if !slices.ContainsFunc(servers, func(s string) bool { _, err := c.Asker().Self(ctx, s); return err != nil }) {
 		return nil, fmt.Errorf("%s is a zabkeeper cluster; name the ZooKeeper ensemble first, and then the new cluster", address)
 	}
-	c := &Cluster{Servers: servers, Chroot: chroot}
-	c.name = shortName(c)
-	return c, nil
+	old := &Cluster{Servers: servers, Chroot: chroot, Dialer: c.Dialer}
+	old.name = shortName(old)
+	return old, nil
 }
 
 // String returns a short name for prompts and messages.
@@ -111,9 +112,10 @@ func (e *UnreachableError) adviceForOwnServer() string {
 const FrameVariable = "ZABKEEPER_FRAME_BYTES_MAX"
 
 // Dial starts a session and logs in. It gives up when ctx ends, or earlier if every server refuses
-// connections; the error is then an UnreachableError. It fills in the servers, chroot and login of o.
+// connections; the error is then an UnreachableError. It fills in the servers, chroot, login and dialer of o.
 func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, error) {
 	o.Servers, o.Chroot = c.Servers, c.Chroot
+	o.Dialer = c.sessionDialer(o)
 	if o.FrameBytesMax == 0 {
 		o.FrameBytesMax, _ = strconv.Atoi(os.Getenv(FrameVariable)) // 0 for the default
 	}
@@ -123,8 +125,7 @@ func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, e
 	}
 	dialing, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	attempts := &connectAttempts{servers: len(o.Servers), keepTrying: c.Patient, began: time.Now(),
-		last: map[string]error{}, giveUp: giveUp}
+	attempts := &connectAttempts{cluster: c, began: time.Now(), last: map[string]error{}, giveUp: giveUp}
 	onState := o.OnState
 	o.OnState = func(s client.StateChange) {
 		attempts.record(dialing, s)
@@ -156,10 +157,9 @@ func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, e
 
 // connectAttempts records why the first connection has not been made yet, and gives up if it is hopeless.
 type connectAttempts struct {
-	servers    int
-	keepTrying bool
-	began      time.Time
-	giveUp     func()
+	cluster *Cluster
+	began   time.Time
+	giveUp  func()
 
 	mu   sync.Mutex
 	last map[string]error // by server
@@ -170,13 +170,13 @@ func (a *connectAttempts) record(ctx context.Context, s client.StateChange) {
 		return
 	}
 	err := s.Err
-	if errors.Is(err, client.ErrNotServing) && !a.keepTrying && ignoresWords(ctx, s.Server) {
+	if errors.Is(err, client.ErrNotServing) && !a.cluster.Patient && a.cluster.ignoresWords(ctx, s.Server) {
 		err = errOtherPort
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.last[s.Server] = err
-	if a.keepTrying || len(a.last) < a.servers || time.Since(a.began) < refusalGrace {
+	if a.cluster.Patient || len(a.last) < len(a.cluster.Servers) || time.Since(a.began) < refusalGrace {
 		return
 	}
 	for _, err := range a.last {
@@ -195,8 +195,8 @@ var errOtherPort = errors.New("this port serves no clients, or needs --tls")
 const wordTimeout = time.Second
 
 // ignoresWords reports whether a port accepts a connection, but does not answer a four-letter word in time.
-func ignoresWords(ctx context.Context, server string) bool {
-	_, err := Word(ctx, server, "ruok", wordTimeout) // servers that do not allow the word say so
+func (c *Cluster) ignoresWords(ctx context.Context, server string) bool {
+	_, err := remote.Asker{Dial: c.Dialer, Timeout: wordTimeout}.Word(ctx, server, "ruok") // servers that do not allow the word say so
 	return Mute(err) && ctx.Err() == nil
 }
 
@@ -210,7 +210,7 @@ func (a *connectAttempts) reasons(ctx context.Context, servers []string) map[str
 		case err == nil:
 			reasons[server] = "no answer"
 		case errors.Is(err, client.ErrNotServing), errors.Is(err, errOtherPort):
-			reasons[server] = ReasonOrTLS(ctx, server, err)
+			reasons[server] = a.cluster.Reason(ctx, server, err)
 		default:
 			reasons[server] = Reason(err)
 		}
@@ -231,12 +231,12 @@ func isHopeless(err error) bool {
 // Reason returns in a few words why a connection could not be made.
 func Reason(err error) string { return remote.Reason(err) }
 
-// ReasonOrTLS is Reason for a server that has hung up or stayed silent. It first checks whether the port accepts only TLS, because
-// such a port does one or the other to a plain connection.
-func ReasonOrTLS(ctx context.Context, server string, err error) string {
+// Reason is the function Reason for a server that has hung up or stayed silent. It first checks whether the port accepts only TLS,
+// because such a port does one or the other to a plain connection.
+func (c *Cluster) Reason(ctx context.Context, server string, err error) string {
 	ctx, cancel := context.WithTimeout(ctx, AskTime)
 	defer cancel()
-	if (remote.Asker{}).AcceptsOnlyTLS(ctx, server) {
+	if c.Asker().AcceptsOnlyTLS(ctx, server) {
 		return "the port accepts only TLS; add --ca and --cert, or set $ZABKEEPER_CA and $ZABKEEPER_CERT"
 	}
 	return Reason(err)

@@ -23,7 +23,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/names"
 )
 
 // Help returns the text of 'zabkeeper help clusters', which explains how to name a cluster.
@@ -101,8 +100,8 @@ type Flags struct {
 	server, name, auth string
 	tls                bool
 	ca, cert, key      string
-	encrypted          bool
-	plain              bool // see DropInheritedTLS
+	dialer             client.Dialer // of the cluster that Find has returned last
+	plain              bool          // see DropInheritedTLS
 	notice             autodetectNotice
 }
 
@@ -113,7 +112,7 @@ type Defaults struct {
 }
 
 // Encrypted reports whether connections are encrypted. Find must have been called.
-func (f *Flags) Encrypted() bool { return f.encrypted }
+func (f *Flags) Encrypted() bool { return f.dialer != nil }
 
 // AddTo adds all flags to c.
 func (f *Flags) AddTo(c *cobra.Command) {
@@ -159,7 +158,7 @@ func (f *Flags) AddNames(c *cobra.Command) {
 }
 
 // Find returns the cluster at address, or the one that the flags name if address is empty or only
-// a path. If the user asked for encryption, it applies to all later connections of the process.
+// a path. The certificates of this machine's server, once found, also apply to the clusters of later calls.
 func (f *Flags) Find(address string) (*Cluster, error) {
 	var p profile
 	if strings.Contains(f.name, ":") { // 'balance --cluster' takes addresses, too
@@ -201,7 +200,11 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 	if c.scheme, c.credentials, err = splitAuth(auth); err != nil {
 		return nil, err
 	}
-	return c, f.encrypt(p, defaultTLS)
+	if err := f.encrypt(p, defaultTLS); err != nil {
+		return nil, err
+	}
+	c.Dialer = f.dialer
+	return c, nil
 }
 
 // FindTable returns the cluster of a node table, with the login and the encryption that Find would use. The environment may be meant
@@ -233,16 +236,16 @@ func (f *Flags) FindTable(file string, warnings io.Writer) (*Cluster, error) {
 func (f *Flags) asksForTLS() bool { return f.tls || f.ca != "" || f.cert != "" || f.name != "" }
 
 // InheritsTLS reports whether connections are encrypted only because the environment has asked for it.
-func (f *Flags) InheritsTLS() bool { return f.encrypted && !f.asksForTLS() }
+func (f *Flags) InheritsTLS() bool { return f.Encrypted() && !f.asksForTLS() }
 
 // DropInheritedTLS ends encryption if only the environment has asked for it, and reports whether it did. The variables may be
 // meant for other ports than those of a node table. Find then returns no login either, so that no password is sent in clear text.
+// Clusters that it has returned already keep both.
 func (f *Flags) DropInheritedTLS() bool {
 	if !f.InheritsTLS() {
 		return false
 	}
-	client.DefaultDialer = names.Dial
-	f.encrypted = false
+	f.dialer = nil
 	f.plain = true
 	return true
 }
@@ -284,7 +287,7 @@ func splitAuth(auth string) (scheme, credentials string, err error) {
 	return scheme, credentials, nil
 }
 
-// encrypt makes every connection of this process encrypted if the user asked for it.
+// encrypt loads the certificates if the user has asked for encryption.
 func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
 	o := certificates.Options{
 		Trusted:     cmp.Or(f.ca, p.CA, getenv("ZABKEEPER_CA")),
@@ -300,7 +303,7 @@ func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
 	}
 	certs, err := certificates.New(o)
 	if err == nil {
-		client.DefaultDialer, f.encrypted = certs.Dial, true
+		f.dialer = certs.Dial
 	}
 	return err
 }

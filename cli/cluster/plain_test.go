@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 )
 
@@ -17,8 +16,6 @@ func TestDropInheritedTLS(t *testing.T) {
 	ca := filepath.Join(dir, "ca.pem")
 	t.Setenv("ZABKEEPER_CA", ca)
 	t.Setenv("ZABKEEPER_AUTH", "digest:anna:secret")
-	before := client.DefaultDialer
-	defer func() { client.DefaultDialer = before }()
 	for _, flag := range []string{"", ca} {
 		f := &Flags{ca: flag}
 		_, err := f.Find("a:1")
@@ -27,7 +24,7 @@ func TestDropInheritedTLS(t *testing.T) {
 		c, err := f.Find("a:1")
 		require.NoError(t, err)
 		want := flag != ""
-		if dropped == want || f.Encrypted() != want || c.LogsIn() != want {
+		if dropped == want || (c.Dialer != nil) != want || c.LogsIn() != want {
 			t.Errorf("with --ca %q: dropped %v, encrypted %v, logs in %v", flag, dropped, f.Encrypted(), c.LogsIn())
 		}
 	}

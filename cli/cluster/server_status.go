@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"time"
 
@@ -58,13 +59,13 @@ func StatusOf(s, leader *diagnosis.Server) ServerStatus {
 	return status
 }
 
-// AskServers fills in what the servers at these addresses answer. timeout is as for Word.
-func AskServers(ctx context.Context, servers []ServerStatus, timeout time.Duration) {
+// askServers fills in what the servers at these addresses answer.
+func askServers(ctx context.Context, asker remote.Asker, servers []ServerStatus) {
 	var named []diagnosis.Server
 	for _, s := range servers {
 		named = append(named, diagnosis.Server{Number: s.Number, Address: s.Address})
 	}
-	for i, s := range (remote.Asker{Timeout: timeout}).Servers(ctx, named) {
+	for i, s := range asker.Servers(ctx, named) {
 		servers[i] = StatusOf(&s, nil)
 		if !s.Answered() {
 			servers[i].Role = RoleDown
@@ -75,9 +76,10 @@ func AskServers(ctx context.Context, servers []ServerStatus, timeout time.Durati
 // probeTimeout is less than the time that container engines allow for a health check.
 const probeTimeout = 5 * time.Second
 
-// Probe returns an error unless the server at an address serves clients. A wildcard address
+// Probe prints the role of the first server, or returns an error unless it serves clients. A wildcard address
 // stands for loopback.
-func Probe(ctx context.Context, address string, env *Environment) error {
+func (c *Cluster) Probe(ctx context.Context, out io.Writer) error {
+	address := c.Servers[0]
 	if host, port, err := net.SplitHostPort(address); err == nil {
 		if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
 			address = net.JoinHostPort("localhost", port)
@@ -86,10 +88,10 @@ func Probe(ctx context.Context, address string, env *Environment) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	servers := []ServerStatus{{Address: address}}
-	AskServers(ctx, servers, probeTimeout)
+	askServers(ctx, remote.Asker{Dial: c.Dialer, Timeout: probeTimeout}, servers)
 	if s := &servers[0]; s.Role == RoleDown || s.Role == string(diagnosis.NotServing) { // a server whose tree is being replaced must not be restarted
 		return console.Exit(console.StatusFailed, errors.New(printable.Line(s.Role+": "+s.Problem)))
 	}
-	_, err := fmt.Fprintf(env.Stdout, "Mode: %s\n", printable.Line(servers[0].Role))
+	_, err := fmt.Fprintf(out, "Mode: %s\n", printable.Line(servers[0].Role))
 	return err
 }

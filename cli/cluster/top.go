@@ -28,18 +28,22 @@ func (c *Cluster) Top(ctx context.Context, r top.Request) (*top.Answer, error) {
 	if r.Op == top.OpEnd {
 		steps += top.EndTimeouts
 	}
-	a, err := askTop(ctx, server, r, steps*r.Timeout()+AskTime)
+	a, err := c.askTop(ctx, server, r, steps*r.Timeout()+AskTime)
 	if err != nil {
 		return nil, console.Failed(errors.New(printable.Line(fmt.Sprintf("%s: %s", server, Reason(err)))))
 	}
 	return a, nil
 }
 
-func askTop(ctx context.Context, server string, r top.Request, timeout time.Duration) (*top.Answer, error) {
+func (c *Cluster) askTop(ctx context.Context, server string, r top.Request, timeout time.Duration) (*top.Answer, error) {
 	names.Await(ctx, server)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	nc, err := client.DefaultDialer(ctx, "tcp", server)
+	dial := c.Dialer
+	if dial == nil {
+		dial = client.DefaultDialer
+	}
+	nc, err := dial(ctx, "tcp", server)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +68,7 @@ func (c *Cluster) checkInTurn(ctx context.Context, check top.Request, timeout ti
 		for _, server := range c.Servers {
 			failed := make(chan struct{})
 			go func() {
-				_, err := askTop(ctx, server, check, timeout)
+				_, err := c.askTop(ctx, server, check, timeout)
 				if err == nil {
 					accepted <- struct{}{}
 				} else {
@@ -99,7 +103,7 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 			refusing = got.server
 		case errors.Is(got.err, top.ErrUnsupported):
 			unsupported = true
-			reason = ReasonOrTLS(ctx, got.server, got.err)
+			reason = c.Reason(ctx, got.server, got.err)
 		}
 		reasons[got.server] = printable.Line(reason)
 	}
@@ -107,7 +111,7 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 	switch {
 	case refusing != "":
 		if check.Quiet = r.Quiet; !r.Quiet {
-			_, _ = askTop(ctx, refusing, check, AskTime) // ask again without Quiet, so that the server logs the refusal
+			_, _ = c.askTop(ctx, refusing, check, AskTime) // ask again without Quiet, so that the server logs the refusal
 		}
 		err := NotOperator(errors.New(reasons[refusing]))
 		if c.scheme == "sasl" {

@@ -15,7 +15,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/measure/load"
-	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/memory"
 )
 
@@ -59,9 +58,7 @@ Exit status: 1 if servers refused or lost something, 3 if none could be reached.
 				return err
 			}
 			o.Servers, o.Parent = c.Servers, c.Chroot
-			if env.Cluster.Encrypted() {
-				o.Dial = client.DefaultDialer
-			}
+			o.Dial = c.Dialer
 			o.Workload = load.Workload(workload)
 			return runBench(cmd.Context(), env, o, format)
 		},

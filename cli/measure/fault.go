@@ -59,7 +59,7 @@ func sendOperatorCommand(ctx context.Context, env *cluster.Environment, address,
 	if err != nil {
 		return err
 	}
-	answer, err := cluster.Operate(ctx, c.Servers[0], command)
+	answer, err := c.Asker().Operate(ctx, c.Servers[0], command)
 	if err != nil {
 		return console.Exit(console.StatusNoServers, err)
 	}

@@ -67,16 +67,29 @@ func (f *quorumFlags) loadCertificates() (*certificates.Manager, error) {
 		Password:   os.Getenv("ZABKEEPER_CERT_PASSWORD"), TrustedPassword: os.Getenv("ZABKEEPER_CA_PASSWORD")})
 }
 
+// findOld returns the ensemble that is copied to a cluster. The certificates are meant for that cluster, so the ensemble may lack TLS.
+func findOld(ctx context.Context, env *cluster.Environment, address string, to *cluster.Cluster) (*cluster.Cluster, error) {
+	old, err := to.Old(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	if plain := old.WithoutTLS(ctx); plain != nil {
+		reportPlain(env, old)
+		return plain, nil
+	}
+	return old, nil
+}
+
+func reportPlain(env *cluster.Environment, c *cluster.Cluster) {
+	_, _ = fmt.Fprintf(env.Stderr, "%s has no TLS; connecting to it without encryption and without a login\n", c)
+}
+
 // ensemble asks a ZooKeeper ensemble for the ports where its servers accept followers.
-func (f *quorumFlags) ensemble(ctx context.Context, address string) (*learner.Learner, error) {
+func (f *quorumFlags) ensemble(ctx context.Context, old *cluster.Cluster) (*learner.Learner, error) {
 	if f.leaders != "" {
 		observer := &learner.Learner{Leaders: strings.Split(f.leaders, ",")}
 		migration.Complete(observer, nil)
 		return observer, f.secure(observer)
-	}
-	old, err := cluster.Old(ctx, address)
-	if err != nil {
-		return nil, err
 	}
 	ctx, cancel := old.Connecting(ctx)
 	defer cancel()
@@ -87,7 +100,7 @@ func (f *quorumFlags) ensemble(ctx context.Context, address string) (*learner.Le
 	defer cluster.Close(zk)
 	observer, err := migration.FindLeaders(ctx, zk, old.Servers)
 	if err != nil {
-		return nil, console.Exit(console.StatusFailed, fmt.Errorf("%s: %w", address, err))
+		return nil, console.Exit(console.StatusFailed, fmt.Errorf("%s: %w", old, err))
 	}
 	return observer, f.secure(observer)
 }

@@ -48,7 +48,18 @@ line, with its path, data, version, time and session.`,
 			}
 			ctx, cancel := untilInterrupted(c.Context())
 			defer cancel()
-			observer, err := quorum.ensemble(ctx, args[0])
+			var old *cluster.Cluster
+			switch {
+			case quorum.leaders != "": // the ensemble's client ports are not needed
+			case feed: // there is no other cluster for which the certificates could be meant
+				old, err = to.Old(ctx, args[0])
+			default:
+				old, err = findOld(ctx, env, args[0], to)
+			}
+			if err != nil {
+				return err
+			}
+			observer, err := quorum.ensemble(ctx, old)
 			if err != nil {
 				return err
 			}
@@ -63,7 +74,7 @@ line, with its path, data, version, time and session.`,
 			}
 			copier := migration.NewCopier(ctx, cluster.DialOperator(to))
 			if copier.Readable = !hide; hide {
-				copier.Forward, _, _ = client.ParseConnectString(args[0]) // quorum.ensemble has checked it
+				copier.Forward, _, _ = client.ParseConnectString(args[0]) // findOld has checked it
 			}
 			defer copier.Close()
 			endProgress := console.ShowProgress(env.Stderr, func() string { return copyProgress(observer, copier) })
@@ -126,10 +137,14 @@ transactions from the data directory of an old server.`,
 			if err != nil {
 				return err
 			}
-			if err := checkMigration(ctx, env, args[0], to); err != nil {
+			old, err := findOld(ctx, env, args[0], to)
+			if err != nil {
 				return err
 			}
-			observer, err := quorum.ensemble(ctx, args[0])
+			if err := checkMigration(ctx, env, old, to); err != nil {
+				return err
+			}
+			observer, err := quorum.ensemble(ctx, old)
 			if err != nil {
 				return err
 			}
@@ -138,7 +153,7 @@ transactions from the data directory of an old server.`,
 			}
 			copier := migration.NewCopier(context.WithoutCancel(ctx), cluster.DialOperator(to))
 			defer copier.Close()
-			copier.Forward, _, _ = client.ParseConnectString(args[0]) // quorum.ensemble has checked it
+			copier.Forward, _, _ = client.ParseConnectString(args[0]) // findOld has checked it
 			context.AfterFunc(ctx, cancel)                            // the second interrupt kills this process
 			env.SayTime("copying; clients stay on the old ensemble")
 			move := migration.Move{From: observer, To: copier, Addresses: to.Servers, Log: env.SayTime}
@@ -173,11 +188,7 @@ func untilInterrupted(ctx context.Context) (context.Context, context.CancelFunc)
 }
 
 // checkMigration prints the state of both clusters, and fails if they are not ready for a migration.
-func checkMigration(ctx context.Context, env *cluster.Environment, old string, to *cluster.Cluster) error {
-	from, err := cluster.Old(ctx, old)
-	if err != nil {
-		return err
-	}
+func checkMigration(ctx context.Context, env *cluster.Environment, from, to *cluster.Cluster) error {
 	ctx, cancel := context.WithTimeout(ctx, cluster.ConnectTime)
 	defer cancel()
 	oldClient, err := from.Dial(ctx, client.Options{})
@@ -250,12 +261,16 @@ clients. Both can run zabkeeper or ZooKeeper. A znode that differs is read again
 is reported. The exit status is 1 if there are differences.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			a, err := cluster.Dial(c.Context(), env, args[:1])
+			first, second, err := findBoth(c.Context(), env, args)
+			if err != nil {
+				return console.Exit(console.StatusNoServers, err)
+			}
+			a, err := first.Connect(c.Context(), client.Options{})
 			if err != nil {
 				return console.Exit(console.StatusNoServers, err)
 			}
 			defer cluster.Close(a)
-			b, err := cluster.Dial(c.Context(), env, args[1:])
+			b, err := second.Connect(c.Context(), client.Options{})
 			if err != nil {
 				return console.Exit(console.StatusNoServers, err)
 			}
@@ -286,4 +301,23 @@ is reported. The exit status is 1 if there are differences.`,
 	}
 	c.Flags().BoolVar(&numbers, "numbers", false, "also compare zxids, times and versions, which 'follow' copies")
 	return c
+}
+
+// findBoth returns the two clusters of diff. One of them may lack TLS, because the certificates can be meant for the other.
+func findBoth(ctx context.Context, env *cluster.Environment, addresses []string) (a, b *cluster.Cluster, err error) {
+	if a, err = env.Cluster.Find(addresses[0]); err != nil {
+		return nil, nil, err
+	}
+	if b, err = env.Cluster.Find(addresses[1]); err != nil {
+		return nil, nil, err
+	}
+	switch plainA, plainB := a.WithoutTLS(ctx), b.WithoutTLS(ctx); {
+	case plainA != nil && plainB == nil:
+		reportPlain(env, a)
+		a = plainA
+	case plainB != nil && plainA == nil:
+		reportPlain(env, b)
+		b = plainB
+	}
+	return a, b, nil
 }

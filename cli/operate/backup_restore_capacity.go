@@ -12,7 +12,7 @@ import (
 // checkCapacity refuses a tree that is too large for a server, before the restore deletes anything. Servers accept a copy of any size, and
 // would run out of memory. Those that do not answer, or do not tell their limit, are not checked.
 func checkCapacity(ctx context.Context, target *cluster.Cluster, treeBytes int64) error {
-	for _, self := range askMembers(ctx, target.Servers) {
+	for _, self := range askMembers(ctx, target) {
 		limit := self.TreeBytesMax
 		if limit > 0 && treeBytes > limit+limit/4 { // with its reserves, a full tree is somewhat above its limit
 			return fmt.Errorf("the backup's tree takes %s of memory, but that of %s may take only %s; nothing was changed; "+
@@ -23,9 +23,9 @@ func checkCapacity(ctx context.Context, target *cluster.Cluster, treeBytes int64
 }
 
 // askMembers returns the answer of the first server that gives one, and those of the other members.
-func askMembers(ctx context.Context, servers []string) (answers []*remote.Self) {
-	for _, address := range servers {
-		first, err := remote.AskSelf(ctx, address)
+func askMembers(ctx context.Context, target *cluster.Cluster) (answers []*remote.Self) {
+	for _, address := range target.Servers {
+		first, err := target.Asker().Self(ctx, address)
 		if err != nil {
 			continue
 		}
@@ -34,7 +34,7 @@ func askMembers(ctx context.Context, servers []string) (answers []*remote.Self) 
 			if member.Number == first.Number || member.ClientAddress() == "" {
 				continue
 			}
-			if self, err := remote.AskSelf(ctx, member.ClientAddress()); err == nil && self.Cluster == first.Cluster {
+			if self, err := target.Asker().Self(ctx, member.ClientAddress()); err == nil && self.Cluster == first.Cluster {
 				answers = append(answers, self)
 			}
 		}

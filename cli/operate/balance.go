@@ -21,7 +21,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
-	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -83,12 +82,13 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	if err != nil {
 		return console.Exit(console.StatusUsage, err)
 	}
-	if env.Cluster.Encrypted() && serversRequireTLS(ctx, o.Servers) {
+	if o.Dialer != nil && serversRequireTLS(ctx, &o) {
 		return console.Exit(console.StatusUsage, errors.New("the servers require TLS, and balance relays only clients without it; "+
 			"give clients the servers' own addresses, or use a load balancer that passes TCP connections on"))
 	}
-	if f.nodes != "" { // the variables may be meant for another cluster, and every server that can take clients also answers without TLS
-		env.Cluster.DropInheritedTLS()
+	// The variables may be meant for another cluster, and every server that can take clients also answers without TLS.
+	if f.nodes != "" && env.Cluster.InheritsTLS() {
+		o.Dialer = nil
 	}
 	out := serve.NewLogQueue(env.Stdout)
 	defer out.Close() //nolint:errcheck // there is nowhere to report it
@@ -139,16 +139,16 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 
 // serversRequireTLS reports whether servers answer with TLS, but none does without. Encrypted health checks would then pass, although no
 // client can be relayed.
-func serversRequireTLS(ctx context.Context, backends []balancer.Server) bool {
+func serversRequireTLS(ctx context.Context, o *balancer.Options) bool {
 	var servers []diagnosis.Server
-	for _, b := range backends {
+	for _, b := range o.Servers {
 		servers = append(servers, diagnosis.Server{Number: b.ID, Address: b.Address})
 	}
-	encrypted := remote.Asker{Timeout: remote.AskTime}
+	encrypted := remote.Asker{Dial: o.Dialer, Timeout: remote.AskTime}
 	if !anyAnswered(encrypted.Servers(ctx, servers)) {
 		return false
 	}
-	plain := remote.Asker{Dial: names.Dial, Timeout: remote.AskTime}
+	plain := remote.Asker{Timeout: remote.AskTime}
 	return !anyAnswered(plain.Servers(ctx, servers))
 }
 
@@ -160,13 +160,15 @@ func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFla
 			return o, err
 		}
 		o.Follow = true
-		o.Servers, o.ConfigVersion, err = balancer.Discover(ctx, c.Servers)
+		o.Dialer = c.Dialer
+		err = o.Discover(ctx, c.Servers)
 		return o, err
 	}
 	c, err := env.Cluster.FindTable(f.nodes, env.Stderr)
 	if err != nil {
 		return o, err
 	}
+	o.Dialer = c.Dialer
 	table := c.Table()
 	for i := range table.Rows {
 		r := &table.Rows[i]

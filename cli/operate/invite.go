@@ -48,7 +48,7 @@ super user.`,
 				return console.Exit(console.StatusFailed, err)
 			}
 			_, _ = fmt.Fprintf(env.Stderr, "For one server, until %s. On its machine:\n  %s=%s zabkeeper serve --join %s\n",
-				time.Now().Add(valid).Format(time.DateTime), serve.TokenVariable, token, strings.Join(joinAddresses(cmd.Context(), c.Servers), ","))
+				time.Now().Add(valid).Format(time.DateTime), serve.TokenVariable, token, strings.Join(joinAddresses(cmd.Context(), c), ","))
 			_, _ = fmt.Fprintln(env.Stderr, "Add --data, and the --tls or --config that the other servers have. "+
 				"For the packaged service, set join and join_token in server.toml instead.")
 			_, err = fmt.Fprintln(env.Stdout, token)
@@ -60,10 +60,10 @@ super user.`,
 }
 
 // joinAddresses returns the servers' addresses for a command on another machine, where loopback would not lead to them.
-func joinAddresses(ctx context.Context, servers []string) (addresses []string) {
-	for _, address := range servers {
+func joinAddresses(ctx context.Context, c *cluster.Cluster) (addresses []string) {
+	for _, address := range c.Servers {
 		if isLoopback(address) {
-			if self, err := cluster.AskSelf(ctx, address); err == nil {
+			if self, err := c.Asker().Self(ctx, address); err == nil {
 				address = addressFromOutside(self)
 			}
 		}

@@ -24,6 +24,7 @@ type memberFlags struct {
 	output   console.Format
 	observer bool
 	timeout  time.Duration
+	target   *cluster.Cluster // new servers are asked with its certificates, too
 }
 
 func newNodeCommand(env *cluster.Environment) *cobra.Command {
@@ -76,6 +77,12 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 		RunE:  func(cmd *cobra.Command, _ []string) error { return f.list(cmd.Context(), env) },
 	}
 	f.output.AddTo(list)
+	for _, c := range []*cobra.Command{add, replace, remove, list} {
+		c.PreRunE = func(*cobra.Command, []string) (err error) {
+			f.target, err = env.Cluster.Find("")
+			return err
+		}
+	}
 	cmd.AddCommand(newInviteCommand(env), add, replace, remove, list)
 	return cmd
 }
@@ -83,10 +90,7 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, addresses []string) error {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	if _, err := env.Cluster.Find(""); err != nil { // the new servers are asked with the cluster's certificates
-		return err
-	}
-	addresses, err := f.addressesOf(ctx, env, addresses)
+	addresses, err := f.addressesOf(ctx, addresses)
 	if err != nil {
 		return err
 	}
@@ -108,7 +112,7 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 		joining = append(joining, line.Line())
 		ensemble = self.Ensemble()
 	}
-	text, err := f.reconfigure(ctx, env, ensemble, client.Reconfig{Joining: joining, IfConfig: client.AnyConfig},
+	text, err := f.reconfigure(ctx, ensemble, client.Reconfig{Joining: joining, IfConfig: client.AnyConfig},
 		func(current []wire.EnsembleServer) bool {
 			for _, line := range joining {
 				if !slices.ContainsFunc(current, func(s wire.EnsembleServer) bool { return s.Line() == line }) {
@@ -140,7 +144,7 @@ func (f *memberFlags) awaitUpToDate(ctx context.Context, env *cluster.Environmen
 	announced := false
 	failures := 0
 	for polls := 0; ; polls++ {
-		self, err := cluster.AskSelf(ctx, address)
+		self, err := f.target.Asker().Self(ctx, address)
 		switch {
 		case number != 0 && errors.Is(err, context.DeadlineExceeded): // it is busy with a snapshot, or its link is full
 		case number != 0 && err != nil && failures < failedPollsMax:
@@ -176,7 +180,7 @@ func (f *memberFlags) awaitUpToDate(ctx context.Context, env *cluster.Environmen
 func (f *memberFlags) remove(ctx context.Context, env *cluster.Environment, numbers []string) error {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	self, err := anyServer(ctx, env)
+	self, err := f.anyServer(ctx)
 	if err != nil {
 		return err
 	}
@@ -196,7 +200,7 @@ func (f *memberFlags) remove(ctx context.Context, env *cluster.Environment, numb
 	if numbers = slices.Compact(numbers); len(numbers) == len(ensemble) {
 		return console.Exit(console.StatusFailed, errors.New("the last member cannot be removed; stop it instead"))
 	}
-	text, err := f.reconfigure(ctx, env, ensemble, client.Reconfig{Leaving: numbers, IfConfig: client.AnyConfig},
+	text, err := f.reconfigure(ctx, ensemble, client.Reconfig{Leaving: numbers, IfConfig: client.AnyConfig},
 		func(current []wire.EnsembleServer) bool {
 			return !slices.ContainsFunc(current,
 				func(s wire.EnsembleServer) bool { return slices.Contains(numbers, fmt.Sprint(s.Number)) })
@@ -208,18 +212,14 @@ func (f *memberFlags) remove(ctx context.Context, env *cluster.Environment, numb
 }
 
 // anyServer returns the answer of the first server on the command line that responds.
-func anyServer(ctx context.Context, env *cluster.Environment) (*cluster.ServerSelf, error) {
-	c, err := env.Cluster.Find("")
-	if err != nil {
-		return nil, err
-	}
+func (f *memberFlags) anyServer(ctx context.Context) (*cluster.ServerSelf, error) {
 	var problems []error
-	for _, a := range c.Servers {
-		self, err := cluster.AskSelf(ctx, a)
+	for _, a := range f.target.Servers {
+		self, err := f.target.Asker().Self(ctx, a)
 		if err == nil {
 			return self, nil
 		}
-		if cluster.Mute(err) && !env.Cluster.Encrypted() { // connected, but the answer timed out
+		if cluster.Mute(err) && f.target.Dialer == nil { // connected, but the answer timed out
 			err = fmt.Errorf("%s is silent; if clients need TLS there, add --ca and --cert", a)
 		}
 		problems = append(problems, err)
@@ -228,13 +228,13 @@ func anyServer(ctx context.Context, env *cluster.Environment) (*cluster.ServerSe
 }
 
 // addressesOf replaces server numbers in names by the servers' addresses.
-func (f *memberFlags) addressesOf(ctx context.Context, env *cluster.Environment, names []string) ([]string, error) {
+func (f *memberFlags) addressesOf(ctx context.Context, names []string) ([]string, error) {
 	addresses := slices.Clone(names)
 	for i, name := range names {
 		if _, err := strconv.ParseUint(name, 10, 31); err != nil {
 			continue
 		}
-		known, err := f.servers(ctx, env)
+		known, err := f.servers(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -274,7 +274,7 @@ const quorumTimeout = 5 * time.Second
 
 // reconfigure sends the change to the cluster until it is committed or refused. If the connection is lost,
 // for example because the leader changed, the result is unknown. Then done checks the configuration.
-func (f *memberFlags) reconfigure(ctx context.Context, env *cluster.Environment, ensemble []wire.EnsembleServer,
+func (f *memberFlags) reconfigure(ctx context.Context, ensemble []wire.EnsembleServer,
 	change client.Reconfig, done func([]wire.EnsembleServer) bool) (string, error) {
 	var servers []string
 	for _, s := range ensemble {
@@ -282,14 +282,10 @@ func (f *memberFlags) reconfigure(ctx context.Context, env *cluster.Environment,
 			servers = append(servers, a)
 		}
 	}
-	target, err := env.Cluster.Find("")
-	if err != nil {
-		return "", err
-	}
 	if len(servers) == 0 {
-		servers = target.Servers
+		servers = f.target.Servers
 	}
-	zk, err := cluster.AsOperator(ctx, target, servers).Dial(ctx, client.Options{Operator: true})
+	zk, err := cluster.AsOperator(ctx, f.target, servers).Dial(ctx, client.Options{Operator: true})
 	if err != nil {
 		return "", err
 	}
@@ -349,8 +345,8 @@ type memberRow struct {
 }
 
 // servers returns the members, and joined servers that are not members yet.
-func (f *memberFlags) servers(ctx context.Context, env *cluster.Environment) ([]memberRow, error) {
-	self, err := anyServer(ctx, env)
+func (f *memberFlags) servers(ctx context.Context) ([]memberRow, error) {
+	self, err := f.anyServer(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -369,7 +365,7 @@ func (f *memberFlags) servers(ctx context.Context, env *cluster.Environment) ([]
 			r.Role = "leader"
 		} else if local {
 			r.Role = "unknown"
-		} else if at, err := cluster.AskSelf(ctx, r.Clients); err == nil {
+		} else if at, err := f.target.Asker().Self(ctx, r.Clients); err == nil {
 			r.Role, r.Zxid = at.Mode, at.Zxid
 			if at.Mode == "leader" && at.Epoch >= leader.Epoch {
 				leader = at
@@ -396,7 +392,7 @@ func (f *memberFlags) servers(ctx context.Context, env *cluster.Environment) ([]
 }
 
 func (f *memberFlags) list(ctx context.Context, env *cluster.Environment) error {
-	rows, err := f.servers(ctx, env)
+	rows, err := f.servers(ctx)
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ server restarts, and the member keeps its role, weight and group.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
 			defer cancel()
-			running, err := anyServer(ctx, env)
+			running, err := f.anyServer(ctx)
 			if err != nil {
 				return err
 			}
@@ -47,8 +47,8 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 	}
 	// Ask the leader first. If it counts the member's vote, and the server at address is still empty after that, then the
 	// old server must still be running.
-	leader := askLeader(ctx, running)
-	successor, err := cluster.AskSelf(ctx, address)
+	leader := f.askLeader(ctx, running)
+	successor, err := f.target.Asker().Self(ctx, address)
 	if err != nil {
 		return fmt.Errorf("the new server does not answer; start it first: %w", err)
 	}
@@ -69,13 +69,13 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 		return fmt.Errorf("%s: %w", address, err)
 	}
 	line.Observer = member.Observer
-	if !addressLeadsTo(ctx, member, &line, successor) {
-		if runsElsewhere(ctx, member, successor) {
+	if !f.addressLeadsTo(ctx, member, &line, successor) {
+		if f.runsElsewhere(ctx, member, successor) {
 			return stillRuns(member)
 		}
 		change := client.Reconfig{Joining: []string{line.Line()}, IfConfig: client.AnyConfig}
 		others := slices.Delete(slices.Clone(members), i, i+1) // a lost host may not even refuse connections
-		_, err := f.reconfigure(ctx, env, others, change, func(now []wire.EnsembleServer) bool {
+		_, err := f.reconfigure(ctx, others, change, func(now []wire.EnsembleServer) bool {
 			return slices.ContainsFunc(now, func(s wire.EnsembleServer) bool { return s.Line() == line.Line() })
 		})
 		if err != nil {
@@ -94,14 +94,14 @@ func stillRuns(member *wire.EnsembleServer) error {
 }
 
 // runsElsewhere reports whether a member answers at its own address, and is another server than its successor.
-func runsElsewhere(ctx context.Context, member *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
-	answer, err := cluster.AskSelf(ctx, member.ClientAddress())
+func (f *memberFlags) runsElsewhere(ctx context.Context, member *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
+	answer, err := f.target.Asker().Self(ctx, member.ClientAddress())
 	return err == nil && answer.Number == member.Number && answer.Row != successor.Row
 }
 
 // addressLeadsTo reports whether a member's address already leads to its successor, whose own line is given. The two may name one host in
 // different ways.
-func addressLeadsTo(ctx context.Context, member, line *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
+func (f *memberFlags) addressLeadsTo(ctx context.Context, member, line *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
 	if member.ElectionPort != line.ElectionPort || member.QuorumPort != line.QuorumPort || member.ClientPort != line.ClientPort {
 		return false
 	}
@@ -109,7 +109,7 @@ func addressLeadsTo(ctx context.Context, member, line *wire.EnsembleServer, succ
 		return true
 	}
 	byMemberHost := wire.EnsembleServer{Host: member.Host, ClientPort: member.ClientPort}
-	answer, err := cluster.AskSelf(ctx, byMemberHost.ClientAddress())
+	answer, err := f.target.Asker().Self(ctx, byMemberHost.ClientAddress())
 	return err == nil && answer.Row == successor.Row && answer.Cluster == successor.Cluster
 }
 
@@ -120,7 +120,7 @@ func (f *memberFlags) awaitService(ctx context.Context, env *cluster.Environment
 		if err != nil {
 			return err
 		}
-		if inService(askLeader(ctx, self), member) {
+		if inService(f.askLeader(ctx, self), member) {
 			return nil
 		}
 		select {
@@ -133,7 +133,7 @@ func (f *memberFlags) awaitService(ctx context.Context, env *cluster.Environment
 }
 
 // askLeader returns the answer of a server's leader; nil if there is none.
-func askLeader(ctx context.Context, self *cluster.ServerSelf) *cluster.ServerSelf {
+func (f *memberFlags) askLeader(ctx context.Context, self *cluster.ServerSelf) *cluster.ServerSelf {
 	if self.Leader == self.Number {
 		return self
 	}
@@ -141,7 +141,7 @@ func askLeader(ctx context.Context, self *cluster.ServerSelf) *cluster.ServerSel
 		if s.Number != self.Leader {
 			continue
 		}
-		if leader, err := cluster.AskSelf(ctx, s.ClientAddress()); err == nil && leader.Number == self.Leader {
+		if leader, err := f.target.Asker().Self(ctx, s.ClientAddress()); err == nil && leader.Number == self.Leader {
 			return leader
 		}
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/server/remote"
@@ -62,34 +61,32 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 			if err := checkStopFlag(mayStop); err != nil {
 				return err
 			}
-			named, table, err := statusServers(env, args, nodes)
+			named, target, err := statusServers(env, args, nodes)
 			if err != nil {
 				return err
 			}
 			ctx := cmd.Context()
 			if local {
-				return checkLocal(ctx, env, named[0].Address, timeout)
+				return checkLocal(ctx, env, target.At([]string{named[0].Address}), timeout)
 			}
-			asker := remote.Asker{Timeout: timeout}
-			ask := asker.Servers
-			if nodes != "" {
-				ask = tableAsker{env.Cluster, asker}.servers
-			}
+			source := &statusSource{cluster: target, timeout: timeout, mayBePlain: nodes != "" && env.Cluster.InheritsTLS()}
+			ask := source.servers
+			table := target.Table()
 			servers := ask(ctx, named)
 			if nodes == "" {
-				servers = withOthers(ctx, asker, servers, table)
+				servers = withOthers(ctx, source.asker(), servers, table)
 			}
 			if isInstalled := nodes == "" && table != nil; isInstalled { // the table is that of the package's service
 				servers = adviseForService(servers)
 				ask = func(ctx context.Context, known []diagnosis.Server) []diagnosis.Server {
-					return adviseForService(asker.Servers(ctx, known))
+					return adviseForService(source.servers(ctx, known))
 				}
 			}
 			switch {
 			case watch:
-				return (&statusWatch{env: env, ask: ask, asker: asker, interval: interval, output: output, servers: servers}).run(ctx)
+				return (&statusWatch{env: env, ask: ask, asker: source.asker, interval: interval, output: output, servers: servers}).run(ctx)
 			case len(mayStop) > 0:
-				return (&stopCheck{env, mayStop[0], servers, timeout}).answer(ctx, output)
+				return (&stopCheck{env, source.cluster, mayStop[0], servers, timeout}).answer(ctx, output)
 			}
 			return showStatus(env, servers, output)
 		},
@@ -120,24 +117,31 @@ func adviseForService(servers []diagnosis.Server) []diagnosis.Server {
 	return servers
 }
 
-// tableAsker asks the servers of a node table, for which the certificates in the environment may not be meant.
-type tableAsker struct {
-	flags *cluster.Flags
-	asker remote.Asker
+// statusSource asks the servers of a cluster.
+type statusSource struct {
+	cluster *cluster.Cluster
+	timeout time.Duration
+	// mayBePlain is set if the servers come from a node table, for which the certificates in the environment may not be meant.
+	mayBePlain bool
 }
 
-// servers asks the servers. It stops using TLS settings from the environment once servers answer only without TLS. While
+func (s *statusSource) asker() remote.Asker {
+	return remote.Asker{Dial: s.cluster.Dialer, Timeout: s.timeout}
+}
+
+// servers asks the servers. With mayBePlain, it drops the certificates and the login once servers answer only without TLS. While
 // none answers at all, it keeps trying both.
-func (a tableAsker) servers(ctx context.Context, named []diagnosis.Server) []diagnosis.Server {
-	asked := a.asker.Servers(ctx, named)
-	if anyAnswered(asked) || !a.flags.InheritsTLS() {
+func (s *statusSource) servers(ctx context.Context, named []diagnosis.Server) []diagnosis.Server {
+	asked := s.asker().Servers(ctx, named)
+	if anyAnswered(asked) || !s.mayBePlain {
 		return asked
 	}
-	plain := remote.Asker{Dial: names.Dial, Timeout: a.asker.Timeout}.Servers(ctx, named)
+	plain := remote.Asker{Timeout: s.timeout}.Servers(ctx, named)
 	if !anyAnswered(plain) {
 		return asked
 	}
-	a.flags.DropInheritedTLS()
+	s.cluster = &cluster.Cluster{Servers: s.cluster.Servers}
+	s.mayBePlain = false
 	return plain
 }
 
@@ -200,11 +204,11 @@ func leaderOutOfReach(servers []diagnosis.Server) uint32 {
 const lagWarningMs = 1000
 
 // checkLocal returns an error unless one server is ready, in the sense of /readyz.
-func checkLocal(ctx context.Context, env *cluster.Environment, address string, timeout time.Duration) error {
-	if err := cluster.Probe(ctx, address, env); err != nil {
+func checkLocal(ctx context.Context, env *cluster.Environment, c *cluster.Cluster, timeout time.Duration) error {
+	if err := c.Probe(ctx, env.Stdout); err != nil {
 		return err
 	}
-	self, err := cluster.AskSelfWithin(ctx, address, timeout)
+	self, err := remote.Asker{Dial: c.Dialer, Timeout: timeout}.Self(ctx, c.Servers[0])
 	if remote.Mute(err) { // unlike srvr, this word needs the event loop
 		return console.Exit(console.StatusFailed, fmt.Errorf("the server has not handled a request within %v", timeout))
 	}
@@ -243,32 +247,31 @@ func statusFailure(servers []diagnosis.Server) error {
 	return console.Exit(console.StatusFailed, errors.New("no server leads; a majority must be up and reach each other"))
 }
 
-// statusServers returns the servers to begin with, and the node table from which they come, if any.
-func statusServers(env *cluster.Environment, args []string, nodes string) (servers []diagnosis.Server, table *config.Table, err error) {
+// statusServers returns the servers to begin with, and the cluster that has their encryption, login and node table.
+func statusServers(env *cluster.Environment, args []string, nodes string) (servers []diagnosis.Server, c *cluster.Cluster, err error) {
 	if nodes != "" {
 		if len(args) > 0 {
 			return nil, nil, errors.New("give either addresses or --nodes, not both")
 		}
-		c, err := env.Cluster.FindTable(nodes, env.Stderr)
+		c, err = env.Cluster.FindTable(nodes, env.Stderr)
 		if err != nil {
 			return nil, nil, err
 		}
-		return serversOf(c.Table()), c.Table(), nil
+		return serversOf(c.Table()), c, nil
 	}
 	if len(args) == 0 {
 		args = []string{""}
 	}
 	for _, arg := range args {
-		c, err := env.Cluster.Find(arg)
+		c, err = env.Cluster.Find(arg)
 		if err != nil {
 			return nil, nil, err
 		}
-		table = c.Table()
 		for _, a := range c.Servers {
 			servers = append(servers, diagnosis.Server{Address: a})
 		}
 	}
-	return servers, table, nil
+	return servers, c, nil
 }
 
 func serversOf(table *config.Table) (servers []diagnosis.Server) {

@@ -84,7 +84,7 @@ func TestLocalFailsForStalledServer(t *testing.T) {
 	}()
 	env := &cluster.Environment{}
 	env.Stdout = io.Discard
-	err = checkLocal(t.Context(), env, l.Addr().String(), time.Second)
+	err = checkLocal(t.Context(), env, &cluster.Cluster{Servers: []string{l.Addr().String()}}, time.Second)
 	if err == nil || !strings.Contains(err.Error(), "has not handled a request") {
 		t.Errorf("got %v", err)
 	}

@@ -25,9 +25,14 @@ const rollCallTimeout = 2 * time.Second
 // stopCheck implements status --may-stop.
 type stopCheck struct {
 	env     *cluster.Environment
+	cluster *cluster.Cluster
 	server  string // a number or an address
 	servers []diagnosis.Server
 	timeout time.Duration
+}
+
+func (check *stopCheck) asker(timeout time.Duration) remote.Asker {
+	return remote.Asker{Dial: check.cluster.Dialer, Timeout: timeout}
 }
 
 // checkStopFlag returns an error unless the values of --may-stop name one server.
@@ -104,11 +109,8 @@ func (check *stopCheck) askForMargin(ctx context.Context, leader *diagnosis.Serv
 		}
 		return nil, noLongerLeads
 	}
-	written, err := check.writeWithLogin(ctx, leader)
-	if err != nil {
-		return nil, err
-	}
-	text, err := cluster.Word(ctx, leader.Address, "roll", check.timeout+rollCallTimeout)
+	written := check.writeWithLogin(ctx, leader)
+	text, err := check.asker(check.timeout+rollCallTimeout).Word(ctx, leader.Address, "roll")
 	if err != nil {
 		return nil, err
 	}
@@ -124,19 +126,15 @@ func (check *stopCheck) askForMargin(ctx context.Context, leader *diagnosis.Serv
 
 // writeWithLogin makes the test write itself if the leader demands a login, which the word roll cannot carry. It returns false if
 // that is not necessary, or if the user has given no login.
-func (check *stopCheck) writeWithLogin(ctx context.Context, leader *diagnosis.Server) (bool, error) {
-	named, err := check.env.Cluster.Find(leader.Address)
-	if err != nil {
-		return false, err
-	}
-	if len(leader.Self.Clients.Logins) == 0 || !named.LogsIn() {
-		return false, nil
+func (check *stopCheck) writeWithLogin(ctx context.Context, leader *diagnosis.Server) bool {
+	if len(leader.Self.Clients.Logins) == 0 || !check.cluster.LogsIn() {
+		return false
 	}
 	if _, _, err := check.writeRecord(ctx, leader.Address); err != nil {
 		_, _ = fmt.Fprintf(check.env.Stderr, "Warning: the test write has failed: %s\n", printable.Line(err.Error()))
-		return false, nil
+		return false
 	}
-	return true, nil
+	return true
 }
 
 // number returns the number of the server in question; 0 if it does not belong to the cluster with this id.
@@ -144,7 +142,7 @@ func (check *stopCheck) number(ctx context.Context, id string) uint32 {
 	if n, err := strconv.ParseUint(check.server, 10, 32); err == nil {
 		return cmp.Or(uint32(n), wire.NumberOfZero)
 	}
-	if self, err := cluster.AskSelfWithin(ctx, check.server, check.timeout); err == nil && self.Cluster != "" {
+	if self, err := check.asker(check.timeout).Self(ctx, check.server); err == nil && self.Cluster != "" {
 		if self.Cluster != id {
 			return 0
 		}

@@ -28,7 +28,7 @@ func (check *stopCheck) askOldLeaderForMargin(ctx context.Context, leader string
 	}
 	deadline := time.Now().Add(rollCallTimeout)
 	for {
-		self, err := cluster.AskSelfWithin(ctx, leader, check.timeout)
+		self, err := check.asker(check.timeout).Self(ctx, leader)
 		if err != nil {
 			return nil, err
 		}
@@ -47,14 +47,9 @@ func (check *stopCheck) askOldLeaderForMargin(ctx context.Context, leader string
 // writeRecord opens a session, which every version records. It returns the voters' weights and groups, and a zxid that is
 // at least that record's.
 func (check *stopCheck) writeRecord(ctx context.Context, leader string) (votes map[uint32]quorum.Vote, record int64, err error) {
-	named, err := check.env.Cluster.Find(leader)
-	if err != nil {
-		return nil, 0, err
-	}
-	named.Chroot = ""
 	ctx, cancel := context.WithTimeout(ctx, check.timeout+rollCallTimeout)
 	defer cancel()
-	c, err := named.Dial(ctx, client.Options{})
+	c, err := check.cluster.At([]string{leader}).Dial(ctx, client.Options{})
 	if err != nil {
 		return nil, 0, err
 	}

@@ -29,7 +29,7 @@ const changesShown = 12
 type statusWatch struct {
 	env      *cluster.Environment
 	ask      func(context.Context, []diagnosis.Server) []diagnosis.Server
-	asker    remote.Asker // for new members
+	asker    func() remote.Asker // for new members
 	interval time.Duration
 	output   console.Format
 
@@ -85,7 +85,7 @@ func (w *statusWatch) followMembers(ctx context.Context) {
 			staying = append(staying, s)
 		}
 	}
-	w.servers = withOthers(ctx, w.asker, staying, nil)
+	w.servers = withOthers(ctx, w.asker(), staying, nil)
 }
 
 // hasDeparted reports whether a former member was removed, or replaced by a server at another address. A leader that was removed stays

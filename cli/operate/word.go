@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -43,7 +44,7 @@ setting four_letter_words, or 4lw.commands.whitelist in a zoo.cfg, does not allo
 				if len(target.Servers) > 1 {
 					_, _ = fmt.Fprintf(env.Stdout, "== %s\n", server)
 				}
-				answer, err := ask(c, server, word)
+				answer, err := ask(c.Context(), target, server, word)
 				if err != nil {
 					failed = append(failed, fmt.Errorf("%s: %w", server, err))
 					continue
@@ -67,16 +68,17 @@ const refusal = " is not executed because it is not in the whitelist"
 const refusalByRules = "refused: this server has access rules"
 
 // ask sends a word to a server, as an operator if the server refuses it to others.
-func ask(c *cobra.Command, server, word string) (string, error) {
-	answer, err := cluster.Word(c.Context(), server, word, cluster.AskTime)
+func ask(ctx context.Context, target *cluster.Cluster, server, word string) (string, error) {
+	asker := target.Asker()
+	answer, err := asker.Word(ctx, server, word)
 	if cluster.Mute(err) { // connected, but the answer timed out
-		return "", errors.New(cluster.ReasonOrTLS(c.Context(), server, err))
+		return "", errors.New(target.Reason(ctx, server, err))
 	}
 	if err != nil {
 		return "", errors.New(cluster.Reason(err))
 	}
 	if answer == "" { // an empty list, or a server that has died before it answered
-		if alive, _ := cluster.Word(c.Context(), server, "ruok", cluster.AskTime); alive == "" { // a refusal is an answer, too
+		if alive, _ := asker.Word(ctx, server, "ruok"); alive == "" { // a refusal is an answer, too
 			return "", errors.New("it closed the connection without an answer")
 		}
 	}
@@ -90,7 +92,7 @@ func ask(c *cobra.Command, server, word string) (string, error) {
 	default:
 		return answer, nil
 	}
-	answer, err = cluster.Operate(c.Context(), server, word)
+	answer, err = asker.Operate(ctx, server, word)
 	if err != nil || answer == "" || strings.HasPrefix(answer, "refused: ") {
 		return "", console.Exit(console.StatusFailed, errors.New(advice))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/server"
+	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
 func newConfigCommand(env *cluster.Environment) *cobra.Command {
@@ -83,18 +84,19 @@ its session, 2 if not.
 // askRunning asks the server of --server. It uses the certificates in the environment only if the port needs them, because they may be
 // meant for another cluster.
 func askRunning(ctx context.Context, env *cluster.Environment, address string) (*cluster.ServerSelf, error) {
-	self, askErr := cluster.AskSelf(ctx, address)
+	self, askErr := remote.AskSelf(ctx, address)
 	if !cluster.Mute(askErr) {
 		return self, askErr
 	}
 	// The server accepted the connection, but its answer timed out. A port that waits for TLS does that.
-	if _, err := env.Cluster.Find(address); err != nil {
+	c, err := env.Cluster.Find(address)
+	if err != nil {
 		return nil, err
 	}
-	if !env.Cluster.Encrypted() {
+	if c.Dialer == nil {
 		return nil, fmt.Errorf("%s does not answer; if clients need TLS there, set $ZABKEEPER_CA and $ZABKEEPER_CERT", address)
 	}
-	return cluster.AskSelf(ctx, address)
+	return c.Asker().Self(ctx, address)
 }
 
 func printChecked(env *cluster.Environment, output console.Format, t *config.Table, warnings config.Problems, err error) error {

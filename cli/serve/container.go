@@ -13,7 +13,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
@@ -157,10 +156,8 @@ func probeConfigured(ctx context.Context, s startup, env *cluster.Environment) e
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
-	if encrypted != nil {
-		client.DefaultDialer = encrypted
-	}
-	err = cluster.Probe(ctx, address, env)
+	own := cluster.Cluster{Servers: []string{address}, Dialer: encrypted}
+	err = own.Probe(ctx, env.Stdout)
 	if err != nil && strings.Contains(err.Error(), "remote error: tls") {
 		_, err = fmt.Fprintln(env.Stdout, "running; it does not accept its own certificate from a client, so it cannot say more")
 	}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
-	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
 // runElect asks the server of this session, or else the first server that answers, and waits until a server leads.
@@ -22,14 +22,15 @@ func runElect(ctx context.Context, sh *shell, in *input) (result, error) {
 			servers = []string{s}
 		}
 	}
+	asker := sh.cluster.Asker()
 	var problems []error
 	for _, s := range servers {
-		before, err := cluster.AskSelf(ctx, s)
+		before, err := asker.Self(ctx, s)
 		if err != nil {
 			problems = append(problems, err)
 			continue
 		}
-		text, err := elect(ctx, before, uint32(in.int("to")))
+		text, err := elect(ctx, asker, before, uint32(in.int("to")))
 		if err != nil {
 			return result{}, fmt.Errorf("%s: %w", s, err)
 		}
@@ -42,9 +43,9 @@ func runElect(ctx context.Context, sh *shell, in *input) (result, error) {
 const electPollInterval = 20 * time.Millisecond
 
 // elect calls an election through a server, or hands the leadership to the server with the number to. It returns who leads.
-func elect(ctx context.Context, server *cluster.ServerSelf, to uint32) (string, error) {
+func elect(ctx context.Context, asker remote.Asker, server *cluster.ServerSelf, to uint32) (string, error) {
 	if to == 0 {
-		return requestElection(ctx, server, "elect")
+		return requestElection(ctx, asker, server, "elect")
 	}
 	var voters []string
 	for _, m := range server.Ensemble() {
@@ -55,11 +56,11 @@ func elect(ctx context.Context, server *cluster.ServerSelf, to uint32) (string, 
 	if len(voters) > 0 && !slices.Contains(voters, strconv.Itoa(int(to))) {
 		return "", fmt.Errorf("server %d is not a voter; the voters are %s", to, strings.Join(voters, ", "))
 	}
-	server, err := awaitLeader(ctx, server, 0)
+	server, err := awaitLeader(ctx, asker, server, 0)
 	if err != nil || leaderOf(server) == to {
 		return describeLeader(server), err
 	}
-	text, err := requestElection(ctx, server, fmt.Sprintf("handover %d", to))
+	text, err := requestElection(ctx, asker, server, fmt.Sprintf("handover %d", to))
 	if err == nil && !strings.HasPrefix(text, fmt.Sprintf("server %d ", to)) {
 		err = fmt.Errorf("%s now, because server %d could not take over; try again", text, to)
 	}
@@ -67,22 +68,22 @@ func elect(ctx context.Context, server *cluster.ServerSelf, to uint32) (string, 
 }
 
 // requestElection sends an operator's command that makes the leader step down, and waits for the next one.
-func requestElection(ctx context.Context, server *cluster.ServerSelf, command string) (string, error) {
-	answer, err := client.Operate(ctx, server.Address, command)
+func requestElection(ctx context.Context, asker remote.Asker, server *cluster.ServerSelf, command string) (string, error) {
+	answer, err := asker.Operate(ctx, server.Address, command)
 	if err != nil {
 		return "", err
 	}
 	if refusal, refused := strings.CutPrefix(strings.TrimSpace(answer), "refused: "); refused || answer == "" {
 		return "", errors.New(refusal)
 	}
-	server, err = awaitLeader(ctx, server, server.Epoch)
+	server, err = awaitLeader(ctx, asker, server, server.Epoch)
 	return describeLeader(server), err
 }
 
 // awaitLeader waits until a server serves clients in an epoch after this one.
-func awaitLeader(ctx context.Context, server *cluster.ServerSelf, epoch uint32) (*cluster.ServerSelf, error) {
+func awaitLeader(ctx context.Context, asker remote.Asker, server *cluster.ServerSelf, epoch uint32) (*cluster.ServerSelf, error) {
 	for {
-		current, err := cluster.AskSelf(ctx, server.Address)
+		current, err := asker.Self(ctx, server.Address)
 		if err == nil && current.Serving && current.Epoch > epoch {
 			return current, nil
 		}

@@ -38,7 +38,7 @@ func (a Asker) srvr(ctx context.Context, address string) (string, error) {
 			<-checked // so that nothing dials after this call has returned
 		}
 	}()
-	answer, err := a.word(ctx, address, "srvr")
+	answer, err := a.Word(ctx, address, "srvr")
 	switch {
 	case err != nil && errors.Is(context.Cause(ctx), errOnlyTLS):
 		return "", errOnlyTLS

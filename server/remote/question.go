@@ -38,18 +38,24 @@ func (a Asker) dialer() client.Dialer {
 	return a.Dial
 }
 
-func (a Asker) word(ctx context.Context, address, word string) (string, error) {
+// Word sends a four-letter word to a server.
+func (a Asker) Word(ctx context.Context, address, word string) (string, error) {
 	ctx, cancel, dial := a.connect(ctx, address)
 	defer cancel()
 	return client.Ask(ctx, dial, address, word)
 }
 
-// Word sends a four-letter word to a server. Distant servers get more time than timeout.
-func Word(ctx context.Context, address, word string, timeout time.Duration) (string, error) {
-	return Asker{Timeout: timeout}.word(ctx, address, word)
+// Operate sends an operator's command to a server.
+func (a Asker) Operate(ctx context.Context, address, command string) (string, error) {
+	return a.Word(ctx, address, "oper "+command+"\n")
 }
 
-// AskSelf asks the server at address about itself.
+// Word sends a four-letter word to a server, without TLS. Distant servers get more time than timeout.
+func Word(ctx context.Context, address, word string, timeout time.Duration) (string, error) {
+	return Asker{Timeout: timeout}.Word(ctx, address, word)
+}
+
+// AskSelf asks the server at address about itself, without TLS.
 func AskSelf(ctx context.Context, address string) (*Self, error) {
 	return AskSelfWithin(ctx, address, AskTime)
 }

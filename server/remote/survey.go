@@ -47,7 +47,7 @@ func (a Asker) Server(ctx context.Context, address string) diagnosis.Server {
 
 // self returns nil if there is no answer. ZooKeeper does not know the question.
 func (a Asker) self(ctx context.Context, address string) *diagnosis.Self {
-	text, err := a.word(ctx, address, "self")
+	text, err := a.Word(ctx, address, "self")
 	if err != nil {
 		return nil
 	}

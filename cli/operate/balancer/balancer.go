@@ -12,6 +12,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/cli/operate/balancer/routes"
+	"github.com/zabkeeper/zabkeeper/client"
 )
 
 var (
@@ -49,7 +50,9 @@ type Options struct {
 	// ProxyProtocol tells zabkeeper servers the address of each client. Their setting
 	// "proxies" must name this machine.
 	ProxyProtocol bool
-	Log           zerolog.Logger
+	// Dialer opens the connections of probes; nil is client.DefaultDialer.
+	Dialer client.Dialer
+	Log    zerolog.Logger
 }
 
 // Balancer routes client connections. New creates it, and Serve runs it.

@@ -20,21 +20,30 @@ var ErrDiscovery = errors.New("cannot find out the servers of the cluster")
 // discoverTimeout is how long Discover waits for each server.
 const discoverTimeout = 5 * time.Second
 
-// Discover asks the given servers in turn for the members of their cluster. It also
-// returns the version of that configuration, or 0 from ZooKeeper, which does not tell it.
+// Discover returns the Servers and the ConfigVersion that Options.Discover finds without TLS.
 func Discover(ctx context.Context, addresses []string) ([]Server, uint64, error) {
+	var o Options
+	err := o.Discover(ctx, addresses)
+	return o.Servers, o.ConfigVersion, err
+}
+
+// Discover asks the given servers in turn for the members of their cluster, and sets Servers and ConfigVersion. ZooKeeper
+// does not tell the version.
+func (o *Options) Discover(ctx context.Context, addresses []string) error {
 	var problems []error
 	names.Await(ctx, addresses...)
 	for _, a := range addresses {
-		self, err := askSelf(ctx, a, discoverTimeout)
+		self, err := o.askSelf(ctx, a, discoverTimeout)
 		if err == nil && len(self.members) > 0 {
-			return self.members, self.version, nil
+			o.Servers, o.ConfigVersion = self.members, self.version
+			return nil
 		}
 		if err != nil && !errors.Is(err, errTimeout) {
 			var text string
-			if text, err = sendWord(ctx, a, "conf", discoverTimeout); err == nil {
+			if text, err = o.sendWord(ctx, a, "conf", discoverTimeout); err == nil {
 				if servers := serversIn(text); len(servers) > 0 {
-					return servers, 0, nil
+					o.Servers, o.ConfigVersion = servers, 0
+					return nil
 				}
 			}
 		}
@@ -43,7 +52,7 @@ func Discover(ctx context.Context, addresses []string) ([]Server, uint64, error)
 		}
 		problems = append(problems, fmt.Errorf("%s: %w", a, err))
 	}
-	return nil, 0, fmt.Errorf("%w: %w", ErrDiscovery, errors.Join(problems...))
+	return fmt.Errorf("%w: %w", ErrDiscovery, errors.Join(problems...))
 }
 
 // selfAnswer is what a server says about itself and its cluster.
@@ -53,8 +62,8 @@ type selfAnswer struct {
 	members []Server
 }
 
-func askSelf(ctx context.Context, address string, timeout time.Duration) (selfAnswer, error) {
-	text, err := sendWord(ctx, address, "self", timeout)
+func (o *Options) askSelf(ctx context.Context, address string, timeout time.Duration) (selfAnswer, error) {
+	text, err := o.sendWord(ctx, address, "self", timeout)
 	if err != nil {
 		return selfAnswer{}, err
 	}

@@ -63,7 +63,7 @@ func (b *Balancer) probe(s *backend) health {
 	wasHealthy, isZooKeeper, timeout := s.healthy, s.isZooKeeper, b.timeout(s)
 	b.mu.Unlock()
 	ctx, began := b.ctx, time.Now()
-	answer, err := sendWord(ctx, s.address, "srvr", timeout)
+	answer, err := b.o.sendWord(ctx, s.address, "srvr", timeout)
 	if err != nil {
 		return health{err: err}
 	}
@@ -71,7 +71,7 @@ func (b *Balancer) probe(s *backend) health {
 	h.took = time.Since(began)
 	srvrRefused := strings.Contains(answer, notAllowed)
 	if srvrRefused {
-		if answer, err = sendWord(ctx, s.address, "isro", timeout); err != nil {
+		if answer, err = b.o.sendWord(ctx, s.address, "isro", timeout); err != nil {
 			return health{err: err}
 		}
 		if answer == "rw" {
@@ -87,14 +87,14 @@ func (b *Balancer) probe(s *backend) health {
 		return h
 	}
 	id := ""
-	self, err := askSelf(ctx, s.address, timeout)
+	self, err := b.o.askSelf(ctx, s.address, timeout)
 	if err == nil {
 		id = strconv.FormatUint(uint64(self.number), 10)
 		h.version, h.members = self.version, self.members
 	} else {
 		// Only ZooKeeper hangs up on this word.
 		h.isZooKeeper = h.isZooKeeper || errors.Is(err, errNoAnswer) || errno.Is(err, syscall.ECONNRESET)
-		if answer, err = sendWord(ctx, s.address, "conf", timeout); err != nil {
+		if answer, err = b.o.sendWord(ctx, s.address, "conf", timeout); err != nil {
 			return health{err: err}
 		}
 		id = parseNumber(answer)
@@ -114,10 +114,14 @@ var (
 )
 
 // sendWord sends a four-letter word to a server and returns the answer.
-func sendWord(ctx context.Context, address, word string, timeout time.Duration) (string, error) {
+func (o *Options) sendWord(ctx context.Context, address, word string, timeout time.Duration) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	answer, err := client.FourLetterWord(ctx, address, word)
+	dial := o.Dialer
+	if dial == nil {
+		dial = client.DefaultDialer
+	}
+	answer, err := client.Ask(ctx, dial, address, word)
 	switch {
 	case ctx.Err() != nil:
 		err = errTimeout

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/zabkeeper/zabkeeper/client"
 )
 
 // TestTimeoutAdaptsToTheServer: a far server is healthy, a near one that freezes is noticed soon, and one that has become far
@@ -16,9 +14,7 @@ import (
 func TestTimeoutAdaptsToTheServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var answerTime time.Duration
-		before := client.DefaultDialer
-		defer func() { client.DefaultDialer = before }()
-		client.DefaultDialer = func(context.Context, string, string) (net.Conn, error) {
+		dial := func(context.Context, string, string) (net.Conn, error) {
 			clientEnd, serverEnd := net.Pipe()
 			_ = serverEnd.SetReadDeadline(time.Now().Add(answerTime))
 			go func() {
@@ -30,6 +26,7 @@ func TestTimeoutAdaptsToTheServer(t *testing.T) {
 		}
 		b := newIdleBalancer(Server{ID: 1, Address: "192.0.2.1:2181"})
 		b.o.ProbeTimeout, b.o.Follow = time.Second, true
+		b.o.Dialer = dial
 		s := b.backends[0]
 		probe := func(answers time.Duration, times int) (took time.Duration) {
 			began := time.Now()

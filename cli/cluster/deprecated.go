@@ -1,0 +1,46 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/server/remote"
+)
+
+// The functions in this file know no Cluster, so they connect with client.DefaultDialer. Commands use the methods of Cluster.
+
+// Questions that need no session. Word sends a four-letter word.
+var (
+	Word          = remote.Word
+	AskSelf       = remote.AskSelf
+	AskSelfWithin = remote.AskSelfWithin
+)
+
+// Operate sends an operator's command to a server.
+func Operate(ctx context.Context, address, command string) (string, error) {
+	return new(Cluster).Asker().Operate(ctx, address, command)
+}
+
+// AskServers fills in what the servers at these addresses answer. timeout is as for Word.
+func AskServers(ctx context.Context, servers []ServerStatus, timeout time.Duration) {
+	askServers(ctx, remote.Asker{Timeout: timeout}, servers)
+}
+
+// Probe is Cluster.Probe for the server at an address, with the encryption that env has found.
+func Probe(ctx context.Context, address string, env *Environment) error {
+	c := &Cluster{Servers: []string{address}}
+	if env.Cluster != nil {
+		c.Dialer = env.Cluster.dialer
+	}
+	return c.Probe(ctx, env.Stdout)
+}
+
+// ReasonOrTLS is Cluster.Reason.
+func ReasonOrTLS(ctx context.Context, server string, err error) string {
+	return new(Cluster).Reason(ctx, server, err)
+}
+
+// Old is Cluster.Old.
+func Old(ctx context.Context, address string) (*Cluster, error) {
+	return new(Cluster).Old(ctx, address)
+}

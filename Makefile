@@ -38,7 +38,7 @@ search: DURATION ?= 2h
 search: PARALLEL ?= 0
 search: SEED ?= $(shell date +%s)
 
-.PHONY: help build install files packages release manifests try test test-all check layout lint exports vulncheck coverage site fuzz cost bench bench-compare search mutants faults cycles failover workloads procedures migrations applications states upstream run stop clients clean
+.PHONY: help build install files packages release manifests try test test-all check layout lint exports vulncheck site fuzz cost bench bench-compare search mutants faults cycles failover workloads procedures migrations applications states upstream run stop clients clean
 
 DAILY := build try stop check test test-all
 DESCRIBE := awk -F ':.*\#\# ' '/^[a-z][a-z -]*:.*\#\# / {printf "  %-14s %s\n", $$1, $$2}'
@@ -139,9 +139,6 @@ exports: $(TOOLS)/apidiff ## check that Go programs written for the last release
 
 vulncheck: ## look for known vulnerabilities in dependencies at vuln.go.dev
 	go run golang.org/x/vuln/cmd/govulncheck@$(VULNCHECK_VERSION) ./...
-
-coverage: ## generate docs/migrate/coverage.md from the tests
-	go run ./tools/coverage
 
 fuzz: ## run every fuzz target for FUZZTIME (10s)
 	@set -e; for pkg in $$(go list ./...); do \

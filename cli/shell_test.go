@@ -10,7 +10,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// covers: K01
 func TestOneCommand(t *testing.T) {
 	_, addr := newServer(t)
 	tests := []struct {

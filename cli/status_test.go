@@ -24,7 +24,6 @@ func answerSrvr(epoch, mode string) string {
 	return strings.NewReplacer("%E", epoch, "%M", mode).Replace(srvr)
 }
 
-// covers: K03
 func TestStatus(t *testing.T) {
 	one, a := newServer(t)
 	two, b := newServer(t)
@@ -68,7 +67,6 @@ func TestStatusShowsEachServerOnce(t *testing.T) {
 	}
 }
 
-// covers: K03
 func TestStatusOfANodeTable(t *testing.T) {
 	s, addr := newServer(t)
 	s.Word("srvr", answerSrvr("1", "standalone"))

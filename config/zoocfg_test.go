@@ -50,7 +50,6 @@ func readerOf(all map[string]string) func(string) ([]byte, error) {
 	}
 }
 
-// covers: G02
 func TestZooCfgEnsemble(t *testing.T) {
 	c, table, warnings, err := parseZooCfg("zoo.cfg", []byte(ensemble), readerOf(map[string]string{"/data/myid": "1\n"}))
 	require.NoError(t, err)
@@ -90,7 +89,6 @@ func TestZooCfgEnsemble(t *testing.T) {
 	}
 }
 
-// covers: G05
 func TestZooCfgStandalone(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "zoo.cfg")
@@ -114,7 +112,6 @@ func TestZooCfgStandalone(t *testing.T) {
 	}
 }
 
-// covers: G04
 func TestZooCfgDynamicFile(t *testing.T) {
 	text := "dataDir=/data\ndynamicConfigFile=/etc/zoo.dynamic.1\n"
 	dynamic := "server.1=a:1:2:participant;2181\nserver.2=b:1:2:participant;2181\nserver.3=c:1:2:participant;2181\n"
@@ -125,7 +122,6 @@ func TestZooCfgDynamicFile(t *testing.T) {
 	}
 }
 
-// covers: G03
 func TestZooCfgMistakes(t *testing.T) {
 	const base = "dataDir=/data\nclientPort=2181\n"
 	const servers = base + "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\n"
@@ -166,8 +162,6 @@ func TestZooCfgMistakes(t *testing.T) {
 }
 
 // TestZooCfgToleratesWhatWorksInZooKeeper: the server must start with an unmodified file.
-//
-// covers: G01
 func TestZooCfgToleratesWhatWorksInZooKeeper(t *testing.T) {
 	text := "dataDir=/data\nclientPort=2181\nsnapCount=1\nsnapSizeLimitInKb=0\ntxnLogSizeLimitInKb=-1\n" +
 		"minSessionTimeout=-1\n" +
@@ -183,8 +177,6 @@ func TestZooCfgToleratesWhatWorksInZooKeeper(t *testing.T) {
 }
 
 // TestZooCfgOfProduction: common keys must not cause warnings, unless their effect is lost.
-//
-// covers: G01
 func TestZooCfgOfProduction(t *testing.T) {
 	text := "dataDir=/data\ndataLogDir=/log\ninitLimit=10\nsyncLimit=5\nautopurge.purgeInterval=12h\nforceSync=yes\n" +
 		"leaderServes=yes\naudit.enable=false\n" +
@@ -222,7 +214,6 @@ func TestZooCfgOfProduction(t *testing.T) {
 	}
 }
 
-// covers: H01
 func TestAdminServerInZooCfg(t *testing.T) {
 	for lines, want := range map[string]Admin{
 		"":                          {Commands: "/commands"},

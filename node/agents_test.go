@@ -91,8 +91,6 @@ func datadog(t *testing.T, text string) {
 }
 
 // TestAdminCommandsOfACluster checks the fields of ZooKeeper 3.8 in an ensemble.
-//
-// covers: H02, H03
 func TestAdminCommandsOfACluster(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)

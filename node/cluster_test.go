@@ -108,7 +108,6 @@ func (c *cluster) connect(addresses ...string) *zk.Conn {
 	return conn
 }
 
-// covers: O07
 func TestClusterServesAndFailsOver(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)

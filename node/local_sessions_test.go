@@ -98,7 +98,6 @@ func (c *cluster) follower() int {
 	return slices.IndexFunc(c.nodes, func(n *Node) bool { return n != nil && n.engine.Role().Mode == "follower" })
 }
 
-// covers: L01
 func TestLocalSessionNeedsNoTransaction(t *testing.T) {
 	t.Parallel()
 	c := localCluster(t, true)

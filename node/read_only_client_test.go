@@ -12,8 +12,6 @@ import (
 
 // This project's client uses a server without a leader if it may, and moves to one with a leader as soon as
 // possible.
-//
-// covers: R01, R03
 func TestClientInReadOnlyMode(t *testing.T) {
 	t.Parallel()
 	c, survivor, _ := readOnlyServer(t)

@@ -35,7 +35,6 @@ func readOnlyServer(t *testing.T) (c *cluster, survivor int, global wire.Connect
 	return c, survivor, global
 }
 
-// covers: R01, R02
 func TestReadOnlyMode(t *testing.T) {
 	t.Parallel()
 	c, survivor, _ := readOnlyServer(t)
@@ -76,7 +75,6 @@ func TestReadOnlyMode(t *testing.T) {
 	}
 }
 
-// covers: R03, R04
 func TestLeavingReadOnlyMode(t *testing.T) {
 	t.Parallel()
 	c, survivor, global := readOnlyServer(t)

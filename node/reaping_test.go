@@ -13,8 +13,6 @@ import (
 
 // The leader removes a container after its last child and a TTL node after its time, with the usual events.
 // It keeps a container that never had a child.
-//
-// covers: N01, N02, N05, N09
 func TestReaping(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(o *Options) {

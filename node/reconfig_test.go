@@ -41,9 +41,7 @@ func (c *cluster) leaderIndex() int {
 	return -1
 }
 
-// TestReconfigIsRefused checks the errors of row G07 in their order.
-//
-// covers: G07
+// TestReconfigIsRefused checks the errors of invalid reconfigurations in their order.
 func TestReconfigIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, reconfigurable)
@@ -124,8 +122,6 @@ func TestReconfigDisabledOrStandalone(t *testing.T) {
 
 // TestRemovedServerClosesItsClients: after the reply to the reconfig, the clients of the removed server move
 // to another one, even if it was the leader.
-//
-// covers: G06
 func TestRemovedServerClosesItsClients(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, reconfigurable, func(o *Options) { o.HTTPAddress = "127.0.0.1:0" })
@@ -160,8 +156,6 @@ func TestRemovedServerClosesItsClients(t *testing.T) {
 }
 
 // TestObserverIsPromotedAndDemoted: a joined server can serve without a vote, get one, and lose it again.
-//
-// covers: G08
 func TestObserverIsPromotedAndDemoted(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, reconfigurable, withExtendedTypes)

@@ -21,8 +21,6 @@ import (
 )
 
 // A connection with TLS has the identity of its certificate before its first request.
-//
-// covers: A18
 func TestCertificateIsIdentity(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(o *Options) {

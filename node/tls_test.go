@@ -51,8 +51,6 @@ func newCertManagerFor(t *testing.T, host string, change func(*certificates.Opti
 
 // TestEverythingEncrypted: three servers use TLS between each other. Clients use it on a separate port, and
 // on the port for plain connections.
-//
-// covers: X01, X02, X03
 func TestEverythingEncrypted(t *testing.T) {
 	t.Parallel()
 	certs := newCertManager(t, nil)

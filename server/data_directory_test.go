@@ -18,7 +18,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// covers: G01
 func TestLogInItsOwnDirectory(t *testing.T) {
 	dir := t.TempDir()
 	c := config.Defaults()

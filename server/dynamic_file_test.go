@@ -12,7 +12,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// covers: G04
 func TestDynamicFileFollowsTheMembers(t *testing.T) {
 	members, err := wire.ParseEnsemble("server.1=a:1:2:participant;a:2181\n" +
 		"server.3=c:1:2:observer;c:2181\n" +

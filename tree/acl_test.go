@@ -50,7 +50,6 @@ func TestACLForm(t *testing.T) {
 	}
 }
 
-// covers: A10
 func TestACLMatching(t *testing.T) {
 	for _, test := range []struct {
 		entry wire.ACL

@@ -187,7 +187,6 @@ func TestCheckFormAgreesWithApply(t *testing.T) {
 	}
 }
 
-// covers: Q07
 func TestSequentialNames(t *testing.T) {
 	f := newFixture(t)
 	f.mustCreate("/q", "", 0)

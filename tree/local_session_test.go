@@ -6,7 +6,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// covers: L01
 func TestLocalSessions(t *testing.T) {
 	f := newFixture(t)
 	local := LocalSessionBit | 5

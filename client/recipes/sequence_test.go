@@ -6,9 +6,7 @@ import (
 	"testing"
 )
 
-// Row Q07: a queue keeps its order when the numbers exceed ten digits.
-//
-// covers: Q07
+// TestSequenceNumbers: a queue keeps its order when the numbers exceed ten digits.
 func TestSequenceNumbers(t *testing.T) {
 	for _, tt := range []struct {
 		name, prefix string

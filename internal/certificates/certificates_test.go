@@ -201,8 +201,6 @@ func TestJavasOwnTrustStore(t *testing.T) {
 }
 
 // TestChangedFilesAreUsed: the next connection uses changed files, but not damaged ones.
-//
-// covers: X04
 func TestChangedFilesAreUsed(t *testing.T) {
 	dir := newCertificates(t)
 	own := filepath.Join(dir, "own.pem")

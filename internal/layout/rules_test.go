@@ -59,8 +59,7 @@ func TestCommentsCiteDefinedRules(t *testing.T) {
 				}
 			}
 			if code := ruleCode.FindString(text); code != "" {
-				t.Errorf("%s: %q is a code; cite a rule of docs/internals/rules.md by its name, or a row of tools/coverage/features.txt",
-					s.fset.Position(comment.Pos()), code)
+				t.Errorf("%s: %q is a code; cite a rule of docs/internals/rules.md by its name", s.fset.Position(comment.Pos()), code)
 			}
 		}
 	}

@@ -115,8 +115,6 @@ func load(t *testing.T, dir string) *tree.Tree {
 
 // TestSamples reads the data directories of killed ZooKeeper servers of five versions, and compares the result with
 // what their last client saw. testdata/make.sh creates the samples.
-//
-// covers: I01, I02
 func TestSamples(t *testing.T) {
 	samples, err := filepath.Glob("testdata/3.*")
 	if err != nil || len(samples) < 5 {

@@ -38,7 +38,6 @@ func texts(ids []tree.Identity) []string {
 	return list
 }
 
-// covers: A05
 func TestDigest(t *testing.T) {
 	const bob = "bob:ikIaKsbtGweaHnb/jKn7OHqbunM="
 	p := providers(t, Options{})

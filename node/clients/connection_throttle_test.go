@@ -7,7 +7,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Row L05.
 func TestTokenBucket(t *testing.T) {
 	const second = time.Second
 	var bucket tokenBucket

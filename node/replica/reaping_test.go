@@ -8,8 +8,6 @@ import (
 
 // TestReapPace: removals are spread over each minute and do not exceed the limit, however often the leader
 // ticks.
-//
-// covers: N08
 func TestReapPace(t *testing.T) {
 	for _, c := range []struct {
 		perMinute int

@@ -10,8 +10,6 @@ import (
 )
 
 // TestGroupsAreKept: weights and groups stay when members change. A new voter has no group.
-//
-// covers: G09
 func TestGroupsAreKept(t *testing.T) {
 	current := []zab.Member{
 		{ID: 1, Voter: true, Address: "a:1:2", Vote: quorum.Vote{Group: 1}},
@@ -32,8 +30,6 @@ func TestGroupsAreKept(t *testing.T) {
 }
 
 // TestSharedAddresses: in a complete list, servers may share the address for clients, as with ZooKeeper.
-//
-// covers: G07
 func TestSharedAddresses(t *testing.T) {
 	for text, want := range map[string]bool{
 		"server.1=a:1:2;5,server.2=a:3:4;5":    true,

@@ -40,7 +40,6 @@ func report(t *testing.T, r Result) {
 	t.Fatal(r.Err)
 }
 
-// covers: O02, O05, O06, O08
 func TestSeeds(t *testing.T) {
 	for _, mode := range modes(t) {
 		t.Run(string(mode), func(t *testing.T) {

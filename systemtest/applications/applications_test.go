@@ -74,8 +74,6 @@ var applications = []application{
 
 // TestApplications runs each program with both kinds of servers. docs/migrate/compatibility.md has what it prints. With -short, it runs
 // them with zabkeeper alone, and for fewer steps.
-//
-// covers: P06
 func TestApplications(t *testing.T) {
 	if *chosenApplications == "" {
 		t.Skip("takes minutes and downloads programs; 'make applications' runs them")

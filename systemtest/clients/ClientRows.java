@@ -21,7 +21,7 @@ import org.apache.zookeeper.data.Id;
 import org.apache.zookeeper.data.Stat;
 
 /**
- * Checks rows of the feature table with ZooKeeper's own client: prints what the library returns, one line for each,
+ * Checks ZooKeeper's features with its own client: prints what the library returns, one line for each,
  * without ids that servers may choose. Prints "drop" and waits for a line: every connection must be cut then.
  */
 public final class ClientRows {
@@ -112,32 +112,32 @@ public final class ClientRows {
         for (CreateMode mode : CreateMode.values()) {
             Stat stat = new Stat();
             String path = ROOT + "/" + mode + "-";
-            say("D02", mode, outcome(() -> zk.create(path, "abc".getBytes(), OPEN, mode, stat, mode.isTTL() ? 100000 : -1)), text(stat, zk.getSessionId()));
+            say("create2", mode, outcome(() -> zk.create(path, "abc".getBytes(), OPEN, mode, stat, mode.isTTL() ? 100000 : -1)), text(stat, zk.getSessionId()));
         }
         for (long ttl : new long[] {0, -1, 1L << 40, (1L << 40) - 1}) {
-            say("N06", ttl, outcome(() -> zk.create(ROOT + "/ttl", null, OPEN, CreateMode.PERSISTENT_WITH_TTL, new Stat(), ttl)));
+            say("TTL", ttl, outcome(() -> zk.create(ROOT + "/ttl", null, OPEN, CreateMode.PERSISTENT_WITH_TTL, new Stat(), ttl)));
         }
-        say("D03", outcome(() -> zk.create(ROOT + "/null", null, OPEN, CreateMode.PERSISTENT)), zk.getData(ROOT + "/null", false, null) == null);
+        say("no data", outcome(() -> zk.create(ROOT + "/null", null, OPEN, CreateMode.PERSISTENT)), zk.getData(ROOT + "/null", false, null) == null);
         for (String path : new String[] {ROOT, ROOT + "/no/x", ROOT + "/EPHEMERAL-/x", ROOT + "/\uf900", ROOT + "/\ufff0", ROOT + "/ok."}) {
-            say("D04", path.length(), outcome(() -> zk.create(path, null, OPEN, CreateMode.PERSISTENT)));
+            say("failed create", path.length(), outcome(() -> zk.create(path, null, OPEN, CreateMode.PERSISTENT)));
         }
-        say("D17", zk.getAllChildrenNumber(ROOT));
-        say("D18", new TreeSet<>(zk.getEphemerals()), zk.getEphemerals(ROOT + "/EPHEMERAL_"), zk.getEphemerals("/none"));
+        say("descendants", zk.getAllChildrenNumber(ROOT));
+        say("getEphemerals", new TreeSet<>(zk.getEphemerals()), zk.getEphemerals(ROOT + "/EPHEMERAL_"), zk.getEphemerals("/none"));
     }
 
     static void data(ZooKeeper zk) throws Exception {
         String path = ROOT + "/d";
         zk.create(path, "one".getBytes(), OPEN, CreateMode.PERSISTENT);
-        say("D10", outcome(() -> zk.setData(path, "two".getBytes(), 0)), outcome(() -> zk.setData(path, null, 0)), outcome(() -> zk.setData(path + "x", null, -1)));
-        say("D09", outcome(() -> zk.getData(path, false, new Stat())), outcome(() -> zk.exists(path, false)), outcome(() -> zk.exists(path + "x", false)));
+        say("setData", outcome(() -> zk.setData(path, "two".getBytes(), 0)), outcome(() -> zk.setData(path, null, 0)), outcome(() -> zk.setData(path + "x", null, -1)));
+        say("getData", outcome(() -> zk.getData(path, false, new Stat())), outcome(() -> zk.exists(path, false)), outcome(() -> zk.exists(path + "x", false)));
         Stat stat = new Stat();
         List<String> children = zk.getChildren(ROOT, false, stat);
         Collections.sort(children);
-        say("D12", children, text(stat, 0));
+        say("children", children, text(stat, 0));
         for (String p : new String[] {ROOT, path + "x", "/zookeeper", "/zookeeper/config"}) {
-            say("D06", p, outcome(() -> { zk.delete(p, -1); return "deleted"; }));
+            say("delete", p, outcome(() -> { zk.delete(p, -1); return "deleted"; }));
         }
-        say("D06", outcome(() -> { zk.delete(path, 7); return "deleted"; }), outcome(() -> { zk.delete(path, 1); return "deleted"; }));
+        say("delete", outcome(() -> { zk.delete(path, 7); return "deleted"; }), outcome(() -> { zk.delete(path, 1); return "deleted"; }));
     }
 
     static String results(List<OpResult> all) {
@@ -162,35 +162,35 @@ public final class ClientRows {
 
     static void multis(ZooKeeper zk) throws Exception {
         String m = ROOT + "/m";
-        say("M01", results(zk.multi(Arrays.asList(Op.create(m, "1".getBytes(), OPEN, CreateMode.PERSISTENT),
+        say("multi", results(zk.multi(Arrays.asList(Op.create(m, "1".getBytes(), OPEN, CreateMode.PERSISTENT),
             Op.create(m + "/s-", null, OPEN, CreateMode.PERSISTENT_SEQUENTIAL), Op.check(m, 0), Op.setData(m, "2".getBytes(), 0), Op.delete(m + "/s-0000000000", -1)))));
-        say("M05", results(zk.multi(Arrays.asList(Op.create(m + "/c", null, OPEN, CreateMode.CONTAINER),
+        say("multi creates", results(zk.multi(Arrays.asList(Op.create(m + "/c", null, OPEN, CreateMode.CONTAINER),
             Op.create(m + "/t", null, OPEN, CreateMode.PERSISTENT_WITH_TTL, 100000), Op.create(m + "/e", null, OPEN, CreateMode.EPHEMERAL)))));
         try {
             zk.multi(Arrays.asList(Op.create(m + "/never", null, OPEN, CreateMode.PERSISTENT), Op.check(m, 9), Op.delete(m + "/e", -1)));
         } catch (KeeperException e) {
-            say("M02", e.code(), results(e.getResults()), zk.exists(m + "/never", false));
+            say("failed multi", e.code(), results(e.getResults()), zk.exists(m + "/never", false));
         }
-        say("M07", results(zk.multi(new ArrayList<>())));
-        say("M09", results(zk.multi(Arrays.asList(Op.getData(m), Op.getData(m + "/none"), Op.getChildren(m)))));
+        say("empty multi", results(zk.multi(new ArrayList<>())));
+        say("multiRead", results(zk.multi(Arrays.asList(Op.getData(m), Op.getData(m + "/none"), Op.getChildren(m)))));
     }
 
     static void watches(ZooKeeper zk, ZooKeeper other) throws Exception {
         String w = ROOT + "/w";
         Events once = new Events();
-        say("W02", zk.exists(w, once));
+        say("exists watch", zk.exists(w, once));
         other.create(w, null, OPEN, CreateMode.PERSISTENT);
-        say("W02", once.take(1));
+        say("exists watch", once.take(1));
         zk.getData(w, once, null);
         other.setData(w, null, -1);
-        say("W01", once.take(1));
+        say("data watch", once.take(1));
         zk.getChildren(w, once);
         other.create(w + "/a", null, OPEN, CreateMode.PERSISTENT);
-        say("W03", once.take(1));
+        say("child watch", once.take(1));
         zk.getData(w + "/a", once, null);
         zk.getChildren(w + "/a", once);
         other.delete(w + "/a", -1);
-        say("W04", once.take(1), once.none(zk));
+        say("deletion event", once.take(1), once.none(zk));
 
         Events lasting = new Events();
         zk.addWatch(w + "/p", lasting, AddWatchMode.PERSISTENT);
@@ -204,16 +204,16 @@ public final class ClientRows {
             other.delete(p + "/c", -1);
             other.delete(p, -1);
         }
-        say("W15", lasting.take(5), lasting.none(zk));
-        say("W16", all.take(6), all.none(zk));
+        say("persistent watch", lasting.take(5), lasting.none(zk));
+        say("recursive watch", all.take(6), all.none(zk));
         zk.removeWatches(w + "/p", lasting, Watcher.WatcherType.Any, false);
-        say("W14", outcome(() -> { zk.removeWatches(w + "/p", lasting, Watcher.WatcherType.Any, false); return "removed"; }));
+        say("removeWatches", outcome(() -> { zk.removeWatches(w + "/p", lasting, Watcher.WatcherType.Any, false); return "removed"; }));
         zk.removeAllWatches(w + "/r", Watcher.WatcherType.Any, false);
         List<String> removed = new ArrayList<>(lasting.take(1));
         removed.addAll(all.take(1)); // the event that says that the watch was removed
         other.create(w + "/p", null, OPEN, CreateMode.PERSISTENT);
         other.create(w + "/r", null, OPEN, CreateMode.PERSISTENT);
-        say("W14", removed, lasting.none(zk), all.none(zk));
+        say("removeWatches", removed, lasting.none(zk), all.none(zk));
     }
 
     static void acls(ZooKeeper zk, ZooKeeper other) throws Exception {
@@ -221,16 +221,16 @@ public final class ClientRows {
         zk.addAuthInfo("digest", "bob:pw".getBytes());
         zk.create(path, null, ZooDefs.Ids.CREATOR_ALL_ACL, CreateMode.PERSISTENT);
         sync(other);
-        say("A06", zk.getACL(path, new Stat()).toString().trim());
-        say("A03", outcome(() -> other.getData(path, false, null)), outcome(() -> other.setData(path, null, -1)), outcome(() -> other.getACL(path, null)),
+        say("scheme auth", zk.getACL(path, new Stat()).toString().trim());
+        say("permissions", outcome(() -> other.getData(path, false, null)), outcome(() -> other.setData(path, null, -1)), outcome(() -> other.getACL(path, null)),
             outcome(() -> other.create(path + "/x", null, OPEN, CreateMode.PERSISTENT)), outcome(() -> other.setACL(path, OPEN, -1)));
-        say("A09", outcome(() -> zk.setACL(path, ZooDefs.Ids.READ_ACL_UNSAFE, 0)), outcome(() -> zk.setACL(path, OPEN, 0)));
-        say("A07", outcome(() -> zk.setACL(ROOT, Arrays.asList(new ACL(31, new Id("digest", "nocolon"))), -1)), outcome(() -> zk.setACL(ROOT, new ArrayList<>(), -1)));
+        say("ACL version", outcome(() -> zk.setACL(path, ZooDefs.Ids.READ_ACL_UNSAFE, 0)), outcome(() -> zk.setACL(path, OPEN, 0)));
+        say("invalid ACL", outcome(() -> zk.setACL(ROOT, Arrays.asList(new ACL(31, new Id("digest", "nocolon"))), -1)), outcome(() -> zk.setACL(ROOT, new ArrayList<>(), -1)));
         TreeSet<String> ids = new TreeSet<>();
         for (ClientInfo c : zk.whoAmI()) {
             ids.add(c.getAuthScheme() + ":" + c.getUser());
         }
-        say("A15", ids);
+        say("whoAmI", ids);
     }
 
     static void sessions(ZooKeeper zk, ZooKeeper other) throws Exception {
@@ -246,11 +246,11 @@ public final class ClientRows {
         System.in.read();
         sync(zk);
         sync(other);
-        say("C08", zk.getSessionId() == id, text(zk.exists(ROOT + "/live", false), id));
+        say("reconnect", zk.getSessionId() == id, text(zk.exists(ROOT + "/live", false), id));
         other.create(ROOT + "/comes", null, OPEN, CreateMode.PERSISTENT);
-        say("W11", once.take(1));
+        say("restored watch", once.take(1));
         other.setData(ROOT + "/changes", null, -1);
-        say("W18", once.take(1), lasting.take(1), once.none(zk));
+        say("restored persistent watch", once.take(1), lasting.take(1), once.none(zk));
         // Otherwise, it would soon connect again, and take the session back.
         zk.register(e -> {
             if (e.getState() == Watcher.Event.KeeperState.Disconnected) {
@@ -259,11 +259,11 @@ public final class ClientRows {
         });
         ZooKeeper again = new ZooKeeper(hosts, 20000, new Events(), id, zk.getSessionPasswd());
         sync(again);
-        say("S10", again.getSessionId() == id, text(again.exists(ROOT + "/live", false), id));
+        say("second connection", again.getSessionId() == id, text(again.exists(ROOT + "/live", false), id));
         Events gone = new Events();
         other.exists(ROOT + "/live", gone);
         again.close();
-        say("S05", gone.take(1), other.exists(ROOT + "/live", false));
+        say("close", gone.take(1), other.exists(ROOT + "/live", false));
         zk.close();
     }
 
@@ -277,18 +277,18 @@ public final class ClientRows {
         zk.create(quota + "/zookeeper_limits", "count=-1,bytes=-1=;byteHardLimit=8;countHardLimit=2".getBytes(), OPEN, CreateMode.PERSISTENT);
         zk.create(quota + "/zookeeper_stats", "count=0,bytes=0".getBytes(), OPEN, CreateMode.PERSISTENT);
         zk.create(q + "/a", "1".getBytes(), OPEN, CreateMode.PERSISTENT);
-        say("U01", outcome(() -> zk.getData(quota + "/zookeeper_stats", false, null)));
-        say("U03", outcome(() -> zk.create(q + "/b", null, OPEN, CreateMode.PERSISTENT)), outcome(() -> zk.setData(q + "/a", "12345".getBytes(), -1)));
+        say("quota stats", outcome(() -> zk.getData(quota + "/zookeeper_stats", false, null)));
+        say("hard quota", outcome(() -> zk.create(q + "/b", null, OPEN, CreateMode.PERSISTENT)), outcome(() -> zk.setData(q + "/a", "12345".getBytes(), -1)));
         zk.delete(quota + "/zookeeper_limits", -1);
-        say("U04", outcome(() -> zk.create(q + "/b", null, OPEN, CreateMode.PERSISTENT)));
+        say("removed quota", outcome(() -> zk.create(q + "/b", null, OPEN, CreateMode.PERSISTENT)));
     }
 
     static void configuration(ZooKeeper zk) throws Exception {
         Events changed = new Events();
-        say("Y02", zk.getConfig(changed, new Stat()) != null, outcome(() -> zk.setData("/zookeeper/config", null, -1)));
+        say("config node", zk.getConfig(changed, new Stat()) != null, outcome(() -> zk.setData("/zookeeper/config", null, -1)));
         try (ZooKeeperAdmin admin = new ZooKeeperAdmin(hosts, 20000, new Events())) {
             sync(admin);
-            say("G07", outcome(() -> admin.reconfigure("server.9=127.0.0.1:1:2;3", null, null, -1, new Stat())));
+            say("reconfig", outcome(() -> admin.reconfigure("server.9=127.0.0.1:1:2;3", null, null, -1, new Stat())));
         }
     }
 

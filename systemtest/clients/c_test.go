@@ -23,8 +23,6 @@ func cClient(t *testing.T) string {
 }
 
 // TestCClient runs testdata/c_work.c, which asks for a server to be killed and started again.
-//
-// covers: P04
 func TestCClient(t *testing.T) {
 	program := cClient(t)
 	c := processes.New(t, 3)

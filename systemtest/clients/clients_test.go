@@ -17,8 +17,6 @@ import (
 func TestMain(m *testing.M) { processes.Main(m) }
 
 // TestKazoo runs kazoo_work.py, which asks for one server to be killed and started again.
-//
-// covers: P02, G11
 func TestKazoo(t *testing.T) {
 	python := processes.NeedPython(t, "kazoo")
 	c := processes.New(t, 3)
@@ -49,8 +47,6 @@ func runScript(t *testing.T, servers string, script []scriptLine) {
 }
 
 // TestZkCli uses ZooKeeper's shell.
-//
-// covers: P03, Y02
 func TestZkCli(t *testing.T) {
 	processes.NeedProgram(t, zkCli)
 	c := processes.New(t, 3)
@@ -83,8 +79,6 @@ func TestZkCli(t *testing.T) {
 }
 
 // TestGoZookeeper uses a lock of github.com/go-zookeeper/zk, and kills the client's server. TestGoRows has the rest.
-//
-// covers: P05, G11
 func TestGoZookeeper(t *testing.T) {
 	cluster := processes.New(t, 3)
 	conn, _, err := zk.Connect(cluster.Addresses(), 6*time.Second, zk.WithLogger(silent))

@@ -14,6 +14,4 @@ func testCurator(t *testing.T, c *processes.Cluster, javaFlags ...string) {
 }
 
 // TestCurator runs Curator's recipes against three servers.
-//
-// covers: P01
 func TestCurator(t *testing.T) { testCurator(t, processes.New(t, 3)) }

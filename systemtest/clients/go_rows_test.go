@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// goRows exercises rows of the feature table with go-zookeeper, and records the results as lines of text.
+// goRows exercises ZooKeeper's features with go-zookeeper, and records the results as lines of text.
 type goRows struct {
 	t           *testing.T
 	zk, another *zk.Conn
@@ -68,29 +68,29 @@ func (g *goRows) nodes() {
 		return outcome(g.zk.Create(goRoot+path, []byte("abc"), flags, open))
 	}
 	for _, flags := range []int32{0, zk.FlagEphemeral, zk.FlagSequence, zk.FlagEphemeral | zk.FlagSequence, 9} {
-		g.record("D01", flags, create(fmt.Sprintf("/n%d-", flags), flags))
+		g.record("create", flags, create(fmt.Sprintf("/n%d-", flags), flags))
 	}
-	g.record("N01", outcome(g.zk.CreateContainer(goRoot+"/container", nil, zk.FlagContainer, open)))
+	g.record("container", outcome(g.zk.CreateContainer(goRoot+"/container", nil, zk.FlagContainer, open)))
 	for _, ttl := range []time.Duration{time.Hour, 0, -time.Second} {
-		g.record("N06", outcome(g.zk.CreateTTL(goRoot+"/ttl", nil, zk.FlagTTL, open, ttl)))
+		g.record("TTL", outcome(g.zk.CreateTTL(goRoot+"/ttl", nil, zk.FlagTTL, open, ttl)))
 	}
 	for _, path := range []string{"/n0-", "/no/x", "/n1-/x", "/bad\x01", "/\u6f22"} {
-		g.record("D04", create(path, 0))
+		g.record("failed create", create(path, 0))
 	}
 	_, stat, err := g.zk.Get(goRoot + "/n1-")
-	g.record("T05", g.stat(stat, err))
-	g.record("D10", g.stat(g.zk.Set(goRoot+"/n0-", []byte("new"), 0)), g.stat(g.zk.Set(goRoot+"/n0-", nil, 0)),
+	g.record("owner", g.stat(stat, err))
+	g.record("setData", g.stat(g.zk.Set(goRoot+"/n0-", []byte("new"), 0)), g.stat(g.zk.Set(goRoot+"/n0-", nil, 0)),
 		g.stat(g.zk.Set(goRoot+"/none", nil, -1)))
 	data, stat, err := g.zk.Get(goRoot + "/n0-")
-	g.record("D09", string(data), g.stat(stat, err))
+	g.record("getData", string(data), g.stat(stat, err))
 	exists, _, err := g.zk.Exists(goRoot + "/none")
-	g.record("D08", exists, err)
+	g.record("exists", exists, err)
 	children, stat, err := g.zk.Children(goRoot)
 	slices.Sort(children)
-	g.record("D12", children, g.stat(stat, err))
-	g.record("D06", outcome("deleted", g.zk.Delete(goRoot, -1)), outcome("deleted", g.zk.Delete(goRoot+"/n0-", 5)),
+	g.record("children", children, g.stat(stat, err))
+	g.record("delete", outcome("deleted", g.zk.Delete(goRoot, -1)), outcome("deleted", g.zk.Delete(goRoot+"/n0-", 5)),
 		outcome("deleted", g.zk.Delete(goRoot+"/n0-", 1)), outcome("deleted", g.zk.Delete("/zookeeper", -1)))
-	g.record("D19", outcome(g.zk.Sync("/no/such/path")))
+	g.record("sync", outcome(g.zk.Sync("/no/such/path")))
 }
 
 func (g *goRows) multis() {
@@ -108,12 +108,12 @@ func (g *goRows) multis() {
 		}
 		g.record(row, texts, err)
 	}
-	multi("M01", &zk.CreateRequest{Path: m, Data: []byte("1"), Acl: open},
+	multi("multi", &zk.CreateRequest{Path: m, Data: []byte("1"), Acl: open},
 		&zk.CreateRequest{Path: m + "/s-", Acl: open, Flags: zk.FlagSequence}, &zk.CheckVersionRequest{Path: m, Version: 0},
 		&zk.SetDataRequest{Path: m, Data: []byte("2"), Version: 0}, &zk.DeleteRequest{Path: m + "/s-0000000000", Version: -1})
-	multi("M02", &zk.CreateRequest{Path: m + "/never", Acl: open}, &zk.CheckVersionRequest{Path: m, Version: 9},
+	multi("failed multi", &zk.CreateRequest{Path: m + "/never", Acl: open}, &zk.CheckVersionRequest{Path: m, Version: 9},
 		&zk.DeleteRequest{Path: m, Version: -1})
-	multi("M07")
+	multi("empty multi")
 }
 
 func (g *goRows) watches() {
@@ -122,23 +122,23 @@ func (g *goRows) watches() {
 	require.NoError(g.t, err)
 	_, err = g.another.Create(w, nil, 0, zk.WorldACL(zk.PermAll))
 	require.NoError(g.t, err)
-	g.record("W02", g.event(created))
+	g.record("exists watch", g.event(created))
 	_, _, changed, err := g.zk.GetW(w)
 	require.NoError(g.t, err)
 	_, err = g.another.Set(w, []byte("x"), -1)
 	require.NoError(g.t, err)
-	g.record("W01", g.event(changed))
+	g.record("data watch", g.event(changed))
 	_, _, child, err := g.zk.ChildrenW(w)
 	require.NoError(g.t, err)
 	_, err = g.another.Create(w+"/a", nil, 0, zk.WorldACL(zk.PermAll))
 	require.NoError(g.t, err)
-	g.record("W03", g.event(child))
+	g.record("child watch", g.event(child))
 	_, _, gone, err := g.zk.GetW(w + "/a")
 	require.NoError(g.t, err)
 	_, _, gone2, err := g.zk.ChildrenW(w + "/a")
 	require.NoError(g.t, err)
 	require.NoError(g.t, g.another.Delete(w+"/a", -1))
-	g.record("W04", g.event(gone), g.event(gone2))
+	g.record("deletion event", g.event(gone), g.event(gone2))
 }
 
 func (g *goRows) acls() {
@@ -149,14 +149,14 @@ func (g *goRows) acls() {
 	_, err = g.another.Sync("/")
 	require.NoError(g.t, err)
 	_, _, err = g.another.Get(path)
-	g.record("A03", err, g.stat(g.another.Set(path, nil, -1)),
+	g.record("permissions", err, g.stat(g.another.Set(path, nil, -1)),
 		outcome(g.another.Create(path+"/x", nil, 0, zk.WorldACL(zk.PermAll))))
 	acl, stat, err := g.zk.GetACL(path)
-	g.record("A05", acl, g.stat(stat, err))
-	g.record("A09", g.stat(g.zk.SetACL(path, zk.AuthACL(zk.PermAll), 0)),
+	g.record("digest", acl, g.stat(stat, err))
+	g.record("ACL version", g.stat(g.zk.SetACL(path, zk.AuthACL(zk.PermAll), 0)),
 		g.stat(g.zk.SetACL(path, zk.AuthACL(zk.PermAll), 0)))
-	g.record("A07", g.stat(g.zk.SetACL(path, []zk.ACL{{Perms: 31, Scheme: "nonesuch", ID: "x"}}, -1)))
-	g.record("G07", outcome(g.zk.IncrementalReconfig([]string{"server.9=127.0.0.1:1:2;3"}, nil, -1)))
+	g.record("invalid ACL", g.stat(g.zk.SetACL(path, []zk.ACL{{Perms: 31, Scheme: "nonesuch", ID: "x"}}, -1)))
+	g.record("reconfig", outcome(g.zk.IncrementalReconfig([]string{"server.9=127.0.0.1:1:2;3"}, nil, -1)))
 }
 
 func (g *goRows) sessions(r *relays) {
@@ -173,20 +173,17 @@ func (g *goRows) sessions(r *relays) {
 		})
 	}
 	_, stat, err := g.zk.Get(goRoot + "/live")
-	g.record("C08", g.zk.SessionID() == id, g.stat(stat, err))
+	g.record("reconnect", g.zk.SessionID() == id, g.stat(stat, err))
 	_, err = g.another.Create(goRoot+"/comes", nil, 0, zk.WorldACL(zk.PermAll))
 	require.NoError(g.t, err)
-	g.record("W11", g.event(created))
+	g.record("restored watch", g.event(created))
 	_, _, gone, err := g.another.ExistsW(goRoot + "/live")
 	require.NoError(g.t, err)
 	g.zk.Close()
-	g.record("S05", g.event(gone))
+	g.record("close", g.event(gone))
 }
 
 // TestGoRows uses go-zookeeper.
-//
-// covers: D01, D04, D06, D08, D09, D10, D12, D19, T05, N01, N06, M01, M02, M07, W01, W02, W03, W04, W11, A03, A05, A07
-// covers: A09, C08, S05, G07, P05
 func TestGoRows(t *testing.T) {
 	compareRows(t, func(t *testing.T, r *relays) []string {
 		connect := func() *zk.Conn {

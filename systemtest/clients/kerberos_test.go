@@ -111,9 +111,7 @@ func (k *kdc) kerberized(t *testing.T, more string) *processes.Cluster {
 		k.keytab("server"), service+"@"+realm, more))
 }
 
-// TestZkCliLogsInWithKerberos checks row A17 with ZooKeeper's own client.
-//
-// covers: A17
+// TestZkCliLogsInWithKerberos uses ZooKeeper's own client.
 func TestZkCliLogsInWithKerberos(t *testing.T) {
 	processes.NeedProgram(t, zkCli)
 	k := startKDC(t)
@@ -147,8 +145,6 @@ func (k *kdc) ticket(t *testing.T, key, principal, target string, flags ...int) 
 }
 
 // TestKerberosTokens exchanges tokens without a connection.
-//
-// covers: A17
 func TestKerberosTokens(t *testing.T) {
 	kdc := startKDC(t)
 	m, err := kerberos.New(kerberos.Options{Keytab: kdc.keytab("server"), Principal: service + "@" + realm})
@@ -197,9 +193,7 @@ func TestKerberosTokens(t *testing.T) {
 	}
 }
 
-// TestKazooLogsInWithKerberos checks row A17 with kazoo on MIT's library, which requires the server's proof.
-//
-// covers: A17
+// TestKazooLogsInWithKerberos uses kazoo on MIT's library, which requires the server's proof.
 func TestKazooLogsInWithKerberos(t *testing.T) {
 	python := processes.NeedPython(t, "kazoo, puresasl, kerberos")
 	k := startKDC(t)

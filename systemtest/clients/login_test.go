@@ -17,9 +17,7 @@ import (
 // users are the settings of servers with two users.
 const users = "[sasl.users]\nbob = \"pw\"\nal = \"x\"\n"
 
-// TestKazooLogsIn checks row A16 with kazoo and pure-sasl.
-//
-// covers: A16
+// TestKazooLogsIn uses kazoo and pure-sasl.
 func TestKazooLogsIn(t *testing.T) {
 	python := processes.NeedPython(t, "kazoo, puresasl")
 	c := processes.NewWith(t, 3, users)
@@ -32,9 +30,7 @@ func digestModule(user, password string) string {
 		user, password)
 }
 
-// TestZkCliLogsIn checks row A16 with ZooKeeper's own client, which also checks the server's proof.
-//
-// covers: A16
+// TestZkCliLogsIn uses ZooKeeper's own client, which also checks the server's proof.
 func TestZkCliLogsIn(t *testing.T) {
 	processes.NeedProgram(t, zkCli)
 	c := processes.NewWith(t, 3, "enforce_auth = [\"sasl\"]\n"+users)
@@ -51,10 +47,8 @@ func TestZkCliLogsIn(t *testing.T) {
 	}
 }
 
-// TestOwnClientLogsIn checks row A19 with zabkeeper's own client and shell: servers refuse clients without
+// TestOwnClientLogsIn uses zabkeeper's own client and shell: servers refuse clients without
 // a login, and a login survives the death of the server that checked it.
-//
-// covers: A19
 func TestOwnClientLogsIn(t *testing.T) {
 	cluster := processes.NewWith(t, 3, "enforce_auth = [\"sasl\"]\n"+users)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

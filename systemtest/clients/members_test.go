@@ -9,8 +9,6 @@ import (
 )
 
 // TestZkCliReconfigures changes the membership with ZooKeeper's shell.
-//
-// covers: G06, Y02
 func TestZkCliReconfigures(t *testing.T) {
 	processes.NeedProgram(t, zkCli)
 	c := processes.NewWith(t, 3, `super_digest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="`)

@@ -24,9 +24,7 @@ func readOnlyServer(t *testing.T) (c *processes.Cluster, survivor *processes.Ser
 	return c, survivor
 }
 
-// TestKazooReadsWithoutALeader checks rows R01, R02 and R03 with kazoo.
-//
-// covers: R01, R02, R03
+// TestKazooReadsWithoutALeader checks read-only mode, its refusals and its end with kazoo.
 func TestKazooReadsWithoutALeader(t *testing.T) {
 	python := processes.NeedPython(t, "kazoo")
 	c, survivor := readOnlyServer(t)
@@ -35,9 +33,7 @@ func TestKazooReadsWithoutALeader(t *testing.T) {
 	})
 }
 
-// TestShellsReadWithoutALeader checks rows R01 and R02 with ZooKeeper's shell and zabkeeper's.
-//
-// covers: R01, R02
+// TestShellsReadWithoutALeader checks read-only mode and its refusals with ZooKeeper's shell and zabkeeper's.
 func TestShellsReadWithoutALeader(t *testing.T) {
 	_, survivor := readOnlyServer(t)
 	cmd := command(t, processes.Binary, "cli", "-r", survivor.Client)

@@ -80,9 +80,6 @@ func program(name string, args ...string) transcript {
 }
 
 // TestKazooRows runs kazoo_rows.py.
-//
-// covers: D01, D02, D03, D04, D06, D08, D09, D10, D11, D12, D13, D16, D19, Q01, Q04, M01, M02, M07, W01, W02, W03
-// covers: W04, W08, W11, A02, A03, A05, A06, A07, A08, A09, A10, A13, C08, E02, S05, U01, Y01, Y02, F01, F08, T02, P02
 func TestKazooRows(t *testing.T) {
 	compareRows(t, program(processes.NeedPython(t, "kazoo"), "kazoo_rows.py"))
 }

@@ -70,9 +70,7 @@ print("finished")
 k.stop()
 `
 
-// TestClientsWithTLS checks rows X01 to X03 with kazoo, ZooKeeper's own client and others.
-//
-// covers: X01, X02, X03
+// TestClientsWithTLS checks TLS on the ports for clients and servers with kazoo, ZooKeeper's own client and others.
 func TestClientsWithTLS(t *testing.T) {
 	python := processes.NeedPython(t, "kazoo")
 	jars := processes.NeedJavaClients(t)

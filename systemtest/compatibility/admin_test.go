@@ -86,8 +86,6 @@ func shape(v any) string {
 var number = regexp.MustCompile(`^-?[0-9]+$`)
 
 // TestAdminServer compares the JSON of every command with ZooKeeper's, field by field.
-//
-// covers: H01, H02, H03
 func TestAdminServer(t *testing.T) {
 	theirs, own := newWithAdmin(t, ZooKeeper), newWithAdmin(t, Zabkeeper)
 	for _, s := range []withAdmin{own, theirs} {
@@ -173,8 +171,6 @@ func checkShedding(t *testing.T, s withAdmin) {
 
 // TestAdminServerCopiesTrees checks that a snapshot restores the state in which it was taken, and that a
 // damaged one changes nothing.
-//
-// covers: H04, H05
 func TestAdminServerCopiesTrees(t *testing.T) {
 	s := newWithAdmin(t, Zabkeeper)
 	const take, put = "/commands/snapshot", "/commands/restore"

@@ -14,8 +14,6 @@ import (
 )
 
 // TestAuditLog checks that the line for each operation has ZooKeeper's fields in ZooKeeper's order.
-//
-// covers: I04
 func TestAuditLog(t *testing.T) {
 	t.Parallel()
 	server := New(t, Zabkeeper, Configuration{Lines: "audit.enable=true\n"})

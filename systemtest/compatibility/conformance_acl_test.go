@@ -24,7 +24,7 @@ func attempts(u *user, path string) map[string]wire.ErrorCode {
 }
 
 var aclRows = []row{
-	{"A01", "", func(t *testing.T, s *Server) {
+	{"every permission bit", "", func(t *testing.T, s *Server) {
 		u, super := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		super.auth("digest", SuperPassword)
@@ -50,13 +50,13 @@ var aclRows = []row{
 			}
 		}
 	}},
-	{"A02", "", func(t *testing.T, s *Server) {
+	{"ACLs of a new tree", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		equal(t, "the root's ACL", u.acl("/"), []string{"31 world:anyone"})
 		equal(t, "the ACL of /zookeeper", u.acl("/zookeeper"), []string{"31 world:anyone"})
 		equal(t, "the configuration's ACL", u.acl("/zookeeper/config"), []string{"1 world:anyone"})
 	}},
-	{"A03", "", func(t *testing.T, s *Server) {
+	{"what each operation needs", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreateFor(path+"/a", aclEntry(31, "digest", bobDigest))
@@ -66,13 +66,13 @@ var aclRows = []row{
 		equal(t, "check", u.multi(wire.OpMulti, op{wire.OpCheck, pathVersion(path+"/a", -1)}), []string{"-102"})
 		equal(t, "the configuration", u.set("/zookeeper/config", "", -1), wire.ErrNoAuth)
 	}},
-	{"A04", "", func(t *testing.T, s *Server) {
+	{"delete needs permission on the parent", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreateFor(path+"/a", wire.WorldAnyone(0))
 		equal(t, "delete", u.delete(path+"/a", 0), wire.OK)
 	}},
-	{"A05", "", func(t *testing.T, s *Server) {
+	{"digest", "", func(t *testing.T, s *Server) {
 		u, bob := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		equal(t, "auth", bob.auth("digest", "bob:pw"), wire.OK)
@@ -83,7 +83,7 @@ var aclRows = []row{
 		equal(t, "a wrong password", u.read(wire.OpGetData, path+"/a", false), wire.ErrNoAuth)
 		equal(t, "after a reconnect", bob.reconnect().read(wire.OpGetData, path+"/a", false), wire.ErrNoAuth)
 	}},
-	{"A06", "", func(t *testing.T, s *Server) {
+	{"scheme auth means the client's own identities", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		equal(t, "without ids", u.setACL(path, -1, aclEntry(31, "auth", "")), wire.ErrInvalidACL)
@@ -91,7 +91,7 @@ var aclRows = []row{
 		u.mustCreateFor(path+"/a", aclEntry(31, "auth", "whatever"))
 		equal(t, "expanded", u.acl(path+"/a"), []string{"31 digest:" + bobDigest})
 	}},
-	{"A07", "", func(t *testing.T, s *Server) {
+	{"invalid ACLs", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		for _, bad := range [][]wire.ACL{{}, {aclEntry(31, "nonesuch", "x")}, {aclEntry(31, "world", "bob")},
@@ -106,7 +106,7 @@ var aclRows = []row{
 		equal(t, "duplicates", session.acl(path+"/b"), []string{"31 world:anyone", "1 digest:" + bobDigest,
 			"2 digest:" + bobDigest})
 	}},
-	{"A08", "", func(t *testing.T, s *Server) {
+	{"who may read an ACL", "", func(t *testing.T, s *Server) {
 		u, bob := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		bob.auth("digest", "bob:pw")
@@ -116,7 +116,7 @@ var aclRows = []row{
 		equal(t, "with ADMIN", bob.acl(path+"/read"), []string{"1 world:anyone", "31 digest:" + bobDigest})
 		equal(t, "with neither", u.acl(path+"/write"), []string{"NOAUTH"})
 	}},
-	{"A09", "", func(t *testing.T, s *Server) {
+	{"ACL versions", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		equal(t, "wrong", u.setACL(path, 1, wire.WorldAnyone(31)), wire.ErrBadVersion)
@@ -127,7 +127,7 @@ var aclRows = []row{
 		equal(t, "missing", u.setACL(path+"/x", -1, wire.WorldAnyone(31)), wire.ErrNoNode)
 		equal(t, "aversion", u.stat(path).Aversion, 3)
 	}},
-	{"A10", "", func(t *testing.T, s *Server) {
+	{"ip, with networks", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		for i, c := range []struct {
@@ -141,7 +141,7 @@ var aclRows = []row{
 			equal(t, c.id, u.read(wire.OpGetData, p, false), c.want)
 		}
 	}},
-	{"A10b", "supports IPv6 since 3.9.4", func(t *testing.T, s *Server) {
+	{"ip, with IPv6", "supports IPv6 since 3.9.4", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		for i, id := range []string{"::1", "fe80::/64"} {
@@ -150,7 +150,7 @@ var aclRows = []row{
 			equal(t, id, u.read(wire.OpGetData, p, false), wire.ErrNoAuth)
 		}
 	}},
-	{"A11", "does not require READ before 3.8.4", func(t *testing.T, s *Server) {
+	{"exists needs READ", "does not require READ before 3.8.4", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreateFor(path+"/a", wire.WorldAnyone(30))
@@ -158,7 +158,7 @@ var aclRows = []row{
 		u.set(path+"/a", "", -1)
 		u.wantEvents()
 	}},
-	{"A12", "", func(t *testing.T, s *Server) {
+	{"the super user", "", func(t *testing.T, s *Server) {
 		u, super := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreateFor(path+"/a", wire.WorldAnyone(0))
@@ -171,7 +171,7 @@ var aclRows = []row{
 		u.auth("digest", "super:wrong")
 		equal(t, "a wrong password", u.read(wire.OpGetData, path+"/a", false), wire.ErrNoAuth)
 	}},
-	{"A13", "", func(t *testing.T, s *Server) {
+	{"authentication that fails", "", func(t *testing.T, s *Server) {
 		for _, scheme := range []string{"nonesuch", "world", "auth", "super", ""} {
 			u := connect(t, s)
 			equal(t, "scheme "+scheme, u.auth(scheme, "x"), wire.ErrAuthFailed)
@@ -182,7 +182,7 @@ var aclRows = []row{
 		equal(t, "null credentials", u.doWithXid(wire.XidAuth, wire.OpAuth, null.Append(nil)).Err, wire.ErrAuthFailed)
 		u.wantClosed()
 	}},
-	{"A14", "", func(t *testing.T, s *Server) {
+	{"several identities", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.auth("digest", "al:x")
@@ -193,7 +193,7 @@ var aclRows = []row{
 		equal(t, "the second id counts", u.read(wire.OpGetData, path+"/a", false), wire.OK)
 		equal(t, "ids", identities(u), map[string]int{"ip:127.0.0.1": 1, "digest:al": 1, "digest:bob": 1})
 	}},
-	{"A15", "", func(t *testing.T, s *Server) {
+	{"whoAmI", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		equal(t, "ids", identities(u), map[string]int{"ip:127.0.0.1": 1})
 		u.auth("digest", SuperPassword)

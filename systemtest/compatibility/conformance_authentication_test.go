@@ -23,21 +23,23 @@ const saslProvider = "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthen
 var authenticationSetups = []setup{
 	{"logins", Configuration{JAAS: users, Lines: saslProvider + "authProvider.2=org.apache.zookeeper.server.auth." +
 		"EnsembleAuthenticationProvider\nensembleAuthName=alpha,beta\nsuperUser=super\n"}, []row{
-		{"A16", "", checkLogin}, {"A16 refusals", "", checkLoginRefusals}, {"A22", "", checkEnsemble},
+		{"SASL with passwords", "", checkLogin},
+		{"wrong logins are refused", "", checkLoginRefusals},
+		{"names of ensembles", "", checkEnsemble},
 	}},
 	{"enforced logins", Configuration{Lines: saslProvider + "enforce.auth.enabled=true\n" +
 		"enforce.auth.schemes=digest, sasl\nskipACL=yes\n"}, []row{
-		{"A19", "", checkEnforcement}, {"A20", "", checkSkipACL},
+		{"authentication is required", "", checkEnforcement}, {"skipACL", "", checkSkipACL},
 	}},
 	{"required SASL logins", Configuration{JAAS: users, Lines: saslProvider + "sessionRequireClientSASLAuth=true\n"},
 		[]row{
-			{"A19 sasl", "", checkRequiredLogin},
+			{"a SASL login is required", "", checkRequiredLogin},
 		}},
 	{"any user", Configuration{JAAS: users, Lines: saslProvider + "letAnySaslUserDoX=anyone\n"}, []row{
-		{"A16 any user", "", checkAnyUser},
+		{"letAnySaslUserDoX", "", checkAnyUser},
 	}},
 	{"allowed failures", Configuration{JAAS: users, Lines: saslProvider + "allowSaslFailedClients=true\n"}, []row{
-		{"A16 allowed", "", checkAllowedFailure},
+		{"allowSaslFailedClients", "", checkAllowedFailure},
 	}},
 }
 

@@ -49,7 +49,7 @@ func wantRefused(t *testing.T, s *Server, req *wire.ConnectRequest) {
 }
 
 var connectionRows = []row{
-	{"C01", "", func(t *testing.T, s *Server) {
+	{"frames may arrive byte by byte or many at once", "", func(t *testing.T, s *Server) {
 		conn := dial(t, s)
 		for _, b := range framed(newSession().Append(nil)) {
 			require.NoError(t, conn.Write([]byte{b}))
@@ -67,7 +67,7 @@ var connectionRows = []row{
 			}
 		}
 	}},
-	{"C02", "", func(t *testing.T, s *Server) {
+	{"handshake for a new session", "", func(t *testing.T, s *Server) {
 		c := dial(t, s)
 		_ = c.Send(newSession().Append(nil))
 		b, err := c.ReadFrame()
@@ -77,7 +77,7 @@ var connectionRows = []row{
 			t.Errorf("got %x, %v", b, err)
 		}
 	}},
-	{"C03", "", func(t *testing.T, s *Server) {
+	{"handshake of old clients, without the read-only byte", "", func(t *testing.T, s *Server) {
 		c, old := dial(t, s), newSession()
 		old.HasReadOnly = false
 		_ = c.Send(old.Append(nil))
@@ -85,7 +85,7 @@ var connectionRows = []row{
 			t.Errorf("got %x, %v; want 36 bytes", b, err)
 		}
 	}},
-	{"C04", "", func(t *testing.T, s *Server) {
+	{"no password, or a short one, for a new session", "", func(t *testing.T, s *Server) {
 		for _, password := range [][]byte{nil, {}, {1, 2, 3}} {
 			req := newSession()
 			req.Password = password
@@ -94,7 +94,7 @@ var connectionRows = []row{
 			}
 		}
 	}},
-	{"C05", "", func(t *testing.T, s *Server) {
+	{"the session timeout is clamped", "", func(t *testing.T, s *Server) {
 		for asked, want := range map[int32]int32{1: MinSessionMs, -5: MinSessionMs, 1_000_000: MaxSessionMs, 7000: 7000,
 			0: MinSessionMs} {
 			if got := connectFor(t, s, asked).resp.TimeoutMs; got != want {
@@ -102,7 +102,7 @@ var connectionRows = []row{
 			}
 		}
 	}},
-	{"C06", "", func(t *testing.T, s *Server) {
+	{"clients may send requests before the handshake is answered", "", func(t *testing.T, s *Server) {
 		conn := dial(t, s)
 		auth, watches := wire.AuthPacket{Scheme: []byte("digest"), Auth: []byte("a:b")},
 			wire.SetWatches{Data: wire.NewStrings("/")}
@@ -121,7 +121,7 @@ var connectionRows = []row{
 			}
 		}
 	}},
-	{"C07", "", func(t *testing.T, s *Server) {
+	{"a session continues on another connection", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u) + "/e"
 		u.mustCreate(path, "", wire.FlagEphemeral)
@@ -132,7 +132,7 @@ var connectionRows = []row{
 		}
 		equal(t, "owner", v.stat(path).EphemeralOwner, u.resp.SessionID)
 	}},
-	{"C09", "", func(t *testing.T, s *Server) {
+	{"every reconnect negotiates the session timeout", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		for asked, want := range map[int32]int32{5000: 5000, 1: MinSessionMs, 99_999: MaxSessionMs} {
 			req := u.session()
@@ -140,7 +140,7 @@ var connectionRows = []row{
 			equal(t, "timeout", attach(t, s, req).resp.TimeoutMs, want)
 		}
 	}},
-	{"C10", "closes the legitimate connection too", func(t *testing.T, s *Server) {
+	{"a wrong password is refused", "closes the legitimate connection too", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		req := u.session()
 		req.Password = slices.Clone(req.Password)
@@ -150,7 +150,7 @@ var connectionRows = []row{
 		wantRefused(t, s, req)
 		equal(t, "a request of the legitimate client", u.read(wire.OpExists, "/", false), wire.OK)
 	}},
-	{"C11", "", func(t *testing.T, s *Server) {
+	{"unknown and expired sessions are refused", "", func(t *testing.T, s *Server) {
 		for _, id := range []int64{0x4711, -1} {
 			wantRefused(t, s, &wire.ConnectRequest{TimeoutMs: 5000, SessionID: id,
 				Password: make([]byte, 16), HasReadOnly: true})
@@ -159,20 +159,20 @@ var connectionRows = []row{
 		u.do(wire.OpCloseSession, nil)
 		wantRefused(t, s, u.session())
 	}},
-	{"C12", "", func(t *testing.T, s *Server) {
+	{"a server that is behind the client hangs up", "", func(t *testing.T, s *Server) {
 		c, req := dial(t, s), newSession()
 		req.LastZxidSeen = 1 << 60
 		_ = c.Send(req.Append(nil))
 		wantClosed(t, "a zxid ahead of the server's", c)
 	}},
-	{"C13", "", func(t *testing.T, s *Server) {
+	{"connections without a handshake are closed", "", func(t *testing.T, s *Server) {
 		begin, c := time.Now(), dial(t, s)
 		wantClosed(t, "a silent connection", c)
 		if d := time.Since(begin); d < 1500*time.Millisecond || d > 8*time.Second {
 			t.Errorf("closed after %v, want 2 s", d)
 		}
 	}},
-	{"C14", "", func(t *testing.T, server *Server) {
+	{"frames are limited in length", "", func(t *testing.T, server *Server) {
 		u := connect(t, server)
 		path := createRowRoot(t, u)
 		body := setRecord(path, "", -1)
@@ -191,7 +191,7 @@ var connectionRows = []row{
 		_ = w.conn.Send([]byte{0, 0, 0, 1, 0, 0, 0})
 		w.wantClosed()
 	}},
-	{"C15", "", func(t *testing.T, s *Server) {
+	{"truncated requests get an error", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		for _, o := range []op{{wire.OpCreate, createRecord("/x", "abc", 0, openACL)},
 			{wire.OpDelete, pathVersion("/x", 1)}, {wire.OpSetData, setRecord("/x", "abc", 1)},
@@ -205,7 +205,7 @@ var connectionRows = []row{
 			}
 		}
 	}},
-	{"C16", "", func(t *testing.T, s *Server) {
+	{"unknown operations get an error, and the connection ends", "", func(t *testing.T, s *Server) {
 		for _, code := range []wire.OpCode{wire.OpNotification, 10, 99, 200, wire.OpError, -2, 1 << 30} {
 			u := connect(t, s)
 			r := u.do(code, []byte("whatever it is"))
@@ -215,7 +215,7 @@ var connectionRows = []row{
 			u.wantClosed()
 		}
 	}},
-	{"C16b", "carries some of these out", func(t *testing.T, s *Server) {
+	{"internal operations are refused", "carries some of these out", func(t *testing.T, s *Server) {
 		for _, o := range []op{{wire.OpCreateSession, []byte{0, 0, 0, 9}},
 			{wire.OpDeleteContainer, pathRecord("/zookeeper/quota")}, {wire.OpError, []byte{0, 0, 0, 9}}} {
 			u := connect(t, s)
@@ -225,7 +225,7 @@ var connectionRows = []row{
 		u := connect(t, s)
 		equal(t, "createTTL without a TTL flag", u.do(wire.OpCreateTTL, ttlRecord("/t", 0, -1)).Err, wire.ErrBadArguments)
 	}},
-	{"C17", "", func(t *testing.T, s *Server) {
+	{"replies have the order and the xids of their requests", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		const n = 10_000

@@ -10,7 +10,7 @@ import (
 // memberRows are about sessions that move between servers. They also hold on a single server, where only
 // the connection changes.
 var memberRows = []row{
-	{"C08", "", func(t *testing.T, s *Server) {
+	{"a session continues on another server", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreate(path+"/e", "", wire.FlagEphemeral)
@@ -23,7 +23,7 @@ var memberRows = []row{
 			equal(t, "owner", stat.EphemeralOwner, u.resp.SessionID)
 		}
 	}},
-	{"S07", "", func(t *testing.T, s *Server) {
+	{"the old connection of a session that moved is cut off", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		v := u.reconnect()
@@ -32,7 +32,7 @@ var memberRows = []row{
 		u.wantClosed()
 		equal(t, "children", v.children(path), []string{})
 	}},
-	{"O03", "", func(t *testing.T, server *Server) {
+	{"a session never sees an older state", "", func(t *testing.T, server *Server) {
 		writer := connect(t, server)
 		path := createRowRoot(t, writer)
 		if len(server.members) > 0 {

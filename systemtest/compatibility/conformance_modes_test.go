@@ -13,16 +13,16 @@ import (
 )
 
 var limitSetups = []setup{
-	{"a limit for one address", Configuration{Lines: "maxClientCnxns=2\n"}, []row{{"L02", "", checkThirdConnection}}},
-	{"a limit for all connections", Configuration{Lines: "maxCnxns=2\n"}, []row{{"L03", "", checkThirdConnection}}},
+	{"a limit for one address", Configuration{Lines: "maxClientCnxns=2\n"}, []row{{"the third connection", "", checkThirdConnection}}},
+	{"a limit for all connections", Configuration{Lines: "maxCnxns=2\n"}, []row{{"the third connection", "", checkThirdConnection}}},
 	{"a limit for outstanding requests", Configuration{Lines: "globalOutstandingLimit=2\n"},
-		[]row{{"L04", "", checkBackpressure}}},
+		[]row{{"no request is lost", "", checkBackpressure}}},
 	{"connection tokens", Configuration{Lines: "connection_throttle_tokens=2\nconnection_throttle_fill_time=3600000\n"},
-		[]row{{"L05 connections", "", checkTokens}}},
+		[]row{{"connections are throttled", "", checkTokens}}},
 	{"large requests", Configuration{Lines: "largeRequestThreshold=1000\nlargeRequestMaxBytes=5000\n"},
-		[]row{{"L05 large requests", "", checkLarge}}},
+		[]row{{"large requests are throttled", "", checkLarge}}},
 	{"session timeouts", Configuration{Lines: "minSessionTimeout=3000\nmaxSessionTimeout=7000\n"},
-		[]row{{"L07", "", checkTimeouts}}},
+		[]row{{"the timeout is clamped", "", checkTimeouts}}},
 }
 
 func checkThirdConnection(t *testing.T, server *Server) {
@@ -134,9 +134,6 @@ func mntr(s *Server, key string) string {
 	return ""
 }
 
-// TestConformanceOfLocalSessions checks row L01.
-//
-// covers: L01
 func TestConformanceOfLocalSessions(t *testing.T) {
 	t.Parallel() // it mostly waits
 	for _, upgrade := range []bool{false, true} {
@@ -188,9 +185,6 @@ func checkLocalSessions(t *testing.T, server, other *Server, upgrade bool) {
 	}
 }
 
-// TestConformanceOfReadOnlyMode checks rows R01 to R04.
-//
-// covers: R01, R02, R03, R04
 func TestConformanceOfReadOnlyMode(t *testing.T) {
 	t.Parallel() // it mostly waits
 	lines := "localSessionsEnabled=true\nlocalSessionsUpgradingEnabled=true\nreadonlymode.enabled=true\n"

@@ -23,16 +23,16 @@ var serverLines = []string{`Latency min/avg/max: \d+/\d+\.\d+/\d+`, `Received: \
 	`Outstanding: \d+`, `Zxid: 0x[0-9a-f]+`, `Mode: (standalone|leader|follower)`}
 
 var monitoringRows = []row{
-	{"F01", "", func(t *testing.T, s *Server) { equal(t, "ruok", s.Word("ruok"), "imok") }},
-	{"F02", "", func(t *testing.T, s *Server) {
+	{"ruok", "", func(t *testing.T, s *Server) { equal(t, "ruok", s.Word("ruok"), "imok") }},
+	{"srvr", "", func(t *testing.T, s *Server) {
 		wantLines(t, s, "srvr", append(append([]string{`Zookeeper version: 3\.[^\n]*, built on [^\n]+`},
 			serverLines...), `Node count: \d+`)...)
 	}},
-	{"F03", "", func(t *testing.T, s *Server) {
+	{"stat", "", func(t *testing.T, s *Server) {
 		wantLines(t, s, "stat", append([]string{`Zookeeper version: 3\.[^\n]*, built on [^\n]+`, `Clients:`,
 			` /127\.0\.0\.1:\d+\[[01]\]\(queued=\d+,recved=\d+,sent=\d+\)`, ``}, serverLines...)...)
 	}},
-	{"F04", "", func(t *testing.T, s *Server) {
+	{"mntr", "", func(t *testing.T, s *Server) {
 		answer := s.Word("mntr")
 		for line := range strings.Lines(answer) {
 			if !regexp.MustCompile(`\Azk_[^\t\n]+\t[^\t\n]+\n\z`).MatchString(line) {
@@ -49,7 +49,7 @@ var monitoringRows = []row{
 			}
 		}
 	}},
-	{"F05", "", func(t *testing.T, server *Server) {
+	{"cons, dump, conf, envi, dirs", "", func(t *testing.T, server *Server) {
 		u := connect(t, server)
 		path := createRowRoot(t, u)
 		u.mustCreate(path+"/e", "", wire.FlagEphemeral)
@@ -68,7 +68,7 @@ var monitoringRows = []row{
 			`sid=0x[0-9a-f]+,lop=[A-Z0-9]+,est=\d+,to=\d+,lcxid=0x[0-9a-f]+,`+
 			`lzxid=0x[0-9a-f]+,lresp=\d+,llat=\d+,minlat=\d+,avglat=\d+,maxlat=\d+\)`)
 	}},
-	{"F06", "", func(t *testing.T, s *Server) {
+	{"wchs, wchc, wchp", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.read(wire.OpGetData, path, true)
@@ -76,16 +76,16 @@ var monitoringRows = []row{
 		wantLines(t, s, "wchc", `0x[0-9a-f]+`, `\t`+regexp.QuoteMeta(path))
 		wantLines(t, s, "wchp", regexp.QuoteMeta(path), `\t0x[0-9a-f]+`)
 	}},
-	{"F07", "", func(t *testing.T, s *Server) {
+	{"crst, srst", "", func(t *testing.T, s *Server) {
 		equal(t, "crst", s.Word("crst"), "Connection stats reset.\n")
 		equal(t, "srst", s.Word("srst"), "Server stats reset.\n")
 	}},
-	{"F08", "", func(t *testing.T, s *Server) { equal(t, "isro", s.Word("isro"), "rw") }},
-	{"N04", "", func(t *testing.T, s *Server) { // in row N04b the setting is off
+	{"isro", "", func(t *testing.T, s *Server) { equal(t, "isro", s.Word("isro"), "rw") }},
+	{"TTL nodes when enabled", "", func(t *testing.T, s *Server) { // in defaultRows the setting is off
 		u := connect(t, s)
 		equal(t, "createTTL", u.do(wire.OpCreateTTL, ttlRecord(createRowRoot(t, u)+"/t", wire.FlagTTL, 1000)).Err, wire.OK)
 	}},
-	{"N06", "", func(t *testing.T, s *Server) {
+	{"limits of a time to live", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		for ttl, want := range map[int64]wire.ErrorCode{0: wire.ErrBadArguments, -1: wire.ErrBadArguments,
@@ -93,7 +93,7 @@ var monitoringRows = []row{
 			equal(t, "a time to live", u.do(wire.OpCreateTTL, ttlRecord(path+"/t", wire.FlagTTL, ttl)).Err, want)
 		}
 	}},
-	{"N07", "", func(t *testing.T, s *Server) {
+	{"sequential TTL nodes", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		for range 2 {
@@ -101,7 +101,7 @@ var monitoringRows = []row{
 		}
 		equal(t, "names", u.children(path), []string{"t-0000000000", "t-0000000001"})
 	}},
-	{"Y01", "", func(t *testing.T, s *Server) {
+	{"system nodes", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		for _, path := range []string{"/zookeeper", "/zookeeper/quota", "/zookeeper/config"} {
 			equal(t, path, u.read(wire.OpGetData, path, false), wire.OK)

@@ -15,7 +15,7 @@ func creatingAs(path string, flags wire.CreateFlags) op {
 }
 
 var multiRows = []row{
-	{"M01", "", func(t *testing.T, s *Server) {
+	{"multi", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		got := u.multi(wire.OpMulti, creating(path+"/a"), op{wire.OpSetData, setRecord(path+"/a", "x", 0)},
@@ -27,7 +27,7 @@ var multiRows = []row{
 			t.Errorf("%+v: want one zxid", stat)
 		}
 	}},
-	{"M02", "", func(t *testing.T, s *Server) {
+	{"a multi that fails", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		v.addWatch(path, wire.WatchRecursive)
@@ -38,7 +38,7 @@ var multiRows = []row{
 		equal(t, "Stat", u.stat(path), before)
 		v.wantEvents()
 	}},
-	{"M03", "", func(t *testing.T, s *Server) {
+	{"operations of a multi see earlier ones", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		got := u.multi(wire.OpMulti, creating(path+"/a"), creating(path+"/a/b"),
@@ -46,7 +46,7 @@ var multiRows = []row{
 			op{wire.OpCheck, pathVersion(path+"/a", 1)}, op{wire.OpDelete, pathVersion(path+"/a", 1)})
 		equal(t, "results", got, []string{"1 " + path + "/a", "1 " + path + "/a/b", "2", "5", "13", "2"})
 	}},
-	{"M04", "", func(t *testing.T, s *Server) {
+	{"sequential nodes in a multi", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		n := path + "/n-"
@@ -55,7 +55,7 @@ var multiRows = []row{
 		equal(t, "works", u.multi(wire.OpMulti, creatingAs(n, 2), creatingAs(n, 3)), []string{"1 " + n + "0000000000",
 			"1 " + n + "0000000001"})
 	}},
-	{"M05", "answers create2 like create before 3.8.2", func(t *testing.T, s *Server) {
+	{"every create in a multi", "answers create2 like create before 3.8.2", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		ttl := wire.CreateRequest{Path: []byte(path + "/t"), ACL: openACL, Flags: wire.FlagTTL, TTLMs: 1 << 39}
@@ -64,19 +64,19 @@ var multiRows = []row{
 			op{wire.OpCreateTTL, ttl.AppendTTL(nil)})
 		equal(t, "results", got, []string{"15 " + path + "/a", "15 " + path + "/c", "15 " + path + "/t"})
 	}},
-	{"M06", "", func(t *testing.T, s *Server) {
+	{"a multi of checks", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		equal(t, "right", u.multi(wire.OpMulti, op{wire.OpCheck, pathVersion(path, 0)}), []string{"13"})
 		equal(t, "wrong", u.multi(wire.OpMulti, op{wire.OpCheck, pathVersion(path, 1)}), []string{"-103"})
 		equal(t, "missing", u.multi(wire.OpMulti, op{wire.OpCheck, pathVersion(path+"/x", -1)}), []string{"-101"})
 	}},
-	{"M07", "", func(t *testing.T, s *Server) {
+	{"an empty multi", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		equal(t, "empty multi", fmt.Sprintf("%x", u.do(wire.OpMulti, multiRecord()).Body), "ffffffff01ffffffff")
 		equal(t, "empty multiRead", fmt.Sprintf("%x", u.do(wire.OpMultiRead, multiRecord()).Body), "ffffffff01ffffffff")
 	}},
-	{"M08", "", func(t *testing.T, s *Server) {
+	{"operations that a multi does not allow", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		read := op{wire.OpGetData, watchRecord(path, false)}
@@ -92,7 +92,7 @@ var multiRows = []row{
 		}
 		equal(t, "children", session.children(path), []string{})
 	}},
-	{"M09", "", func(t *testing.T, s *Server) {
+	{"multiRead", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreate(path+"/a", "x", 0)
@@ -105,7 +105,7 @@ var multiRows = []row{
 		u.delete(path+"/locked", -1)
 		u.wantEvents()
 	}},
-	{"M10", "", func(t *testing.T, s *Server) {
+	{"no client sees part of a multi", "", func(t *testing.T, s *Server) {
 		u, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreate(path+"/a", "0", 0)
@@ -126,7 +126,7 @@ var multiRows = []row{
 		}
 		wg.Wait()
 	}},
-	{"M11", "", func(t *testing.T, s *Server) {
+	{"events of a multi", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.read(wire.OpGetChildren, path, true)

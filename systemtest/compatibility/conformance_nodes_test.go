@@ -11,14 +11,14 @@ import (
 )
 
 var nodeRows = []row{
-	{"D01", "", func(t *testing.T, s *Server) {
+	{"create", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		equal(t, "name", u.mustCreate(path+"/a", "data", 0), path+"/a")
 		data, _ := v.get(path + "/a")
 		equal(t, "data", string(data), "data")
 	}},
-	{"D02", "", func(t *testing.T, s *Server) {
+	{"create with a Stat", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		for i, code := range []wire.OpCode{wire.OpCreate2, wire.OpCreateContainer} {
@@ -34,7 +34,7 @@ var nodeRows = []row{
 			}
 		}
 	}},
-	{"D03", "", func(t *testing.T, s *Server) {
+	{"no data and empty data are different", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		c := wire.CreateRequest{Path: []byte(path + "/null"), ACL: openACL}
@@ -46,7 +46,7 @@ var nodeRows = []row{
 			t.Errorf("got %v and %v, lengths %d and %d", null, empty, a.DataLength, b.DataLength)
 		}
 	}},
-	{"D04", "", func(t *testing.T, s *Server) {
+	{"errors of create", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		session.mustCreate(path+"/e", "", wire.FlagEphemeral)
@@ -64,7 +64,7 @@ var nodeRows = []row{
 			}
 		}
 	}},
-	{"D05", "", func(t *testing.T, s *Server) {
+	{"which error of create takes precedence", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		session.mustCreate(path+"/a", "", 0)
@@ -84,7 +84,7 @@ var nodeRows = []row{
 		}
 		equal(t, "delete of a missing child", session.delete(path+"/a/x", -1), wire.ErrNoAuth)
 	}},
-	{"D06", "", func(t *testing.T, s *Server) {
+	{"delete", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreate(path+"/a", "", 0)
@@ -97,13 +97,13 @@ var nodeRows = []row{
 		equal(t, "old version", u.delete(path+"/a", 0), wire.ErrBadVersion)
 		equal(t, "any version", u.delete(path+"/a", -1), wire.OK)
 	}},
-	{"D07", "", func(t *testing.T, s *Server) {
+	{"nodes that cannot be deleted", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		for _, path := range []string{"/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"} {
 			equal(t, "delete "+path, u.delete(path, -1), wire.ErrBadArguments)
 		}
 	}},
-	{"D08", "", func(t *testing.T, s *Server) {
+	{"exists", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		reply := u.do(wire.OpExists, watchRecord(path, false))
@@ -113,7 +113,7 @@ var nodeRows = []row{
 		equal(t, "Stat", stat, u.stat(path))
 		equal(t, "absent", u.read(wire.OpExists, path+"/x", false), wire.ErrNoNode)
 	}},
-	{"D09", "", func(t *testing.T, s *Server) {
+	{"getData", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		var wg sync.WaitGroup
@@ -130,7 +130,7 @@ var nodeRows = []row{
 		}
 		wg.Wait()
 	}},
-	{"D10", "", func(t *testing.T, s *Server) {
+	{"setData", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		before := u.stat(path)
@@ -143,7 +143,7 @@ var nodeRows = []row{
 		}
 		equal(t, "missing", u.set(path+"/x", "", -1), wire.ErrNoNode)
 	}},
-	{"D11", "", func(t *testing.T, s *Server) {
+	{"setData of the same value", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.read(wire.OpGetData, path, true)
@@ -151,7 +151,7 @@ var nodeRows = []row{
 		equal(t, "version", u.stat(path).Version, 1)
 		u.wantEvents("DataChanged " + path)
 	}},
-	{"D12", "", func(t *testing.T, s *Server) {
+	{"both lists of children", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		for _, name := range []string{"b", "a", "c"} {
@@ -166,7 +166,7 @@ var nodeRows = []row{
 		}
 		equal(t, "missing", session.read(wire.OpGetChildren, path+"/x", false), wire.ErrNoNode)
 	}},
-	{"D13", "", func(t *testing.T, s *Server) {
+	{"nodes of a megabyte", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		big := strings.Repeat("x", 1_048_475)
@@ -175,7 +175,7 @@ var nodeRows = []row{
 		equal(t, "length", fmt.Sprint(len(data), stat.DataLength), "1048475 1048475")
 		u.delete(path+"/big", -1)
 	}},
-	{"D14", "", func(t *testing.T, s *Server) {
+	{"wide nodes and deep paths", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		const wide, deep = 20_000, 1000
@@ -199,7 +199,7 @@ var nodeRows = []row{
 		}
 		equal(t, "the deepest", session.read(wire.OpExists, p, false), wire.OK)
 	}},
-	{"D16", "", func(t *testing.T, s *Server) {
+	{"names beyond ASCII", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		for _, name := range []string{"\uf900", "漢字", "a b", "..a", "a..", "...", "\u00a0", "\uffef"} {
@@ -213,7 +213,7 @@ var nodeRows = []row{
 			equal(t, fmt.Sprintf("setData %q", name), u.set(path+"/"+name, "", -1), wire.ErrBadArguments)
 		}
 	}},
-	{"D17", "", func(t *testing.T, s *Server) {
+	{"number of descendants", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		for _, name := range []string{"/a", "/a/b", "/a/b/c", "/d", "/ab"} {
@@ -225,7 +225,7 @@ var nodeRows = []row{
 		}
 		equal(t, "missing", u.do(wire.OpGetAllChildrenNumber, pathRecord(path+"/x")).Err, wire.ErrNoNode)
 	}},
-	{"D18", "", func(t *testing.T, s *Server) {
+	{"listing the session's own ephemerals", "", func(t *testing.T, s *Server) {
 		u, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		for _, name := range []string{"/a", "/ab", "/b"} {
@@ -243,7 +243,7 @@ var nodeRows = []row{
 		other.do(wire.OpGetEphemerals, pathRecord(""))
 		equal(t, "of another session", other.strings(), []string{})
 	}},
-	{"D19", "", func(t *testing.T, s *Server) {
+	{"sync", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		for _, path := range []string{"/", "/no/such", "", "bad//path/"} {
 			r := wire.NewReader(u.do(wire.OpSync, append(pathRecord(path), 1, 2, 3)).Body)
@@ -252,12 +252,12 @@ var nodeRows = []row{
 			}
 		}
 	}},
-	{"D20", "carries out a check outside of a multi, and sometimes does not answer it", func(t *testing.T, s *Server) {
+	{"check outside a multi is refused", "carries it out, and sometimes does not answer it", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		equal(t, "check", u.do(wire.OpCheck, pathVersion("/", -1)).Err, wire.ErrUnimplemented)
 		u.wantClosed()
 	}},
-	{"D21", "", func(t *testing.T, s *Server) {
+	{"malformed paths in reads", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		for _, code := range []wire.OpCode{wire.OpGetData, wire.OpExists, wire.OpGetChildren, wire.OpGetChildren2} {
 			for _, path := range []string{"a", "/zookeeper/", "//", "/./"} {
@@ -266,7 +266,7 @@ var nodeRows = []row{
 		}
 		equal(t, "NUL", u.read(wire.OpExists, "/a\x00", false), wire.ErrBadArguments)
 	}},
-	{"D21b", "", func(t *testing.T, s *Server) {
+	{"the empty path in reads", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		for _, code := range []wire.OpCode{wire.OpGetData, wire.OpExists, wire.OpGetChildren, wire.OpGetChildren2} {
 			equal(t, fmt.Sprint(code, " of the empty path"), u.read(code, "", false), wire.OK)
@@ -275,7 +275,7 @@ var nodeRows = []row{
 }
 
 var statRows = []row{
-	{"T01", "", func(t *testing.T, s *Server) {
+	{"layout of a Stat", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreate(path+"/e", "abc", wire.FlagEphemeral)
@@ -291,7 +291,7 @@ var statRows = []row{
 			t.Errorf("got %+v", stat)
 		}
 	}},
-	{"T02", "", func(t *testing.T, s *Server) {
+	{"cversion", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		for i := range 5 {
@@ -303,7 +303,7 @@ var statRows = []row{
 		stat := u.stat(path)
 		equal(t, "cversion and children", fmt.Sprint(stat.Cversion, stat.NumChildren), "7 3")
 	}},
-	{"T03", "", func(t *testing.T, s *Server) {
+	{"pzxid", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		session.mustCreate(path+"/a", "", 0)
@@ -317,7 +317,7 @@ var statRows = []row{
 		reply := session.do(wire.OpDelete, pathVersion(path+"/a", -1))
 		equal(t, "after delete", session.stat(path).Pzxid, reply.Zxid)
 	}},
-	{"T04", "", func(t *testing.T, s *Server) {
+	{"versions of data and ACL", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.setACL(path, -1, wire.WorldAnyone(31))
@@ -327,7 +327,7 @@ var statRows = []row{
 		equal(t, "versions", fmt.Sprint(a.Version, a.Aversion, b.Version, b.Aversion, a.Mzxid == a.Czxid),
 			"0 1 1 1 true")
 	}},
-	{"T05", "", func(t *testing.T, s *Server) {
+	{"owner of an ephemeral", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreate(path+"/e", "", wire.FlagEphemeral)
@@ -337,7 +337,7 @@ var statRows = []row{
 		equal(t, "others", fmt.Sprint(u.stat(path).EphemeralOwner, u.stat(path+"/c").EphemeralOwner,
 			u.stat(path+"/t").EphemeralOwner), "0 0 0")
 	}},
-	{"T06", "", func(t *testing.T, s *Server) {
+	{"times", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.multi(wire.OpMulti, op{wire.OpCreate, createRecord(path+"/a", "", 0, openACL)},
@@ -347,7 +347,7 @@ var statRows = []row{
 			t.Errorf("got %+v and %+v", a, b)
 		}
 	}},
-	{"T07", "", func(t *testing.T, s *Server) {
+	{"zxids in headers", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		last := u.last.Zxid
@@ -365,14 +365,14 @@ var statRows = []row{
 }
 
 var sequenceRows = []row{
-	{"Q01", "", func(t *testing.T, s *Server) {
+	{"names of sequential nodes", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		for i := range 3 {
 			equal(t, "name", u.mustCreate(path+"/n-", "", 2), fmt.Sprintf("%s/n-%010d", path, i))
 		}
 	}},
-	{"Q02", "", func(t *testing.T, s *Server) {
+	{"what increments the counter", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreate(path+"/a", "", 0)
@@ -382,7 +382,7 @@ var sequenceRows = []row{
 		_, _ = u.create(path+"/bad\x01", "", 2)
 		equal(t, "name", u.mustCreate(path+"/n", "", 2), path+"/n0000000002")
 	}},
-	{"Q03", "", func(t *testing.T, s *Server) {
+	{"numbers under concurrency", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		var mu sync.Mutex
@@ -416,12 +416,12 @@ var sequenceRows = []row{
 			}
 		}
 	}},
-	{"Q04", "", func(t *testing.T, s *Server) {
+	{"names that consist of the number only", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		equal(t, "name", u.mustCreate(path+"/", "", 2), path+"/0000000000")
 	}},
-	{"Q06", "", func(t *testing.T, s *Server) {
+	{"ephemeral sequential nodes", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		name := v.mustCreate(path+"/n-", "", wire.FlagEphemeralSequential)
@@ -431,7 +431,7 @@ var sequenceRows = []row{
 		equal(t, "after the session", u.children(path), []string{})
 		equal(t, "next", u.mustCreate(path+"/n-", "", 2), path+"/n-0000000001")
 	}},
-	{"E01", "", func(t *testing.T, s *Server) {
+	{"all ephemerals of a session are deleted in one transaction", "", func(t *testing.T, s *Server) {
 		session, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, session)
 		for i := range 20 {
@@ -449,7 +449,7 @@ var sequenceRows = []row{
 			t.Errorf("%+v, want all children deleted at 0x%x", stat, other.last.Zxid)
 		}
 	}},
-	{"E02", "", func(t *testing.T, s *Server) {
+	{"others see ephemerals", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u) + "/e"
 		u.mustCreate(path, "", wire.FlagEphemeral)
@@ -459,7 +459,7 @@ var sequenceRows = []row{
 		u.do(wire.OpCloseSession, nil)
 		equal(t, "the persistent node in its place", v.read(wire.OpExists, path, false), wire.OK)
 	}},
-	{"E03", "", func(t *testing.T, s *Server) {
+	{"ephemerals cannot have children", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u) + "/e"
 		u.mustCreate(path, "", wire.FlagEphemeral)
@@ -469,7 +469,7 @@ var sequenceRows = []row{
 			}
 		}
 	}},
-	{"E04", "", func(t *testing.T, s *Server) {
+	{"the name is taken until the session ends", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u) + "/e"
 		u.mustCreate(path, "", wire.FlagEphemeral)
@@ -479,7 +479,7 @@ var sequenceRows = []row{
 		u.reconnect().do(wire.OpCloseSession, nil)
 		v.mustCreate(path, "", wire.FlagEphemeral)
 	}},
-	{"E05", "", func(t *testing.T, server *Server) {
+	{"ten thousand ephemerals of one session", "", func(t *testing.T, server *Server) {
 		path := createRowRoot(t, connect(t, server))
 		other := connect(t, server)
 		const n = 10_000

@@ -19,7 +19,7 @@ func setQuota(u *user, path, limits string) (stats string) {
 }
 
 var quotaRows = []row{
-	{"U01", "", func(t *testing.T, s *Server) {
+	{"quota statistics", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		session.mustCreate(path+"/a", "12345", 0)
@@ -40,7 +40,7 @@ var quotaRows = []row{
 		want(2, 0)
 		session.wantEvents()
 	}},
-	{"U03", "", func(t *testing.T, s *Server) {
+	{"soft and hard quotas", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		session.mustCreate(path+"/soft", "", 0)
@@ -60,7 +60,7 @@ var quotaRows = []row{
 		equal(t, "in a multi", session.multi(wire.OpMulti, creating(path+"/hard/d")), []string{"-125"})
 		equal(t, "fewer bytes", session.set(path+"/hard/a", "1", -1), wire.OK)
 	}},
-	{"U03b", "checks the quota without the earlier operations of the multi", func(t *testing.T, s *Server) {
+	{"a hard quota counts the earlier operations of a multi", "leaves them out", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		setQuota(u, path, "count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=2")
@@ -69,7 +69,7 @@ var quotaRows = []row{
 			op{wire.OpDelete, pathVersion(path+"/a", -1)}, creating(path+"/b"))), 3)
 		equal(t, "children", strings.Join(u.children(path), " "), "b")
 	}},
-	{"U04", "", func(t *testing.T, s *Server) {
+	{"quotas can be removed", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		setQuota(u, path, "count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=1")

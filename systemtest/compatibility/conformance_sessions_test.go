@@ -12,7 +12,7 @@ import (
 )
 
 var sessionRows = []row{
-	{"S01", "", func(t *testing.T, s *Server) {
+	{"ping", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		// A busy machine can delay a ping too, but not in every try.
@@ -40,7 +40,7 @@ var sessionRows = []row{
 			t.Errorf("a ping with xid 77: got %+v", p.ReplyHeader)
 		}
 	}},
-	{"S02", "", func(t *testing.T, s *Server) {
+	{"any request keeps a session alive", "", func(t *testing.T, s *Server) {
 		const timeoutMs = 2000 // outlasts a pause of a busy machine
 		u := connectFor(t, s, timeoutMs)
 		for begin := time.Now(); time.Since(begin) < (timeoutMs+2*TickMs)*time.Millisecond; {
@@ -48,7 +48,7 @@ var sessionRows = []row{
 			time.Sleep(50 * time.Millisecond)
 		}
 	}},
-	{"S03", "", func(t *testing.T, s *Server) {
+	{"silent sessions expire, with their ephemerals", "", func(t *testing.T, s *Server) {
 		watcher := connect(t, s)
 		path := createRowRoot(t, watcher) + "/e"
 		u := connectFor(t, s, MinSessionMs)
@@ -65,7 +65,7 @@ var sessionRows = []row{
 		})
 		watcher.wantEvents("Deleted " + path)
 	}},
-	{"S05", "", func(t *testing.T, s *Server) {
+	{"closing a session", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreate(path+"/e", "", wire.FlagEphemeral)
@@ -77,7 +77,7 @@ var sessionRows = []row{
 		u.wantClosed()
 		wantRefused(t, s, u.session())
 	}},
-	{"S05b", "may answer requests after a closeSession with an error", func(t *testing.T, server *Server) {
+	{"requests after a closeSession are dropped", "may answer them with an error", func(t *testing.T, server *Server) {
 		u := connect(t, server)
 		path := createRowRoot(t, u)
 		b := AppendRequest(nil, 1, wire.OpCloseSession, nil)
@@ -88,7 +88,7 @@ var sessionRows = []row{
 		u.wantClosed()
 		equal(t, "children", connect(t, server).children(path), []string{})
 	}},
-	{"S06", "", func(t *testing.T, s *Server) {
+	{"a lost connection is not a lost session", "", func(t *testing.T, s *Server) {
 		u := connectFor(t, s, 5000)
 		path := createRowRoot(t, u) + "/e"
 		u.mustCreate(path, "", wire.FlagEphemeral)
@@ -96,7 +96,7 @@ var sessionRows = []row{
 		time.Sleep(1500 * time.Millisecond)
 		equal(t, "owner", u.reconnect().stat(path).EphemeralOwner, u.resp.SessionID)
 	}},
-	{"S09", "", func(t *testing.T, s *Server) {
+	{"session IDs are unique", "", func(t *testing.T, s *Server) {
 		seen := map[int64]bool{}
 		for range 300 {
 			u := connect(t, s)
@@ -108,13 +108,13 @@ var sessionRows = []row{
 			u.conn.Close()
 		}
 	}},
-	{"S10", "", func(t *testing.T, s *Server) {
+	{"one connection per session", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		v := u.reconnect()
 		u.wantClosed()
 		equal(t, "the second connection", v.read(wire.OpExists, "/", false), wire.OK)
 	}},
-	{"O01", "", func(t *testing.T, s *Server) {
+	{"order of one session's requests", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		var b []byte
@@ -133,7 +133,7 @@ var sessionRows = []row{
 			}
 		}
 	}},
-	{"O04", "", func(t *testing.T, s *Server) {
+	{"sync, then read", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		for i := range 100 {
@@ -146,10 +146,7 @@ var sessionRows = []row{
 	}},
 }
 
-// TestRestart checks rows S08, Q05 and O05 on one server: sessions, ephemeral nodes, sequence numbers and
-// acknowledged writes survive kill -9.
-//
-// covers: S08, Q05, O05
+// TestRestart uses one server: sessions, ephemeral nodes, sequence numbers and acknowledged writes survive kill -9.
 func TestRestart(t *testing.T) {
 	server := New(t, Zabkeeper, Configuration{})
 	session := connectFor(t, server, MaxSessionMs)

@@ -17,8 +17,8 @@ type setup struct {
 var otherSetups = []setup{
 	{"defaults", Configuration{Lines: "4lw.commands.whitelist=srvr\nextendedTypesEnabled=false\nenforceQuota=false\n"},
 		defaultRows},
-	{"IPv6", Configuration{Host: "::1"}, []row{{"C19", "writes the address in full", checkIPv6},
-		{"C19b", "", checkIPv6Client}}},
+	{"IPv6", Configuration{Host: "::1"}, []row{{"the identity of a client", "writes the address in full", checkIPv6},
+		{"a session", "", checkIPv6Client}}},
 }
 
 // TestConformanceOfSettings is TestConformance for rows that need other settings.
@@ -31,7 +31,7 @@ func TestConformanceOfSettings(t *testing.T) {
 				servers = append(servers, New(t, kind, setup.Configuration))
 			}
 			for _, r := range setup.rows {
-				t.Run(r.id, func(t *testing.T) { r.run(t, servers...) })
+				t.Run(r.name, func(t *testing.T) { r.run(t, servers...) })
 			}
 		})
 	}
@@ -39,17 +39,17 @@ func TestConformanceOfSettings(t *testing.T) {
 
 // defaultRows need ZooKeeper's defaults.
 var defaultRows = []row{
-	{"F10", "", func(t *testing.T, s *Server) {
+	{"only words on the whitelist are answered", "", func(t *testing.T, s *Server) {
 		wantLines(t, s, "srvr", serverLines...)
 		for _, word := range []string{"ruok", "stat", "mntr", "wchs", "isro", "hash"} {
 			equal(t, word, s.Word(word), word+" is not executed because it is not in the whitelist.\n")
 		}
 	}},
-	{"N04b", "", func(t *testing.T, s *Server) {
+	{"TTL nodes must be enabled", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		equal(t, "createTTL", u.do(wire.OpCreateTTL, ttlRecord("/t", wire.FlagTTL, 1000)).Err, wire.ErrUnimplemented)
 	}},
-	{"U03c", "", func(t *testing.T, s *Server) {
+	{"hard quotas must be enabled", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		setQuota(u, path, "count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=1")

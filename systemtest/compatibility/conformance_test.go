@@ -1,16 +1,17 @@
 package compatibility
 
 import (
+	"fmt"
 	"slices"
-	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// row is one row of the feature table as a check against a server.
+// row checks one feature that clients or operators can see against a server.
 type row struct {
-	id string
+	name string
 	// zooKeeperLacks says what the installed ZooKeeper does not do yet, or does wrong. Such a row is checked
 	// against zabkeeper alone.
 	zooKeeperLacks string
@@ -36,8 +37,6 @@ func kinds() []string {
 
 // TestConformance checks every row against zabkeeper, against three zabkeeper servers where each new
 // connection goes to the next one, and against ZooKeeper if it is installed.
-//
-// covers: T08
 func TestConformance(t *testing.T) {
 	var servers []*Server
 	for _, kind := range kinds() {
@@ -50,22 +49,21 @@ func TestConformance(t *testing.T) {
 		watchListRows, multiRows, aclRows, quotaRows, wordRows, monitoringRows)
 	seen := map[string]bool{}
 	for _, r := range rows {
-		if seen[r.id] {
-			t.Errorf("two rows are named %s", r.id)
+		if seen[r.name] {
+			t.Errorf("two rows are named %s", r.name)
 		}
-		seen[r.id] = true
+		seen[r.name] = true
 	}
 	for _, r := range rows {
-		t.Run(r.id, func(t *testing.T) {
+		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
 			r.run(t, append(slices.Clone(servers), Several(ensemble))...)
 		})
 	}
 }
 
-// checkEmptyServer checks row T08.
 func checkEmptyServer(t *testing.T, s *Server) {
-	t.Run("T08/"+s.Name, func(t *testing.T) {
+	t.Run("the Stats of a new tree/"+s.Name, func(t *testing.T) {
 		u := connect(t, s)
 		equal(t, "root", u.stat("/"), wire.Stat{Cversion: -1, NumChildren: 1})
 		equal(t, "/zookeeper", u.stat("/zookeeper"), wire.Stat{Cversion: -2, NumChildren: 2})
@@ -75,8 +73,10 @@ func checkEmptyServer(t *testing.T, s *Server) {
 	})
 }
 
-// createRowRoot creates a node for a row, which works below it.
+var rowRoots atomic.Int32
+
+// createRowRoot creates a node for a row, which works below it. The path is short, because some rows fill a request with paths.
 func createRowRoot(t *testing.T, u *user) string {
 	t.Helper()
-	return u.mustCreate("/"+strings.NewReplacer("/", "-", "TestConformance-", "").Replace(t.Name()), "", 0)
+	return u.mustCreate(fmt.Sprintf("/row-%09d", rowRoots.Add(1)), "", 0)
 }

@@ -30,7 +30,7 @@ func (u *user) addWatch(path string, mode wire.AddWatchMode) {
 }
 
 var watchRows = []row{
-	{"W01", "", func(t *testing.T, s *Server) {
+	{"data watches", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		for _, code := range []wire.OpCode{wire.OpGetData, wire.OpExists} {
@@ -40,7 +40,7 @@ var watchRows = []row{
 			v.wantEvents("DataChanged " + path)
 		}
 	}},
-	{"W02", "", func(t *testing.T, s *Server) {
+	{"watches for nodes that do not exist yet", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u) + "/a"
 		equal(t, "exists", v.read(wire.OpExists, path, true), wire.ErrNoNode)
@@ -48,7 +48,7 @@ var watchRows = []row{
 		u.set(path, "x", -1)
 		v.wantEvents("Created " + path)
 	}},
-	{"W03", "", func(t *testing.T, s *Server) {
+	{"child watches", "", func(t *testing.T, s *Server) {
 		session, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, session)
 		session.mustCreate(path+"/a", "", 0)
@@ -63,7 +63,7 @@ var watchRows = []row{
 		session.delete(path+"/c", -1)
 		other.wantEvents("ChildrenChanged " + path)
 	}},
-	{"W04", "", func(t *testing.T, s *Server) {
+	{"deletion fires once", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u) + "/a"
 		u.mustCreate(path, "", 0)
@@ -73,7 +73,7 @@ var watchRows = []row{
 		u.delete(path, -1)
 		v.wantEvents("Deleted " + path)
 	}},
-	{"W05", "", func(t *testing.T, s *Server) {
+	{"own writes: event before reply", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.read(wire.OpExists, path+"/a", true)
@@ -81,7 +81,7 @@ var watchRows = []row{
 		u.mustCreate(path+"/a", "", 0)
 		equal(t, "events before the reply", u.received, []string{"Created " + path + "/a", "ChildrenChanged " + path})
 	}},
-	{"W06", "", func(t *testing.T, s *Server) {
+	{"events arrive before replies that include the change", "", func(t *testing.T, s *Server) {
 		session, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, session)
 		for i := range 200 {
@@ -100,7 +100,7 @@ var watchRows = []row{
 			session.receive()
 		}
 	}},
-	{"W07", "", func(t *testing.T, s *Server) {
+	{"order of the events of a create", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		v.read(wire.OpGetChildren, path, true)
@@ -108,7 +108,7 @@ var watchRows = []row{
 		u.mustCreate(path+"/a", "", 0)
 		v.wantEvents("Created "+path+"/a", "ChildrenChanged "+path)
 	}},
-	{"W08", "", func(t *testing.T, s *Server) {
+	{"a read that fails leaves no watch", "", func(t *testing.T, s *Server) {
 		session, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, session)
 		session.mustCreateFor(path+"/locked", wire.WorldAnyone(31&^wire.PermRead))
@@ -125,7 +125,7 @@ var watchRows = []row{
 		session.delete(path+"/a", -1)
 		other.wantEvents()
 	}},
-	{"W09", "", func(t *testing.T, s *Server) {
+	{"setACL triggers no watch", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.read(wire.OpGetData, path, true)
@@ -134,7 +134,7 @@ var watchRows = []row{
 		u.setACL(path, -1, wire.WorldAnyone(31))
 		u.wantEvents()
 	}},
-	{"W10", "", func(t *testing.T, s *Server) {
+	{"watches end with their connection", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		v.read(wire.OpGetData, path, true)
@@ -143,7 +143,7 @@ var watchRows = []row{
 		u.set(path, "x", -1)
 		w.wantEvents()
 	}},
-	{"W11", "", func(t *testing.T, s *Server) {
+	{"watches registered again after a reconnect catch up", "", func(t *testing.T, s *Server) {
 		session, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, session)
 		for _, name := range []string{"/gone", "/changed", "/same", "/parent", "/quiet"} {
@@ -171,7 +171,7 @@ var watchRows = []row{
 		session.set(path+"/new", "y", -1)
 		other.wantEvents("DataChanged "+path+"/same", "Created "+path+"/absent", "ChildrenChanged "+path+"/quiet")
 	}},
-	{"W12", "", func(t *testing.T, s *Server) {
+	{"a hundred thousand watches registered again", "", func(t *testing.T, s *Server) {
 		session, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, session)
 		const frames, perFrame = 20, 5000
@@ -188,7 +188,7 @@ var watchRows = []row{
 		session.mustCreate(path+"/19-4999", "", 0)
 		other.wantEvents("Created "+path+"/0-0", "Created "+path+"/19-4999")
 	}},
-	{"W13", "sends -1 before 3.9.0", func(t *testing.T, s *Server) {
+	{"zxid of an event", "sends -1 before 3.9.0", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		v.read(wire.OpGetData, path, true)
@@ -197,7 +197,7 @@ var watchRows = []row{
 		v.doWithXid(wire.XidPing, wire.OpPing, nil)
 		equal(t, "zxid of the event", v.zxids, []int64{want})
 	}},
-	{"W20", "", func(t *testing.T, s *Server) {
+	{"events need READ", "", func(t *testing.T, s *Server) {
 		session, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, session)
 		session.auth("digest", "bob:pw")
@@ -215,7 +215,7 @@ var watchRows = []row{
 		session.delete(path+"/a", -1)
 		other.wantEvents("Deleted " + path + "/a")
 	}},
-	{"W22", "", func(t *testing.T, s *Server) {
+	{"many watchers of one node", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		var watchers []*user
@@ -233,7 +233,7 @@ var watchRows = []row{
 }
 
 var watchListRows = []row{
-	{"W14", "", func(t *testing.T, s *Server) {
+	{"checking for and removing watches", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		check, remove := wire.OpCheckWatches, wire.OpRemoveWatches
@@ -256,7 +256,7 @@ var watchListRows = []row{
 		session.mustCreate(path+"/x", "", 0)
 		session.wantEvents()
 	}},
-	{"W15", "", func(t *testing.T, s *Server) {
+	{"persistent watches", "", func(t *testing.T, s *Server) {
 		u, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		other.addWatch(path+"/a", wire.WatchPersistent)
@@ -271,7 +271,7 @@ var watchListRows = []row{
 			other.wantEvents("Created "+a, "DataChanged "+a, "ChildrenChanged "+a, "ChildrenChanged "+a, "Deleted "+a)
 		}
 	}},
-	{"W16", "", func(t *testing.T, s *Server) {
+	{"recursive watches", "", func(t *testing.T, s *Server) {
 		session, other := connect(t, s), connect(t, s)
 		path := createRowRoot(t, session)
 		other.addWatch(path, wire.WatchRecursive)
@@ -287,7 +287,7 @@ var watchListRows = []row{
 		session.set(path, "y", -1)
 		other.wantEvents()
 	}},
-	{"W17", "replaces the mode with that of the last registration before 3.9.0", func(t *testing.T, s *Server) {
+	{"all kinds of watches on one path", "keeps only the last one before 3.9.0", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		session.addWatch(path, wire.WatchPersistent)
@@ -302,7 +302,7 @@ var watchListRows = []row{
 		session.mustCreate(path+"/y", "", 0)
 		session.wantEvents("DataChanged "+path, "Created "+path+"/y", "ChildrenChanged "+path)
 	}},
-	{"W18", "", func(t *testing.T, s *Server) {
+	{"persistent watches registered again after a reconnect", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreate(path+"/p", "", 0)
@@ -314,7 +314,7 @@ var watchListRows = []row{
 		v.wantEvents("DataChanged "+path+"/p", "Created "+path+"/p/c", "ChildrenChanged "+path+"/p",
 			"Created "+path+"/absent")
 	}},
-	{"W19", "does not have these types before 3.9.0", func(t *testing.T, s *Server) {
+	{"removing one kind of persistent watch", "does not have these types before 3.9.0", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		for _, kind := range []int32{4, 5} {
@@ -329,7 +329,7 @@ var watchListRows = []row{
 		session.mustCreate(path+"/y", "", 0)
 		session.wantEvents()
 	}},
-	{"W21", "", func(t *testing.T, s *Server) {
+	{"persistent watches for nodes that do not exist", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		v.addWatch(path+"/a/b", wire.WatchPersistent)
@@ -338,7 +338,7 @@ var watchListRows = []row{
 		u.mustCreate(path+"/a/b", "", 0)
 		v.wantEvents("Created "+path+"/a", "Created "+path+"/a/b")
 	}},
-	{"W21b", "", func(t *testing.T, s *Server) {
+	{"malformed paths in addWatch", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		for _, path := range []string{"", "a", "/a/", "//"} {
 			equal(t, "addWatch "+path, u.do(wire.OpAddWatch, modeRecord(path, 0)).Err, wire.OK)

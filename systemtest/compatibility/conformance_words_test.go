@@ -10,14 +10,14 @@ import (
 )
 
 var wordRows = []row{
-	{"A16b", "", func(t *testing.T, s *Server) {
+	{"SASL on a server without users", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		for _, token := range [][]byte{{}, []byte("x")} {
 			answer, code := u.token(token)
 			equal(t, "without users", fmt.Sprint(answer == nil, code), fmt.Sprint(true, wire.OK))
 		}
 	}},
-	{"F09", "", func(t *testing.T, server *Server) {
+	{"gtmk, stmk, hash", "", func(t *testing.T, server *Server) {
 		equal(t, "gtmk", server.Word("gtmk"), "306")
 		for _, mask := range []int64{-5, 0, 1 << 40, 306} {
 			want := strconv.FormatInt(mask, 10)

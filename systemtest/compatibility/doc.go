@@ -5,7 +5,7 @@
 //     must correspond. intended_test.go lists the intended differences with their reasons. If there is another
 //     difference, the test shrinks the sequence, prints it, and names the seed that repeats it. After some sequences it
 //     kills both servers, and compares what they have read from their disks.
-//   - TestConformance checks what a client may rely on, row by row of the feature table: against both servers, and
+//   - TestConformance checks what a client may rely on, feature by feature: against both servers, and
 //     against three zabkeeper servers where each new connection goes to the next one.
 //
 // The ZooKeeper is Debian's; without it, the tests that need it are skipped. -differential.time makes the comparison

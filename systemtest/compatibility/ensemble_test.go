@@ -40,8 +40,6 @@ func leaderFirst(t *testing.T, all []*Server) []*Server {
 
 // TestLeaderIsKilled checks that the next leader has every acknowledged write, continues the sequence
 // numbers, and expires a silent session after its timeout.
-//
-// covers: O07, S04, Q05
 func TestLeaderIsKilled(t *testing.T) {
 	t.Parallel() // it mostly waits
 	all := leaderFirst(t, NewEnsemble(t, Zabkeeper, Configuration{}))
@@ -70,8 +68,6 @@ func TestLeaderIsKilled(t *testing.T) {
 
 // TestMinority checks that a server without a quorum acknowledges nothing, closes existing and new
 // connections, and that sessions survive.
-//
-// covers: O06, C18
 func TestMinority(t *testing.T) {
 	t.Parallel() // it mostly waits
 	all := leaderFirst(t, NewEnsemble(t, Zabkeeper, Configuration{}))
@@ -105,8 +101,6 @@ func TestMinority(t *testing.T) {
 
 // TestEnsembleRestarts kills all servers at once, and then one after another. Sessions, ephemeral nodes,
 // sequence numbers and acknowledged writes survive.
-//
-// covers: S08, Q05, O05, O08, G12
 func TestEnsembleRestarts(t *testing.T) {
 	all := NewEnsemble(t, Zabkeeper, Configuration{})
 	session := connectFor(t, all[0], MaxSessionMs)
@@ -142,8 +136,6 @@ func TestEnsembleRestarts(t *testing.T) {
 
 // TestObserver checks that an observer serves reads and forwards writes, that writes do not need it, and
 // that it cannot replace a voter.
-//
-// covers: G08
 func TestObserver(t *testing.T) {
 	all := NewEnsemble(t, Zabkeeper, Configuration{Observers: 1})
 	observer := all[2]
@@ -171,8 +163,6 @@ func TestObserver(t *testing.T) {
 }
 
 // TestConfigurationNode checks what /zookeeper/config says about an ensemble.
-//
-// covers: Y02
 func TestConfigurationNode(t *testing.T) {
 	all := NewEnsemble(t, Zabkeeper, Configuration{})
 	for _, s := range all {

@@ -242,8 +242,6 @@ func attackWithRecords(t *testing.T, server *Server, serving func()) {
 
 // TestHostileFrames checks that the server still serves other clients during attacks, and that its memory stays
 // bounded.
-//
-// covers: C13, C14, C15, C16
 func TestHostileFrames(t *testing.T) {
 	server := New(t, Zabkeeper, Configuration{})
 	session := connectFor(t, server, MaxSessionMs)

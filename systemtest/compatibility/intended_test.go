@@ -12,17 +12,17 @@ import (
 // The random sequences avoid the following, because they would leave ZooKeeper in another state. The conformance
 // rows check how zabkeeper behaves:
 //
-//   - several watch modes of one client on one path, and WatcherType 4 and 5, which work as in 3.9 (rows W17, W19);
-//   - IPv6 in ACLs, as in 3.9.4 (row A10b);
-//   - a wrong password for a connected session, which does not close the legitimate connection (row C10);
+//   - several watch modes of one client on one path, and WatcherType 4 and 5, which work as in 3.9;
+//   - IPv6 in ACLs, as in 3.9.4;
+//   - a wrong password for a connected session, which does not close the legitimate connection;
 //   - createSession and deleteContainer from a client, createTTL without a TTL flag, and createContainer with flags
 //     1 to 3, which zabkeeper refuses;
 //   - an invalid create flag in a multi, which fails the whole multi, as in 3.9;
 //   - requests that are sent together with a setACL, which ZooKeeper may check against the old ACL, and hard quotas,
-//     which it checks without the requests in flight (row U03b);
+//     which it checks without the requests in flight;
 //   - a truncated auth packet, which gets error -5 like any other request, and SASL;
 //   - check outside of a multi, for which ZooKeeper writes a transaction that it cannot read, so that it never starts
-//     again (row D20);
+//     again;
 //   - addWatch with a null path, after which ZooKeeper never closes the connection.
 type intendedDifference struct {
 	reason string

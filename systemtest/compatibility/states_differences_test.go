@@ -21,7 +21,7 @@ type acceptedDifference struct {
 // everything is the text of a difference that covers a whole answer.
 const everything = `(?s).+`
 
-// remainingDifferences must agree with tools/coverage/differences.txt, which describes them for operators.
+// remainingDifferences must agree with docs/migrate/coverage.md, which describes them for operators.
 var remainingDifferences = []acceptedDifference{
 	// The answers of servers.
 	{`srvr|stat$`, `(^(Warning|Waiting): .*\n)+\z`,
@@ -36,7 +36,7 @@ var remainingDifferences = []acceptedDifference{
 		"There is no JVM."},
 	{`: dump`, `^(N expire .*|Local Sessions\(N\):)\n|^Connections dump:\n(?s:.*)`,
 		"zabkeeper keeps no sets of what expires at the same time, and ZooKeeper lists no connections with Netty. " +
-			"zk-shell reads the lines of ephemerals and connections, which row F05 compares."},
+			"zk-shell reads the lines of ephemerals and connections, which TestConformance compares."},
 	{`/dump`, `^expiry_time_to_session_ids.*\n`,
 		"ZooKeeper also lists times at which no session expires, and no sessions on a follower. No known program reads it."},
 	{`/observers`, `^observers\[\]/(established|packets_\w+|queued_packets|remote_socket_address|requests) .*\n`,

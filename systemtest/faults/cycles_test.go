@@ -24,8 +24,6 @@ var (
 
 // TestKillCycles kills a random server, every fourth time all servers, and checks each time that no acknowledged write
 // was lost.
-//
-// covers: O05, O07, O08, G12
 func TestKillCycles(t *testing.T) {
 	for i := range *clustersFlag {
 		t.Run(fmt.Sprintf("cluster %d", i+1), func(t *testing.T) {

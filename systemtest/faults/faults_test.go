@@ -63,8 +63,6 @@ func TestEmptiedDirectory(t *testing.T) {
 
 // TestSnapshotForAFollower makes the servers write snapshots and trim their logs often. A follower with an empty
 // directory, and one with damaged snapshots, then get a snapshot from the leader, under load.
-//
-// covers: O08
 func TestSnapshotForAFollower(t *testing.T) {
 	cluster := processes.NewWith(t, 3, "snapshot_count = 1000\nsnapshot_bytes = 1048576\nsnapshots_kept = 1\n"+
 		"segment_bytes = 1048576\n")
@@ -132,8 +130,6 @@ func damageSnapshots(t *testing.T, p *processes.Server) {
 
 // TestCorruption damages the middle of a log. The server must refuse to start and name the place; with an empty
 // directory it recovers. Then the end of the log is damaged, as by a crash: the server must cut it off and report that.
-//
-// covers: I03
 func TestCorruption(t *testing.T) {
 	cluster := processes.New(t, 3)
 	w := startWriters(t, cluster, 2)

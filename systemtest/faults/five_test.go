@@ -16,8 +16,6 @@ import (
 
 // TestFiveServers kills one leader after another. While three of five servers run, another one takes over; then no
 // server leads, and clients get an error. Restarted servers catch up.
-//
-// covers: O06, O07
 func TestFiveServers(t *testing.T) {
 	cluster := processes.New(t, 5)
 	w := startWriters(t, cluster, 2)

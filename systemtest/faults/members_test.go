@@ -12,8 +12,6 @@ import (
 
 // TestGrowAndShrink grows a cluster from one server to three and five, and then removes the leader until one server is
 // left, while clients write. Scenario 16 also kills servers.
-//
-// covers: G06
 func TestGrowAndShrink(t *testing.T) {
 	cluster := processes.New(t, 1)
 	cluster.Plan(4)

@@ -80,8 +80,6 @@ func scenarios() []scenario {
 var scenarioRuns atomic.Uint64
 
 // TestScenario runs all scenarios. -run Scenario/^07 selects one by its number.
-//
-// covers: O05, O07, O08
 func TestScenario(t *testing.T) {
 	for _, s := range scenarios() {
 		if s.tier > *tierFlag {

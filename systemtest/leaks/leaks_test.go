@@ -33,7 +33,6 @@ func TestMain(m *testing.M) { processes.Main(m) }
 
 const znodesFrom, watchesFrom, sessionsFrom = "127.0.0.2", "127.0.0.3", "127.0.0.4"
 
-// covers: L08
 func TestLeaks(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs Linux, for ulimit -d and further addresses on loopback")

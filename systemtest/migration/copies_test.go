@@ -29,8 +29,6 @@ var (
 
 // TestCopies copies real ZooKeeper ensembles in all ways: with follow, with migrate and with import. Random clients send
 // everything that they can, and the ensembles differ in their configuration. Every field of every znode must be equal.
-//
-// covers: I01, I02
 func TestCopies(t *testing.T) {
 	t.Parallel()
 	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())

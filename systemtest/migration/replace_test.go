@@ -23,8 +23,6 @@ import (
 )
 
 // TestReplaceStandalone puts a server in the place of a killed ZooKeeper, with the same zoo.cfg, and then goes back.
-//
-// covers: I01, I02
 func TestReplaceStandalone(t *testing.T) {
 	t.Parallel()
 	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())

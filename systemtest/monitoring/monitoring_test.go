@@ -89,8 +89,6 @@ func (p *prometheus) eventually(expression string) {
 }
 
 // TestPrometheus checks that every panel of the dashboard has data, and that the alerts fire when servers die.
-//
-// covers: H06
 func TestPrometheus(t *testing.T) {
 	specs := processes.Loopback(t, 3)
 	var targets []string

@@ -47,8 +47,6 @@ func naive(list []Vote, has func(i int) bool) bool {
 }
 
 // TestAgainstNaiveCount also checks the property that the protocol rests on: two quorums share a voter.
-//
-// covers: G09
 func TestAgainstNaiveCount(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		list := votes().Draw(t, "votes")
@@ -67,8 +65,6 @@ func TestAgainstNaiveCount(t *testing.T) {
 }
 
 // TestVotes has three data centres with three servers each, and one with more votes.
-//
-// covers: G09
 func TestVotes(t *testing.T) {
 	centres := []Vote{{1, 1}, {1, 1}, {1, 1}, {1, 2}, {1, 2}, {1, 2}, {1, 3}, {1, 3}, {1, 3}}
 	for _, c := range []struct {

@@ -94,7 +94,6 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// covers: I03
 func TestEveryDamageIsFound(t *testing.T) {
 	fsys := newFS(t)
 	info := mustSave(t, fsys, 5, 1000)
@@ -122,8 +121,6 @@ func TestEveryDamageIsFound(t *testing.T) {
 }
 
 // TestRetainCountsGoodOnes: a damaged snapshot must not displace a good one.
-//
-// covers: G10
 func TestRetainCountsGoodOnes(t *testing.T) {
 	fsys := newFS(t)
 	var names []string

@@ -27,8 +27,6 @@ func patch(t *testing.T, fsys vfs.FS, name string, off int64, b []byte) {
 
 // TestEndOfLog is the table of rule damage-is-not-a-torn-tail. The frames after an invalid one
 // decide whether it is corruption or a torn tail.
-//
-// covers: I03
 func TestEndOfLog(t *testing.T) {
 	t.Run("plain", func(t *testing.T) { testEndOfLog(t, 1200, false) })
 	t.Run("compressed", func(t *testing.T) { testEndOfLog(t, 900, true) })
@@ -146,8 +144,6 @@ func testEndOfLog(t *testing.T, noise int, packed bool) {
 }
 
 // TestMiddleOfTheLogIsNeverRemoved damages every byte of an older segment.
-//
-// covers: I03
 func TestMiddleOfTheLogIsNeverRemoved(t *testing.T) {
 	fsys := vfs.NewMemory()
 	l, _ := mustOpen(t, fsys, smallSegments())

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
@@ -43,6 +44,16 @@ func TestDefaultsAgree(t *testing.T) {
 			t.Errorf("%s is %v with config/sample.toml, and %v in package node", f.Name, a, b)
 		}
 	}
+}
+
+func TestHandshakeTimeoutOfAZooCfg(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "zoo.cfg")
+	text := "dataDir=" + filepath.Dir(file) + "\nclientPort=2181\nnio.sessionlessCnxnTimeout=2000\n"
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+	c, table, _, err := config.LoadZooCfg(file)
+	require.NoError(t, err)
+	o := (&Plan{Config: c, Table: table}).nodeOptions(zerolog.Nop()).WithDefaults()
+	require.Equal(t, 2*time.Second, o.HandshakeTimeout)
 }
 
 // TestClientHosts: a server line can name another host for clients than for servers.

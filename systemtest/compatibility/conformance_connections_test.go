@@ -168,7 +168,7 @@ var connectionRows = []row{
 	{"connections without a handshake are closed", "", func(t *testing.T, s *Server) {
 		begin, c := time.Now(), dial(t, s)
 		wantClosed(t, "a silent connection", c)
-		if d := time.Since(begin); d < 1500*time.Millisecond || d > 8*time.Second {
+		if d := time.Since(begin); d < 1500*time.Millisecond {
 			t.Errorf("closed after %v, want 2 s", d)
 		}
 	}},

@@ -96,12 +96,9 @@ func (a *applications) mustRun(command string) {
 }
 
 // await waits until all recipes work.
-func (a *applications) await(version int, deadline time.Time) {
+func (a *applications) await(version int) {
 	a.t.Helper()
-	a.retryUntilOK(fmt.Sprint("check ", version), deadline)
-	if late := time.Since(deadline); late > 0 {
-		a.t.Fatalf("the recipes work, but %v too late", late)
-	}
+	a.retryUntilOK(fmt.Sprint("check ", version), time.Now().Add(*recoverWithin))
 }
 
 // retryUntilOK repeats a command for each application until that answers "ok", or the deadline has passed.

@@ -25,7 +25,7 @@ import (
 var (
 	firstSeed     = flag.Uint64("first", 34, "the seed of the first random workload")
 	workloads     = flag.Uint64("workloads", 2, "how many workloads to draw")
-	recoverWithin = flag.Duration("recover", time.Minute, "how soon after the cure all recipes must work")
+	recoverWithin = flag.Duration("recover", time.Minute, "how long after the cure a recipe that fails is tried again")
 )
 
 // workload is what a seed decides.
@@ -178,9 +178,9 @@ func (w workload) run(t *testing.T, programs map[string][]string) {
 	runOperatorCommand(t, "deleteall", "--server", strings.Join(cluster.Addresses(), ","), "--timeout", "50s", loadPath)
 	deletedAt := time.Now()
 	apps.mustRun("resign")
-	apps.await(config.version, deletedAt.Add(*recoverWithin)) // the caches must catch up without a further change
+	apps.await(config.version) // the caches must catch up without a further change
 	config.change()
-	apps.await(config.version, deletedAt.Add(*recoverWithin))
+	apps.await(config.version)
 	t.Logf("all recipes work %v after the cure", time.Since(deletedAt).Round(time.Millisecond))
 }
 

@@ -56,7 +56,7 @@ func TestPages(t *testing.T) {
 	pages := pagesOfManual(t)
 	const longest = "../../docs/first-cluster.md" // waits for an alert
 	pages = slices.DeleteFunc(append(pages, "../../README.md"), func(page string) bool {
-		return page == longest || page == troubleshooting || page == "../../"+procedures // which have tests of their own
+		return page == longest || page == troubleshooting // which has a test of its own
 	})
 	pages = slices.Insert(pages, 0, longest)
 	skipped := make([]atomic.Int64, len(notRunnable))
@@ -76,7 +76,7 @@ func TestPages(t *testing.T) {
 		require.NoError(t, err)
 		t.Run(strings.TrimSuffix(filepath.Base(page), ".md"), func(t *testing.T) {
 			t.Parallel()
-			r := reader{T: t, page: page, text: string(text), skipped: skipped}
+			r := reader{T: t, page: page, text: withoutProcedures(string(text)), skipped: skipped}
 			r.read(blocks(r.text))
 			commandsRun.Add(int64(r.commandsRun))
 		})

@@ -2,8 +2,9 @@ package installing
 
 import (
 	"flag"
-	"os"
-	"path/filepath"
+	"maps"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,8 +13,44 @@ import (
 
 var withArchive = flag.Bool("archive", false, "TestSecuredCluster also restores from continuous backups, which takes most of a minute")
 
-// procedures is the page that continues on the cluster of firstCluster.
-const procedures = "docs/operate/procedures.md"
+// releasedProcedures is the page on which releases up to 0.6.0 have all procedures.
+const releasedProcedures = "docs/operate/procedures.md"
+
+// procedure matches a part of a page that continues on the cluster of firstCluster. Its groups are the name and the text.
+var procedure = regexp.MustCompile(`(?s)<!-- procedure: ([a-z ]+) -->(.*?)<!-- end of procedure -->`)
+
+// withoutProcedures returns the rest of a page, with its lines in their places.
+func withoutProcedures(page string) string {
+	return procedure.ReplaceAllStringFunc(page, func(text string) string { return strings.Repeat("\n", strings.Count(text, "\n")) })
+}
+
+// proceduresOfManual returns the text of each procedure by its name.
+func proceduresOfManual(t *testing.T) map[string]string {
+	t.Helper()
+	texts := map[string]string{}
+	for _, page := range pagesOfManual(t) {
+		for _, match := range procedure.FindAllStringSubmatch(readFile(t, page), -1) {
+			require.NotContains(t, texts, match[1], "two procedures have this name")
+			texts[match[1]] = match[2]
+		}
+	}
+	return texts
+}
+
+// routineProcedures are followed in this order while a client writes. The restores come after them.
+var routineProcedures = []string{"members", "secrets", "revoke tokens"}
+
+func TestEveryProcedureIsFollowed(t *testing.T) {
+	followed := append([]string{"any moment", "new cluster"}, routineProcedures...)
+	require.ElementsMatch(t, followed, slices.Collect(maps.Keys(proceduresOfManual(t))))
+}
+
+// undoSubtree brings back one znode from the newest backup.
+const undoSubtree = `
+zabkeeper set /app oops &&
+ssh root@10.0.0.1 zabkeeper backup restore --path /app /backups &&
+zabkeeper get /app | grep workers
+`
 
 // writeInBackground starts a client that notes which of its writes were acknowledged.
 const writeInBackground = `
@@ -41,18 +78,13 @@ until moment=$(now); sleep 1.5; archived "$moment"; do :; done &&
 for n in 1 2 3; do ssh root@10.0.0.$n rm -r /var/lib/zabkeeper.old; done
 `
 
-// TestSecuredCluster sets up the cluster of the tutorial. While a client writes, it follows the page of procedures there, and upgrades
-// the packages. The restores at the end of that page lose no write either, whether from a data directory or from the backups.
+// TestSecuredCluster sets up the cluster of the tutorial. While a client writes, it follows the manual's procedures there, and upgrades
+// the packages. The restores at the end lose no write either, whether from a data directory or from the backups.
 func TestSecuredCluster(t *testing.T) {
 	t.Parallel()
 	needMachines(t)
-	read := func(page string) string {
-		text, err := os.ReadFile(filepath.Join("../..", page))
-		require.NoError(t, err)
-		return string(text)
-	}
-	tutorial, page := read(firstCluster), read(procedures)
-	r := readerOf(t, "", procedures, tutorial+page)
+	tutorial, procedures := readFile(t, "../../"+firstCluster), proceduresOfManual(t)
+	r := readerOf(t, "", "procedures", tutorial+strings.Join(slices.Collect(maps.Values(procedures)), ""))
 	r.start()
 	must := func(commands string) {
 		t.Helper()
@@ -66,27 +98,32 @@ func TestSecuredCluster(t *testing.T) {
 	must(refusesUntrustedClients)
 	must(writeInBackground)
 	r.read(section(t, tutorial, "The first upgrade"))
-	follow := func(all []block) {
+	follow := func(name string) {
 		t.Helper()
+		r.page = "procedure " + name
+		all := blocks(procedures[name])
 		for i := range all {
 			if r.read(all[i : i+1]); t.Failed() { // the later procedures would wait in vain
 				t.FailNow()
 			}
 		}
 	}
-	all, back, disaster := blocks(page), section(t, page, "Go back to any moment"), section(t, page, "Start a new cluster")
-	follow(all[:len(all)-len(back)-len(disaster)])
+	for _, name := range routineProcedures {
+		follow(name)
+	}
+	must(undoSubtree)
 	must(stopWriting)
 	must(nothingIsLost)
 	if *withArchive {
-		follow(back)
+		follow("any moment")
 		must(nothingIsLost)
 	}
-	follow(disaster)
+	follow("new cluster")
 	must(nothingIsLost)
 	if *withArchive {
 		must(loseAllAfterABackup)
-		follow(section(t, strings.Replace(page, "restore /var/lib/zabkeeper.old", "restore /backups", 1), "Start a new cluster"))
+		procedures["new cluster"] = strings.Replace(procedures["new cluster"], "restore /var/lib/zabkeeper.old", "restore /backups", 1)
+		follow("new cluster")
 		must(nothingIsLost)
 	}
 	must(refusesUntrustedClients)

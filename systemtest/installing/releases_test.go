@@ -45,8 +45,9 @@ func TestPagesOfReleases(t *testing.T) {
 			if later[page] == nil {
 				later[page] = [][]string{stepsOf(todaysVersionOf(t, page))}
 			}
+			text := withoutProcedures(text)
 			steps := stepsOf(text)
-			if page == firstCluster || page == procedures || slices.ContainsFunc(later[page], func(have []string) bool { return isSubsequence(steps, have) }) {
+			if page == firstCluster || page == releasedProcedures || slices.ContainsFunc(later[page], func(have []string) bool { return isSubsequence(steps, have) }) {
 				continue
 			}
 			later[page] = append(later[page], steps)

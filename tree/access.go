@@ -5,7 +5,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Forbidden is the step of a write that the access rules refuse.
+// Forbidden is the step of a write that the access rules refuse, or would refuse if they were not on trial.
 type Forbidden struct {
 	Index int32 // in a multi
 	// MayExist is set if the write creates just this znode, and the client may know whether it exists. Libraries create each
@@ -13,37 +13,36 @@ type Forbidden struct {
 	MayExist bool
 }
 
-// CheckAccess returns the first step of a client's well-formed write that the guard refuses, or nil. Apply never asks a guard.
+// CheckAccess returns the first step of a client's well-formed write that the guard refuses, or nil. The guard's refusal says
+// whether that is only a trial; Index is not set then. The guard must have no earlier refusal. Apply never asks a guard.
 func CheckAccess(guard *access.Guard, code wire.OpCode, body []byte) *Forbidden {
 	var step Step // Transaction.Steps would move it to the heap
+	var forbidden Forbidden
 	switch operationOf(code).access {
 	case accessElsewhere:
-		return nil
 	case accessConfig:
-		if guard.Allows([]byte(pathConfig), access.Write) {
-			return nil
-		}
-		return &Forbidden{}
+		guard.Allows([]byte(pathConfig), access.Write)
 	case accessOfSteps:
 		index := int32(0)
 		m := wire.NewMultiReader(body)
 		for op, more := m.Next(); more; op, more = m.Next() {
 			step.decodeInMulti(&m.Reader, op)
 			if !guard.Allows(step.Path, step.need()) {
-				return &Forbidden{Index: index}
+				forbidden.Index = index
+				break
 			}
 			index++
 		}
-		return nil
 	case accessRead, accessWrite, accessCreate, accessControl:
+		r := wire.NewReader(body)
+		step.decode(&r, code)
+		guard.Allows(step.Path, step.need())
+		forbidden.MayExist = guard.ExcusesExisting()
 	}
-	r := wire.NewReader(body)
-	step.decode(&r, code)
-	need := step.need()
-	if guard.Allows(step.Path, need) {
+	if !guard.Refused() {
 		return nil
 	}
-	return &Forbidden{MayExist: need == access.Create && guard.Allows(step.Path, access.Pass)}
+	return new(forbidden)
 }
 
 // need returns what the access rules must allow at the step's path.

@@ -24,6 +24,10 @@ type Refusal struct {
 	Path   string // cut after refusalPathBytesMax bytes
 	Writes bool   // the client would have to be among the rule's writers
 	Trial  bool   // the client was not refused, because the rule is on trial
+
+	// UnlessExists is set if the client wants to create a znode, and may know whether that exists. If it does, the client is only
+	// told so. Libraries create each parent of their subtree, and tolerate no other error.
+	UnlessExists bool
 }
 
 const refusalPathBytesMax = 1 << 10
@@ -55,29 +59,33 @@ func (r *Rules) Guard(ids []Identity) *Guard {
 // Allows reports whether the rules in force let the client do something. The nearest rule at or above the path decides.
 func (g *Guard) Allows(path []byte, need Need) bool { return g == nil || g.allows(path, need) }
 
+// allows differs between the rules in force and those on trial only in what it answers.
 func (g *Guard) allows(path []byte, need Need) bool {
-	if enforced := &g.enforced; enforced.table != nil {
-		if rule := enforced.refuses(&g.client, path, need); rule != nil {
-			g.recordRefusal(rule, path, need, false)
-			return false
-		}
+	if g.enforced.table != nil && g.check(&g.enforced, path, need) {
+		return false
 	}
-	if trials := &g.withTrials; trials.table != nil {
-		rule := trials.refuses(&g.client, path, need)
-		// Libraries try to create each parent of their subtree. They will be told that it exists, as they are now.
-		if rule != nil && (need != Create || !trials.leadsToOwnRule(&g.client, path)) {
-			g.recordRefusal(rule, path, need, true)
-		}
+	if g.withTrials.table != nil {
+		g.check(&g.withTrials, path, need)
 	}
 	return true
 }
 
-// recordRefusal keeps the first refusal, but prefers a real one to a trial's.
-func (g *Guard) recordRefusal(rule *Rule, path []byte, need Need, trial bool) {
-	if g.refusal.Rule == "" || g.refusal.Trial && !trial {
-		g.refusal = Refusal{Rule: rule.Path, Path: string(path[:min(len(path), refusalPathBytesMax)]), Writes: need.Writes(), Trial: trial}
+// check reports whether a view refuses the client. It keeps the first refusal, but prefers a real one to a trial's.
+func (g *Guard) check(v *view, path []byte, need Need) (refused bool) {
+	rule := v.refuses(&g.client, path, need)
+	if rule == nil {
+		return false
 	}
+	trial := v == &g.withTrials
+	if !g.Refused() || g.refusal.Trial && !trial {
+		g.refusal = Refusal{Rule: rule.Path, Path: string(path[:min(len(path), refusalPathBytesMax)]), Writes: need.Writes(), Trial: trial}
+		g.refusal.UnlessExists = need == Create && v.refuses(&g.client, path, Pass) == nil
+	}
+	return true
 }
+
+// ExcusesExisting reports whether the refusal that Take would return has UnlessExists.
+func (g *Guard) ExcusesExisting() bool { return g.Refused() && g.refusal.UnlessExists }
 
 // Refused reports whether there is a refusal to take.
 func (g *Guard) Refused() bool { return g != nil && g.refusal.Rule != "" }

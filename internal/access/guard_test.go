@@ -128,9 +128,8 @@ func TestTrialReportsButOpensNothing(t *testing.T) {
 		t.Error("a rule on trial has opened a closed subtree")
 	}
 	g = guardOf(New([]Rule{trial, {Path: "/", Trial: true}}), "sasl:a")
-	if g.Allows([]byte("/t"), Create); g.Refused() {
-		t.Error("a trial reports the attempt to create a parent")
-	}
+	require.True(t, g.Allows([]byte("/t"), Create))
+	require.Equal(t, Refusal{Rule: "/", Path: "/t", Writes: true, Trial: true, UnlessExists: true}, g.Take())
 }
 
 func TestFingerprint(t *testing.T) {

@@ -58,6 +58,12 @@ func (r *Rules) Count() (all, onTrial int) {
 // Enforced reports whether any rule is in force.
 func (r *Rules) Enforced() bool { return r != nil && r.enforced != nil }
 
+// WholeTree returns the refusal for a client that is no operator, and uses a word or an admin command that shows or changes the
+// znodes of all teams. The ACLs no longer say who may do that. ok is false if there are no rules.
+func (r *Rules) WholeTree() (refusal Refusal, ok bool) {
+	return Refusal{Trial: !r.Enforced()}, r != nil
+}
+
 // Equal reports whether both have the same rules.
 func (r *Rules) Equal(other *Rules) bool {
 	if r == nil || other == nil {

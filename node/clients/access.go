@@ -53,30 +53,48 @@ func (c *Conn) forgetGuard() {
 
 // reportRefusal counts a refusal, and reports whether it is logged. mu is held.
 func (c *Conn) reportRefusal(operation string, r access.Refusal) (logged bool) {
-	n := notice{message: "an access rule has refused a client", who: c.who(), rule: r.Rule, list: "read"}
-	if r.Writes {
+	if !r.Trial {
+		c.access.refusedBy = cmp.Or(c.access.refusedBy, c.access.rules)
+	}
+	return c.s.reportRefusal(r, c.who(), firstRequest{client: c.remote, operation: operation, path: r.Path})
+}
+
+// reportRefusal counts a refusal of the client with these identities, and reports whether it is logged.
+func (s *Service) reportRefusal(r access.Refusal, who string, first firstRequest) (logged bool) {
+	n := notice{message: "an access rule has refused a client", who: who, rule: r.Rule, list: "read"}
+	switch {
+	case r.Rule == "":
+		n.list = "admin rights"
+		n.command = first.operation
+	case r.Writes:
 		n.list = "write"
 	}
 	if r.Trial {
 		n.message = "an access rule on trial would have refused a client"
-		c.s.Counters.AccessTrials.Add(1)
+		s.Counters.AccessTrials.Add(1)
 	} else {
-		c.access.refusedBy = cmp.Or(c.access.refusedBy, c.access.rules)
-		c.s.Counters.AccessRefused.Add(1)
+		s.Counters.AccessRefused.Add(1)
 	}
-	return c.s.notices.add(n, firstRequest{client: c.remote, operation: operation, path: r.Path})
+	return s.notices.add(n, first)
 }
 
-// who returns the client's identities as the rules name them, but without hashes of passwords. mu is held.
+// who returns the client's identities for the log. mu is held.
 func (c *Conn) who() string {
 	if c.access.who == "" {
-		var names []string
-		for _, id := range c.users() {
-			names = append(names, id.Scheme+":"+id.ID)
-		}
-		c.access.who = strings.Join(names, " ")
+		c.access.who = publicNames(c.idList)
 	}
 	return c.access.who
+}
+
+// publicNames returns identities as the rules name them, but without hashes of passwords.
+func publicNames(ids []tree.Identity) string {
+	var names []string
+	for _, id := range ids {
+		if id.Scheme != tree.SchemeAnyUser {
+			names = append(names, access.Identity(id).Public())
+		}
+	}
+	return strings.Join(names, " ")
 }
 
 // reportRead reports what the guard has refused during a read, if anything. A refusal goes to the audit log only if it is
@@ -98,7 +116,7 @@ func (c *Conn) reportEvents() {
 	}
 }
 
-// forbiddenWrite is a write that the rules have refused, until it is answered.
+// forbiddenWrite is a write that the rules refuse, in force or on trial, until it is answered.
 type forbiddenWrite struct {
 	access.Refusal
 	step      int32  // the index of the refused operation in a multi
@@ -106,7 +124,8 @@ type forbiddenWrite struct {
 	auditName string // the operation's name in the audit log
 }
 
-// checkAccess gives a well-formed write its error if the rules refuse it. It is then never proposed. mu is held.
+// checkAccess gives a well-formed write its error if the rules in force refuse it. It is then never proposed. A refusal is reported
+// at once, unless it depends on whether the znode exists. mu is held.
 func (c *Conn) checkAccess(r *request, body []byte) {
 	guard := c.guard()
 	if guard == nil {
@@ -118,14 +137,18 @@ func (c *Conn) checkAccess(r *request, body []byte) {
 	}
 	step := tree.CheckAccess(guard, r.op, body)
 	if step == nil {
-		if guard.Refused() { // on trial
-			c.reportRefusal(r.op.String(), guard.Take())
-		}
 		return
 	}
-	r.code = wire.ErrNoAuth
-	r.body = body // so that the queue counts the memory of the refusal
 	r.forbidden = &forbiddenWrite{Refusal: guard.Take(), step: step.Index, mayExist: step.MayExist, auditName: op.AuditName()}
+	if !step.MayExist {
+		c.reportRefusal(r.op.String(), r.forbidden.Refusal)
+	}
+	if !r.forbidden.Trial {
+		r.code = wire.ErrNoAuth
+		r.body = body // so that the queue counts the memory of the refusal
+	} else if !step.MayExist {
+		r.forbidden = nil // nothing is left to decide
+	}
 }
 
 // managesMembers reports whether a write changes the members or invites a server, and comes from an operator. mu is held.
@@ -133,16 +156,20 @@ func (c *Conn) managesMembers(op tree.Op, body []byte) bool {
 	return (op == tree.OpReconfig || isInvitation(op, body)) && c.isAdmitted(auth.Manage)
 }
 
-// resolveForbidden chooses the error of a refused write once all earlier requests are answered, and reports the refusal. The
+// resolveForbidden ends a forbidden write once all earlier requests are answered. found tells whether its znode was there. The
 // state is locked, and mu is held.
-func (c *Conn) resolveForbidden(r *request) {
+func (c *Conn) resolveForbidden(r *request, found bool) {
 	f := r.forbidden
-	if f.mayExist && c.s.exists(pathOf(r.op, r.body)) {
+	if f.mayExist && found {
 		r.code = wire.ErrNodeExists
 		return
 	}
-	c.reportRefusal(r.op.String(), f.Refusal)
-	c.auditRefusal(f.auditName, f.Refusal)
+	if f.mayExist {
+		c.reportRefusal(r.op.String(), f.Refusal)
+	}
+	if !f.Trial {
+		c.auditRefusal(f.auditName, f.Refusal)
+	}
 }
 
 // exists reports whether there is a znode at the path. The state is locked.

@@ -172,6 +172,23 @@ func TestTrialOnlyReports(t *testing.T) {
 	}
 }
 
+func TestTrialReportsOnlyMissingParents(t *testing.T) {
+	srv := newSharedServer(t)
+	rules := []access.Rule{ruleFor("/"), ruleFor("/t/a", "a"), ruleFor("/missing/a", "a")}
+	for i := range rules {
+		rules[i].Trial = true
+	}
+	srv.setRules(rules...)
+	a := srv.loggedInAs("a", "pw")
+	a.expect(wire.OpCreate, create("/t", 0), wire.ErrNodeExists)
+	require.Zero(t, srv.service.Counters.AccessTrials.Load())
+	a.expect(wire.OpCreate, create("/missing", 0), wire.OK)
+	require.Len(t, srv.logged(`"path":"/missing"`), 1)
+	a.expect(wire.OpMulti, multiOfCreates("/t"), wire.OK) // a multi gets no NodeExists from the rules
+	require.EqualValues(t, 2, srv.service.Counters.AccessTrials.Load())
+	require.Empty(t, srv.audited)
+}
+
 func TestNoticesHaveALimit(t *testing.T) {
 	srv := newSharedServer(t)
 	for i := range noticesMax + 10 {

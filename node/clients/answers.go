@@ -29,6 +29,9 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 	c.s.admission.leave(1, r.size)
 	c.window.Complete(int(r.bodyBytes), int64(c.s.batchTime()), c.id, &c.s.baseline)
 	code := res.Err
+	if r.forbidden != nil { // on trial
+		c.resolveForbidden(&r, code == wire.ErrNodeExists)
+	}
 	if code == wire.ErrSessionMoved || code == wire.ErrSessionExpired {
 		c.closeWhenSent()
 		return
@@ -115,8 +118,8 @@ func (c *Conn) advance() {
 
 // execute answers the first request in the queue, or closes the connection instead. The state is locked, and mu is held.
 func (c *Conn) execute(r *request) (answered bool) {
-	if r.forbidden != nil {
-		c.resolveForbidden(r)
+	if f := r.forbidden; f != nil {
+		c.resolveForbidden(r, f.mayExist && c.s.exists(pathOf(r.op, r.body)))
 	}
 	z := c.s.state.Current().Zxid
 	header := wire.ReplyHeader{Xid: r.xid, Zxid: int64(z), Err: r.code}

@@ -2,8 +2,10 @@ package clients
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
+	"github.com/zabkeeper/zabkeeper/internal/access"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -39,11 +41,16 @@ func (c *Conn) requireAdmission(need auth.Need) *auth.RefusalError {
 func (c *Conn) MayNotOperate() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch refusal := c.requireAdmission(auth.Manage); refusal {
+	return explain(c.requireAdmission(auth.Manage), &c.from)
+}
+
+// explain returns the cause of a refusal for the client; "" for nil.
+func explain(refusal *auth.RefusalError, from *auth.Connection) string {
+	switch refusal {
 	case nil:
 		return ""
 	case auth.ErrAddress:
-		return c.from.Address + " is not in operators"
+		return from.Address + " is not in operators"
 	default:
 		return refusal.Cause
 	}
@@ -79,31 +86,78 @@ func isInvitation(op tree.Op, body []byte) bool {
 // Govern returns an error unless a client with these credentials, as in an auth request, may use the admin commands
 // that concern the whole server. Operators may. So may the owner of the root znode, as in ZooKeeper. But anyone can
 // make up a login and take an open root, so the access lists of all other znodes must also give the owner the permissions in
-// the parameter everywhere.
+// the parameter everywhere. Call AdmitCommand first.
 func (s *Service) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
 	ids, err := s.opt.Auth.Identify(scheme, credentials, from)
 	if err != nil {
-		s.refused("a client of the admin commands could not log in", refusal{client: remote, cause: fmt.Errorf("%.100s", err.Error())})
+		s.logFailedLogin(remote, err)
 		return err
 	}
-	gate := s.gate()
-	need := auth.UseTree
-	if auth.IsSuper(ids) {
-		need = auth.Connect // a request has only one login, so it cannot also have a SASL login
-	}
-	if refusal := gate.Admit(need, from, ids); refusal != nil {
+	if refusal := s.admitToCommands(from, ids); refusal != nil {
 		return s.logRefusal(refusal, remote)
 	}
-	isOperator := gate.Admit(auth.Manage, from, ids) == nil
-	switch {
-	case isOperator:
-		return nil
-	case s.AccessRules().Enforced(): // the ACLs no longer say who may see everything
-		return s.logRefusal(errOnlyOperators, remote)
-	case !s.ownsTree(ids, everywhere):
+	if s.gate().Admit(auth.Manage, from, ids) != nil && !s.ownsTree(ids, everywhere) {
 		return s.logRefusal(auth.ErrNotOwner, remote)
 	}
 	return nil
+}
+
+func (s *Service) logFailedLogin(remote string, err error) {
+	s.refused("a client of the admin commands could not log in", refusal{client: remote, cause: fmt.Errorf("%.100s", err.Error())})
+}
+
+func (s *Service) admitToCommands(from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
+	if auth.IsSuper(ids) { // a request has only one login, so it cannot also have a SASL login
+		return s.gate().Admit(auth.Connect, from, ids)
+	}
+	return s.gate().Admit(auth.UseTree, from, ids)
+}
+
+// AdmitCommand returns an error if the access rules keep a client with these credentials from an admin command that concerns all
+// znodes.
+func (s *Service) AdmitCommand(name, scheme string, credentials []byte, from *auth.Connection, remote string) error {
+	verdict, hasRules := s.AccessRules().WholeTree()
+	if !hasRules {
+		return nil
+	}
+	ids, err := s.opt.Auth.Identify(scheme, credentials, from)
+	switch refusal := s.admitToCommands(from, ids); {
+	case err != nil:
+		if scheme != "" {
+			s.logFailedLogin(remote, err)
+		}
+	case refusal != nil:
+		err = refusal
+	case s.gate().Admit(auth.Manage, from, ids) != nil:
+		err = errOnlyOperators
+	default:
+		return nil
+	}
+	if scheme != "ip" {
+		ids = append([]tree.Identity{{Scheme: "ip", ID: from.Address}}, ids...)
+	}
+	return s.refuseWholeTree(verdict, err, publicNames(ids), firstRequest{client: remote, operation: name})
+}
+
+// AdmitWord is AdmitCommand for a four-letter word.
+func (s *Service) AdmitWord(word string, c *Conn) error {
+	verdict, hasRules := s.AccessRules().WholeTree()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	refusal := s.gate().Admit(auth.Manage, &c.from, c.idList)
+	if !hasRules || refusal == nil {
+		return nil
+	}
+	return s.refuseWholeTree(verdict, errors.New(explain(refusal, &c.from)), c.who(), firstRequest{client: c.remote, operation: word})
+}
+
+// refuseWholeTree reports a refusal, and returns its cause unless the rules are on trial.
+func (s *Service) refuseWholeTree(verdict access.Refusal, cause error, who string, first firstRequest) error {
+	s.reportRefusal(verdict, who, first)
+	if verdict.Trial {
+		return nil
+	}
+	return cause
 }
 
 var errOnlyOperators = &auth.RefusalError{Cause: "this server has access rules, so only the super user and operators may do that",

@@ -18,7 +18,8 @@ type notice struct {
 	message string
 	who     string // the client's identities
 	rule    string // the path of an access rule; "" for none
-	list    string // "read" or "write": the rule's list that would admit the client
+	list    string // "read" or "write": the rule's list that would admit the client; or "admin rights"
+	command string // a word or an admin command that needs those
 }
 
 // firstRequest is the first request that has caused a notice.
@@ -82,6 +83,8 @@ func (ns *notices) write(log *zerolog.Logger, now time.Duration) {
 		e := log.Warn().Str("client", n.client).Str("identities", printablePath(n.who))
 		if n.rule != "" {
 			e.Str("operation", n.operation).Str("path", printablePath(n.path)).Str("rule", n.rule).Str("needs", n.list)
+		} else if n.command != "" {
+			e.Str("operation", n.command).Str("needs", n.list)
 		}
 		e.Msg(n.message)
 	}

@@ -24,7 +24,7 @@ type request struct {
 	code      wire.ErrorCode  // an error that is already known; OK to execute the request
 	bodyBytes int32           // of a submitted write, which no longer has its body
 	multi     tree.MultiShape // of a well-formed multi
-	forbidden *forbiddenWrite // nil unless the access rules have refused it
+	forbidden *forbiddenWrite // nil unless the access rules refuse it, in force or on trial
 	sequence  uint64          // waitCommit: the number of its transaction
 	round     uint64          // waitIndex: the read index that covers it
 	at        int64           // arrival, for the latency

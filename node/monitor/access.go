@@ -27,19 +27,19 @@ func (m *Monitor) clientRules() wire.ClientRules {
 	return rules
 }
 
-// onlyForOperators reports whether a word or an admin command would show names that the access rules hide.
-func (m *Monitor) onlyForOperators(name string) bool {
-	return slices.Contains(ListingZnodes, name) && m.accessRules().Enforced()
+// listsZnodes reports whether a word or an admin command would show names that access rules hide, in force or on trial.
+func (m *Monitor) listsZnodes(name string) bool {
+	return slices.Contains(ListingZnodes, name) && m.accessRules() != nil
 }
 
 // refuseListing returns the refusal for a four-letter word that the client may not use, or "" if it may. c is nil if this
 // process itself is asking.
 func (m *Monitor) refuseListing(word string, c *clients.Conn) string {
-	if c == nil || !m.onlyForOperators(word) {
+	if c == nil || !m.listsZnodes(word) {
 		return ""
 	}
-	if why := c.MayNotOperate(); why != "" {
-		return "refused: this server has access rules, so only operators may use " + word + ": " + why + "\n"
+	if err := m.clients.AdmitWord(word, c); err != nil {
+		return "refused: this server has access rules, so only operators may use " + word + ": " + err.Error() + "\n"
 	}
 	return ""
 }
@@ -47,10 +47,11 @@ func (m *Monitor) refuseListing(word string, c *clients.Conn) string {
 // guardListings passes a request for an admin command on, unless its sender may not use it.
 func (m *Monitor) guardListings(sender func(*http.Request) auth.Connection, next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if name := r.PathValue("command"); m.onlyForOperators(name) {
+		if name := r.PathValue("command"); m.listsZnodes(name) {
 			from := sender(r)
-			if err := m.authorize(&adminCommand{needsOnAll: wire.PermRead}, &from, r); err != nil {
-				finish(w, name, nil, err)
+			scheme, credentials := login(r)
+			if err := m.clients.AdmitCommand(name, scheme, credentials, &from, r.RemoteAddr); err != nil {
+				finish(w, name, nil, unauthorized(scheme, err))
 				return
 			}
 		}

@@ -52,11 +52,24 @@ func (m *Monitor) runAdminCommand(c *adminCommand, from auth.Connection, w http.
 // authorize checks that a request comes from an administrator. Header and status codes are ZooKeeper's. Even operators need
 // the header, because other sites cannot make a browser send it.
 func (m *Monitor) authorize(c *adminCommand, from *auth.Connection, r *http.Request) error {
-	scheme, credentials, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	err := m.clients.Govern(scheme, []byte(credentials), from, r.RemoteAddr, c.needsOnAll)
+	scheme, credentials := login(r)
+	if err := m.clients.AdmitCommand(c.name, scheme, credentials, from, r.RemoteAddr); err != nil {
+		return unauthorized(scheme, err)
+	}
+	if err := m.clients.Govern(scheme, credentials, from, r.RemoteAddr, c.needsOnAll); err != nil {
+		return unauthorized(scheme, err)
+	}
+	return nil
+}
+
+func login(r *http.Request) (scheme string, credentials []byte) {
+	scheme, rest, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	return scheme, []byte(rest)
+}
+
+// unauthorized returns the answer to a client that was refused.
+func unauthorized(scheme string, err error) error {
 	switch {
-	case err == nil:
-		return nil
 	case scheme == "":
 		return &commandError{http.StatusUnauthorized, "Auth info is missing for the command"}
 	case !errors.As(err, new(*auth.RefusalError)):

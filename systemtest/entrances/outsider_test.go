@@ -43,11 +43,25 @@ type team struct {
 }
 
 // TestOutsider tries every operation, four-letter word and route that the program has, so it also tries those that are added later.
-// None may show or change what is inside an access rule.
+// None may show or change what is inside an access rule, and a trial must report just what the rules refuse.
 func TestOutsider(t *testing.T) {
 	t.Parallel()
+	t.Run("learns nothing", func(t *testing.T) {
+		t.Parallel()
+		teamA := startTeam(t, teamRule)
+		teamA.tryWords()
+		teamA.tryRoutes()
+		teamA.tryOperations()
+	})
+	t.Run("is reported by the trial", func(t *testing.T) {
+		t.Parallel()
+		compareTrial(t)
+	})
+}
+
+func startTeam(t *testing.T, ruleText string) *team {
 	rules := filepath.Join(t.TempDir(), "access.toml")
-	require.NoError(t, os.WriteFile(rules, []byte(teamRule), 0o600))
+	require.NoError(t, os.WriteFile(rules, []byte(ruleText), 0o600))
 	ports := processes.FreePorts(t, 2)
 	teamA := &team{T: t, admin: fmt.Sprint("127.0.0.1:", ports[0]), metrics: fmt.Sprint("127.0.0.1:", ports[1])}
 	cluster := processes.NewWith(t, 1, fmt.Sprintf(`access_file = %q
@@ -66,9 +80,7 @@ restore = true
 	teamA.server = cluster.Servers[0]
 	teamA.member = processes.Connect(t, client.Options{Servers: cluster.Addresses(), Digest: &client.Digest{User: "bob", Password: "pw"}})
 	teamA.fill()
-	teamA.tryWords()
-	teamA.tryRoutes()
-	teamA.tryOperations()
+	return teamA
 }
 
 func (a *team) must(_ any, err error) {
@@ -99,10 +111,8 @@ func state(member *rawClient) string {
 	return fmt.Sprintf("%x %x %d", root, node, parent.Aversion)
 }
 
-func (a *team) tryWords() {
-	watcher := a.dial(teamLogin)
-	defer watcher.Close()
-	watcher.ask(wire.OpGetData, slices.Concat(text(teamRoot+"/"+teamSecret), yes))
+// questions returns every four-letter word, also as an operator would send it.
+func questions() (all []string) {
 	const letters = 26
 	for i := range letters * letters * letters * letters {
 		var b [4]byte
@@ -113,14 +123,22 @@ func (a *team) tryWords() {
 		if !exists {
 			continue
 		}
-		questions := []string{word, "oper " + word + "\n"}
 		if word == "stmk" || word == "oper" { // they wait for more
-			questions = []string{word + " nothing\n"}
+			all = append(all, word+" nothing\n")
+		} else {
+			all = append(all, word, "oper "+word+"\n")
 		}
-		for _, question := range questions {
-			if answer := a.server.Word(question); answer == "" && word != "hash" || strings.Contains(answer, teamSecret) {
-				a.Errorf("%q is answered with %q", question, answer)
-			}
+	}
+	return all
+}
+
+func (a *team) tryWords() {
+	watcher := a.dial(teamLogin)
+	defer watcher.Close()
+	watcher.ask(wire.OpGetData, slices.Concat(text(teamRoot+"/"+teamSecret), yes))
+	for _, question := range questions() {
+		if answer := a.server.Word(question); answer == "" && !strings.Contains(question, "hash") || strings.Contains(answer, teamSecret) {
+			a.Errorf("%q is answered with %q", question, answer)
 		}
 	}
 }
@@ -130,13 +148,8 @@ var (
 	commandLink = regexp.MustCompile(`href="([^"]+)"`)
 )
 
-func (a *team) tryRoutes() {
-	member := a.dial(teamLogin)
-	defer member.Close()
-	member.ask(wire.OpGetData, slices.Concat(text(teamRoot+"/"+teamSecret), yes))
-	before := state(member)
-
-	var routes [][2]string
+// routes returns the method and URL of every route.
+func (a *team) routes() (routes [][2]string) {
 	source, err := os.ReadFile("../../server/page/handler.go")
 	a.must(nil, err)
 	for _, m := range pageRoute.FindAllStringSubmatch(string(source), -1) {
@@ -147,15 +160,25 @@ func (a *team) tryRoutes() {
 	}
 	for _, name := range monitor.ListingZnodes {
 		routes = append(routes, [2]string{"GET", a.admin + "/commands/" + name})
-		if !strings.Contains(a.request("GET", a.admin+"/commands/"+name, "digest "+superLogin), teamSecret) {
-			a.Errorf("%s shows the super user no names", name)
-		}
 	}
 	routes = append(routes, [2]string{"GET", a.metrics + "/metrics"})
 	if len(routes) < 70 {
 		a.Fatalf("only %d routes were found", len(routes))
 	}
-	for _, route := range routes {
+	return routes
+}
+
+func (a *team) tryRoutes() {
+	member := a.dial(teamLogin)
+	defer member.Close()
+	member.ask(wire.OpGetData, slices.Concat(text(teamRoot+"/"+teamSecret), yes))
+	before := state(member)
+	for _, name := range monitor.ListingZnodes {
+		if !strings.Contains(a.request("GET", a.admin+"/commands/"+name, "digest "+superLogin), teamSecret) {
+			a.Errorf("%s shows the super user no names", name)
+		}
+	}
+	for _, route := range a.routes() {
 		for _, path := range []string{"/", "/teams", teamRoot, teamNode} {
 			for _, login := range []string{"", "digest eve:pw"} {
 				url := route[1] + "?streaming=true&version=-1&text=c0nf&path=" + path
@@ -239,13 +262,17 @@ func requests(op wire.OpCode, operations []wire.OpCode, path string) (all [][]by
 	return all
 }
 
-func (a *team) tryOperations() {
-	var operations []wire.OpCode
+func allOperations() (operations []wire.OpCode) {
 	for op := wire.OpCode(-100); op < 10_000; op++ {
 		if op.String() != fmt.Sprint("op", int32(op)) {
 			operations = append(operations, op)
 		}
 	}
+	return operations
+}
+
+func (a *team) tryOperations() {
+	operations := allOperations()
 	for _, op := range operations {
 		if op.Class() == wire.ClassUnknown {
 			continue // it ends the connection, unless it is a step

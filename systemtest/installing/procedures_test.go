@@ -42,6 +42,11 @@ var routineProcedures = []string{"members", "secrets", "revoke tokens"}
 
 func TestEveryProcedureIsFollowed(t *testing.T) {
 	followed := append([]string{"any moment", "new cluster"}, routineProcedures...)
+	for _, trouble := range troubleshootingCases {
+		if trouble.procedure != "" {
+			followed = append(followed, trouble.procedure)
+		}
+	}
 	require.ElementsMatch(t, followed, slices.Collect(maps.Keys(proceduresOfManual(t))))
 }
 

@@ -15,11 +15,12 @@ import (
 
 // troubleshootingCases has a test for each entry of troubleshooting.md, in its order.
 var troubleshootingCases = []struct {
-	heading string
-	test    func(*entry)
-	changes siteChanges
+	heading   string
+	procedure string // has the commands, if the entry only links to them
+	test      func(*entry)
+	changes   siteChanges
 }{
-	{heading: "May I stop this server?", test: mayStop},
+	{heading: "May I stop this server?", procedure: "may stop", test: mayStop},
 	{heading: "One more failure would stop writes", test: noSpare},
 	{heading: "A server is down", test: serverDown},
 	{heading: "There is no leader", test: noLeader},

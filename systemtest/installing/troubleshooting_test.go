@@ -51,6 +51,9 @@ func TestTroubleshooting(t *testing.T) {
 			defer func() { <-slots }()
 			t.Run(trouble.heading, func(t *testing.T) {
 				e := &entry{T: t, site: newSite(t, trouble.changes), blocks: section(t, page, trouble.heading)}
+				if trouble.procedure != "" {
+					e.blocks = blocks(proceduresOfManual(t)[trouble.procedure])
+				}
 				e.awaitHealthy()
 				trouble.test(e)
 				if len(e.blocks) > 0 {

@@ -16,7 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// This file decides with which zoo.cfg and which of Java's options the link zkServer.sh starts a server (docs/decisions/0055).
+// This file decides with which zoo.cfg and which of Java's options the link zkServer.sh starts a server (decision 23).
 
 // startup is what ZooKeeper's script would give to Java.
 type startup struct {

@@ -35,6 +35,7 @@ func TestBackupArguments(t *testing.T) {
 		"restore --at yesterday backups localhost": `"yesterday" is not a time`,
 		"restore --replace --path= backups":        "is not the path of a znode",
 		"restore --path app backups":               "is not the path of a znode",
+		"restore --at 0x0 backups localhost":       `"0x0" is not the zxid`,
 		"restore --path /app --at= backups":        "--at is empty",
 		"restore --path /app --sessions backups":   "cannot be combined with --path",
 		"restore --salvage --sessions data":        "cannot be combined with --at or --sessions",

@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 type restorer struct {
@@ -37,7 +38,8 @@ cluster has to be empty, or --replace deletes what it has.
 
 BACKUP may also be a folder of backups, of which the newest is restored, or the data
 directory of a server, or a copy of one. With --at, the cluster gets the state as of that
-time. This needs continuous backups, or a data directory whose log goes back that far.
+time, or the state after the transaction with that zxid. This needs continuous backups,
+or a data directory whose log goes back that far.
 Times in the names of backups and in messages are in UTC.
 
 Clients are not served while this runs. Their sessions end, and their ephemeral znodes
@@ -61,11 +63,11 @@ the damage, and says what is lost. It does not change the directory.`,
 			if err := r.checkFlags(c.Flags().Changed); err != nil {
 				return err
 			}
-			until, err := parseTime(r.at, time.Now())
+			until, last, err := parseTimeOrZxid(r.at, time.Now())
 			if err != nil {
 				return console.Exit(console.StatusUsage, fmt.Errorf("--at: %w", err))
 			}
-			state, err := r.read(c.Context(), args[0], until)
+			state, err := r.read(c.Context(), args[0], until, last)
 			if err == nil {
 				err = state.Complete()
 			}
@@ -79,7 +81,7 @@ the damage, and says what is lost. It does not change the directory.`,
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&r.at, "at", "", "a time with its zone, such as '2026-01-31 12:34:56Z' or '2026-01-31 14:34:56+02:00'")
+	f.StringVar(&r.at, "at", "", "a time with its zone, such as '2026-01-31 12:34:56Z' or '2026-01-31 14:34:56+02:00', or a zxid, such as 0x10000002a")
 	f.StringVar(&r.path, "path", "", "restore only this subtree, while the cluster serves")
 	f.BoolVar(&r.dryRun, "dry-run", false, "print what would be done, but do nothing")
 	f.BoolVar(&r.salvage, "salvage", false, "restore what a damaged data directory has before the damage")
@@ -113,7 +115,10 @@ func (r *restorer) checkFlags(given func(name string) bool) error {
 }
 
 // read returns the state to restore.
-func (r *restorer) read(ctx context.Context, from string, until time.Time) (backup.Loaded, error) {
+func (r *restorer) read(ctx context.Context, from string, until time.Time, last zxid.Zxid) (backup.Loaded, error) {
+	if last != 0 {
+		return backup.ReadUpTo(ctx, from, last, backupPrinter(r.env))
+	}
 	if !r.salvage {
 		state, err := readBackup(ctx, r.env, from, until)
 		if backup.IsDamaged(err) && backup.IsState(from) {

@@ -2,10 +2,13 @@ package operate
 
 import (
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // The notations of --at, with and without a zone. The last one with a zone is that of a backup's name.
@@ -16,6 +19,20 @@ var (
 
 // clockSkewMax is more than the difference between a cluster's clock and this machine's.
 const clockSkewMax = 10 * time.Minute
+
+// parseTimeOrZxid reads the value of --at. At most one of the results is set.
+func parseTimeOrZxid(text string, now time.Time) (time.Time, zxid.Zxid, error) {
+	digits, isZxid := strings.CutPrefix(text, "0x")
+	if !isZxid {
+		t, err := parseTime(text, now)
+		return t, 0, err
+	}
+	z, err := strconv.ParseUint(digits, 16, 63)
+	if err != nil || z == 0 {
+		return time.Time{}, 0, fmt.Errorf("%q is not the zxid of a transaction, such as 0x10000002a", text)
+	}
+	return time.Time{}, zxid.Zxid(z), nil
+}
 
 // parseTime reads a time; "" is the zero time.
 func parseTime(text string, now time.Time) (time.Time, error) {

@@ -9,7 +9,8 @@
 //
 // All times are in the backup itself, because copying it may change the times of its files. They are
 // those of the cluster's leader, and this package writes them in UTC. A backup yields the state as of
-// a time only if a later transaction or a Proof shows that nothing is missing.
+// a time only if a later transaction or a Proof shows that nothing is missing, and if no
+// wrong clock has put the transactions around that time out of order.
 package backup
 
 import (
@@ -89,15 +90,26 @@ type Loaded struct {
 
 // Load reads the newest state in dir or, if until is not zero, the state as of that time. Of a data directory, it reads
 // all that the server would recover if it led its cluster: that includes writes that were in flight.
-func Load(dir string, until time.Time) (Loaded, error) {
-	if until.IsZero() && datadir.IsUsed(vfs.OS{}, dir) {
+func Load(dir string, until time.Time) (Loaded, error) { return loadAt(dir, moment{time: until}) }
+
+func loadAt(dir string, until moment) (Loaded, error) {
+	if until.isNewest() && datadir.IsUsed(vfs.OS{}, dir) {
 		return loadDirectory(dir, false)
 	}
 	l, times, err := source{dir: dir}.load(until)
-	if err == nil && l.reachedLogEnd && !times.coversTime(until) {
-		err = &OutsideError{dir, until, times.first, times.last}
+	switch {
+	case err != nil || until.isNewest():
+		return l, err
+	case until.zxid != 0 && l.Zxid != until.zxid:
+		return l, fmt.Errorf("%s has no transaction %s; the last one before it is %s", dir, until.zxid, l.Zxid)
+	case until.zxid != 0:
+		return l, nil
+	case l.reachedLogEnd && !times.coversTime(until.time):
+		return l, &OutsideError{dir, until.time, times.first, times.last}
 	}
-	return l, err
+	c := cut{until: until.time, end: l.Zxid}
+	c.scan(source{dir: dir})
+	return l, c.check(time.Now())
 }
 
 // LoadCommitted reads the newest state in a data directory that the server knows to be committed.
@@ -105,7 +117,7 @@ func LoadCommitted(dir string) (Loaded, error) {
 	if datadir.IsUsed(vfs.OS{}, dir) {
 		return loadDirectory(dir, true)
 	}
-	l, _, err := source{dir: dir, committed: true}.load(time.Time{})
+	l, _, err := source{dir: dir, committed: true}.load(moment{})
 	return l, err
 }
 
@@ -151,25 +163,26 @@ func (l *Loaded) Complete() error {
 }
 
 // load is Load, but accepts a time after the last transaction.
-func (s source) load(until time.Time) (result Loaded, times timeline, err error) {
+func (s source) load(until moment) (result Loaded, times timeline, err error) {
 	dir := s.dir
 	folder := filepath.Join(dir, snapshotDir)
 	list, err := snapshot.List(vfs.OS{}, folder)
 	if err != nil {
 		return result, times, fmt.Errorf("%s is neither a backup nor the data directory of a server: %w", dir, err)
 	}
-	if times, err = readTimes(s, list); err != nil && (until.IsZero() || !until.Before(times.intactUntil)) {
+	times, err = readTimes(s, list)
+	if err != nil && !until.precedes(times.intactZxid+1, times.intactUntil) {
 		if !times.intactUntil.IsZero() {
 			err = fmt.Errorf("%w; there is a state as of any time before %s", err, FormatTime(times.intactUntil))
 		}
 		return result, times, fmt.Errorf("%s: %w", dir, err)
 	}
-	if !until.IsZero() && until.Before(times.first) {
-		return result, times, &OutsideError{dir, until, times.first, times.last}
+	if !until.time.IsZero() && until.time.Before(times.first) {
+		return result, times, &OutsideError{dir, until.time, times.first, times.last}
 	}
 	var damage []error
 	for i, info := range list {
-		if !until.IsZero() && times.snapshots[i].After(until) {
+		if until.precedes(info.Zxid, times.snapshots[i]) {
 			continue
 		}
 		state, err := disk.ReadState(vfs.OS{}, folder, info.Name, tree.OneByOne)
@@ -186,6 +199,9 @@ func (s source) load(until time.Time) (result Loaded, times timeline, err error)
 	if len(damage) > 0 {
 		return result, times, fmt.Errorf("no snapshot in %s is readable: %w", folder, errors.Join(damage...))
 	}
+	if until.zxid != 0 && len(list) > 0 && (times.base != 0 || times.intactZxid == 0) {
+		return result, times, fmt.Errorf("%s does not go back to %s; its earliest state is %s", dir, until.zxid, list[len(list)-1].Zxid)
+	}
 	// A new server has no snapshot yet, and has all of its history in its log.
 	result = Loaded{State: replica.NewState()}
 	if err = result.replay(s, until); err == nil && result.Zxid == 0 {
@@ -198,7 +214,10 @@ func (s source) load(until time.Time) (result Loaded, times timeline, err error)
 var errOtherHistory = errors.New("the log has another history than the snapshot")
 
 // replay applies what a log has after the state.
-func (l *Loaded) replay(from source, until time.Time) error {
+func (l *Loaded) replay(from source, until moment) error {
+	if until.zxid != 0 && l.Zxid == until.zxid {
+		return nil
+	}
 	errReachedTime := errors.New("enough")
 	base, err := from.eachRecord(func(r record.Record) error {
 		if r.Zxid <= l.Zxid {
@@ -210,16 +229,20 @@ func (l *Loaded) replay(from source, until time.Time) error {
 		if record.NextChain(l.Chain, r.Zxid, r.Kind, r.Body()) != r.Chain {
 			return fmt.Errorf("%s: %w", r.Zxid, errOtherHistory)
 		}
-		if at, ok := orderedAt(r); ok {
-			if !until.IsZero() && at.After(until) {
-				return errReachedTime
-			}
+		at, isDated := orderedAt(r)
+		if until.precedes(r.Zxid, at) {
+			return errReachedTime
+		}
+		if isDated {
 			l.At = at
 		}
 		if err := disk.CheckFormat(r); err != nil {
 			return err
 		}
 		l.Apply(r, nil)
+		if r.Zxid == until.zxid { // the next record may be damaged
+			return errReachedTime
+		}
 		return nil
 	})
 	l.reachedLogEnd = !errors.Is(err, errReachedTime)

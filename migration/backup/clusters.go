@@ -110,11 +110,11 @@ func (f *Folder) containedZnode(ctx context.Context, backup Kept, znode znodeIde
 		return true, nil
 	}
 	saved := Loaded{State: state}
-	_ = saved.replay(source{dir: dir}, time.UnixMilli(znode.timeMs))
+	_ = saved.replay(source{dir: dir}, moment{zxid: znode.created})
 	if znode.isIn(saved.Tree) {
 		return true, nil
 	}
-	_ = saved.replay(source{dir: dir}, time.Time{})
+	_ = saved.replay(source{dir: dir}, moment{})
 	return znode.isIn(saved.Tree), nil
 }
 

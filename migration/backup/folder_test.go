@@ -27,8 +27,9 @@ type history struct {
 	records []record.Record
 	applied int // how many of the records the server has applied
 	start   time.Time
-	data    []byte // of each znode
-	random  bool   // each znode gets new random data
+	data    []byte                // of each znode
+	random  bool                  // each znode gets new random data
+	wrong   map[int]time.Duration // the error of the leader's clock at some seconds
 }
 
 // create adds a transaction that creates the next znode. Znode /n is created at second n.
@@ -38,7 +39,7 @@ func (h *history) create() {
 		_, _ = rand.Read(h.data) // never fails
 	}
 	body := (&wire.CreateRequest{Path: fmt.Appendf(nil, "/%d", n), Data: h.data, ACL: wire.NewACLs(wire.WorldAnyone(31))}).Append(nil)
-	txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, TimeMs: h.at(n).UnixMilli(), Body: body})
+	txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, TimeMs: h.at(n).Add(h.wrong[n]).UnixMilli(), Body: body})
 	var chain uint64
 	if n > 1 {
 		chain = h.records[n-2].Chain
@@ -54,7 +55,7 @@ func (h *history) state(n int) Loaded {
 	for _, r := range h.records[:n] {
 		s.Apply(r, nil)
 	}
-	return Loaded{State: s, At: h.at(n)}
+	return Loaded{State: s, At: h.at(n).Add(h.wrong[n])}
 }
 
 func (h *history) Applied() zxid.Zxid { return h.records[h.applied-1].Zxid }

@@ -21,6 +21,15 @@ var ErrGap = errors.New("no transactions were archived")
 // Read returns the newest state at an address or, if until is not zero, the state as of that time. The address is
 // that of a folder, of one of its backups, or of a server's data directory. If a store fails, report is called as in Open.
 func Read(ctx context.Context, address string, until time.Time, report func(string)) (state Loaded, err error) {
+	return read(ctx, address, moment{time: until}, report)
+}
+
+// ReadUpTo is Read for the state whose last transaction is z. It depends on no clock.
+func ReadUpTo(ctx context.Context, address string, z zxid.Zxid, report func(string)) (Loaded, error) {
+	return read(ctx, address, moment{zxid: z}, report)
+}
+
+func read(ctx context.Context, address string, until moment, report func(string)) (state Loaded, err error) {
 	parent, name := path.Split(strings.TrimRight(address, "/"))
 	if !IsName(name) {
 		parent, name = address, ""
@@ -37,7 +46,7 @@ func Read(ctx context.Context, address string, until time.Time, report func(stri
 		if err != nil {
 			return state, err
 		}
-		if state, err = Load(dir, until); err != nil {
+		if state, err = loadAt(dir, until); err != nil {
 			return state, err
 		}
 		state.Highest = highestOf(list)
@@ -52,13 +61,13 @@ func Read(ctx context.Context, address string, until time.Time, report func(stri
 	case folder.bucket != nil:
 		return state, fmt.Errorf("%s holds no backup: %w", address, fs.ErrNotExist)
 	default:
-		state, err = Load(address, until)
+		state, err = loadAt(address, until)
 		if state.harmlessDamage != nil {
 			report(fmt.Sprintf("warning: %s has damaged files, but does not need them (lost: nothing): %v", address, state.harmlessDamage))
 		}
 		return state, err
 	}
-	if highest := highestOf(list); until.IsZero() && state.Zxid < highest {
+	if highest := highestOf(list); until.isNewest() && state.Zxid < highest {
 		state.Missing = fmt.Errorf("%s ends at %s of %s, but transactions up to %s were archived: their files are missing",
 			address, state.Zxid, FormatTime(state.At), highest)
 	}
@@ -83,7 +92,29 @@ func (f *Folder) fetch(ctx context.Context, name string) (string, error) {
 }
 
 // read is Read for a folder with these backups, the newest first.
-func (f *Folder) read(ctx context.Context, list []Kept, until time.Time) (state Loaded, err error) {
+func (f *Folder) read(ctx context.Context, list []Kept, until moment) (Loaded, error) {
+	if until.zxid != 0 {
+		return f.readUpTo(ctx, list, until.zxid)
+	}
+	return f.readAsOf(ctx, list, until.time)
+}
+
+func (f *Folder) readUpTo(ctx context.Context, list []Kept, z zxid.Zxid) (Loaded, error) {
+	having := slices.DeleteFunc(slices.Clone(list), func(k Kept) bool { return z < k.Zxid || z > k.end })
+	if len(having) == 0 {
+		return Loaded{}, fmt.Errorf("no backup in %s has the state after %s; 'zabkeeper backup list' shows where each begins", f.address, z)
+	}
+	if i := slices.IndexFunc(having, func(k Kept) bool { return k.cluster != having[0].cluster }); i >= 0 {
+		return Loaded{}, fmt.Errorf("%w with a transaction %s; name %s or %s", ErrSeveralClusters, z, having[0].Address, having[i].Address)
+	}
+	dir, err := f.fetch(ctx, having[0].name)
+	if err != nil {
+		return Loaded{}, err
+	}
+	return loadAt(dir, moment{zxid: z})
+}
+
+func (f *Folder) readAsOf(ctx context.Context, list []Kept, until time.Time) (state Loaded, err error) {
 	isLater := func(k Kept) bool { return !until.IsZero() && k.Made.After(until) }
 	if err := checkOneHistory(slices.DeleteFunc(slices.Clone(list), isLater), time.Now()); err != nil {
 		return state, err
@@ -96,18 +127,20 @@ func (f *Folder) read(ctx context.Context, list []Kept, until time.Time) (state 
 	if err != nil {
 		return state, err
 	}
-	state, times, err := source{dir: dir}.load(until)
-	if err != nil {
+	state, times, err := source{dir: dir}.load(moment{time: until})
+	if err != nil || until.IsZero() {
 		return state, err
 	}
+	used := []string{dir}
 	// What was ordered shortly before the next backup may be only in that one's log.
 	for i := from - 1; i >= 0 && state.reachedLogEnd && !times.coversTime(until); i-- {
 		if dir, err = f.fetch(ctx, list[i].name); err != nil {
 			return state, err
 		}
+		used = append(used, dir)
 		gap := state.Zxid < list[i].Zxid
 		if !gap {
-			err = state.replay(source{dir: dir}, until)
+			err = state.replay(source{dir: dir}, moment{time: until})
 			gap = errors.Is(err, errOtherHistory) // the folder also has backups of another cluster
 		}
 		if gap {
@@ -122,7 +155,28 @@ func (f *Folder) read(ctx context.Context, list []Kept, until time.Time) (state 
 	if state.reachedLogEnd && !times.coversTime(until) {
 		return state, f.outOfRangeError(ctx, list, until)
 	}
-	return state, nil
+	c := cut{until: until, end: state.Zxid}
+	for _, dir := range used {
+		c.scan(source{dir: dir})
+	}
+	f.scanLater(ctx, &c, ofCluster(list[:from+1-len(used)], list[from].cluster))
+	return state, c.check(time.Now())
+}
+
+// scanLater adds the backups after a cut in which a clock that was ahead may have been corrected. To fetch all would take too long.
+// So these are the next one, and any other whose name shows that.
+func (f *Folder) scanLater(ctx context.Context, c *cut, later []Kept) {
+	for i, backup := range slices.Backward(later) {
+		if c.firstOmitted.zxid == 0 || c.lastOmittedInTime != 0 {
+			return
+		}
+		if i < len(later)-1 && !backup.Made.Before(c.firstOmitted.at) {
+			continue
+		}
+		if dir, err := f.fetch(ctx, backup.name); err == nil { // the state itself does not need it
+			c.scan(source{dir: dir})
+		}
+	}
 }
 
 // outOfRangeError returns the error for a time as of which these backups have no state.
@@ -131,7 +185,7 @@ func (f *Folder) outOfRangeError(ctx context.Context, list []Kept, until time.Ti
 	if err != nil {
 		return err
 	}
-	_, newest, err := source{dir: dir}.load(time.Time{})
+	_, newest, err := source{dir: dir}.load(moment{})
 	if err != nil {
 		return err
 	}

@@ -84,15 +84,14 @@ func (c *storeTransport) readdress(r *http.Request) (*http.Request, error) {
 }
 
 // progressClock records when a request last made progress.
-type progressClock struct{ last atomic.Int64 }
+type progressClock struct{ last atomic.Pointer[time.Time] }
 
 type progressKey struct{}
 
-func (p *progressClock) touch() { p.last.Store(time.Now().UnixNano()) }
+func (p *progressClock) touch() { p.last.Store(new(time.Now())) }
 
-func (p *progressClock) idleTime() time.Duration {
-	return time.Duration(time.Now().UnixNano() - p.last.Load())
-}
+// idleTime must be called after touch.
+func (p *progressClock) idleTime() time.Duration { return time.Since(*p.last.Load()) }
 
 func progressOf(ctx context.Context) *progressClock {
 	if p, ok := ctx.Value(progressKey{}).(*progressClock); ok {

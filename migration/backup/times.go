@@ -35,6 +35,8 @@ type timeline struct {
 	snapshots   []time.Time // of their states
 	first, last time.Time
 	intactUntil time.Time // after an error, the log is good up to here
+	intactZxid  zxid.Zxid // likewise; 0 without a log
+	base        zxid.Zxid // the log begins after it
 	nameTime    time.Time // the time in a backup's name, which can be used to ask for its state
 }
 
@@ -69,6 +71,8 @@ func readTimes(from source, list []snapshot.Info) (times timeline, err error) {
 		return nil
 	})
 	times.intactUntil = times.last
+	times.intactZxid = end
+	times.base = base
 	for ; at >= 0; at-- {
 		times.snapshots[at] = times.last
 	}

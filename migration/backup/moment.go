@@ -1,0 +1,114 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// moment selects a state by a time, or by its last transaction. The zero value selects the newest.
+type moment struct {
+	time time.Time
+	zxid zxid.Zxid
+}
+
+func (m moment) isNewest() bool { return m.time.IsZero() && m.zxid == 0 }
+
+// precedes reports whether the state as of m lacks a transaction with this zxid and time.
+func (m moment) precedes(z zxid.Zxid, at time.Time) bool {
+	return m.zxid != 0 && z > m.zxid || !m.time.IsZero() && at.After(m.time)
+}
+
+// errWrongClock says that a time does not identify one state.
+var errWrongClock = errors.New("a clock was wrong")
+
+// stepBackMax is how far the times of transactions can go back without a wrong clock, when the leader changes.
+const stepBackMax = time.Minute
+
+// dated is a transaction with the time that the leader gave it.
+type dated struct {
+	zxid zxid.Zxid
+	at   time.Time
+}
+
+func (d dated) String() string { return fmt.Sprintf("%s is dated %s", d.zxid, FormatTime(d.at)) }
+
+// cut is the place where a log was divided to get the state as of a time. Times come from the leader's clock, so they need not be
+// sorted, and the transactions on both sides must be looked at.
+type cut struct {
+	until time.Time
+	end   zxid.Zxid // of the state
+
+	lastKept, latestKept          dated
+	firstOmitted, earliestOmitted dated
+	lastOmittedInTime             zxid.Zxid // the last omitted transaction that is not dated after until
+	begun                         time.Time // when the backup with lastKept began, by the clock of its maker; zero for a data directory
+	proven                        time.Time // up to which the state is said to be current
+}
+
+// scan adds the transactions of a directory. It must be called in the order of history.
+func (c *cut) scan(from source) {
+	before := c.lastKept.zxid
+	// Damage after the cut must not prevent a restore, and the replay has reported any before it.
+	_, _ = from.eachRecord(func(r record.Record) error {
+		if at, ok := orderedAt(r); ok {
+			c.add(dated{r.Zxid, at})
+		}
+		return nil
+	})
+	if c.lastKept.zxid != before {
+		c.begun, _ = time.Parse(nameLayout, filepath.Base(from.dir))
+	}
+	c.proven = latest(c.proven, provenUntil(from.dir, c.end))
+}
+
+func (c *cut) add(d dated) {
+	if d.zxid <= c.end {
+		c.lastKept = d
+		if d.at.After(c.latestKept.at) {
+			c.latestKept = d
+		}
+		return
+	}
+	if c.firstOmitted.zxid == 0 {
+		c.firstOmitted = d
+		c.earliestOmitted = d
+	}
+	if d.at.Before(c.earliestOmitted.at) {
+		c.earliestOmitted = d
+	}
+	if !d.at.After(c.until) {
+		c.lastOmittedInTime = d.zxid
+	}
+}
+
+// check returns errWrongClock if the state may lack a write from before the time, or have one from after it.
+func (c *cut) check(now time.Time) error {
+	const goesBack = "transaction %s, but the later %s"
+	isFuture := func(t time.Time) bool { return t.Sub(now) > clockSkewMax && c.until.Sub(now) <= clockSkewMax }
+	var evidence string
+	switch {
+	case c.lastOmittedInTime != 0, c.firstOmitted.at.Sub(c.earliestOmitted.at) > stepBackMax:
+		evidence = fmt.Sprintf(goesBack, c.firstOmitted, c.earliestOmitted)
+	case c.latestKept.at.After(c.until), c.latestKept.at.Sub(c.lastKept.at) > stepBackMax:
+		evidence = fmt.Sprintf(goesBack, c.latestKept, c.lastKept)
+	case c.begun.Sub(c.lastKept.at) > clockSkewMax:
+		evidence = fmt.Sprintf("transaction %s, but its backup began at %s", c.lastKept, FormatTime(c.begun))
+	case isFuture(c.firstOmitted.at):
+		evidence = fmt.Sprintf("transaction %s, which is in the future", c.firstOmitted)
+	case c.firstOmitted.zxid == 0 && isFuture(c.proven):
+		evidence = fmt.Sprintf("the backup claims to be current until %s, which is in the future", FormatTime(c.proven))
+	default:
+		return nil
+	}
+	candidates := c.end.String()
+	if c.lastOmittedInTime != 0 {
+		candidates += " or " + c.lastOmittedInTime.String()
+	}
+	return fmt.Errorf("the state as of %s is not known, because %w: %s; instead of the time, name the last zxid to restore, perhaps %s "+
+		"('zabkeeper history -o json' lists them)", FormatTime(c.until), errWrongClock, evidence, candidates)
+}

@@ -3,6 +3,7 @@ package certificates
 import (
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -15,6 +16,8 @@ type Expiry struct {
 	File string
 	At   time.Time // when the certificate or an authority above it expires, whichever is first
 	Due  bool      // it is time to renew it
+
+	trustStore string // the file that has the expiring authority; "" if that is File
 }
 
 // String says what to do.
@@ -22,6 +25,10 @@ func (e Expiry) String() string {
 	verb := "expires"
 	if time.Now().After(e.At) {
 		verb = "expired"
+	}
+	if e.trustStore != "" {
+		return fmt.Sprintf("the authority above the certificate %s %s on %s; renew it in %s, on the servers and their clients", e.File, verb,
+			e.At.UTC().Format(time.DateOnly), e.trustStore)
 	}
 	return fmt.Sprintf("the certificate %s %s on %s; replace the file, for example with 'zabkeeper cert'", e.File, verb,
 		e.At.UTC().Format(time.DateOnly))
@@ -31,22 +38,50 @@ func (e Expiry) String() string {
 // a secret.
 func (m *Manager) Expiry() (Expiry, bool) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
 	m.refresh()
-	if m.own == nil || m.sharedHost != "" {
+	own, roots, trusted := m.own, m.roots, m.trusted
+	m.mu.Unlock() // handshakes need not wait for the verification
+	if own == nil || m.sharedHost != "" {
 		return Expiry{}, false
 	}
-	earliest := m.own.Leaf
-	for _, der := range m.own.Certificate[1:] {
-		if c, err := x509.ParseCertificate(der); err == nil && c.NotAfter.Before(earliest.NotAfter) {
-			earliest = c
+	sent := []*x509.Certificate{own.Leaf}
+	for _, der := range own.Certificate[1:] {
+		if c, err := x509.ParseCertificate(der); err == nil {
+			sent = append(sent, c)
 		}
 	}
-	for _, c := range m.trusted {
-		if m.own.Leaf.CheckSignatureFrom(c) == nil && c.NotAfter.Before(earliest.NotAfter) {
-			earliest = c
+	var firstToExpire []*x509.Certificate // of each chain
+	for _, chain := range chainsOf(sent, roots, trusted, time.Now()) {
+		firstToExpire = append(firstToExpire, slices.MinFunc(chain, byExpiry))
+	}
+	limit := slices.MaxFunc(firstToExpire, byExpiry) // one valid chain is enough
+	renewalWindow := min(renewalWindowMax, limit.NotAfter.Sub(limit.NotBefore)/4)
+	e := Expiry{File: m.options.Certificate, At: limit.NotAfter, Due: time.Until(limit.NotAfter) < renewalWindow}
+	if !slices.ContainsFunc(sent, limit.Equal) {
+		e.trustStore = m.options.Trusted
+	}
+	return e, true
+}
+
+func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+
+// chainsOf returns the chains by which the certificates that a program sends are verified, or were until one expired. If there are
+// none, the trust store is only for the certificates of others, and the result is what the program sends.
+func chainsOf(sent []*x509.Certificate, roots *x509.CertPool, trusted []*x509.Certificate, now time.Time) [][]*x509.Certificate {
+	o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
+	for _, c := range sent[1:] {
+		o.Intermediates.AddCert(c)
+	}
+	times := []time.Time{now}
+	for _, c := range slices.Backward(slices.SortedFunc(slices.Values(slices.Concat(sent, trusted)), byExpiry)) {
+		if c.NotAfter.Before(now) {
+			times = append(times, c.NotAfter)
 		}
 	}
-	renewalWindow := min(renewalWindowMax, earliest.NotAfter.Sub(earliest.NotBefore)/4)
-	return Expiry{File: m.options.Certificate, At: earliest.NotAfter, Due: time.Until(earliest.NotAfter) < renewalWindow}, true
+	for _, o.CurrentTime = range times {
+		if chains, err := sent[0].Verify(o); err == nil {
+			return chains
+		}
+	}
+	return [][]*x509.Certificate{sent}
 }

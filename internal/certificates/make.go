@@ -174,6 +174,12 @@ func readAuthority(dir string) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 // sign creates a key and a certificate for it. Without an authority, the certificate signs itself.
 func sign(template, authority *x509.Certificate, signingKey *ecdsa.PrivateKey,
 	validity time.Duration) ([]byte, *ecdsa.PrivateKey, error) {
+	template.NotBefore, template.NotAfter = time.Now().Add(-backdating), time.Now().Add(validity)
+	return signDated(template, authority, signingKey)
+}
+
+// signDated is sign for a template that has its dates.
+func signDated(template, authority *x509.Certificate, signingKey *ecdsa.PrivateKey) ([]byte, *ecdsa.PrivateKey, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, nil, err
@@ -181,7 +187,6 @@ func sign(template, authority *x509.Certificate, signingKey *ecdsa.PrivateKey,
 	if template.SerialNumber, err = rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127)); err != nil {
 		return nil, nil, err
 	}
-	template.NotBefore, template.NotAfter = time.Now().Add(-backdating), time.Now().Add(validity)
 	if authority == nil {
 		authority, signingKey = template, key
 	}

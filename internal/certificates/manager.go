@@ -41,7 +41,7 @@ type Options struct {
 	Expired func(err error)
 	// Skipped is called for each certificate of the trust store that cannot be read or is only in a key's chain, and so is not trusted; may be nil.
 	Skipped func(err error)
-	// Changed is called after changed files were read, with an error if they cannot be used; may be nil.
+	// Changed is called after changed files were read, with an error if they cannot be used, but not twice with the same; may be nil.
 	Changed func(err error)
 }
 
@@ -52,7 +52,8 @@ type Manager struct {
 
 	mu           sync.Mutex
 	lastCheck    time.Time // when the files were last checked
-	fileVersions string    // identifies the versions of the files in use
+	fileVersions string    // identifies the versions of the files at the last try
+	failure      string    // why the changed files could not be used at the last try; "" if they could
 	server       *tls.Config
 	own          *tls.Certificate // this program's certificate and key; nil for none
 	roots        *x509.CertPool   // nil for the system's
@@ -177,19 +178,24 @@ func (o *Options) fileVersions() string {
 	return b.String()
 }
 
-// refresh reads changed files. mu is held.
+// refresh reads changed files. After a failure it tries again, because permissions or the clock may have been corrected. mu is held.
 func (m *Manager) refresh() {
 	if time.Since(m.lastCheck) < checkEvery {
 		return
 	}
 	m.lastCheck = time.Now()
 	versions := m.options.fileVersions()
-	if versions == m.fileVersions {
+	if versions == m.fileVersions && m.failure == "" {
 		return
 	}
-	m.fileVersions = versions
 	err := m.load()
-	if m.options.Changed != nil {
+	isRepeated := err != nil && err.Error() == m.failure && versions == m.fileVersions
+	m.fileVersions = versions
+	m.failure = ""
+	if err != nil {
+		m.failure = err.Error()
+	}
+	if m.options.Changed != nil && !isRepeated {
 		m.options.Changed(err)
 	}
 }

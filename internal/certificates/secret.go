@@ -23,7 +23,13 @@ const (
 	// secretBytesMin is the shortest random secret that cannot be guessed.
 	secretBytesMin = 32
 	secretName     = "zabkeeper"
-	secretValidity = 10 * 365 * 24 * time.Hour
+)
+
+// The certificates of a secret are valid whatever a clock says. Dates would protect nothing, because whoever has the secret can
+// make new ones.
+var (
+	secretValidFrom  = time.Date(1960, 1, 1, 0, 0, 0, 0, time.UTC)
+	secretValidUntil = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
 )
 
 // FromSecret returns a Manager for programs that share a secret in a file. The key of a certificate authority
@@ -61,9 +67,10 @@ func (m *Manager) loadSecrets() error {
 			continue
 		}
 		template := &x509.Certificate{Subject: pkix.Name{CommonName: secretName}, DNSNames: []string{secretName},
+			NotBefore: secretValidFrom, NotAfter: secretValidUntil,
 			KeyUsage:    x509.KeyUsageDigitalSignature,
 			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
-		cert, ownKey, err := sign(template, authority, key, secretValidity)
+		cert, ownKey, err := signDated(template, authority, key)
 		if err != nil {
 			return err
 		}
@@ -85,9 +92,7 @@ func authorityFrom(secret string) (*x509.Certificate, *ecdsa.PrivateKey, error) 
 		return nil, nil, err
 	}
 	authority := &x509.Certificate{Subject: pkix.Name{CommonName: secretName}, IsCA: true, BasicConstraintsValid: true,
-		KeyUsage: x509.KeyUsageCertSign}
-	authority.SerialNumber, authority.NotBefore, authority.NotAfter = big.NewInt(1), time.Now().Add(-backdating),
-		time.Now().Add(secretValidity)
+		KeyUsage: x509.KeyUsageCertSign, SerialNumber: big.NewInt(1), NotBefore: secretValidFrom, NotAfter: secretValidUntil}
 	der, err := x509.CreateCertificate(rand.Reader, authority, authority, &key.PublicKey, key)
 	if err == nil {
 		authority, err = x509.ParseCertificate(der)

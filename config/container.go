@@ -107,7 +107,7 @@ func imageNote(img *image) string { return "# The variables are those of " + img
 // translate converts the variables of an image to settings. Even with an error it returns a container, so that the caller
 // learns the directories.
 func (e *containerEnvironment) translate(img *image) (c *Container, err error) {
-	e.raw([]string{"# Written at every start from the container's environment.", imageNote(img)}, "")
+	e.writeLines([]string{"# Written at every start from the container's environment.", imageNote(img)}, "")
 	switch img {
 	case bitnamiImage:
 		c, err = e.bitnami()
@@ -172,8 +172,8 @@ func (e *containerEnvironment) isYes(name string) bool {
 	return slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(e.get(name, "")))
 }
 
-// line writes a setting that comes from a variable.
-func (e *containerEnvironment) line(key, value, variable string) {
+// writeSetting writes a setting that comes from a variable.
+func (e *containerEnvironment) writeSetting(key, value, variable string) {
 	if value != "" {
 		e.text.WriteString(key + "=" + strings.NewReplacer("\n", " ", "\r", " ").Replace(value) + "\n")
 		e.origins = append(e.origins, variable)
@@ -183,14 +183,14 @@ func (e *containerEnvironment) line(key, value, variable string) {
 // imageVariable is a variable that stands for a setting of ZooKeeper.
 type imageVariable struct{ name, key, fallback string }
 
-func (e *containerEnvironment) lines(all []imageVariable) {
+func (e *containerEnvironment) writeSettings(all []imageVariable) {
 	for _, v := range all {
-		e.line(v.key, e.get(v.name, v.fallback), v.name)
+		e.writeSetting(v.key, e.get(v.name, v.fallback), v.name)
 	}
 }
 
-// raw writes settings that are already written as in zoo.cfg.
-func (e *containerEnvironment) raw(lines []string, variable string) {
+// writeLines writes settings that are already written as in zoo.cfg.
+func (e *containerEnvironment) writeLines(lines []string, variable string) {
 	for _, l := range lines {
 		e.text.WriteString(l + "\n")
 		e.origins = append(e.origins, variable)

@@ -39,32 +39,32 @@ var bitnamiVariables = []imageVariable{
 func (e *containerEnvironment) bitnami() (*Container, error) {
 	c := &Container{File: "zoo.cfg", Own: "/opt/bitnami/zookeeper/conf/zoo.cfg", Data: e.data,
 		Log: e.get("ZOO_DATA_LOG_DIR", ""), Number: e.get("ZOO_SERVER_ID", ""), User: 1001}
-	e.line("dataDir", c.Data, "")
-	e.lines(bitnamiVariables)
+	e.writeSetting("dataDir", c.Data, "")
+	e.writeSettings(bitnamiVariables)
 	for name, key := range map[string]string{"ZOO_RECONFIG_ENABLED": "reconfigEnabled",
 		"ZOO_LISTEN_ALLIPS_ENABLED": "quorumListenOnAllIPs"} {
-		e.line(key, strconv.FormatBool(e.isYes(name)), name)
+		e.writeSetting(key, strconv.FormatBool(e.isYes(name)), name)
 	}
 	if e.values["ZOO_FIPS_MODE"] != "" {
-		e.line("fips-mode", strconv.FormatBool(e.isYes("ZOO_FIPS_MODE")), "ZOO_FIPS_MODE")
+		e.writeSetting("fips-mode", strconv.FormatBool(e.isYes("ZOO_FIPS_MODE")), "ZOO_FIPS_MODE")
 	}
 	admin := []imageVariable{{"ZOO_ADMIN_SERVER_ADDRESS", "admin.serverAddress", "127.0.0.1"},
 		{"ZOO_ADMIN_SERVER_PORT_NUMBER", "admin.serverPort", "8080"}}
 	if e.isYes("ZOO_ENABLE_ADMIN_SERVER") {
-		e.line("admin.enableServer", "true", "ZOO_ENABLE_ADMIN_SERVER")
-		e.lines(admin)
+		e.writeSetting("admin.enableServer", "true", "ZOO_ENABLE_ADMIN_SERVER")
+		e.writeSettings(admin)
 	}
 	if e.isYes("ZOO_ENABLE_PROMETHEUS_METRICS") {
-		e.line("metricsProvider.className", "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+		e.writeSetting("metricsProvider.className", "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
 			"ZOO_ENABLE_PROMETHEUS_METRICS")
-		e.lines([]imageVariable{{"ZOO_PROMETHEUS_METRICS_PORT_NUMBER", "metricsProvider.httpPort", "7000"}})
+		e.writeSettings([]imageVariable{{"ZOO_PROMETHEUS_METRICS_PORT_NUMBER", "metricsProvider.httpPort", "7000"}})
 	}
 	e.bitnamiServers()
 	e.bitnamiTLS()
 	err := e.bitnamiUsers(c)
 	for _, name := range slices.Sorted(maps.Keys(e.values)) {
 		if key, ok := strings.CutPrefix(name, "ZOO_CFG_"); ok && name != extraSettings {
-			e.line(strings.ReplaceAll(key, "_", "."), e.get(name, ""), name)
+			e.writeSetting(strings.ReplaceAll(key, "_", "."), e.get(name, ""), name)
 		}
 	}
 	c.LogLevel = map[string]string{"ALL": "trace", "TRACE": "trace", "DEBUG": "debug", "WARN": "warn", "ERROR": "error",
@@ -94,7 +94,7 @@ func (e *containerEnvironment) bitnamiServers() {
 		if !numbered {
 			number = strconv.Itoa(i + 1)
 		}
-		e.line("server."+number, address+";"+e.get("ZOO_PORT_NUMBER", "2181"), "ZOO_SERVERS")
+		e.writeSetting("server."+number, address+";"+e.get("ZOO_PORT_NUMBER", "2181"), "ZOO_SERVERS")
 	}
 }
 
@@ -120,9 +120,9 @@ func (e *containerEnvironment) bitnamiTLS() {
 		case side.key == "ssl.":
 			settings = append(settings, port)
 		default:
-			e.line("sslQuorum", "true", side.variable+"ENABLE")
+			e.writeSetting("sslQuorum", "true", side.variable+"ENABLE")
 		}
-		e.lines(settings)
+		e.writeSettings(settings)
 	}
 }
 
@@ -130,7 +130,7 @@ func (e *containerEnvironment) bitnamiTLS() {
 // connect, but gives the users the root node.
 func (e *containerEnvironment) bitnamiUsers(c *Container) error {
 	if e.isYes("ZOO_ENABLE_QUORUM_AUTH") {
-		e.line("quorum.auth.enableSasl", "true", "ZOO_ENABLE_QUORUM_AUTH")
+		e.writeSetting("quorum.auth.enableSasl", "true", "ZOO_ENABLE_QUORUM_AUTH")
 	}
 	if !e.isYes("ZOO_ENABLE_AUTH") {
 		return nil
@@ -147,7 +147,7 @@ func (e *containerEnvironment) bitnamiUsers(c *Container) error {
 	}
 	c.JAAS += ";\n};\n"
 	c.JAASFile = path.Join(c.Data, "jaas.conf")
-	e.line("java.security.auth.login.config", c.JAASFile, "ZOO_ENABLE_AUTH")
-	e.line("sessionRequireClientSASLAuth", "true", "ZOO_ENABLE_AUTH")
+	e.writeSetting("java.security.auth.login.config", c.JAASFile, "ZOO_ENABLE_AUTH")
+	e.writeSetting("sessionRequireClientSASLAuth", "true", "ZOO_ENABLE_AUTH")
 	return nil
 }

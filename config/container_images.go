@@ -26,17 +26,17 @@ var officialVariables = []imageVariable{
 }
 
 func (e *containerEnvironment) official() *Container {
-	conf := e.get("ZOO_CONF_DIR", "/conf")
-	c := &Container{File: "zoo.cfg", Own: path.Join(conf, "zoo.cfg"), Data: e.data,
+	operatorsFile := path.Join(e.get("ZOO_CONF_DIR", "/conf"), "zoo.cfg") // replaces the variables, if it exists
+	c := &Container{File: "zoo.cfg", Own: operatorsFile, Data: e.data,
 		Log: e.get("ZOO_DATA_LOG_DIR", e.log), Number: e.get("ZOO_MY_ID", ""), User: 1000}
 	for _, v := range officialVariables {
 		switch v.key {
 		case "dataDir":
-			e.line(v.key, c.Data, v.name)
+			e.writeSetting(v.key, c.Data, v.name)
 		case "dataLogDir":
-			e.line(v.key, c.Log, v.name)
+			e.writeSetting(v.key, c.Log, v.name)
 		default:
-			e.line(v.key, e.get(v.name, v.fallback), v.name)
+			e.writeSetting(v.key, e.get(v.name, v.fallback), v.name)
 		}
 	}
 	servers := strings.Fields(strings.NewReplacer(`"`, "", `'`, "").Replace( // quotes from a list in YAML
@@ -48,10 +48,10 @@ func (e *containerEnvironment) official() *Container {
 	// The image for ZooKeeper 3.4 has the client port in a variable.
 	port := e.get("ZOO_PORT", "2181")
 	if slices.ContainsFunc(servers, func(s string) bool { return !strings.Contains(s, ";") }) && !slices.ContainsFunc(more, hasPort) {
-		e.line("clientPort", port, "ZOO_PORT")
+		e.writeSetting("clientPort", port, "ZOO_PORT")
 	}
-	e.raw(servers, "ZOO_SERVERS")
-	e.raw(more, extraSettings)
+	e.writeLines(servers, "ZOO_SERVERS")
+	e.writeLines(more, extraSettings)
 	return c
 }
 
@@ -65,8 +65,8 @@ func (e *containerEnvironment) confluent() *Container {
 	c := &Container{File: "zookeeper.properties", Number: e.get("ZOOKEEPER_SERVER_ID", ""), User: 1000}
 	c.Data = e.confluentDirectory(c, "dataDir", e.data)
 	c.Log = e.confluentDirectory(c, "dataLogDir", e.log)
-	e.line("dataDir", c.Data, "")
-	e.line("dataLogDir", c.Log, "")
+	e.writeSetting("dataDir", c.Data, "")
+	e.writeSetting("dataLogDir", c.Log, "")
 	keys := map[string]string{"sslocps": "ssl.ocsp", "sslquorumocps": "ssl.quorum.ocsp"} // typing errors of the image
 	for i := range zooTable {
 		keys[plainName(zooTable[i].name)] = zooTable[i].name
@@ -78,18 +78,18 @@ func (e *containerEnvironment) confluent() *Container {
 		case !ok, slices.Contains([]string{"SERVER_ID", "SERVERS", "GROUPS", "WEIGHTS"}, rest), strings.Contains(rest, "LOG4J"):
 		case key == "dataDir", key == "dataLogDir":
 		case strings.HasPrefix(rest, "AUTH_PROVIDER_"):
-			e.line("authProvider."+strings.ToLower(strings.TrimPrefix(rest, "AUTH_PROVIDER_")), e.get(name, ""), name)
+			e.writeSetting("authProvider."+strings.ToLower(strings.TrimPrefix(rest, "AUTH_PROVIDER_")), e.get(name, ""), name)
 		case key == "" || strings.HasSuffix(key, "."):
 			c.Warnings.add("$"+name, 0, "", "unknown variable: it has no effect", "correct or remove it")
 		default:
-			e.line(key, e.get(name, ""), name)
+			e.writeSetting(key, e.get(name, ""), name)
 		}
 	}
 	for variable, key := range map[string]string{"ZOOKEEPER_SERVERS": "server.", "ZOOKEEPER_GROUPS": "group.", "ZOOKEEPER_WEIGHTS": "weight."} {
 		number := 0
 		for value := range strings.SplitSeq(e.get(variable, ""), ";") {
 			number++
-			e.line(key+strconv.Itoa(number), strings.TrimSpace(value), variable)
+			e.writeSetting(key+strconv.Itoa(number), strings.TrimSpace(value), variable)
 		}
 	}
 	return c

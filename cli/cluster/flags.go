@@ -160,14 +160,9 @@ func (f *Flags) AddNames(c *cobra.Command) {
 // Find returns the cluster at address, or the one that the flags name if address is empty or only
 // a path. The certificates of this machine's server, once found, also apply to the clusters of later calls.
 func (f *Flags) Find(address string) (*Cluster, error) {
-	var p profile
-	if strings.Contains(f.name, ":") { // 'balance --cluster' takes addresses, too
-		p.Servers = f.name
-	} else if f.name != "" {
-		var err error
-		if p, err = loadProfile(f.name); err != nil {
-			return nil, err
-		}
+	p, err := f.namedProfile()
+	if err != nil {
+		return nil, err
 	}
 	subPath := ""
 	if strings.HasPrefix(address, "/") { // below the root of the cluster that the flags name
@@ -184,7 +179,6 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 			defaultTLS = cmp.Or(defaultTLS, own.tls)
 		}
 	}
-	var err error
 	if c.Servers, c.Chroot, err = parse(given + subPath); err != nil {
 		return nil, err
 	}
@@ -193,18 +187,37 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 	if address == "" && f.server == "" {
 		c.name = cmp.Or(f.name, c.name)
 	}
+	if err := f.secure(c, p, defaultTLS); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// namedProfile returns the profile that --cluster names, or an empty one.
+func (f *Flags) namedProfile() (profile, error) {
+	switch {
+	case f.name == "":
+		return profile{}, nil
+	case strings.Contains(f.name, ":"): // 'balance --cluster' takes addresses, too
+		return profile{Servers: f.name}, nil
+	}
+	return loadProfile(f.name)
+}
+
+// secure gives a cluster the login and the encryption of the flags, the profile or the environment.
+func (f *Flags) secure(c *Cluster, p profile, defaultTLS *certificates.Options) (err error) {
 	if f.plain {
-		return c, nil
+		return nil
 	}
 	auth := cmp.Or(f.auth, p.Auth, getenv("ZABKEEPER_AUTH"), f.Defaults.Auth)
 	if c.scheme, c.credentials, err = splitAuth(auth); err != nil {
-		return nil, err
+		return err
 	}
 	if err := f.encrypt(p, defaultTLS); err != nil {
-		return nil, err
+		return err
 	}
 	c.Dialer = f.dialer
-	return c, nil
+	return nil
 }
 
 // FindTable returns the cluster of a node table, with the login and the encryption that Find would use. The environment may be meant
@@ -214,21 +227,25 @@ func (f *Flags) FindTable(file string, warnings io.Writer) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := f.Find("localhost") // any address, so that Find looks for none
-	if err != nil && !f.asksForTLS() && f.auth == "" {
-		_, _ = fmt.Fprintf(warnings, "warning: going on without the login and the certificates from the environment: %v\n", err)
-		f.plain = true
-		c, err = f.Find("localhost")
-	}
+	p, err := f.namedProfile()
 	if err != nil {
 		return nil, err
 	}
-	var servers []string
+	c := &Cluster{table: table}
 	for i := range table.Rows {
-		servers = append(servers, table.Rows[i].ClientAddress())
+		c.Servers = append(c.Servers, table.Rows[i].ClientAddress())
 	}
-	c = c.At(servers)
-	c.table = table
+	c.name = shortName(c)
+	err = f.secure(c, p, f.Defaults.TLS)
+	switch {
+	case err == nil:
+		return c, nil
+	case f.asksForTLS() || f.auth != "":
+		return nil, err
+	}
+	_, _ = fmt.Fprintf(warnings, "warning: going on without the login and the certificates from the environment: %v\n", err)
+	f.plain = true
+	c.scheme, c.credentials = "", ""
 	return c, nil
 }
 

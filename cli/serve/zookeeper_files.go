@@ -19,28 +19,28 @@ func (r *reading) find() (startup, error) {
 	case named && r.dir == "":
 		return r.namedFile(r.file)
 	case named:
-		return r.withFilesIn(startup{zoocfg: r.file}, r.dir, true)
+		return r.runFilesIn(startup{zoocfg: r.file}, r.dir, fixedDirectory)
 	case r.dir != "":
-		return r.fileIn(r.dir, true)
+		return r.fileIn(r.dir, fixedDirectory)
 	}
 	if installDir := r.installation.Settings(); installDir != "" && r.hasSettings(installDir) {
-		return r.fileIn(installDir, false)
+		return r.fileIn(installDir, defaultDirectory)
 	}
 	inWorkingDir := filepath.Join("conf", cmp.Or(r.file, "zoo.cfg")) // only earlier versions of this program looked there
 	for _, dir := range zkscripts.SystemDirectories {
 		if !r.hasSettings(dir) {
 			continue
 		}
-		s, err := r.fileIn(dir, false)
+		s, err := r.fileIn(dir, defaultDirectory)
 		if err == nil && exists(inWorkingDir) && !sameFile("conf", dir) {
 			err = fmt.Errorf("both %s and %s exist; name the directory with --config", inWorkingDir, s.zoocfg)
 		}
 		return s, err
 	}
 	if exists(inWorkingDir) {
-		return r.readingFilesIn(startup{zoocfg: inWorkingDir}, "conf"), nil
+		return r.onlyReadFilesIn(startup{zoocfg: inWorkingDir}, "conf"), nil
 	}
-	return r.fileIn("/etc/zookeeper", false)
+	return r.fileIn("/etc/zookeeper", defaultDirectory)
 }
 
 // hasSettings reports whether a directory is that of an installation. If it is, a wrong ZOOCFG must not lead to another one.
@@ -48,7 +48,7 @@ func (r *reading) hasSettings(dir string) bool {
 	if exists(filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))) {
 		return true
 	}
-	s, _ := r.fileIn(dir, false) // the caller gets the error again
+	s, _ := r.fileIn(dir, defaultDirectory) // the caller gets the error again
 	return exists(s.zoocfg)
 }
 
@@ -82,13 +82,13 @@ func hasOwnData(zoocfg string) bool {
 // fileIn returns the startup with the settings in a directory: in the file that the command line names, in $ZOOCFG, or in
 // zoo.cfg. Unless dirIsFixed is set, zkEnv.sh may choose another one.
 func (r *reading) fileIn(dir string, dirIsFixed bool) (startup, error) {
-	s, err := r.withFilesIn(startup{zoocfg: filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))}, dir, dirIsFixed)
+	s, err := r.runFilesIn(startup{zoocfg: filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))}, dir, dirIsFixed)
 	if err != nil {
 		return s, err
 	}
 	if chosen := s.launch.Variables["ZOOCFGDIR"]; chosen != "" && !sameFile(chosen, dir) {
 		if !exists(filepath.Join(chosen, cmp.Or(r.file, "zoo.cfg"))) && !exists(s.launch.Variables["ZOOCFG"]) && !dirIsFixed {
-			return r.fileIn(dir, true)
+			return r.fileIn(dir, fixedDirectory)
 		}
 		dir = chosen
 		s.zoocfg = filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))

@@ -17,16 +17,16 @@ import (
 // settings.
 func (r *reading) namedFile(zoocfg string) (startup, error) {
 	dir := filepath.Dir(zoocfg)
-	local := r.readingFilesIn(startup{zoocfg: zoocfg}, dir)
+	local := r.onlyReadFilesIn(startup{zoocfg: zoocfg}, dir)
 	installDir := r.installation.Settings()
 	if installDir == "" {
 		isSystemDir := slices.ContainsFunc(zkscripts.SystemDirectories, func(system string) bool { return sameFile(system, dir) })
 		if !isSystemDir && r.installation.ZkEnv() == "" {
 			return local, nil
 		}
-		return r.withFilesIn(local, dir, false)
+		return r.runFilesIn(local, dir, defaultDirectory)
 	}
-	installed, err := r.withFilesIn(local, installDir, false)
+	installed, err := r.runFilesIn(local, installDir, defaultDirectory)
 	if sameFile(installDir, dir) {
 		return installed, err
 	}

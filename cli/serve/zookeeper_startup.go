@@ -83,17 +83,23 @@ type reading struct {
 	source func(s *zkscripts.Sourcing, dir string, dirIsFixed bool) (map[string]string, error)
 }
 
-// readingFilesIn makes a startup read the shell files in dir. It is for files that ZooKeeper's script would not run, and that may
+// onlyReadFilesIn makes a startup read the shell files in dir. It is for files that ZooKeeper's script would not run, and that may
 // belong to anyone, such as those beside /tmp/zoo.cfg.
-func (inv *invocation) readingFilesIn(s startup, dir string) startup {
+func (inv *invocation) onlyReadFilesIn(s startup, dir string) startup {
 	s.launch = config.Launch{Variables: inv.installation.Variables()}
 	s.launch.Variables["ZOOCFGDIR"] = dir
 	return s
 }
 
-// withFilesIn gives a startup the variables of zkEnv.sh and of the shell files in dir.
-func (r *reading) withFilesIn(s startup, dir string, dirIsFixed bool) (startup, error) {
-	s = r.readingFilesIn(s, dir)
+// These are the values of dirIsFixed.
+const (
+	fixedDirectory   = true  // zkEnv.sh cannot choose another directory
+	defaultDirectory = false // zkEnv.sh may choose another one
+)
+
+// runFilesIn gives a startup the variables of zkEnv.sh and of the shell files in dir. Where they cannot be run, they are only read.
+func (r *reading) runFilesIn(s startup, dir string, dirIsFixed bool) (startup, error) {
+	s = r.onlyReadFilesIn(s, dir)
 	if r.source == nil {
 		return s, nil
 	}

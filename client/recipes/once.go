@@ -35,9 +35,11 @@ func newOnce(c *client.Client, path string) *once {
 // do carries out the operations that add appends. If they fail, do may be called again
 // with others.
 func (o *once) do(ctx context.Context, add func(*client.Ops)) error {
-	for outcomeUnknown, withDir := false, false; ; {
+	outcomeUnknown := false // the answer to an attempt was lost
+	createDir := false      // the markers' directory is missing, as far as the last attempt has shown
+	for {
 		ops := new(client.Ops)
-		if withDir {
+		if createDir {
 			ops.Create(o.dir, nil, client.CreateOptions{Mode: client.ModeContainer})
 		}
 		marker := ops.Len()
@@ -45,13 +47,15 @@ func (o *once) do(ctx context.Context, add func(*client.Ops)) error {
 		results, err := o.c.Multi(ctx, ops)
 		failedWith := func(i int, code error) bool { return len(results) > i && errors.Is(results[i].Err, code) }
 		switch {
-		case err == nil, failedWith(marker, client.ErrNodeExists):
+		case err == nil, failedWith(marker, client.ErrNodeExists): // this attempt or an earlier one has succeeded
 			o.removeMarker(ctx)
 			return nil
 		case isConnectionError(err):
 			outcomeUnknown = true
-		case failedWith(marker, client.ErrNoNode), withDir && failedWith(0, client.ErrNodeExists):
-			withDir = !withDir
+		case failedWith(marker, client.ErrNoNode):
+			createDir = true
+		case createDir && failedWith(0, client.ErrNodeExists): // another client was faster
+			createDir = false
 		case outcomeUnknown && refusedAsWhole(results, err), results == nil && mayHaveHappened(err):
 			return o.resolveOutcome(ctx, clearNotSent(err, true))
 		default:

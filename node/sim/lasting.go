@@ -83,17 +83,25 @@ func (w *World) breakMinority(r *rand.Rand) []*server {
 		}
 	}
 	for _, s := range w.servers {
-		if s.broken = excluded[s]; !s.broken {
+		if !excluded[s] {
+			s.broken = false
 			continue
 		}
-		if s.hung = r.IntN(3) > 0; s.hung {
-			w.trace("the disk of server %d hangs for good", s.id)
-		} else {
-			s.gone = true
-			w.crash(s, r)
-		}
+		w.breakForGood(s, r)
 	}
 	return slices.DeleteFunc(slices.Clone(w.servers), func(s *server) bool { return s.broken })
+}
+
+// breakForGood gives a server a fault that never ends: either its disk hangs, or it crashes and stays down.
+func (w *World) breakForGood(s *server, r *rand.Rand) {
+	s.broken = true
+	s.hung = r.IntN(3) > 0
+	if s.hung {
+		w.trace("the disk of server %d hangs for good", s.id)
+		return
+	}
+	s.gone = true
+	w.crash(s, r)
 }
 
 // ledByHealthy reports whether s follows a leader without a lasting fault, or need not.
@@ -117,7 +125,8 @@ func (b *bulkWriter) next() {
 	}
 	value := append([]byte(largeMark), make([]byte, largeBytes-len(largeMark))...)
 	count := 1 + w.clientRand.Int64N(3)
-	b.nextAt = w.sched.now + count*3*largeWeight*8/mbitMin
+	const transferUs = largeWeight * 8 / mbitMin // of one value on the narrowest link, since 1 Mbit/s is a bit per µs
+	b.nextAt = w.sched.now + 3*count*transferUs
 	for range count {
 		c.createWith("/large", value, wire.FlagPersistent, &call{kind: "large write", answer: c.expect(wire.ErrNodeExists)})
 	}

@@ -21,13 +21,13 @@ const (
 
 // end first ends the matching sessions that this server knows. Then it asks the other servers to do the same, because only
 // they know all identities of their clients, and their local sessions.
-func (s *Server) end(ctx context.Context, q *question, others []member) (*Answer, error) {
+func (s *Server) end(ctx context.Context, q *peerRequest, others []member) (*Answer, error) {
 	target, _ := ParseTarget(q.Target) // it was checked
-	own := s.timeOwnPart(func() *Answer {
+	own := s.timeOwnAnswer(func() *Answer {
 		return s.endOwn(ctx, q, func(zxid.ServerID) bool { return true }, EndTimeouts*q.Timeout())
 	})
 	if own.Problem != "" || target.Session != 0 && own.Count > 0 {
-		return sum([]part{own}), nil
+		return sum([]serverAnswer{own}), nil
 	}
 	if target.Session != 0 && !tree.IsLocalSession(target.Session) {
 		others = nil
@@ -41,7 +41,7 @@ func (s *Server) end(ctx context.Context, q *question, others []member) (*Answer
 
 // endOwn ends the matching sessions that are connected to this server, or belong to one for which covers returns true. It counts
 // those whose end this server has applied.
-func (s *Server) endOwn(ctx context.Context, q *question, covers func(zxid.ServerID) bool, limit time.Duration) *Answer {
+func (s *Server) endOwn(ctx context.Context, q *peerRequest, covers func(zxid.ServerID) bool, limit time.Duration) *Answer {
 	target, _ := ParseTarget(q.Target) // it was checked
 	deadline, answer := time.Now().Add(limit), &Answer{}
 	if !s.catchUp(ctx, min(limit, q.Timeout())) {

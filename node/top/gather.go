@@ -10,16 +10,16 @@ import (
 )
 
 // report asks the other members first, because this server must count the sessions of those that do not answer.
-func (s *Server) report(ctx context.Context, q *question, others []member) (*Answer, error) {
+func (s *Server) report(ctx context.Context, q *peerRequest, others []member) (*Answer, error) {
 	q.Query = q.Query.withDefaults()
 	if _, err := runSerialized(ctx, q.Timeout(), s.measuring, func() bool { q.Also = s.largest(q.Query); return true }); err != nil {
 		return nil, s.busyError(err)
 	}
 	parts := s.askAll(ctx, others, q)
 	covers := func(id zxid.ServerID) bool {
-		return !slices.ContainsFunc(parts, func(p part) bool { return p.Number == uint32(id) && p.Report != nil })
+		return !slices.ContainsFunc(parts, func(p serverAnswer) bool { return p.Number == uint32(id) && p.Report != nil })
 	}
-	own := s.timeOwnPart(func() *Answer { return s.measureWithin(ctx, q, covers).answer(s, q.Query.Limit*overfetch) })
+	own := s.timeOwnAnswer(func() *Answer { return s.measureWithin(ctx, q, covers).answer(s, q.Query.Limit*overfetch) })
 	parts = append(parts, own)
 	r := &Report{Slowed: []Slowed{}}
 	sessions, addresses, subtrees := table{}, table{}, table{}
@@ -88,7 +88,7 @@ func (s *Server) largest(q Query) (paths []string) {
 }
 
 // addSizes adds what the tree knows about the subtrees, which is the same on all servers.
-func (s *Server) addSizes(q *question, subtrees table, total *Usage) {
+func (s *Server) addSizes(q *peerRequest, subtrees table, total *Usage) {
 	subtrees.add(&Row{Path: q.Query.Path})
 	for _, path := range q.Also {
 		for depth := 0; path != "" && path != q.Query.Path; depth, path = depth+1, wire.Parent(path) {
@@ -114,7 +114,7 @@ func depthBelow(path, root string) (depth int) {
 }
 
 // measureWithin returns nil if the state stays locked for too long.
-func (s *Server) measureWithin(ctx context.Context, q *question, covers func(zxid.ServerID) bool) *measurement {
+func (s *Server) measureWithin(ctx context.Context, q *peerRequest, covers func(zxid.ServerID) bool) *measurement {
 	m, _ := runSerialized(ctx, q.Timeout(), s.measuring, func() *measurement { return s.measure(q.Query, q.Also, covers) })
 	return m
 }

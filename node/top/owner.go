@@ -9,7 +9,7 @@ import (
 )
 
 // owner finds the client of a session or of an ephemeral znode.
-func (s *Server) owner(ctx context.Context, q *question, others []member) (*Answer, error) {
+func (s *Server) owner(ctx context.Context, q *peerRequest, others []member) (*Answer, error) {
 	stale := ""
 	if !s.catchUp(ctx, q.Timeout()) {
 		stale = fmt.Sprintf("; server %d may be out of date, because no leader answers it", s.ID)

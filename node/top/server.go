@@ -46,8 +46,8 @@ func NewServer(o Options) *Server {
 	return &Server{Options: o, measuring: make(chan struct{}, 1), waitingForLoop: make(chan struct{}, 1)}
 }
 
-// question is a Request between servers.
-type question struct {
+// peerRequest is a Request between servers.
+type peerRequest struct {
 	Request
 	Also     []string    `json:"also,omitempty"` // subtrees that a report must count
 	Operator tree.Client `json:"operator,omitzero"`
@@ -65,7 +65,7 @@ func (s *Server) Operate(ctx context.Context, c *clients.Conn, line string) stri
 }
 
 func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*Answer, error) {
-	var q question
+	var q peerRequest
 	malformed := json.Unmarshal([]byte(line), &q.Request)
 	login := cmp.Or(q.Login, &Login{})
 	if err := c.Operator(login.Scheme, []byte(login.Credentials), q.Quiet); err != nil {
@@ -101,7 +101,7 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*An
 		return s.end(ctx, &q, others)
 	default:
 	}
-	own := s.timeOwnPart(func() *Answer { return s.doOwn(ctx, &q) })
+	own := s.timeOwnAnswer(func() *Answer { return s.carryOut(ctx, &q) })
 	a := sum(append(s.askAll(ctx, others, &q), own))
 	a.Token = secret
 	if q.Op == OpRelease && a.Count == 0 && a.complete() {
@@ -114,9 +114,10 @@ func (s *Server) busyError(err error) error {
 	return fmt.Errorf("server %d is too busy to answer (%s); ask another one, or raise the timeout", s.ID, problem(err))
 }
 
-// Answer is peer.Options.Answer. Any server may connect to server_port, but only members may ask.
+// Answer takes an encoded peerRequest from another server, and returns the encoded result, as peer.Options.Answer requires.
+// Any server may connect to server_port, but only members may ask.
 func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []byte {
-	var q question
+	var q peerRequest
 	others, err := s.others(ctx, timeoutMax)
 	if err == nil && !slices.ContainsFunc(others, func(m member) bool { return m.id == from }) {
 		err = fmt.Errorf("answers only members, and server %d is none; ask a member", from)
@@ -131,7 +132,7 @@ func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []
 		return encode(failure(err))
 	}
 	if q.Op != OpReport {
-		return encode(s.withRole(s.doOwn(ctx, &q)))
+		return encode(s.withRole(s.carryOut(ctx, &q)))
 	}
 	q.Query = q.Query.withDefaults()
 	m := s.measureWithin(ctx, &q, s.isSelf)
@@ -144,8 +145,8 @@ func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []
 
 func (s *Server) isSelf(id zxid.ServerID) bool { return id == s.ID }
 
-// doOwn carries out this server's part of anything but a report.
-func (s *Server) doOwn(ctx context.Context, q *question) *Answer {
+// carryOut does this server's part of anything but a report.
+func (s *Server) carryOut(ctx context.Context, q *peerRequest) *Answer {
 	switch q.Op {
 	case OpOwner:
 		id, _ := ParseSession(q.Target) // no session has the id 0
@@ -237,8 +238,8 @@ func (s *Server) read(f func(*replica.State)) {
 	f(s.State.Current())
 }
 
-// part is the answer of one server. Its Answer is empty if there was none.
-type part struct {
+// serverAnswer is the answer of one server. Its Answer is empty if there was none.
+type serverAnswer struct {
 	ServerState
 	Answer
 }
@@ -248,23 +249,23 @@ func (s *Server) withRole(a *Answer) *Answer {
 	return a
 }
 
-func partOf(id zxid.ServerID, began time.Time, a *Answer) part {
-	p := part{ServerState{Number: uint32(id), TookMs: time.Since(began).Milliseconds(), Problem: a.Error}, *a}
+func newServerAnswer(id zxid.ServerID, began time.Time, a *Answer) serverAnswer {
+	p := serverAnswer{ServerState{Number: uint32(id), TookMs: time.Since(began).Milliseconds(), Problem: a.Error}, *a}
 	if len(a.Servers) > 0 {
 		p.Role = a.Servers[0].Role
 	}
 	return p
 }
 
-// timeOwnPart calls do, and returns its answer as this server's part, with the time that it took.
-func (s *Server) timeOwnPart(do func() *Answer) part {
+// timeOwnAnswer calls do, and returns the result as this server's answer, with the time that it took.
+func (s *Server) timeOwnAnswer(do func() *Answer) serverAnswer {
 	began := time.Now()
-	return partOf(s.ID, began, s.withRole(do()))
+	return newServerAnswer(s.ID, began, s.withRole(do()))
 }
 
 // askAll asks servers at the same time.
-func (s *Server) askAll(ctx context.Context, servers []member, q *question) []part {
-	parts, text := make([]part, len(servers)), encode(q)
+func (s *Server) askAll(ctx context.Context, servers []member, q *peerRequest) []serverAnswer {
+	parts, text := make([]serverAnswer, len(servers)), encode(q)
 	var all sync.WaitGroup
 	for i, m := range servers {
 		all.Go(func() {
@@ -278,7 +279,7 @@ func (s *Server) askAll(ctx context.Context, servers []member, q *question) []pa
 			if err != nil {
 				a = &Answer{Error: problem(err)}
 			}
-			parts[i] = partOf(m.id, began, a)
+			parts[i] = newServerAnswer(m.id, began, a)
 		})
 	}
 	all.Wait()
@@ -295,7 +296,7 @@ func problem(err error) string {
 	return err.Error()
 }
 
-func statesOf(parts []part) (states []ServerState) {
+func statesOf(parts []serverAnswer) (states []ServerState) {
 	for _, p := range parts {
 		states = append(states, p.ServerState)
 	}
@@ -303,7 +304,7 @@ func statesOf(parts []part) (states []ServerState) {
 	return states
 }
 
-func sum(parts []part) *Answer {
+func sum(parts []serverAnswer) *Answer {
 	a := &Answer{Servers: statesOf(parts)}
 	for _, p := range parts {
 		a.Count += p.Count

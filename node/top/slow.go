@@ -14,7 +14,7 @@ import (
 )
 
 // slow slows or releases clients of this server.
-func (s *Server) slow(q *question) *Answer {
+func (s *Server) slow(q *peerRequest) *Answer {
 	target, _ := ParseTarget(q.Target) // it was checked
 	if q.Op == OpRelease {
 		if !s.Clients.Release(target.String()) {
@@ -39,14 +39,14 @@ func (s *Server) slow(q *question) *Answer {
 }
 
 // logFor returns a logger that names a command's target and its operator.
-func (s *Server) logFor(q *question) *zerolog.Logger {
+func (s *Server) logFor(q *peerRequest) *zerolog.Logger {
 	target, _ := ParseTarget(q.Target) // it was checked
 	log := s.logOperator(q).With().Str("target", printable.Line(target.String())).Logger()
 	return &log
 }
 
 // logOperator returns a logger that names the operator of a command.
-func (s *Server) logOperator(q *question) zerolog.Logger {
+func (s *Server) logOperator(q *peerRequest) zerolog.Logger {
 	if q.Operator.Address == "" {
 		return s.Log
 	}
@@ -72,10 +72,10 @@ func (s *Server) Adopt(ctx context.Context) {
 		if err == nil && len(others) == 0 && s.Engine.Role().Leader != 0 {
 			return
 		}
-		parts := slices.DeleteFunc(s.askAll(ctx, others, &question{Request: Request{Op: opSlowed}}), func(p part) bool { return p.Report == nil })
+		parts := slices.DeleteFunc(s.askAll(ctx, others, &peerRequest{Request: Request{Op: opSlowed}}), func(p serverAnswer) bool { return p.Report == nil })
 		for _, p := range parts {
 			for _, d := range p.Report.Slowed {
-				q := &question{Request: Request{Op: OpSlow, Target: d.Target, Rate: d.Rate, ForMs: d.LeftMs}}
+				q := &peerRequest{Request: Request{Op: OpSlow, Target: d.Target, Rate: d.Rate, ForMs: d.LeftMs}}
 				if q.Check() == nil && !slices.ContainsFunc(s.slowed(), func(have Slowed) bool { return have.Target == d.Target }) {
 					s.slow(q)
 				}

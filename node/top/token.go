@@ -63,7 +63,7 @@ func (t *tokens) admit(r *Request) error {
 }
 
 // acceptToken is this server's part of OpToken.
-func (s *Server) acceptToken(q *question) *Answer {
+func (s *Server) acceptToken(q *peerRequest) *Answer {
 	s.tokens.add(q.Digest)
 	log := s.logOperator(q)
 	log.Info().Stringer("valid", TokenTime).Msg("an operator created a token for the web page")

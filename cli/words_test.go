@@ -76,7 +76,7 @@ func TestWords(t *testing.T) {
 		{"ls --values -R -o json /text", "", 0, `[{"path":"/text","data":"from a file"}]` + "\n", ""},
 		{"ls --values -l /", "", 2, "", "ls /: --values can only be combined with -R\n"},
 		{"set x /app/web", "", 1, "", "set x: node does not exist; did you mean set /app/web x?\n"},
-		{"create zk1:2181 /x", "", 0, "Created /zk1:2181\n", ""}, // as in d9e6512
+		{"create zk1:2181 /x", "", 0, "Created /zk1:2181\n", ""}, // as in 0.2.0
 		{"create /locked x digest:bob:pw:r", "", 0, "Created /locked\n", "the list needs the hash of bob's password, so bob has no access now; " +
 			"log in with digest:bob:PASSWORD, and use auth::r\n"},
 		{"create /open x digest:bob:ikIaKsbtGweaHnb/jKn7OHqbunM=:r", "", 0, "Created /open\n", ""},

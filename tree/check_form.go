@@ -8,7 +8,7 @@ import (
 
 // CheckForm checks everything about a client's write that does not depend on the state, in
 // ZooKeeper's order. If it passes, Apply does not refuse the operation for its form either. It may change body: it lowers
-// limits of recursive deletions that only release 38abd04 accepted.
+// limits of recursive deletions that only release 0.1.0 accepted.
 func CheckForm(op wire.OpCode, body []byte, ids Identities, settings Settings) wire.ErrorCode {
 	switch {
 	case op.Class() != wire.ClassWrite:

@@ -7,7 +7,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// lowerLimit replaces a limit that clients of 38abd04 ask for, before the transaction is logged: servers of d9e6512 refuse it.
+// lowerLimit replaces a limit that clients of 0.1.0 ask for, before the transaction is logged: servers of 0.2.0 refuse it.
 // The record, whose last field is the limit, is at the end of decoded.
 func (s *Step) lowerLimit(decoded []byte) {
 	if s.Op == wire.OpDeleteRecursive && s.Limit > wire.DeleteLimitMax && s.Limit <= wire.DeleteLimitAsked {

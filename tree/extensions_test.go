@@ -58,7 +58,7 @@ func TestDeleteRecursive(t *testing.T) {
 	}
 }
 
-// TestHigherLimitsAreLowered: 38abd04 accepted them, and its clients ask for them. Servers of d9e6512 refuse them in the log.
+// TestHigherLimitsAreLowered: 0.1.0 accepted them, and its clients ask for them. Servers of 0.2.0 refuse them in the log.
 func TestHigherLimitsAreLowered(t *testing.T) {
 	higher := deleteRecursiveBody("/a", -1, wire.DeleteLimitAsked)
 	lowered := deleteRecursiveBody("/a", -1, wire.DeleteLimitMax)
@@ -81,7 +81,7 @@ func TestHigherLimitsAreLowered(t *testing.T) {
 	}
 }
 
-// TestLoggedLimitsStay: a multi that d9e6512 has logged with a higher limit fails on all servers, and does not change. So its
+// TestLoggedLimitsStay: a multi that 0.2.0 has logged with a higher limit fails on all servers, and does not change. So its
 // record still has the right chain.
 func TestLoggedLimitsStay(t *testing.T) {
 	f := newFixture(t)

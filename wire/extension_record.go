@@ -123,7 +123,7 @@ type DeleteRecursiveRequest struct {
 }
 
 // The limits of DeleteRecursiveRequest. DeleteLimitMax bounds how long one transaction keeps every server busy.
-// Clients of release 38abd04 may ask for up to DeleteLimitAsked; the server then uses DeleteLimitMax.
+// Clients of release 0.1.0 may ask for up to DeleteLimitAsked; the server then uses DeleteLimitMax.
 const (
 	DeleteLimitDefault = 1000
 	DeleteLimitMax     = 50_000

@@ -14,7 +14,7 @@ const (
 	voteBytes                = 2 + 2
 	incarnationBytes         = 16
 	requestBytes             = 4 + 8 // follows the members if a client asked for the configuration, or if a table's hash follows
-	tableBytes               = 8     // the hash of a node table, which comes last; release d9e6512 accepts and ignores it
+	tableBytes               = 8     // the hash of a node table, which comes last; release 0.2.0 accepts and ignores it
 )
 
 // Configuration converts an encoded configuration of an earlier version to the current format. It returns anything else unchanged.

@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// inFormat1 encodes c as 38abd04 did: without votes.
+// inFormat1 encodes c as 0.1.0 did: without votes.
 func inFormat1(c *zab.Configuration) []byte {
 	b := zab.AppendConfiguration(nil, c)
 	at := 19

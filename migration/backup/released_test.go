@@ -10,7 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/backup/storetest"
 )
 
-// TestReleasedBackup reads a backup that version d9e6512 made, which has its time only in its name. Znode /first was
+// TestReleasedBackup reads a backup that version 0.2.0 made, which has its time only in its name. Znode /first was
 // deleted, and /second created, after the snapshot.
 func TestReleasedBackup(t *testing.T) {
 	dir := t.TempDir()

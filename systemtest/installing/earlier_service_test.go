@@ -8,7 +8,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// privateSteps start the server as the service of d9e6512, whose DynamicUser kept the data in /var/lib/private, and then
+// privateSteps start the server as the service of 0.2.0, whose DynamicUser kept the data in /var/lib/private, and then
 // as today's.
 const privateSteps = `
 getent passwd zabkeeper || useradd --system --user-group --no-create-home zabkeeper

@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// TestOutputs runs what scripts run, and compares standard output and exit status with those of d9e6512.
+// TestOutputs runs what scripts run, and compares standard output and exit status with those of 0.2.0.
 // Objects in JSON may have more keys now. "…" stands for any value.
 func TestOutputs(t *testing.T) {
 	t.Parallel()

@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// formatFile says in which format the directory's content is, and which program wrote it last. Version d9e6512
+// formatFile says in which format the directory's content is, and which program wrote it last. Version 0.2.0
 // and earlier ones ignore it.
 const formatFile = "format"
 

@@ -8,8 +8,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/zabkeeper/zabkeeper/internal/spelling"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // unknownKey says what to do about a key that does not exist. Often it was appended to a file that ends with a [section],
@@ -29,14 +29,14 @@ func unknownKey(key string, known []string, lines map[string]int) string {
 			others = append(others, "["+other+"]")
 		}
 	}
-	nearest := spelling.Nearest(name, own)
+	nearest := wording.Nearest(name, own)
 	if section == "" && foreignKeys[name] != "" {
 		nearest = foreignKeys[name]
 	}
 	if nearest != "" {
 		nearest = section + nearest
 	} else if len(own) == 0 {
-		nearest = spelling.Nearest(key, known)
+		nearest = wording.Nearest(key, known)
 	}
 	switch {
 	case nearest != "":

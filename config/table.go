@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/zabkeeper/zabkeeper/internal/spelling"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -297,7 +297,7 @@ func (r *Row) parseWord(name string, line int, word string, problems *Problems) 
 		if key == "observer" || key == "voter" {
 			fix = "write role=" + key
 		}
-		if n := spelling.Nearest(key, []string{"role", "admin", "weight", "group", "priority"}); n != "" {
+		if n := wording.Nearest(key, []string{"role", "admin", "weight", "group", "priority"}); n != "" {
 			fix = "did you mean " + n + "=?"
 		}
 		problems.add(name, line, word, "unknown word", fix)

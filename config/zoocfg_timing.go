@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/spelling"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // applyTiming applies initLimit and syncLimit, and then lines like timing.ping=20ms, which have precedence.
@@ -24,7 +24,7 @@ func (z *zooCfg) applyTiming() {
 	for name, v := range z.valuesByName("timing.") {
 		if i := slices.Index(keys, name); i < 0 {
 			fix := "write a key of [timing] in sample.toml"
-			if n := spelling.Nearest(name, keys); n != "" {
+			if n := wording.Nearest(name, keys); n != "" {
 				fix = "did you mean " + n + "?"
 			}
 			z.warn(v.property, "unknown key", fix)

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/spelling"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // zooValue is a setting of ZooKeeper that the operator wrote.
@@ -53,7 +53,7 @@ func nearestKey(written string) string {
 	if i := slices.IndexFunc(names, func(n string) bool { return strings.EqualFold(n, written) }); i >= 0 {
 		return names[i]
 	}
-	return spelling.Nearest(written, names)
+	return wording.Nearest(written, names)
 }
 
 // commentOrQuotes returns a warning for a value that contains a comment or quotes. They have no special meaning in this

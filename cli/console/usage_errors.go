@@ -10,14 +10,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/zabkeeper/zabkeeper/internal/spelling"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // DidYouMean returns the end of an error message about an unknown word: a suggestion if one of
 // the known words is similar, otherwise "".
 func DidYouMean(word string, known []string) string {
-	if near := spelling.Nearest(word, known); near != "" && word != "" {
+	if near := wording.Nearest(word, known); near != "" && word != "" {
 		return fmt.Sprintf("; did you mean %s?", near)
 	}
 	return ""

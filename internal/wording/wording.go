@@ -1,4 +1,5 @@
-// Package wording has the phrases that messages of commands and of servers share.
+// Package wording prepares text for people. It has the phrases that messages of commands and of servers share, and guesses the
+// intended word for a mistyped one.
 package wording
 
 import (

@@ -1,11 +1,10 @@
-// Package spelling guesses the intended word for a mistyped one. Use it only for hints to people,
-// never to act on a guess.
-package spelling
+package wording
 
 // wordBytesMax is the longest word for which Nearest guesses.
 const wordBytesMax = 64
 
-// Nearest returns the word with the spelling closest to s, or nothing if none is close.
+// Nearest returns the word with the spelling closest to s, or nothing if none is close. Use it only for hints to people, never to
+// act on a guess.
 func Nearest(s string, words []string) string {
 	best, bestDistance := "", max(1, min(len(s), wordBytesMax)/3)+1
 	for _, w := range words {

@@ -86,7 +86,7 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 		case errno.Is(err, syscall.EADDRINUSE):
 			add(&warnings, address, errors.New("the port is in use"), "if this server is not running, stop the program that uses it")
 		default:
-			add(&mistakes, address, errors.New(wording.Explain(err)), "")
+			add(&mistakes, address, errors.New(wording.Explain(p.explainLostAddress(err))), "")
 		}
 	}
 	return mistakes, warnings

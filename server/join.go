@@ -11,9 +11,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
+	"syscall"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
@@ -75,6 +78,22 @@ func (f Flags) ignoredAddress(own *config.Row, data string) config.Problems {
 		What:  fmt.Sprintf("ignored, because this server has joined with the host %s and the ports %d,%d,%d", own.Host, ports[0], ports[1], ports[2]),
 		Fix:   fmt.Sprintf("to join with another address, delete %s and %s", joinedTable.pathInDataDir(data), joinedTable.pathNextToDataDir(data)),
 	}}
+}
+
+// explainLostAddress returns err, or what to do if err says that a joined server's machine no longer has the address with which
+// the server has joined.
+func (p *Plan) explainLostAddress(err error) error {
+	op, ok := errors.AsType[*net.OpError](err)
+	if p.Join == "" || !ok || op.Addr == nil || !errno.Is(err, syscall.EADDRNOTAVAIL) {
+		return err
+	}
+	own := p.own()
+	if own == nil || !strings.HasPrefix(op.Addr.String(), net.JoinHostPort(own.Host, "")) {
+		return err
+	}
+	return fmt.Errorf("cannot listen on %s: this server has joined with that address, but this machine does not have it; "+
+		"if the address has changed, delete %s and %s, start the server again, and run 'zabkeeper node replace' with its new address",
+		op.Addr, joinedTable.pathInDataDir(p.Config.Data), joinedTable.pathNextToDataDir(p.Config.Data))
 }
 
 func (f Flags) readJoinedTable(data string) (*config.Table, error) {

@@ -102,10 +102,11 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 			continue
 		}
 		if !errors.Is(err, errScaled) {
+			inner, _ := errors.AsType[*Error](err)
+			err = p.explainLostAddress(err)
 			if logsJSON(&c.Log, terminal) {
 				log.WithLevel(zerolog.FatalLevel).Str("error", wording.Explain(err)).Msg("the server stopped")
 			}
-			inner, _ := errors.AsType[*Error](err)
 			return &Error{Cause: err, Misconfigured: inner != nil && inner.Misconfigured, Logged: c.Log.Format == "json"}
 		}
 	}

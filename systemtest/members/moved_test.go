@@ -1,0 +1,71 @@
+package members
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// moveTo ends the server, and gives its data directory to another machine.
+func (h *host) moveTo(other *host) {
+	h.t.Helper()
+	h.Kill()
+	require.NoError(h.t, os.Rename(filepath.Dir(h.Data), filepath.Dir(other.Data)))
+}
+
+// TestAllServersMove: with one edit of the node tables, each server that has moved looks like a copy to those that have not.
+func TestAllServersMove(t *testing.T) {
+	t.Parallel()
+	hosts := newHosts(t, 6)
+	before, after := hosts[:3], hosts[3:]
+	(&trio{one: before[0], two: before[1], three: before[2]}).foundWithLists()
+	for _, h := range before {
+		h.nodesFlag(after...)
+	}
+	for i, h := range after {
+		before[i].moveTo(h)
+		h.serve(fmt.Sprint("--id=", i+1), h.nodesFlag(after...))
+		h.awaitServing()
+	}
+	processes.Eventually(t, "the members have the new addresses", func() bool {
+		listed, _ := processes.Run("get", "--server", after[0].Client, "/zookeeper/config")
+		return strings.Contains(listed, "server.1="+after[0].Host) && strings.Contains(listed, "server.3="+after[2].Host)
+	})
+}
+
+// TestJoinedServerMoves follows the advice of a joined server that no longer has its address.
+func TestJoinedServerMoves(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t)
+	c.foundByCommands()
+	c.three.moveTo(c.spare)
+	tables := []string{filepath.Join(c.spare.Data, "joined.nodes"), c.spare.Data + ".nodes"}
+	text, err := os.ReadFile(tables[1])
+	require.NoError(t, err)
+	const notHere = "192.0.2.1" // reserved for examples
+	require.NoError(t, os.WriteFile(tables[1], []byte(strings.Replace(string(text), c.three.Host, notHere, 1)), 0o644))
+
+	_, err = processes.Run("serve", "--data", c.spare.Data, "--join", c.one.Client)
+	require.ErrorContains(t, err, "zabkeeper node replace")
+	for _, file := range tables {
+		require.ErrorContains(t, err, file)
+		require.NoError(t, os.Remove(file))
+	}
+	processes.Eventually(t, "the leader misses server 3", func() bool {
+		_, err := processes.Run("status", "--may-stop=2", "--server", c.one.Client)
+		return err != nil
+	})
+	c.spare.serve(c.spare.joinFlags(c.one)...)
+	c.replace()
+	c.two.Kill()
+	processes.Eventually(t, "its vote counts", func() bool {
+		_, err := processes.Run("set", "--server", c.spare.Client, "/", "written")
+		return err == nil
+	})
+}

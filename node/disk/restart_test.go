@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -118,5 +119,36 @@ func TestPendingMembersStayPending(t *testing.T) {
 	require.NoError(t, err)
 	if want := zxid.New(1, 0); rec.CommittedAt != want {
 		t.Errorf("the server takes the members of %s for committed, want those of %s", rec.CommittedAt, want)
+	}
+}
+
+// Each of these signs alone shows that a directory has had a log. With a new, empty one, its server would vote without the
+// records that it has acknowledged.
+func TestStartAfterACrashNoticesALostLog(t *testing.T) {
+	for sign, leave := range map[string]func(*diskModel) error{
+		"a promise": func(model *diskModel) error { return model.persistPromise(1) },
+		"committed members": func(model *diskModel) error {
+			return model.execute(zab.PersistOp{Kind: zab.PersistMark, Zxid: zxid.New(1, 0), Cluster: cluster}, func() {})
+		},
+		"a snapshot": func(model *diskModel) error {
+			model.apply()
+			return model.snapshot()
+		},
+	} {
+		t.Run(sign, func(t *testing.T) {
+			fsys := vfs.NewMemory()
+			model := &diskModel{state: replica.NewState()}
+			var err error
+			model.disk, _, _, _, err = Open(options(fsys))
+			require.NoError(t, err)
+			require.NoError(t, model.write(10))
+			require.NoError(t, leave(model))
+			fsys.Kill()
+			for _, file := range filesOf(t, fsys, segments) {
+				require.NoError(t, fsys.Remove(file))
+			}
+			_, _, _, _, err = Open(options(fsys))
+			require.ErrorIs(t, err, wal.ErrMissing)
+		})
 	}
 }

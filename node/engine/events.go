@@ -25,8 +25,9 @@ func (e *Engine) noteDecisions(rd *replica.Ready) {
 }
 
 // dropsRecords reports whether an operation removes records from the end of the log, and so perhaps an uncommitted configuration.
+// A snapshot does that too, but comes with the event MembersChanged.
 func dropsRecords(op zab.PersistOp) bool {
-	return op.Kind == zab.PersistTruncate || op.Kind == zab.PersistInstall
+	return op.Kind == zab.PersistTruncate
 }
 
 // handleEvent keeps the statistics, and tells the transport about members.

@@ -16,6 +16,14 @@ import (
 // Progress returns what this server found in its data directory, for its hellos (rule copies-do-not-vote).
 func (e *Engine) Progress() zxid.Zxid { return e.members.progress }
 
+// noteOwnProgress publishes how far this server has got, for Greet.
+func (e *Engine) noteOwnProgress() {
+	core := e.replica.Core()
+	accepted, _ := core.Accepted()
+	e.members.presentProgress.Store(uint64(roster.Progress(accepted, core.Durable())))
+	e.members.serving.Store(core.Serving())
+}
+
 // Greet decides whether to accept a server; see peer.Options.Greet.
 func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
 	hello := e.verifiedHello(h)
@@ -25,6 +33,9 @@ func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
 		e.opt.Fail(misconfigured)
 	}
 	if _, ok := errors.AsType[*roster.StrangerError](err); ok {
+		err = &peer.UnsureError{Err: err}
+	}
+	if second, ok := errors.AsType[*roster.SecondRunError](err); ok && second.Redial {
 		err = &peer.UnsureError{Err: err}
 	}
 	if _, ok := errors.AsType[*roster.UninvitedError](err); ok && hello.Permission == roster.Invited {
@@ -43,9 +54,8 @@ func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
 	return verdict.Replace, err
 }
 
-// verifiedHello returns a hello for the roster, with the permission that its proof gives.
-func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
-	hello := &roster.Hello{
+func rosterHello(h *peer.Hello) *roster.Hello {
+	return &roster.Hello{
 		Server:      h.Server,
 		Incarnation: h.Incarnation,
 		Run:         h.Boot,
@@ -61,6 +71,16 @@ func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
 		Proof:       []byte(h.Proof),
 		Present:     h.Present,
 	}
+}
+
+// verifiedHello returns a hello for the roster, with what this server knows, such as the permission that its proof gives.
+func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
+	hello := rosterHello(h)
+	hello.OwnProgress = zxid.Zxid(e.members.presentProgress.Load())
+	hello.OwnServing = e.members.serving.Load()
+	if h.TableHash != 0 && h.TableHash != e.opt.TableHash {
+		hello.InFile = e.readTable().addressOf(h.Server)
+	}
 	if h.Follows {
 		e.state.RLock()
 		hello.Permission = roster.PermissionOf(e.state.Current().Tree, hello.Incarnation, hello.Proof, e.host.WallMs())
@@ -72,8 +92,11 @@ func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
 // PeerHello implements peer.Handler. Greet has already decided about the server.
 func (e *Engine) PeerHello(h peer.Hello) {
 	if h.Refused != nil && h.Dialled {
+		e.members.roster.change(func(r *roster.Roster) {
+			r.Answered(h.Server, h.Incarnation, h.ServerAddress)
+			r.RunAnswered(rosterHello(&h))
+		})
 		e.stopIfCopy(&h)
-		e.members.roster.change(func(r *roster.Roster) { r.Answered(h.Server, h.Incarnation, h.ServerAddress) })
 		e.stopIfOtherCluster(&h)
 	}
 	switch {
@@ -89,11 +112,13 @@ func (e *Engine) PeerHello(h peer.Hello) {
 	}
 }
 
-// stopIfCopy stops this server for good if another one has refused it as an older copy. This server stores the refusal,
+// stopIfCopy stops this server for good if another one has refused it as a copy. This server stores the refusal,
 // because the other one forgets the reason when it restarts.
 func (e *Engine) stopIfCopy(h *peer.Hello) {
 	var refused bool
-	e.members.roster.use(func(r *roster.Roster) { refused = r.RefusedAsCopy(h.Cluster, h.Refused) })
+	e.members.roster.use(func(r *roster.Roster) {
+		refused = r.RefusedAsCopy(h.Cluster, h.Refused) && r.MayBan(rosterHello(h))
+	})
 	if !refused {
 		return
 	}

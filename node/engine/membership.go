@@ -24,9 +24,13 @@ type membership struct {
 
 	vote ownVote
 
-	tableFile     atomic.Pointer[tableFile] // nil until checkTable has read it
+	tableFile     atomic.Pointer[tableFile] // nil until readTable has read it
 	progress      zxid.Zxid                 // see Engine.Progress
 	stoppedAsCopy atomic.Bool               // by stopIfCopy
+
+	// As of the last tick; see noteOwnProgress.
+	presentProgress atomic.Uint64
+	serving         atomic.Bool
 
 	tableReminder reminder // of what the node table waits for
 	voteReminder  reminder // of the voters whose new data directories get no vote

@@ -56,6 +56,7 @@ func (e *Engine) tick() {
 		e.clients.Expired(&expiry)
 	}
 	e.sweepRoster()
+	e.noteOwnProgress()
 	if e.lastTick >= e.nextLeaseCheck {
 		e.nextLeaseCheck = e.dueWithin(e.leaseCheckInterval())
 		e.clients.EndLeases(e.leaseCheckInterval())

@@ -99,11 +99,21 @@ type tableFile struct {
 	hash    uint64
 }
 
-// checkTable checks whether this server's file now has the node table with which the replacement of a lost voter was started.
-// Any goroutine but the event loop may call it.
-func (e *Engine) checkTable(lost zxid.ServerID, theirHash uint64) {
+// addressOf returns the address of a server's server_port; "" if the table lacks it.
+func (f *tableFile) addressOf(id zxid.ServerID) string {
+	for i := range f.members {
+		if f.members[i].ID == id {
+			return f.members[i].ServerAddress
+		}
+	}
+	return ""
+}
+
+// readTable returns the node table as it is in its file; an empty one if there is none. Any goroutine but the event loop may
+// call it.
+func (e *Engine) readTable() *tableFile {
 	if e.opt.ReadTable == nil {
-		return
+		return &tableFile{}
 	}
 	now := e.host.Now()
 	file := e.members.tableFile.Load()
@@ -112,6 +122,13 @@ func (e *Engine) checkTable(lost zxid.ServerID, theirHash uint64) {
 		file.members, file.hash = e.opt.ReadTable()
 		e.members.tableFile.Store(file)
 	}
+	return file
+}
+
+// checkTable checks whether this server's file now has the node table with which the replacement of a lost voter was started.
+// Any goroutine but the event loop may call it.
+func (e *Engine) checkTable(lost zxid.ServerID, theirHash uint64) {
+	file := e.readTable()
 	// Every hello is compared, since this may be the only one of the replacement among many of an unknown server.
 	if file.hash == theirHash {
 		e.Post(func() { e.adoptTable(lost, file.members, file.hash) })

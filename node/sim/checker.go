@@ -304,7 +304,7 @@ func (ch *checker) checkStep(s *server) {
 func (ch *checker) audit(s *server) {
 	ch.cores = ch.cores[:0]
 	for _, o := range ch.w.machines() {
-		if o.up {
+		if o.up && !ch.w.copyActsFor(o) {
 			ch.cores = append(ch.cores, o.core())
 		}
 	}

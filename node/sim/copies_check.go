@@ -26,7 +26,7 @@ func (s *server) votingDirectory(id zxid.ServerID) zab.Incarnation {
 // noteProgress records what an election message says about its sender's disk.
 func (s *server) noteProgress(from *server, last zxid.Zxid) {
 	inc := zab.Incarnation(from.identity())
-	if s.votingDirectory(from.id) == inc {
+	if s.votingDirectory(from.id) == inc && !from.isCopy {
 		s.progressOf[inc] = max(s.progressOf[inc], last)
 	} else {
 		delete(s.progressOf, inc)

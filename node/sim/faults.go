@@ -87,6 +87,7 @@ var faults = []struct {
 	{secondMachine, (*World).replaceRunning},
 	{lostFiles, (*World).loseFiles},
 	{turningPoint, (*World).crashAtRareWrites},
+	{copiedDisks, (*World).startStaging},
 }
 
 // These faults happen in some seeds only, and are not chosen with the others.
@@ -100,9 +101,11 @@ const (
 	secondMachine = "second machine"
 	lostFiles     = "lost files"
 	turningPoint  = "turning point"
+	copiedDisks   = "copied disks"
 )
 
-var plannedSeparately = []string{editsTables, outsiders, drains, stalledWorker, stalledLoop, heldUpLink, secondMachine, lostFiles, turningPoint}
+var plannedSeparately = []string{editsTables, outsiders, drains, stalledWorker, stalledLoop, heldUpLink, secondMachine, lostFiles, turningPoint,
+	copiedDisks}
 
 // atLeader calls do with a server that leads, if there is one.
 func (w *World) atLeader(do func(s *server)) {

@@ -195,7 +195,7 @@ func (n *network) notifyEnd(l *simLink, s *server, run uint64, late int64) {
 
 // crashed closes all connections of a process that has ended.
 func (n *network) crashed(s *server) {
-	for _, o := range n.w.machines() {
+	for _, o := range slices.Concat(n.w.machines(), n.w.copies) {
 		o.later(50+n.w.netRand.Int64N(n.delayMax)+n.w.conditions.oneWayUs[direction{s.id, o.id}], func() {
 			if have, ok := o.transport.connected[s.id]; ok && have.machine == s && have.run != s.run {
 				delete(o.transport.connected, s.id)

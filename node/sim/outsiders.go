@@ -58,6 +58,9 @@ const outsiderHost = "stranger"
 // machineAt returns the server that s reaches when it dials an address of the server with this number; nil for none. Outsiders
 // with one table reach each other, whatever the address.
 func (s *server) machineAt(id zxid.ServerID, address string) *server {
+	if strings.HasPrefix(address, copyHost) {
+		return s.w.copyAt(id)
+	}
 	for _, o := range s.w.outsiders {
 		if o.id == id && (address == o.defaultRow().ElectionAddress() || s.outsider != 0 && &s.table[0] == &o.table[0]) {
 			return o
@@ -77,7 +80,7 @@ func (s *server) machineAt(id zxid.ServerID, address string) *server {
 
 // checkFollow checks a new link between a follower and its leader.
 func (ch *checker) checkFollow(follower, leader *server) {
-	if follower.outsider != 0 && leader.outsider == 0 {
+	if follower.outsider != 0 && !follower.isCopy && leader.outsider == 0 {
 		ch.w.fail("a stranger with the number %d follows server %d (a-number-is-no-identity)", follower.id, leader.id)
 	}
 }

@@ -67,6 +67,11 @@ func (w *World) plan() []Fault {
 			out = append(out, Fault{At: at, Kind: kind, Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
 		}
 	}
+	if r := w.randomStream(83); r.IntN(3) == 0 {
+		for at := r.Int64N(6_000_000); at < w.params.faultyUs; at += r.Int64N(12_000_000) {
+			out = append(out, Fault{At: at, Kind: copiedDisks, Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
+		}
+	}
 	return out
 }
 

@@ -33,6 +33,9 @@ type server struct {
 
 	outsider int // from 1 for servers of another cluster; see startOutsiders
 
+	isCopy         bool // an outsider that runs from a copy of a server's disk; see startStaging
+	passesForMoved bool // a copy that no server can tell from its original after a move
+
 	// State that outlives the process.
 	clockBase   int64   // ms
 	clockRate   float64 // how fast the monotonic clock runs
@@ -161,7 +164,9 @@ func (s *server) start() {
 	s.progressOf = make(map[zab.Incarnation]zxid.Zxid)
 	s.w.trace("server %d starts: applied %s last %s accepted %d replayed %d", s.id, rec.Applied,
 		rec.Last, rec.Accepted, found.Replayed)
-	s.w.check.checkRestart(s, recovered, &rec)
+	if !s.isCopy {
+		s.w.check.checkRestart(s, recovered, &rec)
+	}
 	recovered.Watches = tree.NewWatchRegistry()
 	if s.w.params.replays.historyBytes > 0 && s.outsider == 0 {
 		s.w.live.started(recovered.Watches, recovered.Zxid)
@@ -236,6 +241,8 @@ func (s *server) onStartFailure(err error) {
 	s.run++
 	s.w.trace("server %d does not start: %v", s.id, err)
 	switch {
+	case s.isCopy:
+		s.copyFailed(err)
 	case s.damaged:
 		s.unusable = true
 		r := s.w.randomStream(uint64(s.id)<<20 | s.run)
@@ -254,6 +261,8 @@ func (s *server) onStartFailure(err error) {
 func (s *server) onFatalError(err error) {
 	var table *replica.MisconfiguredError
 	switch {
+	case s.isCopy:
+		s.copyFailed(err)
 	case s.power.happened: // the end of the current step handles it
 	case errors.As(err, &table):
 		// It founded the cluster alone, the cluster grew, and then it lost its disk. An

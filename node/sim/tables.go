@@ -6,6 +6,7 @@ import (
 	"hash/fnv"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -21,6 +22,17 @@ func (t table) hash() uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write(zab.AppendConfiguration(nil, &zab.Configuration{Members: t}))
 	return h.Sum64()
+}
+
+// text returns the columns of a table that servers read in each other's hellos.
+func (t table) text() string {
+	var b strings.Builder
+	for _, m := range t {
+		if at, err := wire.ParseEnsembleServer(m.Line()); err == nil {
+			fmt.Fprintln(&b, m.ID, at.Host, at.ElectionPort, at.QuorumPort)
+		}
+	}
+	return b.String()
 }
 
 func (t table) row(id zxid.ServerID) *zab.Member { return (&zab.Configuration{Members: t}).Member(id) }

@@ -95,10 +95,15 @@ func hello(o *server, how connectionKind) peer.Hello {
 	if t := o.w.network.twins; t != nil && t.former == o && t.oldRelease {
 		votesAsOf = 0
 	}
+	tableText := ""
+	if o.tableHash() != 0 {
+		tableText = o.table.text()
+	}
 	return peer.Hello{VotesAsOf: votesAsOf, Cluster: o.disk.Identity().ClusterID, Server: o.id, Incarnation: zab.Incarnation(o.identity()),
 		TableHash: o.tableHash(),
+		TableText: tableText,
 		Progress:  o.engine.Progress(),
-		Boot:      roster.RunNumber(o.disk.Boot(), 0),
+		Boot:      roster.RunNumber(o.disk.Boot(), uint64(o.outsider)),
 		Row:       o.row().Line(), Dialled: how == dialled, Follows: how == onLeaderPort, Proof: string(o.proof())}
 }
 
@@ -117,10 +122,15 @@ func (t *transport) handshake(caller *server, how connectionKind, present zab.In
 func (t *transport) greet(o *server, h peer.Hello) error {
 	_, h.Refused = t.s.engine.Greet(&h)
 	if _, unsure := errors.AsType[*peer.UnsureError](h.Refused); unsure {
-		delete(o.transport.connected, t.s.id) // this server must repeat its handshake with that one
+		if _, reached := t.route(o.id); reached != nil {
+			reached.transport.forget(t.s) // this server must repeat its handshake with that one
+		}
 	}
 	t.s.engine.PeerHello(h)
-	return h.Refused
+	if h.Refused != nil {
+		return h.Refused
+	}
+	return t.s.checkAccepted(o)
 }
 
 // acceptsFrom reports whether messages from another server are accepted. If there was no handshake yet,
@@ -190,7 +200,7 @@ func (t *transport) SendNow(id zab.LinkID, messages []zab.Message) { t.Send(id, 
 func (t *transport) Send(id zab.LinkID, messages []zab.Message) {
 	n := t.s.w.network
 	for _, m := range messages {
-		if l := n.links[id]; l != nil {
+		if l := n.links[id]; l != nil && !t.s.isCopy {
 			n.w.check.checkSend(t.s, l, &m)
 			if l.skip && len(m.Runs) > 0 {
 				l.skip, l.skipped = false, true

@@ -36,6 +36,7 @@ type World struct {
 
 	outsiders        []*server // of another cluster
 	outsidersStarted int
+	copies           []*server // of the servers' disks
 
 	conditions conditions
 	proofs     map[proofKey][]byte

@@ -50,7 +50,7 @@ type addresses struct {
 	listed *row
 	// listedWasInForce is set once the members have had the address in listed. Until then, that row asks for a change.
 	listedWasInForce bool
-	// moved is an address of its server_port that only the node table of another member has.
+	// moved is an address of its server_port that only the node table of another member has, or this server's edited file.
 	moved string
 	// announced is the line that the server gives for itself. It is good for dialling, but proves nothing.
 	announced parsedLine

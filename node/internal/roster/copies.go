@@ -2,6 +2,7 @@ package roster
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -47,8 +48,40 @@ type directory struct {
 	incarnation zab.Incarnation
 	latestRun   uint64    // the newest run that has answered at the server's address
 	runs        []uint64  // the last runs that were accepted
-	progress    zxid.Zxid // the highest progress that it has reported as durable
+	progress    zxid.Zxid // the highest progress that it has reported as durable from where the server belongs
 	unproven    bool      // it was accepted as a guest with neither permission nor data of this cluster
+
+	current     uint64 // the run that was accepted last
+	currentAway bool   // that run is not where the server belongs
+	away        awayRun
+	secondRuns  []secondRun // the last runs that have called while another one was connected
+}
+
+// awayRun is the last run that was accepted although it is not where its server belongs. The server may have moved. But the
+// run may also be a copy that was started while the original was down, so its progress never gets the original banned.
+type awayRun struct {
+	number   uint64
+	address  string // of its server_port, as it says; "" if it gives none
+	progress zxid.Zxid
+}
+
+// noteProgress notes what the current run has reported as durable.
+func (d *directory) noteProgress(progress zxid.Zxid) {
+	if d.currentAway {
+		d.away.progress = max(d.away.progress, progress)
+		return
+	}
+	d.progress = max(d.progress, progress)
+}
+
+// settleAway counts the progress of the run that was away, once that turns out to be where the server belongs.
+func (d *directory) settleAway(s *server) {
+	if !s.isAt(d.away.address, d.away.number) {
+		return
+	}
+	d.progress = max(d.progress, d.away.progress)
+	d.currentAway = false
+	d.away = awayRun{}
 }
 
 const (
@@ -56,7 +89,7 @@ const (
 	// so a server that starts with another one must not erase what is known of the one that has the vote, or is about to
 	// get it.
 	directoriesMax = 4
-	// runsMax limits directory.runs. More than one is in use only while a copy runs at the same time as its original.
+	// runsMax limits each list of runs. More than one is in use only while a copy runs at the same time as its original.
 	runsMax = 8
 )
 
@@ -88,7 +121,7 @@ func (s *server) noteDirectory(inc zab.Incarnation) *directory {
 
 // noteRun remembers a server that was accepted. Only a run that answers where the server belongs outdates earlier ones: any
 // other may be a copy that was started while the original runs.
-func (s *server) noteRun(h *Hello) {
+func (s *server) noteRun(h *Hello, claimed *parsedLine) {
 	dir := s.noteDirectory(h.Incarnation)
 	if !h.Dialled && !h.Follows {
 		s.heartbeatDirectory = h.Incarnation
@@ -96,13 +129,18 @@ func (s *server) noteRun(h *Hello) {
 	if !slices.Contains(dir.runs, h.Run) {
 		dir.runs = appendLimited(dir.runs, h.Run, runsMax)
 	}
-	expected := s.expected()
-	atExpectedAddress := len(expected) == 0 || slices.Contains(expected, h.Address)
-	if h.Dialled && atExpectedAddress {
+	if h.Dialled && s.belongsAt(h.Address) {
 		dir.latestRun = h.Run
+		dir.confirmSecondRuns(h.Run)
+	}
+	dir.current = h.Run
+	dir.currentAway = s.isAway(h, claimed)
+	if dir.currentAway {
+		dir.away.number = h.Run
+		dir.away.address = claimed.dialable
 	}
 	// Only the epoch: the counter includes the records of a torn write, which the next run no longer knows of.
-	dir.progress = max(dir.progress, Progress(h.Progress.Epoch(), 0))
+	dir.noteProgress(Progress(h.Progress.Epoch(), 0))
 }
 
 // NoteDurable notes what a server has reported as durable. inc is zero for a heartbeat, which comes from the data directory
@@ -110,12 +148,12 @@ func (s *server) noteRun(h *Hello) {
 func (r *Roster) NoteDurable(id zxid.ServerID, inc zab.Incarnation, progress zxid.Zxid) {
 	s := r.find(id)
 	if dir := s.directory(cmp.Or(inc, s.heartbeatDirectory)); dir != nil {
-		dir.progress = max(dir.progress, progress)
+		dir.noteProgress(progress)
 	}
 }
 
-// checkCopy refuses a new run of a voter that begins before the end of an earlier one.
-func (r *Roster) checkCopy(h *Hello) error {
+// checkOlderCopy refuses a new run of a voter that begins before the end of an earlier one.
+func (r *Roster) checkOlderCopy(h *Hello, claimed *parsedLine) error {
 	s := r.find(h.Server)
 	if r.voter(h.Server) == nil || s.boundDirectory() != h.Incarnation {
 		return nil // it has no vote
@@ -124,20 +162,45 @@ func (r *Roster) checkCopy(h *Hello) error {
 	if dir == nil || h.Run == 0 {
 		return nil // there is nothing to compare
 	}
-	if h.Progress != 0 && h.Progress < dir.progress && !slices.Contains(dir.runs, h.Run) {
+	dir.settleAway(s)
+	lacks := func(progress zxid.Zxid) bool {
+		return h.Progress != 0 && h.Progress < progress && !slices.Contains(dir.runs, h.Run)
+	}
+	if lacks(dir.progress) {
 		return &OlderCopyError{Server: h.Server, Had: dir.progress, Has: h.Progress}
 	}
 	if h.Run != dir.latestRun && bootOf(h.Run) <= bootOf(dir.latestRun) {
 		return &OlderCopyError{Server: h.Server}
 	}
+	if !lacks(dir.away.progress) {
+		return nil
+	}
+	if claimed.dialable != "" && claimed.dialable == dir.away.address {
+		return &OlderCopyError{Server: h.Server, Had: dir.away.progress, Has: h.Progress}
+	}
+	if !h.OwnServing && h.OwnProgress < dir.away.progress { // the two could elect a leader that lacks committed records
+		return fmt.Errorf("a copy of server %d has acknowledged %s, which neither that server nor this one has; "+
+			"waiting for a leader", h.Server, dir.away.progress)
+	}
 	return nil
 }
 
-// RefusedAsCopy reports whether a server of this one's cluster has refused it with an OlderCopyError. A hello has only the
-// text of a refusal.
+// RefusedAsCopy reports whether a server of this one's cluster has refused it for good, with an OlderCopyError or as a second
+// run. A hello has only the text of a refusal.
 func (r *Roster) RefusedAsCopy(cluster [16]byte, refusal error) bool {
 	if r.cluster != noCluster && cluster != r.cluster {
 		return false
 	}
-	return strings.Contains(refusal.Error(), olderCopy(r.opt.Self))
+	text := refusal.Error()
+	return strings.Contains(text, olderCopy(r.opt.Self)) || strings.Contains(text, runningCopy(r.opt.Self))
+}
+
+// MayBan reports whether this server obeys the sender of an answer that refuses it for good. The sender must be where this
+// server expects it. Any other one may be a copy, which takes its fellow copies for the originals.
+func (r *Roster) MayBan(answer *Hello) bool {
+	s := r.find(answer.Server)
+	if len(s.expected()) == 0 {
+		return s.relation.isMember()
+	}
+	return s.isAt(parseLine(answer.Row).dialable, answer.Run)
 }

@@ -83,3 +83,49 @@ func TestEmptyStartsDoNotHideAnOlderCopy(t *testing.T) {
 		t.Errorf("the older copy got %v, and %d directories are remembered", err, len(r.find(2).directories))
 	}
 }
+
+// A server that has moved is protected from a rollback, also before the others have its new address.
+func TestOlderCopyAtTheNewAddress(t *testing.T) {
+	r, cfg := runningRoster()
+	greet(t, r, runOf(cfg, "elsewhere", 2))
+	r.NoteDurable(2, zab.Incarnation{}, zxid.New(1, 100))
+	_, err := r.Greet(runOf(cfg, "elsewhere", 3))
+	require.ErrorAs(t, err, new(*OlderCopyError))
+
+	r.Configure(cfg, []*zab.Configuration{cfg, withHost(cfg, "elsewhere")}, noneConnected)
+	_, err = r.Greet(runOf(cfg, "third", 3))
+	require.ErrorAs(t, err, new(*OlderCopyError))
+}
+
+// The original has forgotten what its copy has acknowledged, so it must not elect a leader with a server that lacks that too.
+func TestOriginalWaitsForWhatItsCopyHasAcknowledged(t *testing.T) {
+	for name, own := range map[string]Hello{"with a leader": {OwnServing: true}, "with the records": {OwnProgress: zxid.New(1, 100)}} {
+		r, cfg := runningRoster()
+		greet(t, r, runOf(cfg, "elsewhere", 2))
+		r.NoteDurable(2, zab.Incarnation{}, zxid.New(1, 100))
+		original := runOf(cfg, "a2", 2)
+		_, err := r.Greet(original)
+		require.ErrorContains(t, err, "waiting for a leader", name)
+		require.False(t, isBanned(cfg, err), name)
+
+		original.OwnServing, original.OwnProgress = own.OwnServing, own.OwnProgress
+		greet(t, r, original)
+	}
+}
+
+func TestOnlyAServerAtItsAddressMayBan(t *testing.T) {
+	r, cfg := runningRoster()
+	require.True(t, r.MayBan(runOf(cfg, "a2", 1)))
+	require.False(t, r.MayBan(answerOf(runOf(cfg, "staging2", 1), "staging2:2")))
+	require.False(t, r.MayBan(&Hello{Server: 9, Row: "server.9=staging9:1:2"}))
+
+	behindNAT := answerOf(runOf(cfg, "inside", 1), "a2:2")
+	r.RunAnswered(behindNAT)
+	require.True(t, r.MayBan(behindNAT))
+}
+
+func TestAnotherClusterCannotBan(t *testing.T) {
+	r, cfg := runningRoster()
+	require.True(t, r.RefusedAsCopy(cfg.Cluster, &OlderCopyError{Server: 1}))
+	require.False(t, r.RefusedAsCopy([16]byte{8}, &OlderCopyError{Server: 1}))
+}

@@ -32,6 +32,13 @@ type Hello struct {
 	Permission Permission
 	// Present is the data directory of the server with the same number that is already connected; zero if there is none.
 	Present zab.Incarnation
+	// InFile is the address of its server_port in this server's node table, as that is in its file now. It is "" if the
+	// file was not read, because both servers run with the same table.
+	InFile string
+
+	// OwnProgress is this server's Progress at present, and OwnServing is set if it is up to date with a leader.
+	OwnProgress zxid.Zxid
+	OwnServing  bool
 }
 
 // noCluster is the cluster of a server without history.
@@ -61,6 +68,9 @@ func (r *Roster) Greet(h *Hello) (verdict Verdict, err error) {
 		return verdict, err
 	}
 	claimed := parseLine(h.Row)
+	if err := r.checkCopy(h, &claimed); err != nil { // before anything that a copy says is noted
+		return verdict, err
+	}
 	verdict.MayReplaceLost = r.mayReplaceLost(h, &claimed)
 	verdict.Moved, err = r.checkAddress(h, &claimed)
 	if err != nil {
@@ -68,9 +78,6 @@ func (r *Roster) Greet(h *Hello) (verdict Verdict, err error) {
 	}
 	if err := r.checkReplaced(h, &claimed); err != nil {
 		return Verdict{}, err
-	}
-	if err := r.checkCopy(h); err != nil {
-		return verdict, err
 	}
 	if h.Present != (zab.Incarnation{}) {
 		if h.Present != h.Incarnation && !r.displaces(h) {
@@ -88,7 +95,7 @@ func (r *Roster) Greet(h *Hello) (verdict Verdict, err error) {
 			return verdict, err
 		}
 	}
-	r.record(h.Server).noteRun(h)
+	r.record(h.Server).noteRun(h, &claimed)
 	if claimed.valid && claimed.dialable == "" {
 		verdict.ReachedAt = r.find(h.Server).reachedAt(h.Incarnation)
 	}

@@ -74,6 +74,8 @@ type server struct {
 	directories []*directory
 	// heartbeatDirectory is the one that was accepted last on server_port, and so the one that sends the heartbeats.
 	heartbeatDirectory zab.Incarnation
+	// answeredRuns are the last runs that have answered where the server belongs.
+	answeredRuns []uint64
 	// replaced is a machine that was refused lately, because its vote has gone to another data directory.
 	replaced replacedMachine
 	// tableHash is that of the node table with which a member was started.

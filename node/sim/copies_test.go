@@ -1,0 +1,120 @@
+package sim
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// quietServers returns a cluster of three in which nothing is written, so that copies of its disks are not behind.
+func quietServers(seed uint64) *World {
+	w := threeServers(seed)
+	for _, c := range w.clients {
+		c.stopped = true
+	}
+	w.run(25_000_000) // until their sessions have expired
+	return w
+}
+
+func (w *World) shutDown(s *server) {
+	s.stop()
+	s.fs.Kill()
+	w.network.crashed(s)
+}
+
+// restartInTurn restarts each server, which stays down for a while.
+func (w *World) restartInTurn(t *testing.T) {
+	t.Helper()
+	for _, s := range w.servers {
+		w.shutDown(s)
+		w.run(2_000_000)
+		s.start()
+		w.await(t, "all servers serve", w.allServe)
+	}
+}
+
+func (w *World) allServe() bool {
+	return !slices.ContainsFunc(w.servers, func(s *server) bool { return !s.serving() })
+}
+
+func (w *World) aFollower() *server {
+	return w.servers[slices.IndexFunc(w.servers, func(s *server) bool { return !s.core().IsLeader() })]
+}
+
+func TestCopiesBesideTheirOriginalsStop(t *testing.T) {
+	t.Parallel()
+	for _, w := range []*World{quietServers(1), threeServers(2)} {
+		staging := w.stagingTable(w.servers, w.servers...)
+		for _, s := range w.servers {
+			c := w.copyDisk(s, staging, w.randomStream(84))
+			c.startCopy()
+			w.await(t, "the copy stops", func() bool { return c.gone })
+			require.False(t, c.canStart())
+		}
+		w.restartInTurn(t)
+	}
+}
+
+// Two copies have a leader and a newer epoch when the first original starts. Their node table makes them look for the third.
+func TestOriginalsStartBesideAStagingCluster(t *testing.T) {
+	t.Parallel()
+	w := quietServers(3)
+	staging := w.stagingTable(w.servers, w.servers...)
+	for _, s := range w.servers {
+		w.shutDown(s)
+	}
+	for _, s := range w.servers[:2] {
+		w.copyDisk(s, staging, w.randomStream(84)).startCopy()
+	}
+	w.await(t, "the copies serve", w.copies[0].serving)
+	for _, s := range slices.Backward(w.servers) {
+		s.start()
+		w.run(3_000_000)
+	}
+	w.await(t, "the originals serve", w.allServe)
+	w.restartInTurn(t)
+}
+
+func TestOriginalReturnsAfterItsCopyHasPassedForMoved(t *testing.T) {
+	t.Parallel()
+	w := threeServers(4)
+	original := w.aFollower()
+	w.shutDown(original)
+	c := w.copyDisk(original, w.stagingTable(w.servers, original), w.randomStream(84))
+	c.passesForMoved = true
+	c.startCopy()
+	w.await(t, "the copy serves", c.serving)
+	copiedAt := c.state.Applied()
+	w.await(t, "the copy gets ahead", func() bool { return c.state.Applied() > copiedAt+5 })
+
+	original.start()
+	w.await(t, "the original serves, and the copy stops", func() bool { return original.serving() && c.gone })
+	w.restartInTurn(t)
+}
+
+// A cloned machine keeps the node table, and so claims its original's address.
+func TestCloneDoesNotDisplaceItsOriginal(t *testing.T) {
+	t.Parallel()
+	w := quietServers(5)
+	w.copyDisk(w.servers[0], w.servers[0].table, w.randomStream(84)).startCopy()
+	w.run(2_000_000)
+	w.restartInTurn(t)
+}
+
+// The others have not been restarted, and have no file that says where the server has gone.
+func TestMovedServerServesAtOnce(t *testing.T) {
+	t.Parallel()
+	w := threeServers(6)
+	moved := w.servers[2]
+	row := moved.row()
+	w.lostAddress = row.ElectionAddress()
+	row.Host += "-new"
+	edited := slices.Clone(moved.table)
+	edited.row(moved.id).Address = row.String()
+	for _, s := range slices.Backward(w.servers) {
+		w.restartWith(s, edited, w.randomStream(84))
+		w.await(t, "all servers serve", w.allServe)
+	}
+	w.await(t, "the members follow the table", func() bool { return sameMembers(w.newestMembers().Members, edited) })
+}

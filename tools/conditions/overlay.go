@@ -1,0 +1,164 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/build"
+	"go/parser"
+	"go/token"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// switches is added to the package. $MUTANT chooses a mutant. Without it, the file $REACHED gets the numbers of those that
+// would have changed a value.
+const switches = `package %s
+import ("fmt"; "os"; "sync/atomic")
+var mutantChosen = func() (n int) { n = -1; fmt.Sscan(os.Getenv("MUTANT"), &n); return n }()
+var mutantReached [%d]atomic.Bool
+func mutantNegate[B ~bool](n int, value B) B { return mutantForce(n, !value, value) }
+func mutantForce[B ~bool](n int, forced, value B) B {
+	if n == mutantChosen {
+		return forced
+	}
+	if mutantChosen < 0 && forced != value && !mutantReached[n].Load() && !mutantReached[n].Swap(true) {
+		if f, err := os.OpenFile(os.Getenv("REACHED"), os.O_WRONLY|os.O_APPEND, 0); err == nil {
+			fmt.Fprintln(f, n)
+			f.Close()
+		}
+	}
+	return value
+}
+`
+
+// writeOverlay writes the package's files with their switches. It returns a description of each mutant, and the overlay's file.
+func writeOverlay(folder string, files *regexp.Regexp, work string) (mutants []string, overlay string, err error) {
+	folder, err = filepath.Abs(folder)
+	if err != nil {
+		return nil, "", err
+	}
+	pkg, err := build.ImportDir(folder, 0)
+	if err != nil {
+		return nil, "", err
+	}
+	var m mutator
+	texts := map[string]string{}
+	for _, name := range pkg.GoFiles {
+		if !files.MatchString(name) {
+			continue
+		}
+		if texts[name], err = m.rewrite(filepath.Join(folder, name)); err != nil {
+			return nil, "", err
+		}
+	}
+	texts["mutant_switches.go"] = fmt.Sprintf(switches, pkg.Name, len(m.mutants))
+	replace := map[string]string{}
+	for name, text := range texts {
+		replace[filepath.Join(folder, name)] = filepath.Join(work, name)
+		if err := os.WriteFile(filepath.Join(work, name), []byte(text), 0o600); err != nil {
+			return nil, "", err
+		}
+	}
+	encoded, err := json.Marshal(map[string]any{"Replace": replace})
+	if err != nil {
+		return nil, "", err
+	}
+	overlay = filepath.Join(work, "overlay.json")
+	return m.mutants, overlay, os.WriteFile(overlay, encoded, 0o600)
+}
+
+// mutator numbers the mutants of a package, and adds their switches to one file after the other.
+type mutator struct {
+	mutants []string
+
+	source     string
+	positions  *token.FileSet
+	insertions []insertion
+}
+
+type insertion struct {
+	offset int
+	text   string
+}
+
+// rewrite returns the text of a file with a switch at each of its mutants.
+func (m *mutator) rewrite(path string) (string, error) {
+	source, err := os.ReadFile(path)
+	if err != nil {
+		return "", err
+	}
+	m.source, m.positions, m.insertions = string(source), token.NewFileSet(), nil
+	file, err := parser.ParseFile(m.positions, path, source, 0)
+	if err != nil {
+		return "", err
+	}
+	ast.Inspect(file, m.visit)
+	slices.SortStableFunc(m.insertions, func(a, b insertion) int { return cmp.Compare(a.offset, b.offset) })
+	var text strings.Builder
+	copied := 0
+	for _, in := range m.insertions {
+		text.WriteString(m.source[copied:in.offset] + in.text)
+		copied = in.offset
+	}
+	return text.String() + m.source[copied:], nil
+}
+
+func (m *mutator) visit(node ast.Node) bool {
+	switch n := node.(type) {
+	case *ast.IfStmt:
+		m.mutateCondition(n.Cond)
+	case *ast.ForStmt:
+		if n.Cond != nil {
+			m.wrap(n.Cond, "negate", "mutantNegate(%d, ")
+		}
+	case *ast.SwitchStmt:
+		if n.Tag != nil {
+			break
+		}
+		for _, clause := range n.Body.List {
+			for _, condition := range clause.(*ast.CaseClause).List {
+				m.mutateCondition(condition)
+			}
+		}
+	case *ast.BinaryExpr:
+		if isLogical(n) {
+			m.dropTerm(n.X, n.Op)
+			m.dropTerm(n.Y, n.Op)
+		}
+	}
+	return true
+}
+
+// mutateCondition negates a condition. One with a single term is also dropped, together with its branch.
+func (m *mutator) mutateCondition(condition ast.Expr) {
+	m.wrap(condition, "negate", "mutantNegate(%d, ")
+	if !isLogical(condition) {
+		m.dropTerm(condition, token.LOR)
+	}
+}
+
+// dropTerm replaces an operand of && or || by the value that leaves the result to the other one.
+func (m *mutator) dropTerm(term ast.Expr, op token.Token) {
+	if chain, ok := term.(*ast.BinaryExpr); ok && chain.Op == op {
+		return // its own terms are dropped
+	}
+	m.wrap(term, "drop", "mutantForce(%d, "+fmt.Sprint(op == token.LAND)+", ")
+}
+
+func isLogical(e ast.Expr) bool {
+	binary, ok := e.(*ast.BinaryExpr)
+	return ok && (binary.Op == token.LAND || binary.Op == token.LOR)
+}
+
+// wrap makes an expression the last argument of a call, whose beginning has a place for the number of a new mutant.
+func (m *mutator) wrap(e ast.Expr, verb, call string) {
+	from, to := m.positions.Position(e.Pos()), m.positions.Position(e.End())
+	m.insertions = append(m.insertions, insertion{from.Offset, fmt.Sprintf(call, len(m.mutants))}, insertion{to.Offset, ")"})
+	code := strings.Join(strings.Fields(m.source[from.Offset:to.Offset]), " ")
+	m.mutants = append(m.mutants, fmt.Sprintf("%s:%d: %s %s", filepath.Base(from.Filename), from.Line, verb, code))
+}

@@ -17,7 +17,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-const firstCluster = "docs/first-cluster.md"
+const (
+	firstCluster            = "docs/first-cluster.md"
+	releasedTroubleshooting = "docs/troubleshooting.md"
+)
+
+// pagesWithOtherTests cannot be followed on one empty machine.
+var pagesWithOtherTests = []string{firstCluster, releasedProcedures, releasedTroubleshooting}
 
 var manualPage = regexp.MustCompile(`^(README|docs/([a-z]+/)?[a-z-]+)\.md$`)
 
@@ -47,7 +53,8 @@ func TestPagesOfReleases(t *testing.T) {
 			}
 			text := withoutProcedures(text)
 			steps := stepsOf(text)
-			if page == firstCluster || page == releasedProcedures || slices.ContainsFunc(later[page], func(have []string) bool { return isSubsequence(steps, have) }) {
+			hasAllSteps := func(have []string) bool { return isSubsequence(steps, have) }
+			if slices.Contains(pagesWithOtherTests, page) || slices.ContainsFunc(later[page], hasAllSteps) {
 				continue
 			}
 			later[page] = append(later[page], steps)
@@ -61,6 +68,26 @@ func TestPagesOfReleases(t *testing.T) {
 				}
 				r.read(blocks(text))
 			})
+		}
+	}
+}
+
+// TestTroubleshootingOfReleases: these commands need the problems that other tests cause for today's pages. So today's pages must
+// still have them, with the same output.
+func TestTroubleshootingOfReleases(t *testing.T) {
+	t.Parallel()
+	var todays []string
+	for _, page := range pagesOfManual(t) {
+		todays = append(todays, stepsOf(readFile(t, page))...)
+	}
+	for _, version := range releases.Compared(t) {
+		for _, step := range stepsOf(releases.Files(t, version, manualPage)[releasedTroubleshooting]) {
+			accepted := slices.ContainsFunc(releases.Accepted(version, releases.Page), func(d releases.Difference) bool {
+				return d.Name == releasedTroubleshooting && regexp.MustCompile(d.Text).MatchString(step)
+			})
+			if !accepted && !slices.Contains(todays, step) {
+				t.Errorf("%s of %s has %q, which no page has now; bring it back, or accept the difference", releasedTroubleshooting, version, step)
+			}
 		}
 	}
 }

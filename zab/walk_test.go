@@ -16,6 +16,9 @@ import (
 // may be told to lead or to follow at any time. Links deliver messages in any order relative to each
 // other, and break; servers crash and lose what was not synced; data directories are lost. Safety must
 // hold without any timing assumption. At the end all faults are healed, and the servers must agree.
+//
+// The search has another model of a cluster, which it copies at every move. That one has no clock and no stopped servers, so only
+// this one lets timeouts pass and dials fail.
 
 type walkServer struct {
 	id              zxid.ServerID

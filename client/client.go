@@ -33,6 +33,7 @@ type Client struct {
 
 	requests   sync.Pool   // finished requests, for reuse
 	chrootSeen atomic.Bool // the chroot has existed
+	deletions  deletions
 
 	mu          sync.Mutex
 	state       State

@@ -26,6 +26,7 @@ func (c *Client) DeleteRecursive(ctx context.Context, path string, version int32
 	if limit < 0 || limit > wire.DeleteLimitAsked {
 		return 0, &OpError{"deleteRecursive", path, ErrBadArguments}
 	}
+	c.deletions.announceSubtree(path)
 	req := c.newRequest(wire.OpDeleteRecursive)
 	req.needs = wire.ExtensionsOf(wire.OpDeleteRecursive)
 	req.frame = (&wire.DeleteRecursiveRequest{Path: []byte(full), Version: version, Limit: int32(min(limit, DeleteLimitMax))}).

@@ -104,6 +104,13 @@ func (c *Client) Multi(ctx context.Context, o *Ops) ([]Result, error) {
 		if err = c.appendOp(req, &o.list[i]); err != nil {
 			return nil, &OpError{"multi", o.list[i].path, err}
 		}
+		switch op := &o.list[i]; op.code {
+		case wire.OpDelete:
+			c.deletions.announce(op.path)
+		case wire.OpDeleteRecursive:
+			c.deletions.announceSubtree(op.path)
+		default:
+		}
 	}
 	results, err := c.multi(ctx, "multi", req, len(o.list))
 	failed := slices.IndexFunc(results, func(r Result) bool { return r.Err != nil })

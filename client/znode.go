@@ -177,6 +177,7 @@ func (c *Client) Set(ctx context.Context, path string, data []byte, version int3
 
 // Delete removes a znode without children if its version matches.
 func (c *Client) Delete(ctx context.Context, path string, version int32) error {
+	c.deletions.announce(path)
 	return c.pathCall(ctx, "delete", path, wire.OpDelete, nil, func(full, dst []byte) []byte {
 		return (&wire.PathVersionRequest{Path: full, Version: version}).Append(dst)
 	}, nil)

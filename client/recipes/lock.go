@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
@@ -64,14 +65,41 @@ func (l *Lock) Acquire(ctx context.Context) (*Held, error) {
 // Do returns work's error, or why it could not acquire the lock. If the lock was lost before work
 // returned, the error also wraps Held.Err, even if work returned nil. The error of work that was
 // stopped through ctx is never wrapped.
+//
+// As its last step, work may delete the lock's path, or a subtree with it, through the lock's client.
+// That ends the lock, but if work then returns nil, so does Do.
 func (l *Lock) Do(ctx context.Context, work func(ctx context.Context, token int64) error) error {
 	return l.whileHeld(ctx, func(working context.Context, held *Held) error {
+		cleanedUp, stop := l.watchCleanup(held)
+		defer stop()
 		err := work(working, held.Token())
+		if err == nil && errors.Is(held.Err(), ErrLost) && cleanedUp() {
+			return nil
+		}
 		if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 			return err // a program that shuts down may have closed its client already
 		}
 		return l.withLoss(err, held.Err())
 	})
+}
+
+// watchCleanup returns a function that reports whether the lock's client has deleted the lock's path, and has begun that while
+// the lock was held.
+func (l *Lock) watchCleanup(held *Held) (cleanedUp func() bool, stop func()) {
+	var holderDeleted, pathDeleted atomic.Bool
+	stopHolder := l.c.BeforeDelete(held.Path(), func() {
+		select {
+		case <-held.Lost():
+		default:
+			holderDeleted.Store(true)
+		}
+	})
+	stopPath := l.c.BeforeDelete(l.path, func() { pathDeleted.Store(true) })
+	cleanedUp = func() bool { return holderDeleted.Load() && pathDeleted.Load() }
+	return cleanedUp, func() {
+		stopHolder()
+		stopPath()
+	}
 }
 
 // whileHeld acquires the lock, calls work with the context that Do describes, and releases the lock.

@@ -81,6 +81,33 @@ func TestDoReportsTheLoss(t *testing.T) {
 	}
 }
 
+func TestDoMayDeleteItsOwnSubtree(t *testing.T) {
+	for _, batch := range []int{0, 1} {
+		for _, byOther := range []bool{false, true} {
+			withFixture(t, func(w *fixture) {
+				c, other := w.dial(), w.dial()
+				defer w.close(c)
+				defer w.close(other)
+				err := recipes.NewLock(c, "/order/lock", recipes.LockOptions{}).Do(w.Context(), func(ctx context.Context, _ int64) error {
+					if byOther {
+						_, err := other.DeleteAll(w.Context(), "/order/lock", batch)
+						require.NoError(w, err)
+						<-ctx.Done()
+					}
+					_, err := c.DeleteAll(w.Context(), "/order", batch)
+					<-ctx.Done()
+					return err
+				})
+				if byOther {
+					require.ErrorIs(w, err, recipes.ErrLost)
+				} else {
+					require.NoError(w, err)
+				}
+			})
+		}
+	}
+}
+
 // TestDoReturnsTheSameError: programs compare it with ==.
 func TestDoReturnsTheSameError(t *testing.T) {
 	withFixture(t, func(w *fixture) {

@@ -24,6 +24,14 @@ func sequenceOf(name string) (number int64, ok bool) {
 	return int64(n), err == nil
 }
 
+// hasNumberFrom reports whether an import would take one of the names for sequential, with a number of at least counter.
+func hasNumberFrom(names []string, counter int64) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		number, ok := sequenceOf(name)
+		return ok && number >= counter && number < timestampMin
+	})
+}
+
 // counterOf returns the number that a node's next sequential child gets. Cversion counts creations and deletions, and may have wrapped.
 func counterOf(stat *client.Stat) int64 {
 	return int64((uint32(stat.Cversion) + uint32(stat.NumChildren)) / 2)
@@ -84,6 +92,7 @@ type Counters struct {
 	StepsMax int64
 
 	next            map[string]int64 // the required counter, by the parent's path
+	exported        map[string]int64 // the counters that the input names, by path
 	sequentialNodes int64            // how many nodes of the input look sequential
 }
 
@@ -99,16 +108,26 @@ const (
 
 // CompareBatches is like the function CompareBatches, and also records the sequential nodes of the input, whether or not they are new.
 func (c *Counters) CompareBatches(ctx context.Context, zk *client.Client, root string, in io.Reader, fn func([]*Change) error) error {
-	return compareBatches(ctx, zk, root, newReader(in), func(n *input) {
-		if number, ok := sequenceOf(path.Base(n.Path)); ok && number < timestampMin {
-			if c.next == nil {
-				c.next = map[string]int64{}
-			}
-			parent := join(root, path.Dir(n.Path))
-			c.next[parent] = max(c.next[parent], number+1)
-			c.sequentialNodes++
-		}
-	}, fn)
+	if c.next == nil {
+		c.next, c.exported = map[string]int64{}, map[string]int64{}
+	}
+	return compareBatches(ctx, zk, root, newReader(in), func(n *input) { c.record(root, &n.Node) }, fn)
+}
+
+func (c *Counters) record(root string, n *Node) {
+	if n.Counter != nil {
+		c.exported[join(root, n.Path)] = *n.Counter
+	}
+	number, ok := sequenceOf(path.Base(n.Path))
+	if !ok || number >= timestampMin {
+		return
+	}
+	parent := join(root, path.Dir(n.Path))
+	if counter, known := c.exported[parent]; known && number >= counter {
+		return
+	}
+	c.next[parent] = max(c.next[parent], number+1)
+	c.sequentialNodes++
 }
 
 // Raise raises the counters above the nodes that were recorded, those that need the fewest steps first. If it cannot raise

@@ -174,3 +174,15 @@ func TestImportRaisesTheHighCounterOfAShortQueue(t *testing.T) {
 		t.Errorf("the next entry is %s; warnings: %v", next, warnings)
 	}
 }
+
+func TestExportTellsNumbersThatAreNotSequential(t *testing.T) {
+	f := start(t)
+	f.create("/shop", "", client.ModePersistent)
+	f.create("/shop/gone-", "", client.ModeEphemeralSequential)
+	f.create("/shop/order-", "", client.ModePersistentSequential)
+	require.NotContains(t, f.export("/shop"), "counter", "earlier versions must be able to read this export")
+
+	f.create("/shop/customer-0000009500", "", client.ModePersistent)
+	require.Empty(t, f.load("/copy", f.export("/shop"), subtree.Counters{}))
+	require.Equal(t, "/copy/order-0000000002", f.create("/copy/order-", "", client.ModePersistentSequential))
+}

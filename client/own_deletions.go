@@ -1,0 +1,56 @@
+package client
+
+import (
+	"strings"
+	"sync"
+)
+
+// BeforeDelete calls notify whenever this client is asked to delete the znode at path, by itself or with a subtree, until stop is
+// called. So a program can tell its own deletions from those of others. notify must return quickly and must not call the client.
+func (c *Client) BeforeDelete(path string, notify func()) (stop func()) {
+	d := &c.deletions
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.listeners == nil {
+		d.listeners = map[string]map[*func()]bool{}
+	}
+	if d.listeners[path] == nil {
+		d.listeners[path] = map[*func()]bool{}
+	}
+	d.listeners[path][&notify] = true
+	return func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		delete(d.listeners[path], &notify)
+		if len(d.listeners[path]) == 0 {
+			delete(d.listeners, path)
+		}
+	}
+}
+
+// deletions has the functions of BeforeDelete.
+type deletions struct {
+	mu        sync.Mutex
+	listeners map[string]map[*func()]bool // by path
+}
+
+func (d *deletions) announce(path string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for notify := range d.listeners[path] {
+		(*notify)()
+	}
+}
+
+func (d *deletions) announceSubtree(root string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for path, listeners := range d.listeners {
+		if path != root && !strings.HasPrefix(path, root+"/") {
+			continue
+		}
+		for notify := range listeners {
+			(*notify)()
+		}
+	}
+}

@@ -191,6 +191,13 @@ func (n *Node) startTransport() error {
 	}
 	n.injector.Join(n.transport)
 	n.wg.Go(func() { n.injector.Run(n.stop) })
+	if f := n.opt.Faults; f.Propose+f.Commit >= leaderDelayMax && n.opt.hasOtherVoters() {
+		resume := n.injector.Pause()
+		n.wg.Go(func() {
+			n.awaitOtherLeader()
+			resume()
+		})
+	}
 	n.engine.SetTransport(n.injector)
 	return nil
 }

@@ -34,6 +34,7 @@ const (
 	ReplacedRuns       Code = "replaced_runs"
 	Waiting            Code = "waiting"
 	BackupsOld         Code = "backups_old"
+	FaultsInjected     Code = "faults_injected"
 	Reported           Code = "reported"
 	LeaderChanges      Code = "leader_changes"
 	Pauses             Code = "pauses"
@@ -80,6 +81,8 @@ var Catalogue = []Entry{
 	{TwoClusters, Critical, "a-server-does-not-serve-clients", "The servers belong to different clusters, so their clients see different trees.",
 		"Check the node table and the data directory with which each server was started. Stop the one that does not belong."},
 
+	{FaultsInjected, Warning, "requests-are-slow", "A server is slowed down or cut off on purpose.",
+		"When the test is over, run 'zabkeeper fault ADDRESS none'."},
 	{ServerDown, Warning, "a-server-is-down", "A server is not running.",
 		"Read the end of its log, and start it again. If it runs, check its address."},
 	{NoAnswer, Warning, "a-server-is-down", "A server does not answer.",

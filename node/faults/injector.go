@@ -1,13 +1,16 @@
 // Package faults injects faults into a server, for tests. It sits between the event loop and the transport to
-// other servers, and delays messages of some phases of the broadcast, or drops all messages.
+// other servers, and delays messages of some phases of the broadcast, or drops all messages. Delays apply only to
+// the transactions after a link's synchronization, because the timeouts of recovery would start it over again and again.
 package faults
 
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/election"
@@ -93,7 +96,8 @@ func (f Faults) String() string {
 // delayedMax is the number of delayed messages above which a link is closed.
 const delayedMax = 20_000
 
-// delayed is a message that is held back. Later messages of its link in the same direction wait too, except pings and pongs.
+// delayed is a message that is held back. Later messages of its link in the same direction wait too, except those that
+// skipsQueue and overtakes name.
 type delayed struct {
 	due time.Time
 	m   zab.Message
@@ -117,11 +121,14 @@ func (f *Faults) delayOut(m *zab.Message) time.Duration {
 
 // delayIn returns the delay of a message that this server receives.
 func (f *Faults) delayIn(m *zab.Message) time.Duration {
-	if m.Kind == zab.Acknowledge || m.Kind == zab.Commit || m.Kind == zab.UpToDate {
+	if isCommit(m) {
 		return f.Commit
 	}
 	return 0
 }
+
+// isCommit reports whether a message lets its receiver commit.
+func isCommit(m *zab.Message) bool { return m.Kind == zab.Acknowledge || m.Kind == zab.Commit }
 
 // direction holds the delayed messages of one direction.
 type direction struct {
@@ -137,6 +144,11 @@ func skipsQueue(m *zab.Message) bool {
 		m.Kind == zab.ReadRequest || m.Kind == zab.ReadGrant // they confirm a SessionTouch
 }
 
+// overtakes reports whether a proposal has only commits before it. It does not depend on them, and would otherwise get their delay.
+func overtakes(m *zab.Message, queue []delayed) bool {
+	return m.Kind == zab.Proposal && !slices.ContainsFunc(queue, func(d delayed) bool { return !isCommit(&d.m) })
+}
+
 // passOrDelay passes messages on, or keeps them if they must wait.
 func (d *direction) passOrDelay(id zab.LinkID, messages []zab.Message, delay func(*zab.Message) time.Duration) {
 	d.mu.Lock()
@@ -145,7 +157,7 @@ func (d *direction) passOrDelay(id zab.LinkID, messages []zab.Message, delay fun
 	var passed []zab.Message
 	for _, m := range messages {
 		queue, wait := d.links[id], delay(&m)
-		if skipsQueue(&m) || wait == 0 && len(queue) == 0 {
+		if skipsQueue(&m) || wait == 0 && (len(queue) == 0 || overtakes(&m, queue)) {
 			passed = append(passed, m)
 			continue
 		}
@@ -201,8 +213,10 @@ type Injector struct {
 
 	mu      sync.Mutex
 	current Faults
+	paused  atomic.Bool
 	in, out direction
 	lossy   sync.Map // the links that have lost a message
+	synced  sync.Map // by link: the zxid up to which its follower recovers, once the leader has sent up_to_date
 }
 
 // New returns an injector in front of an event loop. Join adds the transport.
@@ -235,6 +249,12 @@ func (i *Injector) Set(f Faults) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.current = f
+}
+
+// Pause suspends the delays until resume is called.
+func (i *Injector) Pause() (resume func()) {
+	i.paused.Store(true)
+	return func() { i.paused.Store(false) }
 }
 
 // releaseEvery is the resolution of delays.
@@ -272,8 +292,28 @@ func (i *Injector) SendElection(to zxid.ServerID, m *election.Message) {
 // Send implements engine.Peers.
 func (i *Injector) Send(id zab.LinkID, m []zab.Message) {
 	if f := i.Now(); !i.drops(id, f) {
-		i.out.passOrDelay(id, m, f.delayOut)
+		i.out.passOrDelay(id, m, i.afterRecovery(id, f.delayOut))
 	}
+}
+
+// afterRecovery returns a function like delay that spares the messages of a link's recovery. It must see every message of the link.
+func (i *Injector) afterRecovery(id zab.LinkID, delay func(*zab.Message) time.Duration) func(*zab.Message) time.Duration {
+	return func(m *zab.Message) time.Duration {
+		if m.Kind == zab.UpToDate {
+			i.synced.Store(id, m.Zxid)
+		}
+		end, synced := i.recoveryEnd(id)
+		if !synced || i.paused.Load() || isCommit(m) && m.Zxid <= end {
+			return 0
+		}
+		return delay(m)
+	}
+}
+
+func (i *Injector) recoveryEnd(id zab.LinkID) (end zxid.Zxid, known bool) {
+	value, _ := i.synced.Load(id)
+	end, known = value.(zxid.Zxid)
+	return end, known
 }
 
 // drops reports whether a link's messages are lost. A link must not lose messages and continue, so it ends with the fault.
@@ -305,23 +345,23 @@ func (i *Injector) Messages(id zab.LinkID, messages []*zab.Message) {
 	if i.drops(id, f) {
 		return
 	}
-	var all []zab.Message
+	delay := i.afterRecovery(id, f.delayIn)
 	for _, m := range messages {
-		if f.Commit > 0 && (m.Kind == zab.Ping || m.Kind == zab.Proposal) && m.Commit != 0 {
+		parts := []zab.Message{*m}
+		end, synced := i.recoveryEnd(id)
+		if f.Commit > 0 && synced && (m.Kind == zab.Ping || m.Kind == zab.Proposal) && m.Commit > end {
 			// Split off the commit that the message carries, and delay it as a message of its own.
-			commit := zab.Message{Kind: zab.Commit, Epoch: m.Epoch, Zxid: m.Commit}
-			m.Commit = 0
-			all = append(all, *m, commit)
-			continue
+			parts[0].Commit = end
+			parts = append(parts, zab.Message{Kind: zab.Commit, Epoch: m.Epoch, Zxid: m.Commit})
 		}
-		all = append(all, *m)
+		i.in.passOrDelay(id, parts, delay)
 	}
-	i.in.passOrDelay(id, all, f.delayIn)
 }
 
 // LinkDown implements peer.Handler.
 func (i *Injector) LinkDown(id zab.LinkID, why error) {
 	i.lossy.Delete(id)
+	i.synced.Delete(id)
 	i.in.forget(id)
 	i.out.forget(id)
 	i.loop.LinkDown(id, why)

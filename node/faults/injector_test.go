@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -87,6 +89,8 @@ type closeRecorder struct {
 	closed []zab.LinkID
 }
 
+func (*closeRecorder) Send(zab.LinkID, []zab.Message) {}
+
 func (c *closeRecorder) CloseLink(id zab.LinkID) { c.closed = append(c.closed, id) }
 
 type discardingHandler struct{ peer.Handler }
@@ -100,7 +104,10 @@ func TestTooManyDelayedMessagesCloseLink(t *testing.T) {
 	var out []zab.Message
 	var in []*zab.Message
 	for range delayedMax + 1 {
-		out, in = append(out, zab.Message{Kind: zab.Acknowledge}), append(in, &zab.Message{Kind: zab.Commit})
+		out, in = append(out, zab.Message{Kind: zab.Acknowledge, Zxid: 1}), append(in, &zab.Message{Kind: zab.Commit, Zxid: 1})
+	}
+	for _, id := range []zab.LinkID{1, 2, 3} {
+		i.Messages(id, []*zab.Message{{Kind: zab.UpToDate}})
 	}
 	i.Send(1, out)
 	i.Messages(2, in)
@@ -108,4 +115,37 @@ func TestTooManyDelayedMessagesCloseLink(t *testing.T) {
 	if i.release(time.Now()); !slices.Equal(p.closed, []zab.LinkID{1, 2}) {
 		t.Errorf("closed links %v, want 1 and 2", p.closed)
 	}
+}
+
+type messageRecorder struct {
+	peer.Handler
+	got []zab.Message
+}
+
+func (r *messageRecorder) Messages(_ zab.LinkID, messages []*zab.Message) {
+	for _, m := range messages {
+		r.got = append(r.got, *m)
+	}
+}
+
+func TestDelaysSpareRecovery(t *testing.T) {
+	follower := &messageRecorder{}
+	i := New(Faults{Commit: time.Hour}, follower)
+	i.Messages(1, []*zab.Message{
+		{Kind: zab.Proposal, Commit: 3},
+		{Kind: zab.UpToDate, Zxid: 5},
+		{Kind: zab.Commit, Zxid: 5},
+		{Kind: zab.Commit, Zxid: 6},
+		{Kind: zab.Proposal, Commit: 7},
+	})
+	require.Equal(t, []zab.Message{
+		{Kind: zab.Proposal, Commit: 3},
+		{Kind: zab.UpToDate, Zxid: 5},
+		{Kind: zab.Commit, Zxid: 5},
+		{Kind: zab.Proposal, Commit: 5},
+	}, follower.got)
+
+	follower.got = nil
+	i.release(time.Now().Add(time.Hour))
+	require.Equal(t, []zab.Message{{Kind: zab.Commit, Zxid: 6}, {Kind: zab.Commit, Zxid: 7}}, follower.got)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/faults"
 	"github.com/zabkeeper/zabkeeper/node/state"
 )
 
@@ -47,6 +48,11 @@ func (m *Monitor) observe(asker *clients.Conn) observations {
 	}
 	if m.opt.Caveat != "" {
 		found.add(diagnosis.Reported, "%s", m.opt.Caveat)
+	}
+	if m.faults != nil {
+		if injected := m.faults.Now(); injected != (faults.Faults{}) {
+			found.add(diagnosis.FaultsInjected, "%s", injected)
+		}
 	}
 	m.observeRecent(&found, now)
 	m.observeLongMessages(&found, asker)

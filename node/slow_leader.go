@@ -1,0 +1,34 @@
+package node
+
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/wait"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+)
+
+// leaderDelayMax is the injected delay from which a leader stops its whole cluster, because clients give up before their sessions
+// begin. A server that starts with such a delay leaves the leadership to another one.
+const leaderDelayMax = 10 * time.Second
+
+// slowLeaderPause is the time between two attempts to hand the leadership over.
+const slowLeaderPause = 10 * time.Millisecond
+
+// awaitOtherLeader returns when this server serves as a follower, has handed its leadership over, or stops. One hand-over is enough:
+// if all servers are slow, they must not pass the leadership around for ever.
+func (n *Node) awaitOtherLeader() {
+	for wait.For(slowLeaderPause, n.stop) {
+		settled := make(chan bool, 1)
+		n.engine.Do(func(r *replica.Replica) {
+			core := r.Core()
+			settled <- core.Serving() && (!core.IsLeader() || core.HandOver(0, "it was started with long delays"))
+		})
+		select {
+		case done := <-settled:
+			if done {
+				return
+			}
+		case <-n.stop:
+		}
+	}
+}

@@ -103,6 +103,8 @@ type Config struct {
 	AdminTLS  HTTPS     `toml:"admin_tls"`
 	Log       Log       `toml:"log"`
 	Timing    Timing    `toml:"timing"`
+
+	changes []string // see ChangesFromZooKeeper
 }
 
 // Log configures the log.

@@ -41,7 +41,7 @@ func TestValuesMeanWhatZooKeeperReads(t *testing.T) {
 		{"skipACL=yes # for now", func(c *Config) any { return c.SkipACL }, false, "the comment is a part of the value"},
 		{"snapCount=\"5\"", func(c *Config) any { return c.SnapshotCount }, Defaults().SnapshotCount, "the quotes are a part of the value"},
 		{"SKIPACL=yes", func(c *Config) any { return c.SkipACL }, false, "did you mean skipACL?"},
-		{"forceSync=no", func(c *Config) any { return c.SkipACL }, false, ""},
+		{"forceSync=no", func(c *Config) any { return c.SkipACL }, false, "waits for the disk"},
 	} {
 		c, warnings, err := parseZooCfgWith(test.line + "\n")
 		if err != nil {

@@ -129,18 +129,19 @@ func ZooKeeperSettings() (all []ZooKeeperSetting) {
 
 // Reasons that several settings share.
 const (
-	noJVM       = "there is no Java"
-	noThreads   = "there are no pools of threads"
-	noCaches    = "all reads come from memory"
-	alwaysSyncs = "every write is synced, in batches"
-	ownElection = "timeouts adapt to the network"
-	forTests    = "only for ZooKeeper's tests"
-	forClients  = "only for clients"
-	ownFormat   = "other file format"
-	ownWatches  = "watches need little memory"
-	ownCatchUp  = "chosen by the leader"
-	noNegative  = "negative values are refused"
-	seeMetrics  = "see `/metrics`"
+	noJVM         = "there is no Java"
+	noThreads     = "there are no pools of threads"
+	noCaches      = "all reads come from memory"
+	alwaysSyncs   = "every write is synced, in batches"
+	observersSync = "observers write and sync a log, too"
+	ownElection   = "timeouts adapt to the network"
+	forTests      = "only for ZooKeeper's tests"
+	forClients    = "only for clients"
+	ownFormat     = "other file format"
+	ownWatches    = "watches need little memory"
+	ownCatchUp    = "chosen by the leader"
+	noNegative    = "negative values are refused"
+	seeMetrics    = "see `/metrics`"
 )
 
 var zooBasics = []zooKey{

@@ -260,5 +260,6 @@ func (p *Plan) describeReplacement(survey *replace.Survey) string {
 			"the leader last. ZooKeeper's files in %s stay, but are closed when the last ZooKeeper leader has stopped."
 	}
 	return fmt.Sprintf("This server can take the place of ZooKeeper, with %s, and all transactions up to 0x%x so far. Stop ZooKeeper,\n"+
-		"and run 'zabkeeper serve --zoocfg %s'. "+then+"\n"+backupAdvice, wording.Plural(survey.Sessions, "session"), survey.Zxid, p.ZooCfg, p.Config.Data)
+		"and run 'zabkeeper serve --zoocfg %s'. "+then+"\n"+backupAdvice, wording.Plural(survey.Sessions, "session"), survey.Zxid, p.ZooCfg, p.Config.Data) +
+		strings.Join(p.Config.ChangesFromZooKeeper(), "\n") + "\n"
 }

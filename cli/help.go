@@ -1,6 +1,26 @@
 package cli
 
-import "github.com/spf13/cobra"
+import (
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zabkeeper/zabkeeper/cli/internal/reflow"
+)
+
+// fitHelp makes the help of all commands fit a terminal's usual width.
+func fitHelp(root *cobra.Command) {
+	printHelp := root.HelpFunc()
+	root.SetHelpFunc(func(c *cobra.Command, args []string) {
+		out := c.OutOrStdout()
+		var text strings.Builder
+		c.SetOut(&text)
+		printHelp(c, args)
+		c.SetOut(out)
+		_, _ = io.WriteString(out, reflow.Help(text.String())) // Execute reports a lost output
+	})
+}
 
 // newHelpCommand replaces that of cobra, which prints the whole help for an unknown command.
 func newHelpCommand() *cobra.Command {

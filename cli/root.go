@@ -67,6 +67,8 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		var unknown *pflag.NotExistError
 		if equivalent := shell.Recursive(args); equivalent != "" && strings.HasPrefix(err.Error(), "unknown flag") {
 			err = fmt.Errorf("%w; did you mean 'zabkeeper %s'?", err, equivalent)
+		} else if name := withOneDash(args, ran.Flags()); name != "" && strings.HasPrefix(err.Error(), "unknown ") {
+			err = fmt.Errorf("unknown flag -%s; did you mean --%[1]s?", name)
 		} else if errors.As(err, &unknown) { // cobra reports flags before the command like this
 			err = fmt.Errorf("%w; put the flags of a command after its name", console.FlagMistake(err, ran.Flags()))
 		}
@@ -80,6 +82,17 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		_, _ = fmt.Fprintf(stderr, "zabkeeper: %s\n", errorText(failed.Cause))
 	}
 	return failed.Status
+}
+
+// withOneDash returns the name of the first flag that has one dash instead of two, as in Java's programs; "" for none.
+func withOneDash(args []string, flags *pflag.FlagSet) string {
+	for _, arg := range args {
+		name, _, _ := strings.Cut(arg, "=")
+		if name, dashed := strings.CutPrefix(name, "-"); dashed && len(name) > 1 && flags.Lookup(name) != nil {
+			return name
+		}
+	}
+	return ""
 }
 
 // errorText is what every command prints for an error, which may quote a client, a server or a file.
@@ -135,6 +148,7 @@ line, 3 if no server could be reached. lock and elect have their own.`,
 			root.AddCommand(c)
 		}
 	}
+	fitHelp(root)
 	root.SetHelpCommand(newHelpCommand())
 	root.AddCommand(newManualCommand(env), newVersionCommand(env),
 		&cobra.Command{Use: "clusters", Short: "How commands find their servers", Long: cluster.Help()})
@@ -154,6 +168,13 @@ func refuseUnknownCommands(c *cobra.Command) {
 	}
 }
 
+// serviceWords has advice for the commands that people know from zkServer.sh.
+var serviceWords = map[string]string{
+	"start":   "run a server with 'zabkeeper serve', or the service with 'systemctl start zabkeeper'",
+	"stop":    "stop a server with Ctrl-C or kill, or the service with 'systemctl stop zabkeeper'",
+	"restart": "restart the service with 'systemctl restart zabkeeper'",
+}
+
 // unknownCommand returns an error with a suggestion if there is an argument, because that is not a subcommand.
 func unknownCommand(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
@@ -161,6 +182,9 @@ func unknownCommand(c *cobra.Command, args []string) error {
 	}
 	if slices.Contains(operate.Words, args[0]) {
 		return fmt.Errorf("unknown command %q; did you mean 'zabkeeper word %[1]s'?", args[0])
+	}
+	if advice := serviceWords[args[0]]; advice != "" && !c.HasParent() {
+		return fmt.Errorf("unknown command %q; %s", args[0], advice)
 	}
 	if own := shell.Command(args[0]); own != "" && !c.HasParent() {
 		if !slices.ContainsFunc(c.Commands(), func(sub *cobra.Command) bool {

@@ -79,6 +79,9 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 		return misconfigured(err)
 	}
 	log = log.With().Uint32("id", c.ID).Logger()
+	if terminal && c.Log.Format == "auto" && c.Log.Level == "info" && f.LogLevel == "" {
+		log = p.greet(out, log)
+	}
 	r.log = log
 	for _, w := range p.Warnings {
 		log.Warn().Msg(w.String())

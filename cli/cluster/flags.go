@@ -50,8 +50,8 @@ var addTemplateFunction = sync.OnceFunc(func() {
 			return own.FlagUsages()
 		}
 		return own.FlagUsages() + `
-To choose servers, log in or encrypt: --server, --cluster, --auth, --tls and others;
-see 'zabkeeper help clusters'.`
+To choose servers, log in or encrypt: --server, --cluster, --auth, --tls and
+others; see 'zabkeeper help clusters'.`
 	})
 })
 

@@ -16,8 +16,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// installedSettings is the file from which the package's service starts the server.
-const installedSettings = "/etc/zabkeeper/server.toml"
+// InstalledSettings is the file from which the package's service starts the server.
+const InstalledSettings = "/etc/zabkeeper/server.toml"
 
 // chartCertificates is what the servers of the Helm chart get as --tls.
 const chartCertificates = "/etc/zabkeeper-tls"
@@ -40,7 +40,7 @@ type ownServer struct {
 
 func findOwnServer() ownServer {
 	listening := func() []netip.Addr { return socket.Listening(defaultPort) }
-	return awaitOwnServer(installedSettings, listening, func() bool { return acceptsSoon(defaultAddress) })
+	return awaitOwnServer(InstalledSettings, listening, func() bool { return acceptsSoon(defaultAddress) })
 }
 
 // awaitOwnServer is chooseOwnServer, but it tries localhost before it chooses another address. A script may have started a server
@@ -113,7 +113,7 @@ func (s *ownServer) mayListenAtLocalhost(listening []netip.Addr) bool {
 // readOwnServer returns false if the settings are missing, cannot be read, or would start no server.
 func readOwnServer(settings string) (ownServer, bool) {
 	flags := server.Flags{Settings: settings}
-	if _, err := os.Stat(chartCertificates); err == nil && settings == installedSettings {
+	if _, err := os.Stat(chartCertificates); err == nil && settings == InstalledSettings {
 		flags.TLS = chartCertificates
 	}
 	plan, err := server.Resolve(flags)

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -125,6 +127,9 @@ Exit status: the command's own (128+N if signal N ended it), or
 func lockArguments(_ *cobra.Command, args []string) error {
 	if len(withoutDashes(args)) < 2 {
 		return errors.New("give a PATH and a COMMAND")
+	}
+	if args[1] != "--" && strings.HasPrefix(args[1], "-") {
+		return fmt.Errorf("%s comes after the PATH, where the COMMAND begins; put flags before the PATH", args[1])
 	}
 	return nil
 }
@@ -282,8 +287,16 @@ func (l *lockedCommand) dial(ctx context.Context) (*client.Client, error) {
 }
 
 func (l *lockedCommand) acquireWith(ctx context.Context, c *client.Client) (*recipes.Held, error) {
+	checkCommand := sync.OnceFunc(func() { // only a warning, because the present holder may be installing the command
+		if _, err := exec.LookPath(l.args[0]); err != nil {
+			l.notify("warning: %s cannot be run at present; check its name", l.args[0])
+		}
+	})
 	o := recipes.LockOptions{Identifier: l.flags.name, Curator: l.flags.curator,
-		Waiting: func(ahead int) { l.notify("waiting for %s, %d ahead", l.path, ahead) }}
+		Waiting: func(ahead int) {
+			checkCommand()
+			l.notify("waiting for %s, %d ahead", l.path, ahead)
+		}}
 	if l.isElection {
 		return recipes.NewElection(c, l.path, o).Campaign(ctx)
 	}

@@ -77,6 +77,8 @@ other machine can follow it. For a server that does not run, name its data direc
 				if err := m.joinFlags.UseKeysOf(zooCfg, settings, env, m.source); err != nil {
 					return console.Failed(err)
 				}
+			} else if m.joinFlags.TLS == "" && m.source.Table() != nil { // the source is this machine's server
+				_ = m.joinFlags.UseKeysOf("", cluster.InstalledSettings, env, m.source) // if keys are missing, the follower says so
 			}
 			if m.folder, err = backup.Open(args[0], backupPrinter(env)); err != nil {
 				return console.Exit(console.StatusFailed, err)
@@ -97,7 +99,7 @@ other machine can follow it. For a server that does not run, name its data direc
 	c.Flags().StringVar(&m.dataDir, "data", "", "take it from this data directory, and not from a cluster")
 	c.Flags().StringVar(&m.joinFlags.TLS, "tls", "", "the directory that 'zabkeeper cert' wrote, or the file with the servers' secret, for a cluster whose servers encrypt")
 	c.Flags().StringVar(&zooCfg, "zoocfg", "", "encrypt with the key stores in the zoo.cfg of this machine's server")
-	c.Flags().StringVar(&settings, "config", "", "encrypt with the certificates in the TOML settings of this machine's server")
+	c.Flags().StringVar(&settings, "config", "", "encrypt with the certificates in these TOML settings (default without an address: those of this machine's server)")
 	c.MarkFlagsMutuallyExclusive("tls", "zoocfg", "config")
 	c.Flags().StringVar(&m.joinFlags.Host, "host", "", "the address of this machine for the cluster (default: the one that reaches it)")
 	c.Flags().DurationVar(&m.every, "every", 0, "keep running, and add a backup this often (default with --continuous: 24h)")

@@ -75,6 +75,9 @@ also has metrics for Prometheus, and drains servers:
 func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	if _, err := net.ResolveTCPAddr("tcp", f.listen); err != nil { // the port opens only when the servers are up
+		return fmt.Errorf("--listen %s: give HOST:PORT or :PORT: %w", f.listen, err)
+	}
 	o, err := balancerOptions(ctx, env, f)
 	if errors.Is(err, balancer.ErrDiscovery) {
 		return console.Exit(console.StatusNoServers, err)

@@ -90,6 +90,11 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, addresses []string) error {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
+	for _, name := range addresses {
+		if !isServerName(name) {
+			return fmt.Errorf("%q is neither HOST:PORT nor the number of a server", name)
+		}
+	}
 	addresses, err := f.addressesOf(ctx, addresses)
 	if err != nil {
 		return err

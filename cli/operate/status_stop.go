@@ -41,12 +41,18 @@ func checkStopFlag(values []string) error {
 		return errors.New("--may-stop takes one server: stop it, then ask about the next")
 	}
 	for _, server := range values {
-		_, numberErr := strconv.ParseUint(server, 10, 32)
-		if _, _, addressErr := net.SplitHostPort(server); numberErr != nil && addressErr != nil {
+		if !isServerName(server) {
 			return fmt.Errorf("--may-stop takes one server's number or HOST:PORT, not %q", server)
 		}
 	}
 	return nil
+}
+
+// isServerName reports whether an argument is a number or HOST:PORT.
+func isServerName(name string) bool {
+	_, numberErr := strconv.ParseUint(name, 10, 32)
+	_, _, addressErr := net.SplitHostPort(name)
+	return numberErr == nil || addressErr == nil
 }
 
 // answer prints the leader's verdict, and returns nil only for a yes.

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // The size of the output of status if no terminal says otherwise.
@@ -48,7 +49,11 @@ func (screen statusScreen) lines(servers []diagnosis.Server, verdict diagnosis.V
 	leader := diagnosis.Leader(servers)
 	lines := screen.fit(statusCells(servers, leader))
 	screen.paint(lines[1:], servers, verdict)
-	lines = append(lines, screen.findings(verdict.Findings)...)
+	findings := verdict.Findings
+	if screen.terminal && len(findings) > 1 { // the line of the margin says the same
+		findings = slices.DeleteFunc(slices.Clone(findings), func(f diagnosis.Finding) bool { return f.Code == diagnosis.NoSpare })
+	}
+	lines = append(lines, screen.findings(findings)...)
 	if leader == nil {
 		return lines
 	}
@@ -56,9 +61,31 @@ func (screen statusScreen) lines(servers []diagnosis.Server, verdict diagnosis.V
 		lines = append(lines, "")
 	}
 	if margin := leader.Margin(); margin != nil && len(margin.Servers) > 1 {
-		lines = append(lines, printable.Line(margin.Summary))
+		lines = append(lines, screen.margin(margin, findings)...)
 	}
 	return append(lines, printable.Line(fmt.Sprintf("%s leads epoch %d", leader.Address, leader.Epoch())))
+}
+
+// margin returns what the leader says about further failures. Scripts get its own words.
+func (screen statusScreen) margin(margin *wire.Margin, shown []diagnosis.Finding) []string {
+	switch {
+	case !screen.terminal:
+		return []string{printable.Line(margin.Summary)}
+	case slices.ContainsFunc(shown, func(f diagnosis.Finding) bool { return f.Code == diagnosis.NoSpare }):
+		return nil
+	case margin.Spare > 0:
+		return []string{fmt.Sprintf("The cluster can survive the loss of %s.", console.Plural(margin.Spare, "server"))}
+	}
+	return wrap(printable.Line(margin.Summary), screen.width)
+}
+
+// next returns a finding's next step. A person who looks at status is not told to run it.
+func (screen statusScreen) next(f *diagnosis.Finding) string {
+	if !screen.terminal {
+		return f.Next
+	}
+	step, _, _ := strings.Cut(f.Next, " 'zabkeeper status' ")
+	return step
 }
 
 // paint colours the rows of the leader and of the servers that have a problem.
@@ -175,7 +202,7 @@ func (screen statusScreen) findings(all []diagnosis.Finding) (lines []string) {
 			lines = append(lines, evidence)
 		}
 		if i == len(all)-1 || all[i+1].Code != f.Code {
-			lines = append(lines, wrap("  Next: "+f.Next, screen.width)...)
+			lines = append(lines, wrap("  Next: "+screen.next(&f), screen.width)...)
 		}
 	}
 	return lines

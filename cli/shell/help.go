@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/reflow"
 )
 
 type section struct {
@@ -89,7 +90,7 @@ func helpText(name string) (string, error) {
 		if c == nil {
 			return "", &usageError{fmt.Sprintf("unknown command %q%s", name, didYouMean(name))}
 		}
-		return c.help(), nil
+		return reflow.Help(c.help()), nil
 	}
 	var b strings.Builder
 	for _, s := range sections() {
@@ -104,5 +105,5 @@ func helpText(name string) (string, error) {
 Quotation marks group words, even across lines. Lines that start with # are comments.
 Tab completes commands, flags and paths. Ctrl-R searches the history for what you have typed.
 `)
-	return b.String(), nil
+	return reflow.Help(b.String()), nil
 }

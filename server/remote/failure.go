@@ -108,7 +108,11 @@ func failureOf(err error) diagnosis.Finding {
 	case errno.Is(err, syscall.ECONNREFUSED):
 		return diagnosis.Find(diagnosis.ServerDown, Reason(err))
 	case timedOut(err) && !noAddress:
-		return diagnosis.Find(diagnosis.NoAnswer, "does not answer")
+		silent := diagnosis.Find(diagnosis.NoAnswer, "does not answer")
+		if Mute(err) {
+			silent.Next = "The port accepts connections. Check that it is the server's client_port, and that the process is not frozen."
+		}
+		return silent
 	case hungUp(err) && strings.HasPrefix(err.Error(), "TLS with"):
 		return diagnosis.Find(diagnosis.NoAnswer, "it closes the connection during the TLS handshake, as a port without TLS does, "+
 			"and a server at its limit of connections")

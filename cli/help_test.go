@@ -1,0 +1,32 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/internal/reflow"
+)
+
+func TestHelpFitsATerminal(t *testing.T) {
+	var check func(c *cobra.Command)
+	check = func(c *cobra.Command) {
+		status, text, _ := run("", append([]string{"help"}, strings.Fields(c.CommandPath())[1:]...)...)
+		require.Zero(t, status, c.CommandPath())
+		for line := range strings.SplitSeq(text, "\n") {
+			require.LessOrEqual(t, utf8.RuneCountInString(line), reflow.Width, "%s: %s", c.CommandPath(), line)
+		}
+		joined := strings.Join(strings.Fields(strings.ReplaceAll(text, "\\\n", "")), " ")
+		for _, part := range []string{c.Long, c.Example} {
+			require.Contains(t, joined, strings.Join(strings.Fields(strings.ReplaceAll(part, "\\\n", "")), " "))
+		}
+		for _, sub := range c.Commands() {
+			check(sub)
+		}
+	}
+	check(newRootCommand(&cluster.Environment{Cluster: &cluster.Flags{}}))
+}

@@ -1,0 +1,93 @@
+// Package reflow breaks help texts into lines of at most Width characters, because a terminal would break them in mid-word.
+//
+// Contract. Lines without an indent form paragraphs. An indented line is a row of a table if it has a gap of two spaces, and
+// otherwise a command. What fits stays as it is, and a command that is broken can still be pasted into a shell.
+package reflow
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// Width is the usual width of a terminal.
+const Width = 80
+
+const (
+	// columnMax is the last column at which a description begins beside its name. Otherwise it begins below.
+	columnMax = 40
+	// hanging is the further indent of a line that continues another.
+	hanging = "    "
+)
+
+var (
+	// firstColumn matches a row up to where its description begins.
+	firstColumn = regexp.MustCompile(`^ +\S.*?  +`)
+	// word matches text up to a space outside quotation marks. An apostrophe within a word opens none.
+	word = regexp.MustCompile(`'[^']{1,40}'\S*|\S+`)
+)
+
+// Help returns a text whose lines fit.
+func Help(text string) string {
+	var fitted []string
+	for lines := strings.Split(text, "\n"); len(lines) > 0; {
+		block := lines[:blockLength(lines)]
+		lines = lines[len(block):]
+		if slices.ContainsFunc(block, isTooLong) {
+			block = fit(block)
+		}
+		fitted = append(fitted, block...)
+	}
+	return strings.Join(fitted, "\n")
+}
+
+func isTooLong(line string) bool { return utf8.RuneCountInString(line) > Width }
+
+func indentOf(line string) string { return line[:len(line)-len(strings.TrimLeft(line, " \t"))] }
+
+// blockLength returns how many lines belong to the paragraph, row or command with which lines begin.
+func blockLength(lines []string) int {
+	column := len(firstColumn.FindString(lines[0]))
+	if lines[0] == "" || column == 0 && indentOf(lines[0]) != "" {
+		return 1
+	}
+	n := 1
+	for n < len(lines) && lines[n] != "" && len(indentOf(lines[n])) == column {
+		n++
+	}
+	return n
+}
+
+func fit(block []string) []string {
+	indent := indentOf(block[0])
+	name := firstColumn.FindString(block[0])
+	text := strings.Join(block, " ")[len(name):]
+	switch {
+	case indent == "":
+		return fill(text, "", "", "")
+	case len(name) > columnMax:
+		return append([]string{strings.TrimRight(name, " ")}, fill(text, indent+hanging, indent+hanging, "")...)
+	case name != "":
+		return fill(text, name, strings.Repeat(" ", len(name)), "")
+	}
+	return fill(text, indent, indent+hanging, ` \`)
+}
+
+// fill puts as many words into each line as fit. The first line begins with first and the others with rest. All but the last end
+// with end.
+func fill(text, first, rest, end string) (lines []string) {
+	line := first
+	for i, w := range word.FindAllString(text, -1) {
+		switch {
+		case i == 0:
+			line += w
+		case isTooLong(line + " " + w + end):
+			lines = append(lines, line+end)
+			line = rest + w
+		default:
+			line += " " + w
+		}
+	}
+	return append(lines, line)
+}

@@ -1,0 +1,42 @@
+package server
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/rs/zerolog"
+)
+
+// greet tells a person at a terminal where the server is, and returns a log that leaves out the routine of its start.
+func (p *Plan) greet(out io.Writer, log zerolog.Logger) zerolog.Logger {
+	c := p.Config
+	text := fmt.Sprintf("zabkeeper %s, server %d\n", p.Version, c.ID)
+	text += fmt.Sprintf("  clients   %s\n", p.clientAddress())
+	text += fmt.Sprintf("  data      %s\n", c.Data)
+	if c.Admin.Address != "" {
+		text += fmt.Sprintf("  web page  %s\n", c.Admin.Address)
+	}
+	_, _ = io.WriteString(out, text) // the log's queue accepts everything
+	return log.Hook(new(quietStart))
+}
+
+// routineSteps begin the lines that every start logs. --log-level info shows them.
+var routineSteps = []string{"starting", "the memory of this machine", "the limit of open files", "recovered", "election decided",
+	"leadership established", "configuration committed"}
+
+// quietStart drops the routineSteps until the server serves clients for the first time.
+type quietStart struct{ over atomic.Bool }
+
+// Run implements zerolog.Hook.
+func (q *quietStart) Run(line *zerolog.Event, level zerolog.Level, message string) {
+	switch {
+	case level != zerolog.InfoLevel || q.over.Load():
+	case message == "serving clients":
+		q.over.Store(true)
+	case slices.ContainsFunc(routineSteps, func(step string) bool { return strings.HasPrefix(message, step) }):
+		line.Discard()
+	}
+}

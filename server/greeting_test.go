@@ -1,0 +1,33 @@
+package server
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestServeGreetsATerminal(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	data := t.TempDir()
+	screen, terminal := io.Pipe()
+	go func() {
+		terminal.CloseWithError(Serve(ctx, Flags{Version: "1.2.3", Data: data, ClientAddress: "127.0.0.1:0"}, terminal, true))
+	}()
+	var shown []string
+	lines := bufio.NewScanner(screen)
+	for lines.Scan() {
+		if strings.Contains(lines.Text(), "serving clients") {
+			stop()
+		}
+		if ctx.Err() == nil {
+			shown = append(shown, lines.Text())
+		}
+	}
+	require.NoError(t, lines.Err())
+	require.Equal(t, []string{"zabkeeper 1.2.3, server 1", "  clients   127.0.0.1:0", "  data      " + data}, shown)
+}

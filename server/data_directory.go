@@ -74,7 +74,7 @@ func HoldsData(dir string) (own, zooKeepers bool, err error) {
 // server by hand.
 func withChownAdvice(err error, dir string) error {
 	if file, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(file, fs.ErrPermission) {
-		if _, statErr := os.Lstat(dir); errors.Is(statErr, fs.ErrNotExist) {
+		if _, statErr := os.Lstat(dir); file.Op == "mkdir" && errors.Is(statErr, fs.ErrNotExist) {
 			return fmt.Errorf("%w; name a directory that this user may create, with --data or the setting data (dataDir in a zoo.cfg)", err)
 		}
 		return fmt.Errorf("%w; if another user started this server before, give %s to this user with 'chown -R'", err, dir)

@@ -82,7 +82,8 @@ func TestAddSaysWhyItWaits(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	out := &twoLines{end: cancel}
-	_, err = new(memberFlags).awaitUpToDate(ctx, &cluster.Environment{Streams: console.Streams{Stderr: out}}, l.Addr().String(), 0)
+	f := memberFlags{target: new(cluster.Cluster)}
+	_, err = f.awaitUpToDate(ctx, &cluster.Environment{Streams: console.Streams{Stderr: out}}, l.Addr().String(), 0)
 	if err == nil || !strings.Contains(err.Error(), why) || !strings.Contains(out.text.String(), why) {
 		t.Errorf("it printed %q, and returned: %v", out.text.String(), err)
 	}
@@ -106,6 +107,7 @@ func TestWaitOutlastsARestartOfTheNewServer(t *testing.T) {
 		}
 	}()
 	env := &cluster.Environment{Streams: console.Streams{Stderr: io.Discard}}
-	_, err = new(memberFlags).awaitUpToDate(t.Context(), env, l.Addr().String(), 4)
+	f := memberFlags{target: new(cluster.Cluster)}
+	_, err = f.awaitUpToDate(t.Context(), env, l.Addr().String(), 4)
 	assert.NoError(t, err)
 }

@@ -24,6 +24,7 @@ func (z *zooCfg) finishAdmin() {
 	if port := z.values["admin.serverPort"]; port.key != nil && z.values["admin.enableServer"].key == nil {
 		z.warn(port.property, "no effect, because the admin server is off by default, as in ZooKeeper 3.10", "write admin.enableServer=true")
 	}
+	z.config.adminUnmentioned = z.values["admin.enableServer"].key == nil && z.values["admin.serverPort"].key == nil
 	if !z.has("admin.enableServer") || !z.isOn("admin.enableServer") {
 		return
 	}

@@ -104,7 +104,7 @@ type Config struct {
 	Log       Log       `toml:"log"`
 	Timing    Timing    `toml:"timing"`
 
-	changes []string // see ChangesFromZooKeeper
+	adminUnmentioned bool // a zoo.cfg leaves the admin server to the default, which differs from ZooKeeper's
 }
 
 // Log configures the log.

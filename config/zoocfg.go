@@ -82,7 +82,6 @@ func (z *zooCfg) parse(text []byte, read func(string) ([]byte, error), flags []p
 	z.finishTLS(read)
 	z.finishMetrics()
 	z.finishAdmin()
-	z.noteChanges()
 	z.clientAddress()
 	z.finishTable()
 	z.decideWhoMayJoin()

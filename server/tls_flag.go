@@ -18,13 +18,6 @@ import (
 
 // --tls names files and turns TLS on, before the settings are validated. The settings decide the rest (decision 58).
 
-// The keys of a Kubernetes secret of type kubernetes.io/tls, as cert-manager writes it.
-const (
-	kubernetesCertificate = "tls.crt"
-	kubernetesKey         = "tls.key"
-	kubernetesAuthority   = "ca.crt"
-)
-
 // useTLS completes the settings with the directory or the secret that --tls names. t is nil as long as the node table is unknown;
 // the server's own certificate is then provisional.
 func (f Flags) useTLS(c *config.Config, t *config.Table) {
@@ -38,9 +31,9 @@ func (f Flags) useTLS(c *config.Config, t *config.Table) {
 		s.SecretFile = f.TLS
 		return
 	}
-	certificate, key, trusted := f.filesInDirectory(c.ID, t)
+	files := certificates.InDirectory(f.TLS, f.serverFile(c.ID, t))
 	for _, use := range []*config.Certificates{&s.Certificates, &c.TLS.Certificates} {
-		use.Certificate, use.Key, use.Trusted = certificate, key, trusted
+		use.Certificate, use.Key, use.Trusted = files.Certificate, files.Key, files.Trusted
 		use.Password, use.PasswordFile, use.TrustedPassword, use.TrustedPasswordFile = "", "", "", "" // of the replaced files
 	}
 	s.VersionMin, s.Clients = "1.3", "need"
@@ -62,15 +55,6 @@ func (f Flags) namesSecret() bool {
 func isMissing(file string) bool {
 	_, err := os.Stat(file)
 	return errors.Is(err, fs.ErrNotExist)
-}
-
-// filesInDirectory returns this server's files in the directory of --tls. The key is "" if the certificate's file contains it.
-func (f Flags) filesInDirectory(id uint32, t *config.Table) (certificate, key, trusted string) {
-	in := func(name string) string { return filepath.Join(f.TLS, name) }
-	if isMissing(in(certificates.AuthorityFile)) && !isMissing(in(kubernetesCertificate)) {
-		return in(kubernetesCertificate), in(kubernetesKey), in(kubernetesAuthority)
-	}
-	return f.serverFile(id, t), "", in(certificates.AuthorityFile)
 }
 
 // serverFile chooses among the certificates that 'zabkeeper cert' has written.

@@ -57,6 +57,7 @@ the damage, and says what is lost. It does not change the directory.`,
   zabkeeper backup restore --path /app --at '2026-01-31 12:34:56Z' --dry-run /var/lib/zabkeeper`,
 		Args: argumentsCheck(backupArgument, serversArgument),
 		RunE: func(c *cobra.Command, args []string) (err error) {
+			spareMemory()
 			if r.target, err = cluster.WholeCluster(env, args[1:]); err != nil {
 				return err
 			}
@@ -89,6 +90,7 @@ the damage, and says what is lost. It does not change the directory.`,
 	f.BoolVar(&r.replace, "replace", false, "delete what the cluster has")
 	f.Int64Var(&r.above, "above", 0, "go on above this `zxid`, which a client has seen")
 	f.DurationVar(&r.wait, "wait", migration.DefaultWait, "keep clients out until sessions with ephemeral znodes have run out, at most this long")
+	addCertificateDirectory(c, env)
 	env.Cluster.AddTo(c)
 	return c
 }

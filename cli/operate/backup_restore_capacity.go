@@ -6,20 +6,52 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/memory"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
+
+// What a process needs besides its tree, as package memory paces the garbage collector.
+const (
+	processBytes     = 24 << 20 // the program and its buffers
+	serverSlackBytes = 96 << 20 // how far a server lets its heap grow between collections, unless the tree is smaller
+)
+
+// spareMemory keeps this process close to the size of its tree, and within its own limit.
+func spareMemory() {
+	memory.TightenCollector()
+	memory.LimitCollector(machine.Memory().Bytes)
+}
 
 // checkCapacity refuses a tree that is too large for a server, before the restore deletes anything. Servers accept a copy of any size, and
 // would run out of memory. Those that do not answer, or do not tell their limit, are not checked.
 func checkCapacity(ctx context.Context, target *cluster.Cluster, treeBytes int64) error {
+	local := 0
 	for _, self := range askMembers(ctx, target) {
 		limit := self.TreeBytesMax
 		if limit > 0 && treeBytes > limit+limit/4 { // with its reserves, a full tree is somewhat above its limit
 			return fmt.Errorf("the backup's tree takes %s of memory, but that of %s may take only %s; nothing was changed; "+
 				"give the servers more memory, or raise tree_bytes_max", console.ByteText(treeBytes), self.Name(), console.ByteText(limit))
 		}
+		if cluster.IsHere(ctx, self.Address) {
+			local++
+		}
 	}
-	return nil
+	return checkSharedMemory(treeBytes, local, machine.SharedMemory())
+}
+
+// checkSharedMemory refuses a restore beside servers, unless their common memory holds a tree for each of them and one for the command.
+// shared is 0 if it is unknown.
+func checkSharedMemory(treeBytes int64, servers int, shared int64) error {
+	command := processBytes + treeBytes + treeBytes/5
+	server := processBytes + treeBytes + max(treeBytes/5, min(treeBytes, serverSlackBytes))
+	needed := command + int64(servers)*server
+	if servers == 0 || shared == 0 || needed <= shared {
+		return nil
+	}
+	return fmt.Errorf("this command holds the backup's tree, and shares %s of memory with %s here, but together they need %s; "+
+		"nothing was changed; run it on another machine or in a container of its own, with --auth for the super user; "+
+		"in Kubernetes, use the chart's job", console.ByteText(shared), console.Plural(servers, "server"), console.ByteText(needed))
 }
 
 // askMembers returns the answer of the first server that gives one, and those of the other members.

@@ -20,6 +20,9 @@ import (
 const (
 	// leaveTimeout is how long a pod may wait. The chart's grace period is longer.
 	leaveTimeout = 40 * time.Second
+	// serviceLag is how long a service may still send new connections to a pod that is ending. The address of a pod that is gone
+	// refuses nobody, so a client would wait there until its session had expired.
+	serviceLag = 5 * time.Second
 	// leaveEvery is how often it asks Kubernetes and the leader in that time.
 	leaveEvery = 250 * time.Millisecond
 )
@@ -33,6 +36,7 @@ func (s *statefulSet) awaitSafeStop(n *node.Node, c *config.Config) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 	defer cancel()
+	time.Sleep(serviceLag) // first, so that the leader's answer is fresh; even if the server ends, because the pod's address must stay
 	shutdown := podShutdown{id: c.ID, leaderSeen: time.Now()}
 	dial := ownDialer(c)
 	for lastLogged := ""; ; {

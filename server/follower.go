@@ -44,13 +44,6 @@ func (f Flags) Follow(ctx context.Context, from remote.Cluster, data string, std
 	if err != nil {
 		return nil, err
 	}
-	if lease.denied != nil { // the cluster may admit the follower without an invitation
-		hint := time.AfterFunc(electionTimeout, func() {
-			_, _ = fmt.Fprintf(stderr, "%s still waiting for the cluster's data; this command could not invite its follower: %v\n",
-				time.Now().Format(time.TimeOnly), lease.denied)
-		})
-		defer hint.Stop()
-	}
 	f.Token, f.ID = lease.token, newHelperNumber()
 	n, o, err := f.openFollower(ctx, stderr)
 	if err != nil {
@@ -60,7 +53,14 @@ func (f Flags) Follow(ctx context.Context, from remote.Cluster, data string, std
 	follower := &Follower{n, lease, from}
 	members := func() []string { return follower.Addresses(from.Addresses()) }
 	lease.members.Store(&members)
-	if err = awaitLeader(ctx, n.Admitted, func() error { return checkSameEncryption(ctx, o) }, n.DialInternal); err == nil {
+	whenLate := func() error {
+		if lease.denied != nil { // not earlier, because the cluster may admit the follower without an invitation
+			_, _ = fmt.Fprintf(stderr, "%s still waiting for the cluster's data; this command could not invite its follower: %v\n",
+				time.Now().Format(time.TimeOnly), lease.denied)
+		}
+		return checkSameEncryption(ctx, o)
+	}
+	if err = awaitLeader(ctx, n.Admitted, whenLate, n.DialInternal); err == nil {
 		err = follower.AwaitEverything(ctx)
 	}
 	if err != nil {
@@ -150,14 +150,15 @@ func hasLeader(ctx context.Context, cluster remote.Cluster) bool {
 // findLeaderTimeout is how long a follower may look for the leader before it fails and says why it has found none.
 const findLeaderTimeout = time.Minute
 
-// awaitLeader waits until a leader has admitted the follower. checkEncryption compares its encryption with that of the others.
-func awaitLeader(ctx context.Context, admitted func() bool, checkEncryption func() error, self client.Dialer) error {
-	compared := false
+// awaitLeader waits until a leader has admitted the follower. If that takes longer than an election, it calls whenLate once, which
+// may give up.
+func awaitLeader(ctx context.Context, admitted func() bool, whenLate func() error, self client.Dialer) error {
+	late := false
 	for began := time.Now(); !admitted(); time.Sleep(invitePause) {
 		waited := time.Since(began)
-		if !compared && waited > electionTimeout {
-			compared = true
-			if err := checkEncryption(); err != nil {
+		if !late && waited > electionTimeout {
+			late = true
+			if err := whenLate(); err != nil {
 				return err
 			}
 		}

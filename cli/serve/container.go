@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
 )
@@ -51,7 +52,7 @@ func runContainer(c *cobra.Command, command string, env *cluster.Environment) er
 	case "", "zkServer.sh start-foreground", "start-foreground", "/opt/bitnami/scripts/zookeeper/run.sh", "/etc/confluent/docker/run":
 		return serveContainer(c.Context(), container, env)
 	case "status", "zkServer.sh status":
-		return probeConfigured(c.Context(), containerStartup(container), env)
+		return probeContainer(c.Context(), container, env)
 	default:
 		return fmt.Errorf("%q is not a command of this image; for others, set the entry point to zabkeeper", command)
 	}
@@ -143,6 +144,18 @@ func writeContainerConfig(c *config.Container, zoocfg string) error {
 		}
 	}
 	return os.WriteFile(zoocfg, []byte(c.Text), 0o600)
+}
+
+// probeContainer is the image's health check. With cap_drop, root cannot read the server's files, so it then becomes their owner.
+func probeContainer(ctx context.Context, c *config.Container, env *cluster.Environment) error {
+	s := containerStartup(c)
+	_, err := textfile.Read(s.zoocfg)
+	if errors.Is(err, fs.ErrPermission) && os.Getuid() == 0 && belongsTo(s.zoocfg, c.User) {
+		if err := becomeUser(c.User); err != nil {
+			return console.Exit(console.StatusFailed, fmt.Errorf("become user %d, who owns %s: %w", c.User, s.zoocfg, err))
+		}
+	}
+	return probeConfigured(ctx, s, env)
 }
 
 // probeConfigured asks the server of a zoo.cfg on this machine whether it serves clients, with TLS if it accepts

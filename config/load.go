@@ -133,7 +133,7 @@ func (c *Config) assignAll(name string, text []byte) (lines map[string]int, prob
 		}
 	}
 	c.Numbered = c.Numbered || lines["id"] > 0
-	c.TLS.ClientsSet = c.TLS.ClientsSet || lines["tls.clients"] > 0
+	c.TLS.ClientsSet = c.TLS.ClientsSet || flat["tls.clients"] != nil // lines lacks the keys of inline tables
 	return lines, problems, nil
 }
 

@@ -95,3 +95,14 @@ func TestOneServerIsExposed(t *testing.T) {
 		}
 	}
 }
+
+// TestClientsInEachNotation: --tls makes certificates optional unless the file demands them.
+func TestClientsInEachNotation(t *testing.T) {
+	for _, text := range []string{"[tls]\nclients = 'need'", "tls.clients = 'need'", "tls . clients = 'need'", "tls = {clients = 'need'}"} {
+		c := Defaults()
+		_, problems, err := c.assignAll("server.toml", []byte(text))
+		require.NoError(t, err)
+		require.Empty(t, problems)
+		require.True(t, c.TLS.ClientsSet, text)
+	}
+}

@@ -155,7 +155,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       serviceAccountName: zabkeeper
-      # Before it stops, a server waits up to 40 s until the cluster can do without it.
+      # Before it stops, a server waits up to 40 s until the service and the cluster can do without it.
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - maxSkew: 1

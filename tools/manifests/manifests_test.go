@@ -61,7 +61,7 @@ type release struct {
 	role                   rbacv1.Role
 	binding                rbacv1.RoleBinding
 	monitored              bool
-	backup                 batchv1.CronJob
+	backup, restore        batchv1.CronJob
 	policies               []networkingv1.NetworkPolicy
 	certManagerCertificate certificate
 	all                    []metav1.ObjectMeta
@@ -151,6 +151,9 @@ func read(t *testing.T, text string) (r release) {
 			into = &r.binding
 		case "batch/v1 CronJob":
 			into = &r.backup
+			if strings.HasSuffix(kind.Name, "-restore") {
+				into = &r.restore
+			}
 		case "networking.k8s.io/v1 NetworkPolicy":
 			r.policies = append(r.policies, networkingv1.NetworkPolicy{})
 			into = &r.policies[len(r.policies)-1]

@@ -58,6 +58,17 @@ func TestAllValues(t *testing.T) {
 	}
 }
 
+func TestRestoreJob(t *testing.T) {
+	r := read(t, render(t, "replicas=1", "backup.claim=backups", "tls.secret=keys", "restore.flags={--replace}", "restore.from=/backups/a"))
+	require.Empty(t, r.backup.Name, "a new cluster can be restored before it makes backups")
+	require.True(t, *r.restore.Spec.Suspend)
+	job := r.restore.Spec.JobTemplate.Spec
+	require.Zero(t, *job.BackoffLimit)
+	require.Equal(t, []string{"backup", "restore", "--replace", "--tls-dir=/etc/zabkeeper-tls", "/backups/a",
+		"zabkeeper-0.zabkeeper-servers.default.svc.cluster.local:2181"}, job.Template.Spec.Containers[0].Args)
+	require.Equal(t, r.set.Spec.Template.Spec.Containers[0].Resources, job.Template.Spec.Containers[0].Resources)
+}
+
 // TestValuesOfEarlierCharts renders with only the values of 0.4.0's chart, as 'helm upgrade --reuse-values' does.
 func TestValuesOfEarlierCharts(t *testing.T) {
 	c := loadChart(t)

@@ -59,7 +59,7 @@ backup:
   # Where the backups go: s3://BUCKET/PREFIX, or an existing PersistentVolumeClaim, which is mounted at /backups.
   destination: ""
   claim: ""
-  # For the credentials of the store.
+  # For the credentials of the store, and the super user's login, which a restore needs.
   env: []
   envFrom: []
   serviceAccountName: ""
@@ -70,6 +70,11 @@ backup:
   extraVolumes: []
   extraVolumeMounts: []
 
+# What 'kubectl create job --from cronjob/RELEASE-restore' restores. Its pod is like that of a backup. It never starts by itself.
+restore:
+  from: "" # one backup, such as /backups/2026-01-31T04-00-00Z; empty for the newest
+  flags: [] # of 'zabkeeper backup restore', such as [--replace]
+
 # For the Prometheus operator.
 serviceMonitor:
   enabled: false
@@ -79,7 +84,7 @@ serviceMonitor:
 # The user and group ID of the servers, or "auto" if the platform chooses it, as OpenShift does.
 user: 1000
 
-# Variables of the servers' containers, such as the credentials of a store for backups.
+# Variables of the servers' containers.
 env: []
 envFrom: []
 

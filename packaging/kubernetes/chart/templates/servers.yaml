@@ -24,7 +24,7 @@ spec:
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . }}
       {{- end }}
-      # Before it stops, a server waits up to 40 s until the cluster can do without it.
+      # Before it stops, a server waits up to 40 s until the service and the cluster can do without it.
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - maxSkew: 1

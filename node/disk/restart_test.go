@@ -1,11 +1,14 @@
 package disk
 
 import (
+	"bytes"
 	"errors"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
@@ -151,4 +154,84 @@ func TestStartAfterACrashNoticesALostLog(t *testing.T) {
 			require.ErrorIs(t, err, wal.ErrMissing)
 		})
 	}
+}
+
+func TestStartNoticesLostSnapshots(t *testing.T) {
+	_, fsys := withSnapshots(t)
+	fsys.Kill()
+	for _, file := range filesOf(t, fsys, snapshots) {
+		require.NoError(t, fsys.Remove(file))
+	}
+	_, _, _, _, err := Open(options(fsys))
+	require.ErrorIs(t, err, wal.ErrMissing)
+	_, err = Read(fsys, "/data", false)
+	require.ErrorIs(t, err, wal.ErrMissing)
+}
+
+// A server that took it for damage would go back to an older snapshot, and delete the good one later.
+func TestSnapshotThatCannotBeOpenedIsNotDamaged(t *testing.T) {
+	_, fsys := withSnapshots(t)
+	fsys.Kill()
+	newest := filesOf(t, fsys, snapshots)[1]
+	_, _, _, _, err := Open(options(vfs.Faulty{Base: fsys, Hook: func(op vfs.Op, name string) error {
+		if op.Opens() && name == newest {
+			return syscall.EMFILE
+		}
+		return nil
+	}}))
+	require.ErrorIs(t, err, syscall.EMFILE)
+}
+
+// Rule install-all-or-nothing: the server has crashed between storing its leader's snapshot and emptying its log.
+func TestSnapshotBeyondTheLogOfItsEpoch(t *testing.T) {
+	model, fsys := withTenRecords(t)
+	model.records = append(model.records, model.next())
+	model.apply()
+	_, err := WriteState(fsys, "/data/snap", model.state)
+	require.NoError(t, err)
+	model.reportedDurable = model.state.Zxid
+	model.expectReopens(t, fsys)
+}
+
+// Rule replay-only-committed.
+func TestOnlyCommittedRecordsAreApplied(t *testing.T) {
+	model, fsys := withTenRecords(t)
+	model.apply()
+	require.NoError(t, model.write(3))
+	for onlyCommitted, want := range map[bool]zxid.Zxid{true: zxid.New(1, 9), false: zxid.New(1, 12)} {
+		content, err := Read(fsys, "/data", onlyCommitted)
+		require.NoError(t, err)
+		require.Equal(t, want, content.Zxid)
+	}
+	fsys.Kill()
+	_, state, rec, _, err := Open(options(fsys))
+	require.NoError(t, err)
+	require.Equal(t, zxid.New(1, 9), state.Zxid)
+	require.Len(t, rec.Tail, 3)
+}
+
+// Applying it would skip it, and this server's tree would differ from the others'.
+func TestTransactionOfALaterVersionStopsAStart(t *testing.T) {
+	model, fsys := withTenRecords(t)
+	later := record.Append(nil, model.records[9].Chain, zxid.New(1, 10), record.Transaction, []byte{200})
+	require.NoError(t, model.disk.log.Append([]record.Record{record.View(later)}))
+	fsys.Kill()
+	_, _, _, _, err := Open(options(fsys))
+	require.True(t, formats.IsUnknown(err), "%v", err)
+	_, err = Read(fsys, "/data", false)
+	require.True(t, formats.IsUnknown(err), "%v", err)
+}
+
+// Rule copies-do-not-vote: without that number, the others could take this directory for an older copy.
+func TestTornRecordsAreCounted(t *testing.T) {
+	model, fsys := withTenRecords(t)
+	require.NoError(t, model.write(3))
+	fsys.Kill()
+	files := filesOf(t, fsys, segments)
+	b, err := vfs.ReadFile(fsys, files[len(files)-1], 1<<20)
+	require.NoError(t, err)
+	require.NoError(t, fsys.Corrupt(files[len(files)-1], int64(len(bytes.TrimRight(b, "\x00"))-1)))
+	d, _, _, _, err := Open(options(fsys))
+	require.NoError(t, err)
+	require.EqualValues(t, 3, d.TornRecords())
 }

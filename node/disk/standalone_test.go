@@ -9,7 +9,10 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -103,6 +106,50 @@ func TestCrashWhileADirectoryIsSetAside(t *testing.T) {
 			if kept < 3 { // identity, meta and a segment of the log
 				t.Fatalf("power cut at %d, seed %d: only %d files were kept", at, seed, kept)
 			}
+		}
+	}
+}
+
+// A directory without znodes may still have a vote on which others depend, or a client's change of the root.
+func TestDirectoryThatMattersIsNotSetAside(t *testing.T) {
+	members := func(ids ...zxid.ServerID) []byte {
+		cfg := zab.Configuration{Cluster: cluster}
+		for _, id := range ids {
+			cfg.Members = append(cfg.Members, zab.Member{ID: id, Voter: true, Incarnation: zab.Incarnation{byte(id)}})
+		}
+		return zab.AppendConfiguration(nil, &cfg)
+	}
+	write := func(op tree.Op, body []byte) []byte {
+		return tree.AppendTransaction(nil, &tree.Transaction{Op: op, Body: body})
+	}
+	root := []byte("/")
+	setData := wire.SetDataRequest{Path: root, Data: []byte("x"), Version: -1}
+	setACL := wire.SetACLRequest{Path: root, ACL: wire.NewACLs(wire.WorldAnyone(wire.PermRead)), Version: -1}
+	for name, test := range map[string]struct {
+		founders []byte
+		kind     record.Kind
+		next     []byte
+	}{
+		"one of two founders":      {members(1, 2), record.Transaction, nil},
+		"a guest of a lone server": {members(2), record.Transaction, nil},
+		"the last of two members":  {members(1, 2), record.Config, members(1)},
+		"the root has data":        {members(1), record.Transaction, write(tree.OpSetData, setData.Append(nil))},
+		"the root has an ACL":      {members(1), record.Transaction, write(tree.OpSetACL, setACL.Append(nil))},
+	} {
+		for _, committed := range []zxid.Zxid{0, zxid.New(1, 1)} {
+			model, fsys := emptyServer(t)
+			records := []record.Record{record.View(record.Append(nil, 0, zxid.New(1, 0), record.Epoch, test.founders))}
+			if test.next != nil {
+				records = append(records, record.View(record.Append(nil, records[0].Chain, zxid.New(1, 1), test.kind, test.next)))
+			}
+			op := zab.PersistOp{Kind: zab.PersistAppend, Records: records, Committed: min(committed, records[len(records)-1].Zxid)}
+			require.NoError(t, model.execute(op, func() {}))
+			fsys.Kill()
+			o := options(fsys)
+			o.Others = true
+			_, _, _, found, err := Open(o)
+			require.NoError(t, err, name)
+			require.Empty(t, found.SetAside, name)
 		}
 	}
 }

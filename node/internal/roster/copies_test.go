@@ -129,3 +129,44 @@ func TestAnotherClusterCannotBan(t *testing.T) {
 	require.True(t, r.RefusedAsCopy(cfg.Cluster, &OlderCopyError{Server: 1}))
 	require.False(t, r.RefusedAsCopy([16]byte{8}, &OlderCopyError{Server: 1}))
 }
+
+func TestOnlyADirectoryWithAVoteIsBanned(t *testing.T) {
+	for name, h := range map[string]Hello{
+		"an observer":                       {Server: 3, Incarnation: zab.Incarnation{3}, Run: RunNumber(1, 0), Address: "a3:2"},
+		"a directory that waits for a vote": {Server: 2, Incarnation: zab.Incarnation{22}, Run: RunNumber(1, 0), Address: "a2:2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, cfg := runningRoster()
+			h.Cluster, h.Dialled, h.Progress = cfg.Cluster, true, 1
+			greet(t, r, &h)
+			r.NoteDurable(h.Server, h.Incarnation, zxid.New(1, 100))
+			h.Run++
+			greet(t, r, &h)
+		})
+	}
+}
+
+// Its operator has said where the server belongs, so the machine that it has left is an older copy.
+func TestEditedFileMakesAMoveFinal(t *testing.T) {
+	for inFile, banned := range map[string]bool{"elsewhere:2": true, "a2:2": false, "third:2": false} {
+		r, cfg := runningRoster()
+		moved := runOf(cfg, "elsewhere", 2)
+		moved.InFile = inFile
+		greet(t, r, moved)
+		r.NoteDurable(2, zab.Incarnation{}, zxid.New(1, 100))
+		_, err := r.Greet(runOf(cfg, "a2", 2))
+		require.Equal(t, banned, isBanned(cfg, err), inFile)
+	}
+}
+
+func TestSweepsEraseNothingOfAMember(t *testing.T) {
+	r, cfg := runningRoster()
+	r.SetOptions(Options{Self: 1}) // as for members that have joined by command
+	greet(t, r, runOf(cfg, "a2", 1))
+	r.NoteDurable(2, zab.Incarnation{}, zxid.New(1, 100))
+	for range 3 {
+		r.Sweep(noneConnected)
+	}
+	_, err := r.Greet(runOf(cfg, "a2", 2))
+	require.ErrorAs(t, err, new(*OlderCopyError))
+}

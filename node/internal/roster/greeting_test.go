@@ -227,3 +227,66 @@ func TestRefusalNamesTheFailedHandshake(t *testing.T) {
 		t.Errorf("after a good connection: %s", why)
 	}
 }
+
+func TestOnlyAnotherClusterStopsALoneServer(t *testing.T) {
+	table := []zab.Member{{ID: 1, Voter: true}, {ID: 3, Voter: true}, {ID: 4, Voter: true}}
+	lone := &zab.Configuration{Cluster: [16]byte{7}, Members: table[1:2]}
+	grown := &zab.Configuration{Cluster: lone.Cluster, Members: table[1:]}
+	for name, test := range map[string]struct {
+		inForce []*zab.Configuration
+		server  zxid.ServerID
+		cluster [16]byte
+	}{
+		"this server has a second member": {[]*zab.Configuration{grown}, 1, [16]byte{8}},
+		"it is getting a second member":   {[]*zab.Configuration{lone, grown}, 1, [16]byte{8}},
+		"the other is not in the table":   {[]*zab.Configuration{lone}, 2, [16]byte{8}},
+		"the other is empty":              {[]*zab.Configuration{lone}, 1, noCluster},
+		"the other is of this cluster":    {[]*zab.Configuration{lone}, 1, lone.Cluster},
+	} {
+		r := New(Options{Self: 3, Table: table})
+		r.Configure(test.inForce[0], test.inForce, noneConnected)
+		assert.False(t, r.YieldsTo(test.server, test.cluster), name)
+	}
+}
+
+// Rule a-number-is-no-identity: an empty server is looked for at a new address only if another member has its node table.
+func TestOnlyAnotherMembersTableVouchesForAnAddress(t *testing.T) {
+	for name, test := range map[string]struct {
+		voucher zxid.ServerID
+		table   uint64
+		moved   bool
+	}{
+		"another member":         {3, 77, true},
+		"the member itself":      {2, 77, false},
+		"a server that is none":  {4, 77, false},
+		"a member without table": {3, 0, false},
+	} {
+		r, _ := runningRoster()
+		r.record(test.voucher).tableHash = test.table
+		verdict, err := r.Greet(&Hello{Server: 2, Incarnation: zab.Incarnation{22}, TableHash: test.table, Row: "server.2=elsewhere:1:2"})
+		require.Error(t, err, name)
+		assert.Equal(t, test.moved, verdict.Moved, name)
+	}
+}
+
+// An empty server that was added to a running cluster may have another table than the founders.
+func TestEmptyServerIsNotStoppedByTheTableOfACluster(t *testing.T) {
+	blank, _, _ := rosters()
+	_, err := blank.Greet(&Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: [16]byte{7}, TableHash: 6, Dialled: true})
+	require.NoError(t, err)
+}
+
+// Neither of the two has the vote, or has answered at the member's address.
+func TestUnverifiedDirectoryDisplacesNoOther(t *testing.T) {
+	r, cfg := runningRoster()
+	_, err := r.Greet(&Hello{Server: 2, Incarnation: zab.Incarnation{22}, Cluster: cfg.Cluster, Present: zab.Incarnation{23}})
+	require.ErrorContains(t, err, "already connected")
+}
+
+func TestGuestWithPermissionIsNotDisplaced(t *testing.T) {
+	r, cfg := runningRoster()
+	invited := Hello{Server: 9, Incarnation: zab.Incarnation{9}, Row: "server.9=a9:1:2", Follows: true, Permission: LetIn}
+	greet(t, r, &invited)
+	_, err := r.Greet(&Hello{Server: 9, Incarnation: zab.Incarnation{99}, Cluster: cfg.Cluster, Row: invited.Row, Present: invited.Incarnation})
+	require.ErrorContains(t, err, "already connected")
+}

@@ -100,14 +100,16 @@ func TestCopyWithAnotherTableIsNoMovedServer(t *testing.T) {
 		host, table, inFile, answersAt string
 		accepted                       bool
 	}{
-		"all addresses differ":                 {host: "staging2", table: staging, inFile: "a2:2"},
-		"it claims its original's address":     {host: "a2", table: staging, inFile: "a2:2"},
-		"its table lacks this server":          {host: "staging2", table: "2 staging2 2 1 3\n"},
-		"it answers at its own address":        {host: "staging2", table: staging, answersAt: "staging2:2"},
-		"only its own address differs":         {host: "staging2", table: oneMoved, accepted: true},
-		"it has no table":                      {host: "staging2", accepted: true},
-		"this server's file has its address":   {host: "staging2", table: staging, inFile: "staging2:2", accepted: true},
-		"the addresses have merely been named": {host: "staging2", table: staging, answersAt: "a2:2", accepted: true},
+		"all addresses differ":                     {host: "staging2", table: staging, inFile: "a2:2"},
+		"it claims its original's address":         {host: "a2", table: staging, inFile: "a2:2"},
+		"this server's file has a third address":   {host: "staging2", table: staging, inFile: "third:2"},
+		"it has this server's address for another": {host: "staging2", table: "3 a1 2 1 3\n" + staging},
+		"its table lacks this server":              {host: "staging2", table: "2 staging2 2 1 3\n"},
+		"it answers at its own address":            {host: "staging2", table: staging, answersAt: "staging2:2"},
+		"only its own address differs":             {host: "staging2", table: oneMoved, accepted: true},
+		"it has no table":                          {host: "staging2", accepted: true},
+		"this server's file has its address":       {host: "staging2", table: staging, inFile: "staging2:2", accepted: true},
+		"the addresses have merely been named":     {host: "staging2", table: staging, answersAt: "a2:2", accepted: true},
 	} {
 		r, cfg := runningRoster()
 		h := runOf(cfg, test.host, 2)
@@ -121,4 +123,21 @@ func TestCopyWithAnotherTableIsNoMovedServer(t *testing.T) {
 			require.False(t, isBanned(cfg, err), name)
 		}
 	}
+}
+
+// The original has not been dialled yet, but it gives the member's address.
+func TestCopyDoesNotDisplaceARunThatHasOnlyCalled(t *testing.T) {
+	r, cfg := runningRoster()
+	greet(t, r, runOf(cfg, "a2", 1))
+	_, err := r.Greet(whileConnected(runOf(cfg, "staging2", 2)))
+	require.ErrorAs(t, err, new(*SecondRunError))
+}
+
+// 'node replace' has given this server another address than the node table has with which the cluster was founded.
+func TestOutdatedTableIsNoSignOfACopy(t *testing.T) {
+	r, cfg := runningRoster()
+	h := runOf(cfg, "a2", 1)
+	h.TableHash, h.TableText = 77, "1 former 2 1 3\n2 a2 2 1 3\n"
+	cfg.Table = h.TableHash
+	greet(t, r, h)
 }

@@ -1,7 +1,8 @@
 // Program conditions finds the conditions of a package that none of its tests guards. It negates each condition, and drops
-// each term of && and ||, one at a time, and prints the mutants with which the package's tests still pass.
+// each term of && and ||, one at a time, and prints the mutants with which the package's tests still pass. Further
+// folders add the tests of other packages.
 //
-//	conditions [-files REGEXP] [-skip REGEXP] [-time DURATION] FOLDER
+//	conditions [-files REGEXP] [-run REGEXP] [-time DURATION] FOLDER [FOLDER...]
 //
 // The package is compiled once, through an overlay, with a switch at every mutant. A first run of each test shows which mutants
 // would change a value in it, and only those tests are run for a mutant, the quickest first.
@@ -18,30 +19,32 @@ import (
 
 func main() {
 	files := flag.String("files", "", "mutate only the files whose names match")
-	skip := flag.String("skip", "^$", "leave out the tests whose names match")
+	tests := flag.String("run", "", "run only the tests whose names match")
 	perMutant := flag.Duration("time", time.Minute, "leave out the tests that would take a mutant beyond this time")
 	flag.Parse()
-	if flag.NArg() != 1 {
-		log.Fatal("name the folder of one package")
+	if flag.NArg() == 0 {
+		log.Fatal("name the folder of a package")
 	}
-	if err := run(flag.Arg(0), regexp.MustCompile(*files), regexp.MustCompile(*skip), *perMutant); err != nil {
+	if err := run(flag.Args(), regexp.MustCompile(*files), regexp.MustCompile(*tests), *perMutant); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func run(folder string, files, skip *regexp.Regexp, perMutant time.Duration) error {
+func run(folders []string, files, tests *regexp.Regexp, perMutant time.Duration) error {
 	work, err := os.MkdirTemp("", "conditions")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(work) //nolint:errcheck // only temporary files
-	mutants, overlay, err := writeOverlay(folder, files, work)
+	mutants, overlay, err := writeOverlay(folders[0], files, work)
 	if err != nil {
 		return err
 	}
-	s, err := buildSuite(folder, overlay, work, skip)
-	if err != nil {
-		return err
+	s := suite{overlay: overlay, work: work}
+	for _, folder := range folders {
+		if err := s.add(folder, tests); err != nil {
+			return err
+		}
 	}
 	counts := map[outcome]int{}
 	for number, description := range mutants {

@@ -24,65 +24,69 @@ const (
 	undecided outcome = "undecided" // it has survived the tests for which there was time
 )
 
-// suite is the compiled tests of a package.
+// suite is the tests of some packages, compiled with the switches.
 type suite struct {
-	folder, binary, work string
-	tests                []test // the quickest first
+	overlay, work string
+	tests         []test // the quickest first
+}
+
+// program is the compiled tests of one package.
+type program struct{ folder, binary string }
+
+func (p program) command(ctx context.Context, variable string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, p.binary, args...)
+	cmd.Dir = p.folder
+	cmd.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(p.binary), variable) // a test that is killed leaves its files
+	return cmd
 }
 
 type test struct {
+	program
 	name    string
 	cpu     time.Duration // unlike the elapsed time, it does not depend on what else the machine does
 	elapsed time.Duration
 	reached []string // the numbers of the mutants that change a value in it
 }
 
-// buildSuite compiles the tests, and runs each one without a mutant.
-func buildSuite(folder, overlay, work string, skip *regexp.Regexp) (*suite, error) {
-	s := &suite{folder: folder, binary: filepath.Join(work, "tests"), work: work}
-	compile := exec.Command("go", "test", "-c", "-vet=off", "-overlay", overlay, "-o", s.binary)
+// add compiles the tests of a package, and runs each one without a mutant.
+func (s *suite) add(folder string, tests *regexp.Regexp) error {
+	p := program{folder: folder, binary: filepath.Join(s.work, fmt.Sprint("tests", len(s.tests)))}
+	compile := exec.Command("go", "test", "-c", "-vet=off", "-overlay", s.overlay, "-o", p.binary)
 	compile.Dir = folder
 	if output, err := compile.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("cannot compile the tests: %w\n%s", err, output)
+		return fmt.Errorf("cannot compile the tests of %s: %w\n%s", folder, err, output)
 	}
-	names, err := s.command(context.Background(), "", "-test.list", "^(Test|Fuzz)").Output()
+	names, err := p.command(context.Background(), "MUTANT=", "-test.list", "^(Test|Fuzz)").Output()
 	if err != nil {
-		return nil, fmt.Errorf("cannot list the tests: %w", err)
+		return fmt.Errorf("cannot list the tests of %s: %w", folder, err)
 	}
 	for name := range strings.FieldsSeq(string(names)) {
-		if skip.MatchString(name) {
+		if !tests.MatchString(name) {
 			continue
 		}
-		t, err := s.measure(name)
+		t, err := s.measure(p, name)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		s.tests = append(s.tests, t)
 	}
 	slices.SortFunc(s.tests, func(a, b test) int { return cmp.Compare(a.cpu, b.cpu) })
-	return s, nil
+	return nil
 }
 
-func (s *suite) command(ctx context.Context, variable string, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, s.binary, args...)
-	cmd.Dir = s.folder
-	cmd.Env = append(os.Environ(), "TMPDIR="+s.work, variable)
-	return cmd
-}
-
-func (s *suite) measure(name string) (test, error) {
+func (s *suite) measure(p program, name string) (test, error) {
 	file := filepath.Join(s.work, "reached")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		return test{}, err
 	}
-	cmd := s.command(context.Background(), "REACHED="+file, "-test.run", "^"+name+"$")
+	cmd := p.command(context.Background(), "REACHED="+file, "-test.run", "^"+name+"$")
 	began := time.Now()
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return test{}, fmt.Errorf("%s fails without a mutant: %w\n%s", name, err, output)
 	}
 	reached, err := os.ReadFile(file)
 	cpu := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-	return test{name: name, cpu: cpu, elapsed: time.Since(began), reached: strings.Fields(string(reached))}, err
+	return test{program: p, name: name, cpu: cpu, elapsed: time.Since(began), reached: strings.Fields(string(reached))}, err
 }
 
 // try runs the tests that a mutant can affect, until one fails or hangs.
@@ -97,7 +101,7 @@ func (s *suite) try(mutant int, budget time.Duration) outcome {
 			return undecided
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second+5*t.elapsed)
-		err := s.command(ctx, "MUTANT="+number, "-test.failfast", "-test.run", "^"+t.name+"$").Run()
+		err := t.command(ctx, "MUTANT="+number, "-test.failfast", "-test.run", "^"+t.name+"$").Run()
 		cancel()
 		if err != nil {
 			return noticed

@@ -39,12 +39,14 @@ func referencePage(root *cobra.Command) string {
 	page.WriteString(strings.ReplaceAll(referenceIntroduction, "'", "`"))
 	shared := root.LocalFlags()
 	fmt.Fprintf(&page, "\n## Flags that name the cluster\n\n```text\n%s```\n", shared.FlagUsagesWrapped(referenceWidth))
+	common := commonFlags(root)
+	fmt.Fprintf(&page, "\n## Common flags\n\nThe commands that have these flags only name them.\n\n```text\n%s```\n", common.FlagUsagesWrapped(referenceWidth))
 	others := &cobra.Group{Title: "Other commands"}
 	for _, group := range append(root.Groups(), others) {
 		fmt.Fprintf(&page, "\n## %s\n", strings.TrimSuffix(group.Title, ":"))
 		for _, c := range documented(root) {
 			if c.GroupID == group.ID {
-				describeCommand(&page, c, shared)
+				describeCommand(&page, c, shared, common)
 			}
 		}
 	}
@@ -54,23 +56,50 @@ func referencePage(root *cobra.Command) string {
 // referenceWidth lets the site show the flags without a scroll bar.
 const referenceWidth = 90
 
-// describeCommand adds a command and those below it. It leaves out the shared flags, which the page has once.
-func describeCommand(page *strings.Builder, c *cobra.Command, shared *pflag.FlagSet) {
+// commonFlags returns the flags that many commands have in the same form as get.
+func commonFlags(root *cobra.Command) *pflag.FlagSet {
+	common := pflag.NewFlagSet("", pflag.ContinueOnError)
+	for _, c := range root.Commands() {
+		if c.Name() == "get" {
+			common.AddFlag(c.Flags().Lookup("output"))
+			common.AddFlag(c.Flags().Lookup("timeout"))
+		}
+	}
+	return common
+}
+
+// hasFlag reports whether a set has a flag with the same name and meaning as f.
+func hasFlag(set *pflag.FlagSet, f *pflag.Flag) bool {
+	same := set.Lookup(f.Name)
+	return same != nil && same.Usage == f.Usage
+}
+
+// describeCommand adds a command and those below it. It leaves out the shared flags and only names the common ones, because the page
+// explains both once.
+func describeCommand(page *strings.Builder, c *cobra.Command, shared, common *pflag.FlagSet) {
 	own := pflag.NewFlagSet("", pflag.ContinueOnError)
+	var named []string
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if same := shared.Lookup(f.Name); same == nil || same.Usage != f.Usage {
+		switch {
+		case hasFlag(common, f) && common.Lookup(f.Name).DefValue == f.DefValue:
+			named = append(named, "--"+f.Name)
+		case !hasFlag(shared, f):
 			own.AddFlag(f)
 		}
 	})
+	flags := own.FlagUsagesWrapped(referenceWidth)
+	if len(named) > 0 {
+		flags += "      " + strings.Join(named, ", ")
+	}
 	var parts []string
 	details := strings.TrimLeft(strings.TrimPrefix(c.Long, c.Short+"."), " \n")
-	for _, part := range []string{c.UseLine(), details, c.Example, own.FlagUsagesWrapped(referenceWidth)} {
+	for _, part := range []string{c.UseLine(), details, c.Example, flags} {
 		if part != "" {
 			parts = append(parts, strings.TrimRight(part, "\n"))
 		}
 	}
 	fmt.Fprintf(page, "\n### %s\n\n%s.\n\n```text\n%s\n```\n", c.CommandPath(), c.Short, strings.Join(parts, "\n\n"))
 	for _, sub := range documented(c) {
-		describeCommand(page, sub, shared)
+		describeCommand(page, sub, shared, common)
 	}
 }

@@ -72,7 +72,7 @@ var applications = []application{
 	{name: "Celery", stepsAfterChange: 10, start: startCelery},
 }
 
-// TestApplications runs each program with both kinds of servers. docs/migrate/compatibility.md has what it prints. With -short, it runs
+// TestApplications runs each program with both kinds of servers. docs/migrate/compatibility.md lists the programs. With -short, it runs
 // them with zabkeeper alone, and for fewer steps.
 func TestApplications(t *testing.T) {
 	if *chosenApplications == "" {

@@ -3,17 +3,12 @@
 package architectures
 
 import (
-	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
-	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -34,50 +29,14 @@ func TestARM64(t *testing.T) {
 	cluster.Program = program
 	cluster.StartAll()
 
-	k := cluster.Connect(t)
-	ctx, stop := context.WithCancel(t.Context())
-	var acknowledged []string
-	var count atomic.Int32
-	var writer sync.WaitGroup
-	defer writer.Wait()
-	defer stop()
-	writer.Go(func() {
-		for ctx.Err() == nil {
-			if path, err := k.Create(ctx, "/n-", []byte("data"), client.CreateOptions{Mode: client.ModePersistentSequential}); err == nil {
-				acknowledged = append(acknowledged, strings.TrimPrefix(path, "/"))
-				count.Add(1)
-			}
-		}
-	})
-	moreWrites := func() {
-		t.Helper()
-		want := count.Load() + 100
-		processes.Eventually(t, "writes go on", func() bool { return count.Load() >= want })
-	}
-	moreWrites()
+	writer := writes.Start(t, cluster.Connect(t), "/write-", 0)
+	writer.Await(100)
 	cluster.AwaitLeader().Kill()
-	moreWrites()
+	writer.Await(100)
 	cluster.StartAll()
-	moreWrites()
+	writer.Await(100)
 	processes.KillTogether(cluster.Servers...)
-	stop()
-	writer.Wait()
+	writer.Stop()
 	cluster.StartAll()
-
-	for _, server := range cluster.Servers {
-		reader := processes.Connect(t, client.Options{Servers: []string{server.Client}})
-		var names []string
-		processes.Eventually(t, "a server lists its znodes", func() bool {
-			err := reader.Sync(t.Context(), "/")
-			if err == nil {
-				names, err = reader.Children(t.Context(), "/")
-			}
-			return err == nil
-		})
-		for _, name := range acknowledged {
-			if !slices.Contains(names, name) {
-				t.Fatalf("server %d has lost %s, one of %d acknowledged znodes", server.ID, name, len(acknowledged))
-			}
-		}
-	}
+	writes.CheckServers(t, cluster.Servers, writer)
 }

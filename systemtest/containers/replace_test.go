@@ -1,8 +1,6 @@
 package containers
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -17,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -104,7 +103,7 @@ func TestReplaceOfficialImage(t *testing.T) {
 	}
 	conn := processes.Connect(t, client.Options{Servers: addresses})
 	session := conn.SessionID()
-	stop := write(t, conn)
+	writer := writes.Start(t, conn, "/write-", 0)
 
 	first, second := (leader+1)%3, (leader+2)%3
 	all[first].replace()
@@ -123,50 +122,13 @@ func TestReplaceOfficialImage(t *testing.T) {
 	for i := range all {
 		mode(i, "leader or follower")
 	}
-	if names, lost := stop(); len(names) == 0 || lost != "" || conn.SessionID() != session {
-		t.Errorf("%d writes were acknowledged; %s is lost; session %x continues %x", len(names), lost, conn.SessionID(), session)
+	writer.Check(conn)
+	if conn.SessionID() != session {
+		t.Errorf("session %x became %x", session, conn.SessionID())
 	}
 	for i, c := range all {
 		if got := uid(t, c.PID()); got != fmt.Sprint(officialUser) {
 			t.Errorf("%s runs as user %s", services[i].name, got)
 		}
-	}
-}
-
-// write creates znodes until stop is called, which returns those that were acknowledged, and one of them that is lost.
-func write(t *testing.T, session *client.Client) (stop func() (acknowledged []string, lost string)) {
-	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan []string)
-	go func() {
-		var all []string
-		for ctx.Err() == nil {
-			if path, err := session.Create(ctx, "/write-", nil, client.CreateOptions{Mode: client.ModePersistentSequential}); err == nil {
-				all = append(all, path)
-			}
-		}
-		done <- all
-	}()
-	return func() ([]string, string) {
-		cancel()
-		all := <-done
-		var has []string
-		// The servers close their connections once more when they become a cluster of their own, and the next one may lag.
-		processes.Eventually(t, "the list of znodes", func() bool {
-			err := session.Sync(t.Context(), "/")
-			if err == nil {
-				has, err = session.Children(t.Context(), "/")
-			}
-			if err != nil && !errors.Is(err, client.ErrConnectionLoss) {
-				t.Fatal(err)
-			}
-			return err == nil
-		})
-		for _, path := range all {
-			if !slices.Contains(has, strings.TrimPrefix(path, "/")) {
-				return all, path
-			}
-		}
-		return all, ""
 	}
 }

@@ -80,7 +80,7 @@ func cycle(f *fixture, servers int, fault func(n int) []*processes.Server) {
 	for ; f.faults < servers; cycles++ {
 		before := w.answered()
 		processes.Eventually(f, "writes are acknowledged",
-			func() bool { return w.answered() > before+int64(10+f.random.IntN(40)) })
+			func() bool { return w.answered() > before+10+f.random.IntN(40) })
 		victims := fault(cycles)
 		newest := w.newest()
 		f.faults += len(victims)
@@ -98,16 +98,6 @@ func cycle(f *fixture, servers int, fault func(n int) []*processes.Server) {
 		f.faults, cycles, time.Since(begin).Seconds(), w.answered())
 	f.Log(line)
 	results.note(line)
-}
-
-// newest returns the last acknowledged node of every worker.
-func (w *writers) newest() (paths []string) {
-	for _, worker := range w.workers {
-		if n := worker.acknowledged.Load(); n > 0 {
-			paths = append(paths, worker.child(n-1))
-		}
-	}
-	return paths
 }
 
 // hasZnodes reports whether a server has these nodes. It returns false while the server does not answer. If a node is

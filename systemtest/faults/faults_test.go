@@ -12,6 +12,7 @@ import (
 	"github.com/go-zookeeper/zk"
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -152,7 +153,7 @@ func TestCorruption(t *testing.T) {
 	require.NoError(t, os.RemoveAll(victim.Data))
 	cluster.Start(victim)
 	cluster.AwaitServing(victim)
-	w.check(victim)
+	writes.CheckServers(t, []*processes.Server{victim}, w.all...)
 
 	victim.Kill()
 	name = newestLog(t, victim)
@@ -164,7 +165,7 @@ func TestCorruption(t *testing.T) {
 	require.NoError(t, os.WriteFile(name, b, 0o644))
 	cluster.Start(victim)
 	cluster.AwaitServing(victim)
-	w.check(victim)
+	writes.CheckServers(t, []*processes.Server{victim}, w.all...)
 	if !strings.Contains(victim.ReadLog(), "incomplete write") {
 		t.Errorf("the server does not report the torn end of its log:\n%s", victim.LastLines(5))
 	}

@@ -31,6 +31,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
@@ -133,7 +134,8 @@ func (e *randomEnsemble) replace(r *rand.Rand) {
 	}
 	e.awaitCluster()
 	all.verify("after the last server")
-	all.stopWriting()
+	pause := all.writer.Stop()
+	all.writer.Check(all.writing)
 	e.compare(want, "after the replacement")
 	for _, m := range e.machines {
 		m.Kill()
@@ -145,7 +147,7 @@ func (e *randomEnsemble) replace(r *rand.Rand) {
 	all.verify("after a restart")
 	e.compare(want, "after a restart")
 	e.t.Logf("outcome: replaced; %d znodes, %d servers began with a snapshot that was taken under writes; longest pause %d ms",
-		len(want), all.fuzzy, all.pause.Milliseconds())
+		len(want), all.fuzzy, pause.Milliseconds())
 }
 
 // check runs 'config check', which must leave nothing behind.
@@ -335,13 +337,14 @@ func (e *randomEnsemble) client(number int, secure bool, servers ...*machine) *c
 // users are the clients of a random ensemble.
 type users struct {
 	*randomEnsemble
-	random      *rand.Rand
-	super       *client.Client
-	holders     map[string]*client.Client // by the path of an ephemeral znode that the client owns
-	kazoo       *program
-	stopWriting func()
-	pause       time.Duration // the longest between two writes
-	fuzzy       int           // how many stopped ZooKeepers had a fuzzy snapshot; see noteFuzzy
+	random  *rand.Rand
+	super   *client.Client
+	holders map[string]*client.Client // by the path of an ephemeral znode that the client owns
+	kazoo   *program
+	writer  *writes.Writer
+	writing *client.Client // its session
+
+	fuzzy int // how many stopped ZooKeepers had a fuzzy snapshot; see noteFuzzy
 }
 
 // startClients connects clients of all kinds. Those that must not be turned away know only the server that is replaced first.
@@ -380,33 +383,9 @@ func (e *randomEnsemble) startClients(r *rand.Rand, leader, first *machine) *use
 		u.kazoo = startLoads(t, servers, append([]string{"kazoo"}, e.kerberized(python, "kazoo_kerberos.py")...))[0]
 	}
 	u.during(func() {})
-	u.write(e.client(4, false, e.machines...))
+	u.writing = e.client(4, false, e.machines...)
+	u.writer = writes.Start(t, u.writing, "/written/", 50*time.Millisecond)
 	return u
-}
-
-// write creates znodes all the time. stopWriting checks that none is lost.
-func (u *users) write(session *client.Client) {
-	ctx, cancel := context.WithCancel(u.t.Context())
-	var acknowledged []string
-	var writing sync.WaitGroup
-	writing.Go(func() {
-		last := time.Now()
-		for pace := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-pace {
-			if p, err := session.Create(ctx, "/written/", nil, client.CreateOptions{Mode: client.ModePersistentSequential}); err == nil {
-				acknowledged, u.pause, last = append(acknowledged, path.Base(p)), max(u.pause, time.Since(last)), time.Now()
-			}
-		}
-	})
-	u.t.Cleanup(writing.Wait)
-	u.stopWriting = func() {
-		cancel()
-		writing.Wait()
-		var names []string
-		err := retryOnConnectionLoss(u.t, func(ctx context.Context) (err error) { names, err = session.Children(ctx, "/written"); return err })
-		if lost := lostWrites(acknowledged, names); err != nil || len(lost) > 0 {
-			u.t.Errorf("of %d acknowledged writes, %q are lost: %v", len(acknowledged), lost, err)
-		}
-	}
 }
 
 // during makes random changes, so many that each ZooKeeper takes a snapshot among them, and calls a function when most are done.

@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -129,7 +129,7 @@ func replaceEnsemble(t *testing.T, singly bool, configuration compatibility.Conf
 	change(t, rand.New(rand.NewPCG(1, 1)), session, 300)
 	first, err := session.Create(t.Context(), "/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
 	require.NoError(t, err)
-	stop := writeUntil(t, addresses(old))
+	writer := startWriter(t, "/write-", addresses(old)...)
 	if singly {
 		old[0].Kill()
 		waiting := startAll(t, new[:1])
@@ -154,8 +154,8 @@ func replaceEnsemble(t *testing.T, singly bool, configuration compatibility.Conf
 	if _, ok, err := session.Exists(t.Context(), first); !ok || err != nil {
 		t.Errorf("the session does not continue: %v", err)
 	}
-	acknowledged := stop()
-	checkNoneMissing(t, session, acknowledged)
+	t.Logf("the longest pause was %d ms", writer.Stop().Milliseconds())
+	writer.Check(session)
 	processes.Eventually(t, "the late server has a vote", func() bool {
 		return slices.ContainsFunc(new, func(s *compatibility.Server) bool {
 			return strings.Contains(s.Word("mntr"), "zk_synced_followers\t2\n")
@@ -200,7 +200,7 @@ func replaceEnsemble(t *testing.T, singly bool, configuration compatibility.Conf
 	t.Cleanup(func() { kill(back) })
 	require.NoError(t, err)
 	// Later writes may have gone to the new cluster.
-	if _, ok, err := connect(t, addresses(back)...).Exists(t.Context(), acknowledged[0]); !ok || err != nil {
+	if _, ok, err := connect(t, addresses(back)...).Exists(t.Context(), writer.Acknowledged()[0]); !ok || err != nil {
 		t.Errorf("ZooKeeper lacks what it had: %v", err)
 	}
 	kill(back)
@@ -208,30 +208,17 @@ func replaceEnsemble(t *testing.T, singly bool, configuration compatibility.Conf
 		require.NoError(t, os.Remove(fmt.Sprintf("%s/%d/data/identity", dir, i+1)))
 	}
 	await(t, startAll(t, new)) // replacing it a second time
-	if _, ok, err := connect(t, addresses(new)...).Exists(t.Context(), acknowledged[0]); !ok || err != nil {
+	if _, ok, err := connect(t, addresses(new)...).Exists(t.Context(), writer.Acknowledged()[0]); !ok || err != nil {
 		t.Errorf("after replacing ZooKeeper again: %v", err)
 	}
 }
 
-// writeUntil creates znodes until the returned function is called, which returns those that were acknowledged.
-func writeUntil(t *testing.T, servers []string) (stop func() []string) {
+// startWriter returns when a first write is acknowledged.
+func startWriter(t *testing.T, prefix string, servers ...string) *writes.Writer {
 	t.Helper()
-	k := connect(t, servers...)
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan []string)
-	go func() {
-		var acknowledged []string
-		last, pause := time.Now(), time.Duration(0)
-		for ctx.Err() == nil {
-			if path, err := k.Create(ctx, "/write-", nil, client.CreateOptions{Mode: client.ModePersistentSequential}); err == nil {
-				acknowledged = append(acknowledged, path)
-				pause, last = max(pause, time.Since(last)), time.Now()
-			}
-		}
-		t.Logf("%d writes were acknowledged; the longest pause was %d ms", len(acknowledged), max(pause, time.Since(last)).Milliseconds())
-		done <- acknowledged
-	}()
-	return func() []string { cancel(); return <-done }
+	w := writes.Start(t, connect(t, servers...), prefix, 0)
+	w.Await(1)
+	return w
 }
 
 // startAll starts servers that wait for each other. The channel has the results.

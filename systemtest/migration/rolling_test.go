@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -153,18 +154,20 @@ func TestReplaceOneByOne(t *testing.T) {
 	require.NoError(t, err)
 	leader := hosts.leader()
 	replaced, other := (leader+1)%3, (leader+2)%3
-	acknowledged := hosts.putBack(replaced, other)
+	writers := hosts.putBack(replaced, other)
 	noDifference(t, "putting ZooKeeper back", hosts.old[leader].Address, hosts.old[replaced].Address)
 
-	stop := writeUntil(t, addresses(hosts.old))
+	writer := startWriter(t, "/write-", addresses(hosts.old)...)
 	hosts.swap(replaced)
 	hosts.swap(other)
 	hosts.swap(leader)
-	acknowledged = append(acknowledged, stop()...)
+	t.Logf("the longest pause was %d ms", writer.Stop().Milliseconds())
 	if _, ok, err := session.Exists(t.Context(), first); !ok || err != nil {
 		t.Errorf("the session does not continue: %v", err)
 	}
-	checkNoneMissing(t, session, acknowledged)
+	for _, w := range append(writers, writer) {
+		w.Check(session)
+	}
 	noDifference(t, "replacing all", hosts.new[leader].Address, hosts.new[replaced].Address)
 }
 
@@ -196,36 +199,20 @@ func TestReplaceOldVersion(t *testing.T) {
 }
 
 // putBack replaces a server under load, lets the leader and it continue alone for a moment, and puts ZooKeeper back. It returns
-// the paths whose creation was acknowledged.
-func (p *hosts) putBack(replaced, other int) (acknowledged []string) {
+// the writers, which have stopped.
+func (p *hosts) putBack(replaced, other int) []*writes.Writer {
 	p.t.Helper()
-	stop := writeUntil(p.t, addresses(p.old))
+	throughout := startWriter(p.t, "/throughout-", addresses(p.old)...)
 	p.swap(replaced)
 	processes.Eventually(p.t, "the new follower writes a snapshot for ZooKeeper", func() bool {
 		return strings.Contains(p.new[replaced].LogTail(), "wrote a snapshot for ZooKeeper")
 	})
 	p.old[other].Kill()
-	k := connect(p.t, p.new[replaced].Address) // which passes it on
-	processes.Eventually(p.t, "the leader counts the votes of its new follower", func() bool {
-		path, err := k.Create(p.t.Context(), "/alone-", nil, client.CreateOptions{Mode: client.ModePersistentSequential})
-		acknowledged = append(acknowledged, path)
-		return err == nil
-	})
-	acknowledged = acknowledged[len(acknowledged)-1:]
+	// The new follower passes these writes on, and the leader must count its votes.
+	alone := startWriter(p.t, "/alone-", p.new[replaced].Address)
+	alone.Stop()
 	require.NoError(p.t, p.old[other].Start())
 	p.swap(replaced)
-	return append(acknowledged, stop()...)
-}
-
-// checkNoneMissing reports an error if a server lacks acknowledged znodes.
-func checkNoneMissing(t *testing.T, k *client.Client, acknowledged []string) {
-	t.Helper()
-	err := k.Sync(t.Context(), "/") // its server may lag behind the one that has acknowledged the last write
-	require.NoError(t, err)
-	names, err := k.Children(t.Context(), "/")
-	require.NoError(t, err)
-	lost := lostWrites(acknowledged, names)
-	if t.Logf("%d writes were acknowledged", len(acknowledged)); len(lost) > 0 || len(acknowledged) == 0 {
-		t.Errorf("%d of %d acknowledged writes are lost: %.200s", len(lost), len(acknowledged), strings.Join(lost, " "))
-	}
+	p.t.Logf("the longest pause was %d ms", throughout.Stop().Milliseconds())
+	return []*writes.Writer{throughout, alone}
 }

@@ -92,6 +92,8 @@ type Message struct {
 
 	// Heartbeat: timestamps in nanoseconds, with which the caller measures round trips. The election ignores them.
 	Sent, Echo int64
+	// Heartbeat: how many nanoseconds the sender needs to sync its log; 0 if it does not say. The election ignores this, too.
+	SyncTime int64
 }
 
 // Rank returns the sender's rank.

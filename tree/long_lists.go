@@ -1,24 +1,31 @@
 package tree
 
-import "iter"
+import (
+	"iter"
+	"math"
+)
 
 // ListsAbove returns the znodes whose lists of children take more than bytesMax in a reply, with that size. It visits the whole tree.
 func (t *Tree) ListsAbove(bytesMax int) iter.Seq2[string, int] {
 	return func(yield func(string, int) bool) {
 		var w walker
 		for n := t.nodes.find(pathRoot); n != nil; n = w.next(n) {
-			if size := n.listBytes(); size > bytesMax && !yield(n.path(), size) {
+			if size := n.listBytes(math.MaxInt); size > bytesMax && !yield(n.path(), size) {
 				return
 			}
 		}
 	}
 }
 
-// listBytes returns the size of the encoded names of n's children.
-func (n *znode) listBytes() int {
-	size := 4
+// listBytes returns the size of the encoded names of n's children. Beyond exactMax, it takes the other names to be as long as the first.
+func (n *znode) listBytes(exactMax int) int {
+	size, seen := 4, 0
 	for child := range n.children().all {
 		size += 4 + int(child.nameLen)
+		seen++
+		if size > exactMax {
+			return size + (n.childCount()-seen)*(size/seen)
+		}
 	}
 	return size
 }

@@ -2,7 +2,6 @@ package tree
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 	"strings"
 
@@ -57,21 +56,20 @@ type query struct {
 	watch     WatchKind
 	path      []byte
 
-	trialBytes int // the lower budget of ReadFits; 0 for a real read
+	bytesMax, costMax int // the budget
+	needs             int // the length that the answer was found to need, if that is more than bytesMax
 }
 
 // budgetSpent reports whether a read has used up its budget.
-func (q *query) budgetSpent(dst []byte) bool {
-	costMax := q.costMax()
-	if q.trialBytes > 0 {
-		costMax = q.trialBytes / trialBytesPerUnit
-	}
-	return q.cost > costMax || q.exceeds(dst, 0)
-}
+func (q *query) budgetSpent(dst []byte) bool { return q.cost > q.costMax || q.exceeds(dst, 0) }
 
 // exceeds reports whether the answer would be too long with more bytes.
 func (q *query) exceeds(dst []byte, more int) bool {
-	return len(dst)-q.start+more > cmp.Or(q.trialBytes, q.BytesMax())
+	length := len(dst) - q.start + more
+	if length > q.bytesMax {
+		q.needs = length
+	}
+	return length > q.bytesMax
 }
 
 // overBudgetError returns the error for a read that exceeds its budget. Only clients that set a reply limit
@@ -86,7 +84,7 @@ func (q *query) overBudgetError() wire.ErrorCode {
 // Read answers an operation of wire.ClassRead and appends the reply's body to dst, or nothing if it
 // fails. It does not change the tree.
 func (t *Tree) Read(op wire.OpCode, body []byte, who *Reader, dst []byte) ([]byte, ReadResult) {
-	q := query{Reader: who, start: len(dst)}
+	q := query{Reader: who, start: len(dst), bytesMax: who.BytesMax(), costMax: who.costMax()}
 	dst, code := t.read(op, body, &q, dst)
 	overBudget := code == wire.OK && (q.truncated || q.exceeds(dst, 0))
 	if overBudget {
@@ -95,16 +93,23 @@ func (t *Tree) Read(op wire.OpCode, body []byte, who *Reader, dst []byte) ([]byt
 	return dst, ReadResult{Err: code, Watch: q.watch, Path: q.path, Cost: q.cost, TooMuch: overBudget}
 }
 
-// trialBytesPerUnit limits the cost of ReadFits. Few reads visit more than one znode for this many bytes of their answer.
+// trialBytesPerUnit limits the cost of TryRead. Few reads visit more than one znode for this many bytes of their answer.
 const trialBytesPerUnit = 8
 
-// ReadFits reports whether Read would append at most bytesMax bytes, which must be positive. It gives up as soon as the answer
-// is longer or more costly than that, and then reports false.
-func (t *Tree) ReadFits(op wire.OpCode, body []byte, who *Reader, bytesMax int) bool {
-	unchanged := *who
-	q := query{Reader: &unchanged, trialBytes: bytesMax}
-	dst, _ := t.read(op, body, &q, nil)
-	return !q.truncated && !q.budgetSpent(dst)
+// TryRead is Read with a lower budget. It gives up as soon as the answer is longer than bytesMax, or more costly than such an answer
+// usually is. It then appends nothing, and needs is above bytesMax: the length of the answer, as far as that is known. Otherwise needs is 0.
+func (t *Tree) TryRead(op wire.OpCode, body []byte, who *Reader, dst []byte, bytesMax int) (_ []byte, res ReadResult, needs int) {
+	if bytesMax >= who.BytesMax() {
+		dst, res = t.Read(op, body, who, dst)
+		return dst, res, 0
+	}
+	q := query{Reader: who, start: len(dst), bytesMax: bytesMax, costMax: min(bytesMax/trialBytesPerUnit, ReadCostMax)}
+	dst, code := t.read(op, body, &q, dst)
+	if code == wire.OK && (q.truncated || q.budgetSpent(dst)) {
+		dst = dst[:q.start]
+		needs = max(q.needs, q.cost*trialBytesPerUnit, bytesMax+1)
+	}
+	return dst, ReadResult{Err: code, Watch: q.watch, Path: q.path, Cost: q.cost}, needs
 }
 
 func (t *Tree) read(op wire.OpCode, body []byte, q *query, dst []byte) ([]byte, wire.ErrorCode) {
@@ -249,7 +254,7 @@ func appendChildren(dst []byte, n *znode, q *query) []byte {
 	if q.truncated = q.budgetSpent(dst); q.truncated {
 		return dst
 	}
-	size := n.listBytes()
+	size := n.listBytes(q.bytesMax)
 	if q.truncated = q.exceeds(dst, size); q.truncated {
 		return dst
 	}
@@ -299,11 +304,14 @@ func appendMasked(dst []byte, a *acl) []byte {
 }
 
 func (t *Tree) appendGetEphemerals(prefix []byte, q *query, dst []byte) []byte {
+	q.cost += t.EphemeralsOf(q.Session)
+	if q.truncated = q.cost > q.costMax && q.costMax < ReadCostMax; q.truncated { // only a trial gives up
+		return dst
+	}
 	trimmed := strings.TrimSpace(string(prefix))
 	at, count := len(dst), int32(0)
 	dst = wire.AppendInt(dst, 0)
 	for _, path := range t.Ephemerals(q.Session) {
-		q.cost++
 		if trimmed == "" || trimmed == "/" || strings.HasPrefix(path, string(prefix)) {
 			dst = wire.AppendString(dst, path)
 			count++

@@ -45,9 +45,9 @@ var allowedImports = map[string][]string{
 	"node/latency":                {},
 	"node/internal/serving":       {},
 	"node/internal/flow":          {},
-	"node/state":                  {"node/internal/serving", "node/replica", "zab"},
-	"node/clients":                {"internal/access", "internal/catchup", "internal/policy", "internal/diagnosis", "internal/memberlist", "node/internal/flow", "node/internal/serving", "node/auth", "node/latency", "node/state", "node/worker", "tree", "wire", "zab"},
-	"node/engine":                 {"internal/refusal", "internal/diagnosis", "node/internal/serving", "internal/role", "node/disk", "node/internal/roster", "node/latency", "node/peer", "node/replica", "node/state", "node/storage", "node/worker", "election", "tree", "wire", "zab"},
+	"node/state":                  {"node/internal/serving", "node/internal/window", "node/replica", "zab"},
+	"node/clients":                {"internal/access", "internal/catchup", "internal/policy", "internal/diagnosis", "internal/memberlist", "node/internal", "node/auth", "node/latency", "node/state", "node/worker", "tree", "wire", "zab"},
+	"node/engine":                 {"internal/refusal", "internal/diagnosis", "node/internal/serving", "node/internal/window", "internal/role", "node/disk", "node/internal/roster", "node/latency", "node/peer", "node/replica", "node/state", "node/storage", "node/worker", "election", "tree", "wire", "zab"},
 	"node/disk":                   {"node/replica", "node/storage", "tree", "zab"},
 	"node/peer":                   {"internal/refusal", "internal/errno", "internal/socket", "election", "zab"},
 	"node/storage/vfs":            {"internal/errno"},
@@ -64,7 +64,12 @@ var pure = []string{"internal/access", "internal/memberlist", "internal/deviatio
 
 // stepped packages run in the simulator as they are: what goroutines do is cut into steps,
 // and bytes, time and randomness come from outside (package worker).
-var stepped = []string{"node/internal/serving", "node/state", "node/clients", "node/engine", "node/latency", "node/worker"}
+var stepped = []string{"node/state", "node/clients", "node/engine", "node/latency", "node/worker"}
+
+// isStepped also holds for the parts of these packages, which are below node/internal.
+func isStepped(dir string) bool {
+	return slices.Contains(stepped, dir) || strings.HasPrefix(dir, "node/internal/") && dir != "node/internal/cost"
+}
 
 var forbiddenInStepped = []string{"net", "net/http", "os", "os/exec", "log", "log/slog", "context", "syscall", "crypto/rand", "io/ioutil"}
 
@@ -216,7 +221,7 @@ func TestPureCodeStartsNothing(t *testing.T) {
 // TestSteppedCodeNeverWaits: a step waits for locks and the disk, and for nothing else.
 func TestSteppedCodeNeverWaits(t *testing.T) {
 	for _, s := range sources() {
-		if s.test || !slices.Contains(stepped, s.dir) {
+		if s.test || !isStepped(s.dir) {
 			continue
 		}
 		for _, spec := range s.file.Imports {

@@ -227,7 +227,7 @@ func TestSharedRepliesObeyTheRules(t *testing.T) {
 	for range 3 {
 		a.expect(wire.OpGetData, get("/t/a/large"), wire.OK)
 	}
-	if shared := srv.service.replies.find(wire.OpGetData, []byte("/t/a/large")); shared == nil || shared.body == nil {
+	if !a.isShared(wire.OpGetData, "/t/a/large") {
 		t.Fatal("the reply is not shared")
 	}
 	b.expect(wire.OpGetData, get("/t/a/large"), wire.ErrNoAuth)

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/access"
+	"github.com/zabkeeper/zabkeeper/node/internal/budget"
+	"github.com/zabkeeper/zabkeeper/node/internal/output"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -27,7 +29,7 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 	c.queue.pop()
 	c.releaseLarge(&r.large)
 	c.s.admission.leave(1, r.size)
-	c.window.Complete(int(r.bodyBytes), int64(c.s.batchTime()), c.id, &c.s.baseline)
+	c.window.Complete(int(r.bodyBytes), c.s.batchTime())
 	code := res.Err
 	if r.forbidden != nil { // on trial
 		c.resolveForbidden(&r, code == wire.ErrNodeExists)
@@ -37,20 +39,18 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 		return
 	}
 	c.delivery.noteAnswer(time.Duration(r.at))
-	c.out.growForWrites(1 + c.queue.writes)
-	start := len(c.out.buf)
-	c.out.buf = wire.ReplyHeader{Xid: r.xid, Zxid: int64(z), Err: code}.Append(wire.BeginFrame(c.out.buf))
+	c.out.ExpectWrites(1 + c.queue.writes)
+	reply := c.out.Begin(wire.ReplyHeader{Xid: r.xid, Zxid: int64(z), Err: code})
 	if code == wire.OK {
-		c.out.buf = res.AppendReply(c.out.buf, r.op)
+		reply.Set(res.AppendReply(reply.Buffer(), r.op))
 		if r.op == wire.OpReconfig {
-			c.showMemberList(start)
+			c.showMemberList(reply)
 		}
-		c.limitWriteReply(&r, start)
+		c.limitWriteReply(&r, reply)
 	} else {
-		c.completeRefusedMulti(&r, start, code)
+		c.completeRefusedMulti(&r, reply, code)
 	}
-	c.out.buf = wire.EndFrame(c.out.buf, start)
-	took := c.countReply(&r, z, len(c.out.buf)-start, c.s.batchTime())
+	took := c.countReply(&r, z, reply.End(), c.s.batchTime())
 	c.s.writes.Add(took)
 	if r.op == wire.OpCloseSession {
 		c.closeWhenSent() // requests after it are not answered
@@ -90,15 +90,12 @@ func (c *Conn) advance() {
 		if !c.answerable(r) {
 			break
 		}
-		c.setLookahead(r.op, r.body)
-		if c.queue.writes == 0 && (c.outputFull() || c.cost >= stepCostMax || c.lacksReplyMemory()) {
+		if c.queue.writes == 0 && (c.outputFull() || c.cost >= stepCostMax) {
 			c.flow.Defer(true)
 			break
 		}
-		if c.outputFull() {
-			c.flow.NoteOverfilled()
-		}
-		if answered := c.execute(r); !answered {
+		if answered := c.execute(r, &c.queueTurns); !answered {
+			c.flow.Defer(c.stage < draining)
 			break // the read stays in the queue, so later writes are not answered either
 		}
 		c.releaseLarge(&r.large)
@@ -116,8 +113,9 @@ func (c *Conn) advance() {
 	c.noteProgress()
 }
 
-// execute answers the first request in the queue, or closes the connection instead. The state is locked, and mu is held.
-func (c *Conn) execute(r *request) (answered bool) {
+// execute answers a request whose earlier ones are answered, unless it must wait for a turn, or closes the connection instead. The
+// state is locked, and mu is held.
+func (c *Conn) execute(r *request, turns *budget.Turns) (answered bool) {
 	if f := r.forbidden; f != nil {
 		c.resolveForbidden(r, f.mayExist && c.s.exists(pathOf(r.op, r.body)))
 	}
@@ -131,35 +129,15 @@ func (c *Conn) execute(r *request) (answered bool) {
 	if isLogin(r.op) || finalAnswer(r.code) {
 		header.Zxid = 0
 	}
-	c.out.grow()
-	if r.code == wire.OK && r.op.Class() == wire.ClassWatch {
-		c.watchRequest(r, header)
-		return true
-	}
-	start := len(c.out.buf)
-	c.out.buf = header.Append(wire.BeginFrame(c.out.buf))
 	switch {
-	case r.op == wire.OpSASL && (r.code == wire.OK || finalAnswer(r.code)):
-		c.out.buf = append(c.out.buf, r.body...)
-	case r.code == wire.OK:
-		c.appendBody(r, start)
-		if c.withdrawReply(start) {
-			return false
-		}
-	default:
-		c.completeRefusedMulti(r, start, r.code)
+	case r.code == wire.OK && (r.op.Class() == wire.ClassRead || r.op == wire.OpLinearizable):
+		return c.read(r, header, turns)
+	case r.code == wire.OK && r.op.Class() == wire.ClassWatch:
+		return c.watchRequest(r, header)
 	}
-	c.out.buf = wire.EndFrame(c.out.buf, start)
-	size := len(c.out.buf) - start
-	c.cost += 1 + size>>10 // copying a KiB takes about as long as visiting a znode
-	if c.lookahead.shared != nil {
-		size += c.appendSharedBody(r, start)
-	}
-
-	// The guess for the next reply is a maximum that slowly decays.
-	c.queue.answerBytes = max(size, c.queue.answerBytes-c.queue.answerBytes/64)
-	took := c.countReply(r, z, size, c.replyTime())
-	c.unreported.latency.Add(took)
+	reply := c.out.Begin(header)
+	c.appendBody(r, reply)
+	c.finishReply(r, reply.End())
 	switch {
 	case finalAnswer(r.code) || unknownOp:
 		c.closeWhenSent()
@@ -167,15 +145,56 @@ func (c *Conn) execute(r *request) (answered bool) {
 		c.s.locals.remove(c.reader.Session)
 		c.closeWhenSent()
 	}
-	c.checkOutput()
 	return true
+}
+
+// appendBody completes the reply to a request that does not read the state.
+func (c *Conn) appendBody(r *request, reply output.Reply) {
+	switch {
+	case r.op == wire.OpSASL && (r.code == wire.OK || finalAnswer(r.code)):
+		reply.Set(append(reply.Buffer(), r.body...))
+	case r.code != wire.OK:
+		c.completeRefusedMulti(r, reply, r.code)
+	case r.op == wire.OpSync:
+		appendSync(r.body, reply)
+	case r.op == wire.OpWhoAmI:
+		reply.Set((&wire.WhoAmIResponse{Clients: c.users()}).Append(reply.Buffer()))
+	case r.op == wire.OpSetReplyLimit:
+		c.setReplyLimit(r.body, reply)
+	}
+}
+
+// appendSync returns the path of the request, valid or not.
+func appendSync(request []byte, reply output.Reply) {
+	var p wire.PathRequest
+	body := wire.NewReader(request)
+	p.Decode(&body)
+	if !body.OK() {
+		reply.Fail(body.Code())
+		return
+	}
+	reply.Set(p.Append(reply.Buffer()))
+}
+
+// finishReply counts a complete reply of this many bytes to a request that was no transaction.
+func (c *Conn) finishReply(r *request, size int) {
+	c.cost += 1 + size>>10 // copying a KiB takes about as long as visiting a znode
+
+	// The guess for the next reply is a maximum that slowly decays.
+	c.queue.answerBytes = max(size, c.queue.answerBytes-c.queue.answerBytes/64)
+	took := c.countReply(r, c.s.state.Current().Zxid, size, c.replyTime())
+	c.unreported.latency.Add(took)
+	c.checkOutput()
 }
 
 // watchRequest answers an operation on watches. Events that setWatches has found are sent before the reply.
 //
 // A client with many watches sends several setWatches. If the connection breaks between their replies, it must ask again from
 // the same zxid, so these replies do not advance its zxid (rule events-before-zxids).
-func (c *Conn) watchRequest(r *request, header wire.ReplyHeader) {
+func (c *Conn) watchRequest(r *request, header wire.ReplyHeader) (answered bool) {
+	if c.refuseRenewal(r) {
+		return false
+	}
 	var scratch [64]byte
 	state := c.s.state.Current()
 	c.s.state.Watches.Lock()
@@ -189,14 +208,13 @@ func (c *Conn) watchRequest(r *request, header wire.ReplyHeader) {
 	if code == wire.OK && renewsWatches(r.op) && !c.zxidAdvanced {
 		header.Zxid = min(header.Zxid, relativeZxid(r.body))
 	}
-	start := len(c.out.buf)
-	c.out.buf = header.Append(wire.BeginFrame(c.out.buf))
+	reply := c.out.Begin(header)
 	if code == wire.OK {
-		c.out.buf = append(c.out.buf, body...)
+		reply.Set(append(reply.Buffer(), body...))
 	}
-	c.out.buf = wire.EndFrame(c.out.buf, start)
-	c.countReply(r, zxid.Zxid(header.Zxid), len(c.out.buf)-start, c.s.host.Now())
+	c.countReply(r, zxid.Zxid(header.Zxid), reply.End(), c.s.host.Now())
 	c.checkOutput()
+	return true
 }
 
 func isLogin(op wire.OpCode) bool { return op == wire.OpAuth || op == wire.OpSASL }
@@ -225,7 +243,7 @@ func (c *Conn) event(ev *tree.Event) {
 		return
 	}
 	frame := ev.Frame()
-	c.out.event(frame)
+	c.out.AddEvents(frame)
 	sampled := c.shouldSample(len(frame))
 	if sampled {
 		c.sample([]byte(ev.Path), sample{bytes: uint32(len(frame))})

@@ -15,8 +15,9 @@ import (
 //	Question                                   Asked by         Limits in
 //	is there memory to receive it?             frameMustWait    frame_budget.go
 //	does the server accept requests?           serverMustWait   loop_token.go, hold.go, admission.go
-//	has the connection too much unanswered?    backlogBlocks    queue.go, output.go
-//	may this request begin now?                requestMustWait  writes.go, permits.go, long_reads.go, pace.go
+//	has the connection too much unanswered?    backlogBlocks    queue.go, sending.go
+//	may this request begin now?                requestMustWait  writes.go, pace.go
+//	may its reply be encoded now?              read             read.go
 //
 // A step asks again after every pause, so a needless wake-up is harmless.
 
@@ -70,7 +71,7 @@ func (c *Conn) notify(event flow.Event) {
 
 // noteProgress continues the connection if its backlog has shrunk enough. mu is held.
 func (c *Conn) noteProgress() {
-	if c.flow.AwaitsProgress() && c.flow.BelowLowWater(c.backlog(), &c.window) {
+	if c.flow.AwaitsProgress() && c.flow.BelowLowWater(c.backlog()) {
 		c.wake(flow.Progress)
 	}
 }
@@ -84,19 +85,18 @@ func (c *Conn) Paused() flow.Reason {
 
 // frameMustWait returns why the rest of a long frame cannot be received yet. Otherwise it has claimed its memory. mu is held.
 func (c *Conn) frameMustWait() flow.Reason {
-	if c.claim == nil {
-		frameBudget := c.ownFrameBudget()
-		if reason := c.flow.BlocksLongFrame(c.observeBacklog(), frameBudget.isBusy()); reason != flow.None {
+	if c.frame.claim == nil {
+		b := c.frameBudget()
+		if reason := c.flow.BlocksLongFrame(c.observeBacklog(), b.HalfFull() || b.Contended()); reason != flow.None {
 			return reason
 		}
 		slowed := c.longFrameMustWait()
 		if slowed {
 			return flow.Slowed
 		}
-		c.claim = &claim{conn: c, frameBudget: frameBudget, bytes: c.in.need}
-		frameBudget.add(c.claim)
+		c.frame = longFrame{claim: b.Claim(c.in.need, c.socket.Wake), budget: b, bytes: c.in.need}
 	}
-	if !c.claim.granted.Load() {
+	if !c.frame.claim.Granted() {
 		return flow.FrameMemory
 	}
 	return flow.None
@@ -146,36 +146,31 @@ func (c *Conn) observeBacklog() flow.Backlog {
 
 func (c *Conn) backlog() flow.Backlog {
 	return flow.Backlog{
-		Requests:      c.queue.len(),
-		RequestsMax:   c.s.opt.RequestsPerClient,
-		Bytes:         c.queue.bytes,
-		BytesMax:      queueBytesMax,
-		LongQueue:     c.queued > 0,
-		AllQueuesFull: c.s.queuesFull(),
-		OutputFull:    c.outputFull(),
+		Requests:       c.queue.len(),
+		RequestsMax:    c.s.opt.RequestsPerClient,
+		Bytes:          c.queue.bytes,
+		BytesMax:       queueBytesMax,
+		LongQueue:      c.queued > 0,
+		AllQueuesFull:  c.s.queuesFull(),
+		OutputFull:     c.outputFull(),
+		WindowHasSpace: c.window.BelowLowWater(),
 	}
 }
 
-// requestMustWait returns why a complete request cannot begin yet, and requests the permit that it lacks, if any. mu is held.
+// requestMustWait returns why a complete request cannot begin yet. mu is held.
 func (c *Conn) requestMustWait(request []byte) flow.Reason {
-	reason := flow.None
-	switch op := opOf(request); op.Class() {
+	switch opOf(request).Class() {
 	case wire.ClassWrite:
 		if c.window.Full() {
-			reason = flow.WriteWindow
+			return flow.WriteWindow
 		}
 	case wire.ClassWatch:
-		if c.answersAtOnce() && (len(request) > c.s.manyWatchesBytes() || c.asksForReplay(request)) {
-			reason = c.acquire(&c.s.watchPermits)
-		}
-	case wire.ClassRead:
-		if c.answersAtOnce() {
-			reason = c.readMustWait(op, request[wire.RequestHeaderBytes:])
+		costly := len(request) > c.s.thresholds.manyWatches || c.asksForReplay(request)
+		if costly && c.answersAtOnce() && !c.stepTurns.Has(c.s.renewals) {
+			c.stepTurns.Await(c.s.renewals, len(request))
+			return flow.WatchTurn
 		}
 	default:
-	}
-	if reason != flow.None {
-		return reason
 	}
 	slowed := c.slowdownDelays(request) // last, because it counts against the rate of a slowdown
 	if slowed {

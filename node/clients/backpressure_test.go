@@ -8,7 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -34,6 +37,12 @@ func (srv *server) slowReader(path string) *peer {
 	return client
 }
 
+// isShared reports whether the client would get a shared reply.
+func (p *peer) isShared(op wire.OpCode, path string) bool {
+	key := p.conn.cacheKey(&query{op: op, body: get(path), result: tree.ReadResult{Path: []byte(path)}})
+	return p.srv.service.replies.Find(key) != nil
+}
+
 func wantPause(t *testing.T, client *peer, want flow.Reason) {
 	t.Helper()
 	if got := client.conn.Paused(); got != want {
@@ -49,7 +58,7 @@ func TestManyReadersShareOneReply(t *testing.T) {
 	for range 100 {
 		wantPause(t, srv.slowReader("/large"), flow.UnreadOutput)
 	}
-	if unread := srv.service.unread.Load(); unread < 2*size || unread > 4*size {
+	if unread := srv.service.unread.Bytes(); unread < 2*size || unread > 4*size {
 		t.Errorf("the replies take %d bytes, want two of their own and a shared one", unread)
 	}
 	writer.call(wire.OpSetData, set("/large"))
@@ -61,12 +70,12 @@ func TestManyReadersShareOneReply(t *testing.T) {
 		}
 		expect(t, client, "1:0", "event")
 	}
-	if unread := srv.service.unread.Load(); unread != 0 {
+	if unread := srv.service.unread.Bytes(); unread != 0 {
 		t.Errorf("%d bytes still count as unread", unread)
 	}
 	srv.sweep()
 	srv.sweep()
-	if srv.service.replies.inUse.Load() {
+	if srv.service.replies.Len() > 0 {
 		t.Error("the reply is kept although no one reads it")
 	}
 }
@@ -102,7 +111,7 @@ func TestSharedRepliesEqualEncodedOnes(t *testing.T) {
 		sharing.body(wire.OpGetChildren, getAndWatch("/a"))
 		plain.body(wire.OpGetChildren, getAndWatch("/a"))
 	}
-	if last := sharing.srv.service.replies.find(wire.OpGetChildren2, []byte("/a")); last == nil || last.body == nil {
+	if !sharing.isShared(wire.OpGetChildren2, "/a") {
 		t.Error("nothing was shared")
 	}
 }
@@ -132,7 +141,7 @@ func TestSharedReplyKeepsEachReadersLimits(t *testing.T) {
 // withLowReplyMemory returns a server with ten large znodes, and two clients whose unread replies take the memory for all.
 func withLowReplyMemory(t *testing.T) (srv *server, first, second *peer) {
 	srv = newServer(t, func(o *Options) {
-		o.UnreadBytesMax = 1_200_000
+		o.UnreadBytesMax = 1_700_000
 		o.CostlySteps = 1
 	})
 	writer := srv.connected()
@@ -155,7 +164,7 @@ func TestReadsOfDifferentLargeZnodesWaitForMemory(t *testing.T) {
 		srv.settle()
 		readers = append(readers, client)
 	}
-	wantPause(t, readers[2], flow.ReplyMemory)
+	wantPause(t, readers[2], flow.ReplyTurn)
 	if got := srv.clients[0].call(wire.OpGetData, get("/")); got != "0" {
 		t.Errorf("a short read got %q", got)
 	}
@@ -170,9 +179,7 @@ func TestReadsOfDifferentLargeZnodesWaitForMemory(t *testing.T) {
 			t.Errorf("reader %d got %v; closed: %t", i, got, client.closed)
 		}
 	}
-	if unread, free := srv.service.unread.Load(), srv.service.replyPermits.free; unread != 0 || free != 1 {
-		t.Errorf("%d bytes count as unread, and %d permits are free", unread, free)
-	}
+	srv.wantNothingCounted()
 }
 
 func TestOnlyAReaderWithoutProgressIsClosed(t *testing.T) {
@@ -199,7 +206,7 @@ func TestOnlyAReaderWithoutProgressIsClosed(t *testing.T) {
 	}
 }
 
-func TestManyWatchesNeedAPermit(t *testing.T) {
+func TestManyWatchesNeedATurn(t *testing.T) {
 	srv := newServer(t, func(o *Options) { o.CostlySteps = 4 })
 	var paths []string
 	for i := range 1000 {
@@ -209,13 +216,13 @@ func TestManyWatchesNeedAPermit(t *testing.T) {
 	leaving, aborted, renewing, bystander := srv.connected(), srv.connected(), srv.connected(), srv.connected()
 	leaving.call(wire.OpSetWatches, many)
 
-	held, heldToDrop := srv.service.watchPermits.request(func() {}), srv.service.dropPermits.request(func() {})
+	held, heldToDrop := srv.service.renewals.Claim(0, func() {}), srv.service.drops.Claim(0, func() {})
 	leaving.disconnected = true
 	aborted.write(1, wire.OpSetWatches, many)
 	renewing.write(1, wire.OpSetWatches, many)
 	srv.settle()
 	for _, client := range []*peer{leaving, aborted, renewing} {
-		wantPause(t, client, flow.WatchPermit)
+		wantPause(t, client, flow.WatchTurn)
 	}
 	if got := bystander.call(wire.OpSetWatches, renewal(1<<40, "/")); got != "0" {
 		t.Errorf("the renewal of one watch got %q", got)
@@ -223,13 +230,12 @@ func TestManyWatchesNeedAPermit(t *testing.T) {
 	aborted.conn.abort()
 	srv.settle()
 
-	held.release()
-	heldToDrop.release()
+	held.Release()
+	heldToDrop.Release()
 	srv.settle()
 	expect(t, renewing, "1:0")
-	if watches, free := srv.service.state.Current().Watches.Count(), srv.service.watchPermits.free; watches != len(paths)+1 || free != 1 {
-		t.Errorf("%d watches are left, and %d permits are free", watches, free)
-	}
+	require.Equal(t, len(paths)+1, srv.service.state.Current().Watches.Count())
+	srv.wantNothingCounted()
 }
 
 func TestWindowHoldsBackAFlood(t *testing.T) {
@@ -281,7 +287,7 @@ func TestShortRepliesDoNotWaitForMemory(t *testing.T) {
 	}
 	client.write(1, wire.OpMultiRead, multiRead("/2"))
 	srv.settle()
-	wantPause(t, client, flow.ReplyMemory)
+	wantPause(t, client, flow.ReplyTurn)
 }
 
 func TestSlowWatcherLeavesMemoryForReplies(t *testing.T) {
@@ -296,7 +302,7 @@ func TestSlowWatcherLeavesMemoryForReplies(t *testing.T) {
 			watcher.call(wire.OpAddWatch, (&wire.PathModeRequest{Path: []byte(path)}).Append(nil))
 			watcher.sendSpace = 0
 			changes := wire.AppendMultiEnd(bytes.Repeat(append(wire.AppendMultiOp(nil, wire.OpSetData), set(path)...), perMulti))
-			for srv.service.unread.Load() < limit/8*5 {
+			for srv.service.unread.Bytes() < limit/8*5 {
 				writer.call(wire.OpMulti, changes)
 			}
 			if got := writer.call(wire.OpGetData, get("/large")); got != "0" {
@@ -304,9 +310,8 @@ func TestSlowWatcherLeavesMemoryForReplies(t *testing.T) {
 			}
 			watcher.allowOutput(2 * limit)
 			srv.settle()
-			if all, events := srv.service.unread.Load(), srv.service.unreadEvents.Load(); all != 0 || events != 0 || watcher.closed {
-				t.Errorf("%d bytes still count as unread, %d as events; the watcher is closed: %t", all, events, watcher.closed)
-			}
+			require.False(t, watcher.closed)
+			srv.wantNothingCounted()
 		})
 	}
 }
@@ -314,7 +319,7 @@ func TestSlowWatcherLeavesMemoryForReplies(t *testing.T) {
 func TestWaitingKeepsNoDeadClientAlive(t *testing.T) {
 	srv, _, _ := withLowReplyMemory(t)
 	client := srv.slowReader("/2")
-	wantPause(t, client, flow.ReplyMemory)
+	wantPause(t, client, flow.ReplyTurn)
 	srv.sweep()
 	client.hungUp = true
 	if session, _ := client.conn.Session(); slices.Contains(srv.sweep(), session) {
@@ -326,7 +331,7 @@ func TestWaitingKeepsNoDeadClientAlive(t *testing.T) {
 func TestWatchesAreDroppedWhileRenewalsWait(t *testing.T) {
 	srv := newServer(t, func(o *Options) { o.CostlySteps = 4 })
 	leaving := srv.reconnectWithWatches("/a", 1000)
-	srv.service.watchPermits.request(func() {})
+	srv.service.renewals.Claim(0, func() {})
 	leaving.disconnected = true
 	srv.settle()
 	if watches := srv.service.state.Current().Watches.Count(); watches != 0 {

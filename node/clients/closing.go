@@ -20,7 +20,7 @@ func (c *Conn) closeGracefully() {
 // closeWhenSent closes the connection as soon as all output is sent. mu is held.
 func (c *Conn) closeWhenSent() {
 	c.stage = max(c.stage, draining)
-	if c.out.len() == 0 && !c.out.sending {
+	if c.out.Len() == 0 && !c.sending {
 		c.closeSendingSide()
 	}
 	c.wake(flow.Closed)
@@ -54,7 +54,8 @@ func (c *Conn) abortLocked() {
 	}
 	c.stage = closed
 	c.closedAt = 0
-	c.dropOutput()
+	c.out.Drop()
+	c.queueTurns.Close()
 	writes, bytes := c.dropQueue()
 	if writes > 0 {
 		c.delivery.lost = true
@@ -130,16 +131,14 @@ func (c *Conn) dropWatches() worker.State {
 	return worker.Done
 }
 
-// mayDropWatches pauses the connection unless it has few watches, or a permit.
+// mayDropWatches pauses the connection unless it has few watches, or a turn.
 func (c *Conn) mayDropWatches() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.watching.peak <= int64(c.s.manyWatchesBytes()) {
+	if c.watching.peak <= int64(c.s.thresholds.manyWatches) || c.stepTurns.Has(c.s.drops) {
 		return true
 	}
-	reason := c.acquire(&c.s.dropPermits)
-	if reason != flow.None {
-		c.pause(reason)
-	}
-	return reason == flow.None
+	c.stepTurns.Await(c.s.drops, int(c.watching.peak))
+	c.pause(flow.WatchTurn)
+	return false
 }

@@ -6,7 +6,10 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/internal/budget"
 	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/internal/window"
 	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -68,14 +71,13 @@ type Conn struct {
 
 	// Only the goroutine that steps the connection uses these:
 	in             input
-	claim          *claim // for the frame that is being received; nil unless it is long
 	frameBytesMax  int
 	phase          phase
 	connectRequest *connectRequest // while attaching
 	parked         bool            // the last step has ended with a pause
 	wakeAt         time.Duration   // the deadline of that pause; 0 for none
-	permit         *permit         // for a costly step, granted or not; usually nil
-	keepsPermit    bool            // the current step waits for it
+	stepTurns      budget.Turns
+	repeatsRead    bool // the first request in the buffer has passed all checks, and waits for a turn
 
 	// Other goroutines read these without mu:
 	session     atomic.Uint64
@@ -107,7 +109,11 @@ type Conn struct {
 	mu sync.Mutex // guards the rest
 	client
 	queue           queue
-	out             output
+	queueTurns      budget.Turns // for the first request in the queue
+	frame           longFrame
+	out             output.Output
+	sending         bool // a goroutine is sending the output
+	scheduled       bool // a sender or the event loop will call send
 	stage           stage
 	stats           stats
 	delivery        delivery
@@ -116,7 +122,7 @@ type Conn struct {
 	watching        watchUse
 	reconnectLimits reconnectLimits
 	flow            flow.State
-	window          flow.Window
+	window          window.Window
 	unreported      unreportedReads
 	stepState
 
@@ -135,12 +141,10 @@ type Conn struct {
 
 // stepState belongs to the current step or request. Conn.mu guards it, because the event loop and the sender answer requests, too.
 type stepState struct {
-	stateLocked bool        // the step holds the state's read lock, so it may answer reads at once
-	cost        int         // of reading the state, in the tree's units
-	large       int         // size of the request if it is a large one
-	pending     submission  // transactions that go to the event loop together, at the end of the step
-	lookahead   lookahead   // for the read that is answered next
-	stat        encodedStat // of the znode of that read
+	stateLocked bool       // the step holds the state's read lock, so it may answer reads at once
+	cost        int        // of reading the state, in the tree's units
+	large       int        // size of the request if it is a large one
+	pending     submission // transactions that go to the event loop together, at the end of the step
 
 	// clockAt is the latest reading of the clock, and clockValidUntilCost the cost at which it must be read again; see replyTime.
 	clockAt             time.Duration
@@ -191,7 +195,7 @@ type stats struct {
 
 // Buffer returns the buffer for the next bytes from the client. The caller then calls Received.
 func (c *Conn) Buffer() []byte {
-	return c.in.nextBuffer(c.s.frameBudgets.contended() || c.s.admission.overLimit.Load() || c.s.pipelinesWait())
+	return c.in.nextBuffer(c.s.frames.Contended() || c.s.admission.overLimit.Load() || c.s.unread.Replies().Contended() && c.s.crowded())
 }
 
 // ReleaseBuffer frees the buffer, unless it holds the beginning of a request, and reports whether it did. A caller
@@ -221,17 +225,20 @@ func (c *Conn) Step() worker.Next {
 	if c.parked {
 		c.endPause()
 	}
-	if c.claim != nil {
-		c.claim.silentSince.Store(0)
+	if c.frame.claim != nil {
+		c.mu.Lock()
+		c.frame.silentSince = 0
+		c.mu.Unlock()
 	}
+	c.stepTurns.Begin()
 	next := c.step()
-	if c.claim != nil {
-		c.endClaim()
+	if c.frame.claim != nil {
+		c.endLongFrame()
 	}
 	if next != worker.Done {
 		c.send()
 	}
-	c.endPermit()
+	c.stepTurns.End() // after the send, which is part of the work
 	return worker.Next{State: next, At: c.wakeAt}
 }
 
@@ -299,8 +306,7 @@ func (c *Conn) answerWord() worker.State {
 		return c.awaitInput()
 	}
 	c.mu.Lock()
-	c.out.grow()
-	c.out.buf = append(c.out.buf, answer...)
+	c.out.Write([]byte(answer))
 	c.stage = max(c.stage, draining)
 	c.mu.Unlock()
 	return c.endInput()

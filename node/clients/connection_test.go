@@ -52,7 +52,7 @@ func TestReadsAfterWriteWaitForSlowClient(t *testing.T) {
 		client.write(int32(3+i), wire.OpGetData, get("/a"))
 	}
 	srv.settle()
-	if n := client.conn.out.len(); n > 2*DefaultStepBytes+1_000_000 {
+	if n := client.conn.out.Len(); n > 2*DefaultStepBytes+1_000_000 {
 		t.Errorf("%d bytes wait for a client that does not read", n)
 	}
 	answered := 0
@@ -126,7 +126,9 @@ func TestRequestsAreAnsweredInOrder(t *testing.T) {
 		var got []string
 		for turns := 0; len(got) < want && turns < 10_000; turns++ {
 			client.step()
-			srv.started[0].Step()
+			for _, w := range srv.started {
+				w.Step()
+			}
 			srv.apply(portion)
 			if turns%5 == 0 && srv.readIndexRequested {
 				srv.grantReadIndex()
@@ -324,7 +326,7 @@ func TestClientThatReadsNoEventsIsClosed(t *testing.T) {
 	for i := range 2 * outBytesMax / len(path) {
 		writer.write(int32(2+i), wire.OpSetData, set(path))
 		srv.settle()
-		if n := watcher.conn.out.len(); n > outBytesMax+len(path)+100 {
+		if n := watcher.conn.out.Len(); n > outBytesMax+len(path)+100 {
 			t.Fatalf("%d bytes of events wait, the limit is %d", n, outBytesMax)
 		}
 	}
@@ -333,9 +335,8 @@ func TestClientThatReadsNoEventsIsClosed(t *testing.T) {
 	}
 }
 
-// TestUnreadEventsAreNotCopied: if many clients get the same events but do not read them, enlarging their buffers would
-// take long. The events arrive in order, with the replies between them.
-func TestUnreadEventsAreNotCopied(t *testing.T) {
+// TestUnreadEventsKeepTheirOrder, with the replies between them, although they fill several buffers.
+func TestUnreadEventsKeepTheirOrder(t *testing.T) {
 	srv := newServer(t)
 	writer, watcher := srv.connected(), srv.connected()
 	path := "/" + strings.Repeat("x", 1000)
@@ -352,9 +353,7 @@ func TestUnreadEventsAreNotCopied(t *testing.T) {
 		if want = append(want, "event"); i%50 == 0 {
 			watcher.write(int32(i), wire.OpExists, get("/"))
 			srv.settle()
-			if want = append(want, fmt.Sprintf("%d:0", i)); cap(watcher.conn.out.buf) > 2*reusedBufferBytesMax {
-				t.Errorf("a buffer of %d bytes", cap(watcher.conn.out.buf))
-			}
+			want = append(want, fmt.Sprintf("%d:0", i))
 		}
 	}
 	for range 1000 {
@@ -362,7 +361,7 @@ func TestUnreadEventsAreNotCopied(t *testing.T) {
 		srv.settle()
 	}
 	expect(t, watcher, want...)
-	if n := srv.service.unread.Load(); n != 0 {
+	if n := srv.service.unread.Bytes(); n != 0 {
 		t.Errorf("%d bytes still count as unread", n)
 	}
 }

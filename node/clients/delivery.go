@@ -40,12 +40,14 @@ func (d *delivery) noteAnswer(received time.Duration) {
 }
 
 // undelivered returns how many bytes of output the client's machine has not received. mu is held.
-func (c *Conn) undelivered() int {
-	socket, ok := c.socket.(Inspector)
-	if !ok {
-		return c.out.len()
+func (c *Conn) undelivered() int { return c.out.Len() + c.inSocket() }
+
+// inSocket returns the part of them that the socket has accepted.
+func (c *Conn) inSocket() int {
+	if socket, ok := c.socket.(Inspector); ok {
+		return socket.Undelivered()
 	}
-	return c.out.len() + socket.Undelivered()
+	return 0
 }
 
 // checkDelivery notes whether the answers in transit have arrived. mu is held.

@@ -1,8 +1,7 @@
 package clients
 
 import (
-	"slices"
-
+	"github.com/zabkeeper/zabkeeper/node/internal/output"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
@@ -15,22 +14,21 @@ const fewEventBytes = 1 << 10
 
 // sharedBatch is a batch of events that connections hold.
 type sharedBatch struct {
-	sharedMemory
-	batch *tree.EventBatch
+	batch  *tree.EventBatch
+	memory *output.Shared
 }
 
 // heldEvents is a part of a connection's output that is copied from a batch only when the socket is writable.
 type heldEvents struct {
 	*tree.Events
+	c   *Conn
 	ids tree.Identities // that the client had when the events happened
 }
 
 // WatchEvents implements tree.BatchSink.
 func (s *Service) WatchEvents(w tree.WatcherID, events *tree.Events) {
 	if s.batch == nil || s.batch.batch != events.Batch {
-		s.batch = &sharedBatch{batch: events.Batch}
-		s.batch.bytes = int64(events.Batch.Bytes())
-		s.batch.eventBytes = s.batch.bytes
+		s.batch = &sharedBatch{batch: events.Batch, memory: output.SharedEvents(int64(events.Batch.Bytes()))}
 		for kind, watches := range events.Batch.All() {
 			s.Counters.Watchers[kind].Add(watches)
 			s.spent++
@@ -43,47 +41,30 @@ func (s *Service) WatchEvents(w tree.WatcherID, events *tree.Events) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	held := heldEvents{events, c.reader.Identities}
+	held := heldEvents{events, c, c.reader.Identities}
 	switch {
 	case !c.mayStillReply():
 		return
 	case events.Bytes > fewEventBytes:
-		c.addShared(piece{events: &heldEvents{events, held.ids}, shared: &s.batch.sharedMemory}, events.Bytes)
+		c.out.AddSource(new(held), events.Bytes, s.batch.memory)
 	default:
 		for !events.Done() {
-			c.out.event(c.copyEvents(&held, nil))
+			frames, _ := held.Next(nil)
+			c.out.AddEvents(frames)
 		}
 	}
 	c.checkOutput()
 	s.markDirty(c)
 }
 
-// eventsAreNext reports whether the output continues with held or missed events.
-func (o *output) eventsAreNext() bool {
-	return len(o.pieces) > 0 && (o.pieces[0].events != nil || o.pieces[0].replay != nil)
-}
-
-// nextEvents is output.next if eventsAreNext. The result is empty if the client may see none of the next events.
-// mu is held.
-func (c *Conn) nextEvents() []byte {
-	o := &c.out
-	if o.pieces[0].replay != nil {
-		return c.nextMissedEvents()
-	}
-	held := o.pieces[0].events
-	o.unsent = c.copyEvents(held, slices.Grow(takeBuffer(), reusedBufferBytesMax))
-	if held.Done() {
-		c.unpin(o.popPiece().shared)
-	}
-	return o.unsent
-}
-
-func (c *Conn) copyEvents(held *heldEvents, empty []byte) []byte {
+// Next implements output.Source. mu is held.
+func (held *heldEvents) Next(empty []byte) ([]byte, bool) {
+	c := held.c
 	held.Guard = c.guard()
-	b, count := held.Append(empty, held.ids, reusedBufferBytesMax)
+	b, count := held.Append(empty, held.ids, output.BufferBytesMax)
 	c.reportEvents()
 	c.s.Counters.WatchBytes.Add(uint64(len(b)))
 	c.stats.traffic.Sent += uint64(count)
 	c.stats.traffic.BytesSent += uint64(len(b))
-	return b
+	return b, held.Done()
 }

@@ -6,9 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/internal/budget"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -38,14 +40,13 @@ func (srv *server) heldBytes() int {
 
 func (srv *server) wantNothingCounted() {
 	srv.t.Helper()
-	for _, budget := range srv.service.frameBudgets.all() {
-		if budget.bytes != 0 || len(budget.granted)+len(budget.waiting) > 0 {
-			srv.t.Errorf("a budget counts %d bytes, and %d claims wait", budget.bytes, len(budget.waiting))
-		}
+	s := srv.service
+	for name, b := range map[string]*budget.Budget{"frames": s.frames, "unauthenticated frames": s.unauthenticatedFrames,
+		"replies": s.unread.Replies(), "renewals": s.renewals, "drops": s.drops} {
+		assert.True(srv.t, b.Idle(), "the budget for %s is idle", name)
 	}
-	if queued := srv.service.queued.Load(); queued != 0 {
-		srv.t.Errorf("queues count %d bytes", queued)
-	}
+	assert.Zero(srv.t, s.queued.Load(), "bytes in queues")
+	assert.Zero(srv.t, s.unread.Bytes(), "unread bytes")
 }
 
 func TestManyWritersWait(t *testing.T) {
@@ -166,8 +167,8 @@ func TestFramesDoNotWaitBehindMuchLongerOnes(t *testing.T) {
 			slow.in = slow.in[:100_000]
 			srv.settle()
 		}
-		if got := quick.call(wire.OpSetData, setTo(test.quick)); got != "0" || !srv.service.frameBudgets.contended() {
-			t.Errorf("%+v: got %q; others wait: %t", test, got, srv.service.frameBudgets.contended())
+		if got := quick.call(wire.OpSetData, setTo(test.quick)); got != "0" || !srv.service.frames.Contended() {
+			t.Errorf("%+v: got %q; others wait: %t", test, got, srv.service.frames.Contended())
 		}
 	}
 }
@@ -264,7 +265,7 @@ func TestFrameBehindUnreadRepliesLosesItsMemory(t *testing.T) {
 	frozen.write(1, wire.OpSetData, set("/"))
 	frozen.write(2, wire.OpGetData, get("/large"))
 	frozen.write(3, wire.OpSetData, setTo(200_000))
-	for frozen.conn.claim == nil {
+	for frozen.conn.frame.claim == nil {
 		frozen.step()
 	}
 	srv.apply(-1)

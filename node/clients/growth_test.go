@@ -121,7 +121,7 @@ func TestBatchedEvents(t *testing.T) {
 		multi = append(wire.AppendMultiOp(multi, wire.OpCreate), create(fmt.Sprint("/", i), 0)...)
 	}
 	writer.call(wire.OpMulti, wire.AppendMultiEnd(multi))
-	if unread := srv.service.unread.Load(); unread == 0 || unread > 3*nodes*100 {
+	if unread := srv.service.unread.Bytes(); unread == 0 || unread > 3*nodes*100 {
 		t.Errorf("%d bytes count as unread", unread)
 	}
 	if got := few.replies(); !slices.Equal(got, []string{"event"}) {
@@ -144,7 +144,7 @@ func TestBatchedEvents(t *testing.T) {
 			t.Errorf("watcher %d got %d frames, and its reply after %d of them", i+1, len(got), reply)
 		}
 	}
-	if unread := srv.service.unread.Load(); unread != 0 || !watchers[1].writeClosed {
+	if unread := srv.service.unread.Bytes(); unread != 0 || !watchers[1].writeClosed {
 		t.Errorf("%d bytes still count as unread; the connection that was to close has ended: %t", unread, watchers[1].writeClosed)
 	}
 }

@@ -254,9 +254,8 @@ func (c *Conn) refuseSession() {
 
 func (c *Conn) answerConnect(answer *wire.ConnectResponse) {
 	answer.HasReadOnly = c.hasReadOnly
-	c.out.grow()
-	start := len(c.out.buf)
-	c.out.buf = wire.EndFrame(answer.Append(wire.BeginFrame(c.out.buf)), start)
+	frame := wire.EndFrame(answer.Append(wire.BeginFrame(nil)), 0)
+	c.out.Write(frame)
 	c.stats.traffic.Received++
-	c.stats.traffic.addReply(len(c.out.buf)-start, int64(c.s.host.Now()))
+	c.stats.traffic.addReply(len(frame), int64(c.s.host.Now()))
 }

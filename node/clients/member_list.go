@@ -2,6 +2,7 @@ package clients
 
 import (
 	"github.com/zabkeeper/zabkeeper/internal/memberlist"
+	"github.com/zabkeeper/zabkeeper/node/internal/output"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -37,19 +38,26 @@ func (c *Conn) memberList(stored []byte) []byte {
 	return text
 }
 
-// showMemberList changes the reply that began at start, which has the data and the stat of /zookeeper/config.
-func (c *Conn) showMemberList(start int) {
-	reply := c.out.buf[:start+wire.FrameHeaderBytes+wire.ReplyHeaderBytes]
-	config := c.shownConfig(c.out.buf[len(reply):])
-	c.out.buf = config.Append(reply)
+// showMemberList changes a reply that has the data and the stat of /zookeeper/config.
+func (c *Conn) showMemberList(reply output.Reply) {
+	config := c.shownConfig(reply.Body())
+	reply.Clear()
+	reply.Set(config.Append(reply.Buffer()))
 }
 
-// showMemberListStat replaces the reply to an exists that began at start, so that it agrees with that to getData. The state is locked.
-func (c *Conn) showMemberListStat(request []byte, start int) {
-	body, res := c.s.state.Current().Tree.Read(wire.OpGetData, request, &c.reader, nil)
+// showMemberListOf changes the reply to a read of /zookeeper/config. That to exists must agree with that to getData. The state is locked.
+func (c *Conn) showMemberListOf(q *query) {
+	if q.op == wire.OpGetData {
+		c.showMemberList(q.reply)
+	}
+	if q.op != wire.OpExists {
+		return
+	}
+	body, res := c.s.state.Current().Tree.Read(wire.OpGetData, q.body, &c.reader, nil)
 	if res.Err == wire.OK {
 		config := c.shownConfig(body)
-		c.out.buf = config.Stat.Append(c.out.buf[:start+wire.FrameHeaderBytes+wire.ReplyHeaderBytes])
+		q.reply.Clear()
+		q.reply.Set(config.Stat.Append(q.reply.Buffer()))
 	}
 }
 

@@ -30,7 +30,7 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 		}
 		s.disconnectAll(gracefully)
 	}
-	s.replies.clear() // the state may have been replaced
+	s.replies.Clear() // the state may have been replaced
 	s.serving.Become(next)
 	for _, c := range s.directory.all() {
 		c.retryConnect()
@@ -70,7 +70,8 @@ func (s *Service) Close() {
 	for _, c := range s.directory.all() {
 		c.abort()
 	}
-	s.sender.close()
+	s.senders.close()
+	s.shedder.wake()
 }
 
 // holding reports whether the clients wait for a leader.

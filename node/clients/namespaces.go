@@ -111,7 +111,7 @@ func bytesWritten(n *Namespace) *latency.NumberSum { return &n.Written }
 // Written implements replica.Sink.
 func (s *Service) Written(txn *tree.Transaction, res *tree.Result) {
 	if txn.Op == tree.OpMirror { // a copy sets Stats as it likes
-		s.replies.clear()
+		s.replies.Clear()
 	}
 	if txn.Op != tree.OpMulti {
 		s.writtenBytes.add(res.Target, res.DataBytes)

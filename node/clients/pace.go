@@ -53,7 +53,7 @@ func (c *Conn) slowdownDelays(request []byte) bool {
 	if confirms {
 		c.pace.confirmedAt = c.s.host.Now()
 	}
-	if c.claim != nil { // it has had its turn in longFrameMustWait
+	if c.frame.claim != nil { // it has had its turn in longFrameMustWait
 		return false
 	}
 	return c.waitsForTurn(op == wire.OpPing || op == wire.OpCloseSession, confirms)

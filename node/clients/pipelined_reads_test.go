@@ -3,6 +3,8 @@ package clients
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/internal/flow"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -46,7 +48,7 @@ func TestPipelinesOfACrowdWaitForMemory(t *testing.T) {
 			srv.settle()
 			unread := 0
 			for _, p := range crowd {
-				unread += p.conn.out.len()
+				unread += p.conn.out.Len()
 			}
 			if most := limit/2 + len(crowd)*5000; unread > most {
 				t.Errorf("the replies take %d bytes, want at most %d", unread, most)
@@ -64,7 +66,7 @@ func TestPipelinesOfACrowdWaitForMemory(t *testing.T) {
 					t.Fatalf("a client got %d of %d replies; closed: %v", got, want, p.closed)
 				}
 			}
-			if unread := srv.service.unread.Load(); unread != 0 {
+			if unread := srv.service.unread.Bytes(); unread != 0 {
 				t.Errorf("%d bytes still count as unread", unread)
 			}
 		})
@@ -87,7 +89,7 @@ func TestPipelinesTakeTurnsOnlyInACrowd(t *testing.T) {
 		p.conn.ReleaseBuffer() // as an idle connection does
 		p.pipeline(reads, "/")
 		p.step()
-		wantPause(t, p, flow.PipelinePermit)
+		wantPause(t, p, flow.ReplyTurn)
 	}
 	if !first.awake || second.awake {
 		t.Errorf("the first has a permit: %v, the second: %v; want only the first, so that a processor stays free", first.awake, second.awake)
@@ -115,7 +117,7 @@ func TestPipelinesThatAreNotReadMakeRoom(t *testing.T) {
 	}
 	reader.pipeline(reads, "/a")
 	srv.settle()
-	wantPause(t, reader, flow.PipelinePermit)
+	wantPause(t, reader, flow.ReplyTurn)
 	for range 10 { // the frozen clients that are ahead in the line take the memory first
 		srv.service.closeStalledReaders(srv.now)
 		srv.now += stalledAfter
@@ -136,8 +138,9 @@ func TestTurnsOfPipelinesAreShort(t *testing.T) {
 		p.pipeline(reads, "/a")
 		p.step()
 	}
-	first.step()
-	if got := len(first.replies()); got > reads/4 || !second.awake {
-		t.Errorf("the first got %d of %d replies in its turn, and the second is next: %v", got, reads, second.awake)
+	for turn := range 2 { // its later claims are larger than the second's, and sizes take turns
+		first.step()
+		require.LessOrEqual(t, len(first.replies()), reads/4, "replies in turn %d", turn)
 	}
+	require.True(t, second.awake && !first.awake, "the second is next")
 }

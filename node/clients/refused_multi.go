@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"github.com/zabkeeper/zabkeeper/node/internal/output"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -17,8 +18,8 @@ func (c *Conn) refuseRequest(r *request, body []byte) {
 	c.answerOrEnqueue(r)
 }
 
-// completeRefusedMulti completes the reply that began at start with this error, if the request is a well-formed multi. mu is held.
-func (c *Conn) completeRefusedMulti(r *request, start int, code wire.ErrorCode) {
+// completeRefusedMulti completes a reply with this error, if the request is a well-formed multi. mu is held.
+func (c *Conn) completeRefusedMulti(r *request, reply output.Reply, code wire.ErrorCode) {
 	if !r.multi.WellFormed {
 		return
 	}
@@ -33,7 +34,7 @@ func (c *Conn) completeRefusedMulti(r *request, start int, code wire.ErrorCode) 
 		if code != wire.ErrMarshalling {
 			return
 		}
-		c.failReply(start, wire.OK)
+		reply.Fail(wire.OK)
 	}
 	for i := range r.multi.Steps {
 		result := wire.OK
@@ -42,7 +43,7 @@ func (c *Conn) completeRefusedMulti(r *request, start int, code wire.ErrorCode) 
 		} else if i > failed {
 			result = wire.ErrRuntimeInconsistency
 		}
-		c.out.buf = wire.AppendMultiError(c.out.buf, result)
+		reply.Set(wire.AppendMultiError(reply.Buffer(), result))
 	}
-	c.out.buf = wire.AppendMultiEnd(c.out.buf)
+	reply.Set(wire.AppendMultiEnd(reply.Buffer()))
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/catchup"
+	"github.com/zabkeeper/zabkeeper/node/internal/output"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -17,7 +18,8 @@ import (
 // replay is a part of a connection's output that is searched for and encoded only when the socket is writable.
 type replay struct {
 	*tree.MissedEvents
-	dropped []*sharedMemory // what it keeps alive, although the history has dropped it
+	c       *Conn
+	dropped int // how many parts it keeps alive, although the history has dropped them
 }
 
 // replayRequest is a renewal of watches for which the client gets missed events.
@@ -81,7 +83,7 @@ func (c *Conn) replayFor(r *request, dst []byte) []byte {
 	}
 	c.s.Counters.Replays.Add(1)
 	if missed := t.MissedEvents(&req.watches, req.absence); missed != nil {
-		c.addReplay(missed)
+		c.out.AddSource(&replay{MissedEvents: missed, c: c}, missed.Bytes(), nil)
 	}
 	if req.exact {
 		dst = append(dst, catchup.Complete...)
@@ -121,38 +123,10 @@ func (c *Conn) noteShortHistory(t *tree.Tree) {
 		metric: "watch_replays_short"})
 }
 
-// addReplay appends a cursor to the output. It takes over the permit of the current step, so that the replays of many
-// clients run one after the other, and the sender has time for other clients. mu is held.
-func (c *Conn) addReplay(missed *tree.MissedEvents) {
-	o := &c.out
-	if len(o.buf) > 0 {
-		o.closeBuffer()
-	}
-	o.pieces = append(o.pieces, piece{replay: &replay{MissedEvents: missed}, length: missed.Bytes()})
-	o.piecesBytes += missed.Bytes()
-	o.ownBytes += missed.Bytes()
-	o.replays.Add(1)
-
-	ownStep := c.stateLocked // the event loop and the sender answer queued requests, and must not touch c.permit
-	if ownStep && !o.sending && o.replayPermit == nil && c.permit != nil && c.permit.from == &c.s.watchPermits {
-		o.replayPermit, c.permit = c.permit, nil
-	}
-}
-
-// releaseReplayPermit lets the next client begin, because this one's replay has ended or waits for the client to read. mu is held.
-func (o *output) releaseReplayPermit() {
-	if o.replayPermit != nil {
-		o.replayPermit.release()
-		o.replayPermit = nil
-	}
-}
-
-// nextMissedEvents is nextEvents for a replay. mu is held.
-func (c *Conn) nextMissedEvents() []byte {
-	o := &c.out
-	r := o.pieces[0].replay
-	b := slices.Grow(takeBuffer(), reusedBufferBytesMax)
-	r.Step(c.s.opt.LongBytes, func(ev *tree.Event) {
+// Next implements output.Source. mu is held.
+func (r *replay) Next(b []byte) ([]byte, bool) {
+	c := r.c
+	r.Step(c.s.thresholds.replayStep, func(ev *tree.Event) {
 		if c.maySee(ev) {
 			b = append(b, ev.Frame()...)
 			c.stats.traffic.Sent++
@@ -160,23 +134,7 @@ func (c *Conn) nextMissedEvents() []byte {
 	})
 	c.s.Counters.WatchBytes.Add(uint64(len(b)))
 	c.stats.traffic.BytesSent += uint64(len(b))
-	if r.Done() {
-		c.endReplay(o.popPiece().replay)
-	}
-	o.unsent = b
-	return b
-}
-
-// endReplay releases what a replay holds, unless it is nil. mu is held.
-func (c *Conn) endReplay(r *replay) {
-	if r == nil {
-		return
-	}
-	for _, shared := range r.dropped {
-		c.unpin(shared)
-	}
-	c.out.replays.Add(-1)
-	c.out.releaseReplayPermit()
+	return b, r.Done()
 }
 
 // HistoryBytes returns the memory of the recent events. The caller holds no lock.
@@ -190,19 +148,19 @@ func (s *Service) HistoryBytes() int64 {
 // countDroppedEvents counts as unread output the events that only the replays of slow clients keep alive. The event loop calls it.
 func (s *Service) countDroppedEvents() {
 	for number, shared := range s.droppedEvents {
-		if shared.holders.Load() == 0 {
+		if !shared.Held() {
 			delete(s.droppedEvents, number)
 		}
 	}
 	for _, c := range s.directory.all() {
-		if c.out.replays.Load() == 0 {
+		if !c.out.HasSources() {
 			continue
 		}
 		s.state.RLock()
 		c.mu.Lock()
-		for _, p := range c.out.pieces {
-			if p.replay != nil {
-				c.pinDroppedEvents(p.replay)
+		for source, pin := range c.out.Sources() {
+			if r, ok := source.(*replay); ok {
+				s.pinDroppedEvents(r, pin)
 			}
 		}
 		c.mu.Unlock()
@@ -210,20 +168,18 @@ func (s *Service) countDroppedEvents() {
 	}
 }
 
-// pinDroppedEvents is countDroppedEvents for one replay. The state is locked, and mu is held.
-func (c *Conn) pinDroppedEvents(r *replay) {
+// pinDroppedEvents is countDroppedEvents for one replay. The state and its connection are locked.
+func (s *Service) pinDroppedEvents(r *replay, pin func(*output.Shared)) {
 	seen := 0
-	for number, bytes := range r.Dropped(c.s.state.Current().Tree) {
+	for number, bytes := range r.Dropped(s.state.Current().Tree) {
 		seen++
-		if seen <= len(r.dropped) {
+		if seen <= r.dropped {
 			continue
 		}
-		shared := c.s.droppedEvents[number]
-		if shared == nil {
-			shared = &sharedMemory{bytes: bytes, eventBytes: bytes}
-			c.s.droppedEvents[number] = shared
+		if s.droppedEvents[number] == nil {
+			s.droppedEvents[number] = output.SharedEvents(bytes)
 		}
-		c.pin(shared)
-		r.dropped = append(r.dropped, shared)
+		pin(s.droppedEvents[number])
+		r.dropped++
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/catchup"
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -157,7 +157,7 @@ func TestRolledBackServerClaimsNoCompleteReplay(t *testing.T) {
 	}
 }
 
-func TestReplaysRunOneAfterTheOther(t *testing.T) {
+func TestReplaysTakeTurnsAndHoldUpNoOtherClient(t *testing.T) {
 	srv := newServerWithHistory(t, 1<<20, func(o *Options) { o.CostlySteps = 4 })
 	first, seen := srv.clientWithoutWatches()
 	second, _ := srv.clientWithoutWatches()
@@ -168,9 +168,10 @@ func TestReplaysRunOneAfterTheOther(t *testing.T) {
 		for client.step() {
 		}
 	}
-	if len(first.out) == 0 || second.conn.Paused() != flow.WatchPermit {
-		t.Fatalf("the first client has got %d bytes, and the second waits for: %s", len(first.out), second.conn.Paused())
+	for _, client := range []*peer{first, second} {
+		require.True(t, len(client.out) > 0 && client.conn.out.HasSources(), "a step must send a part of the replay")
 	}
+	require.True(t, srv.service.renewals.Idle(), "a replay must not keep its turn")
 	first.sendSpace = 0
 	srv.settle()
 	if got := len(second.replies()); got != 501 {
@@ -196,7 +197,7 @@ func TestStalledReplaysCountAsUnreadOutput(t *testing.T) {
 	}
 	srv.settle()
 	srv.service.Sweep(0)
-	before := srv.service.unread.Load()
+	before := srv.service.unread.Bytes()
 	other := "/" + strings.Repeat("y", 1000)
 	writer.zxidOf(wire.OpCreate, create(other, 0))
 	for range 1500 {
@@ -204,14 +205,14 @@ func TestStalledReplaysCountAsUnreadOutput(t *testing.T) {
 	}
 	srv.service.Sweep(0)
 	srv.service.Sweep(0)
-	if more := srv.service.unread.Load() - before; more < 500_000 || more > 900_000 {
+	if more := srv.service.unread.Bytes() - before; more < 500_000 || more > 900_000 {
 		t.Errorf("the 500 KB that two replays share count as %d bytes", more)
 	}
 	first.allowOutput(1 << 30)
 	second.conn.abort()
 	srv.settle()
 	srv.service.Sweep(0)
-	if got, left := len(first.replies()), srv.service.unread.Load(); got != 501 || left != 0 || len(srv.service.droppedEvents) > 0 {
+	if got, left := len(first.replies()), srv.service.unread.Bytes(); got != 501 || left != 0 || len(srv.service.droppedEvents) > 0 {
 		t.Errorf("got %d frames, want 501; %d bytes and %d chunks are still counted", got, left, len(srv.service.droppedEvents))
 	}
 }

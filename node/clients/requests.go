@@ -18,8 +18,6 @@ const (
 	// DefaultStepBytes is about what a socket accepts at once. A larger buffer would be copied as it grows,
 	// and clients that do not read large replies would cause a lot of garbage.
 	DefaultStepBytes = 256 << 10
-	// defaultLongBytes is about where copying a reply takes longer than everything else that a read needs.
-	defaultLongBytes = 32 << 10
 )
 
 // queueBytesMax limits the bytes of a client's queued requests.
@@ -48,7 +46,6 @@ func (c *Conn) serve() worker.State {
 	c.stateLocked = false
 	submitted := c.submit()
 	c.countQueue()
-	c.lookahead.shared = nil
 	c.mu.Unlock()
 	if reads {
 		c.s.state.RUnlock()
@@ -123,8 +120,8 @@ func (c *Conn) requests() worker.State {
 			return c.endInput()
 		}
 		if reason := c.backlogBlocks(); reason != flow.None {
-			if c.claim != nil && c.outputFull() {
-				c.claim.awaitClient()
+			if c.frame.claim != nil && c.outputFull() {
+				c.frame.silentSince = max(c.s.host.Now(), 1)
 			}
 			return c.pause(reason)
 		}
@@ -146,12 +143,17 @@ func (c *Conn) requests() worker.State {
 		if !reserved {
 			return c.endRequests()
 		}
-		if reason := c.requestMustWait(payload); reason != flow.None {
-			return c.pause(reason)
+		if !c.repeatsRead {
+			if reason := c.requestMustWait(payload); reason != flow.None {
+				return c.pause(reason)
+			}
+			c.countRequest(payload)
+		}
+		c.repeatsRead = !c.request(payload)
+		if c.repeatsRead {
+			return c.pause(flow.ReplyTurn)
 		}
 		c.in.skip(c.in.need)
-		c.request(payload)
-		c.lookahead.shared = nil // a request that is ignored has not used it
 		c.releaseLarge(&c.large)
 	}
 	return worker.Again
@@ -163,35 +165,42 @@ func (c *Conn) endRequests() worker.State {
 	return c.endInput()
 }
 
-// request handles one request. mu is held.
-func (c *Conn) request(payload []byte) {
-	xid := int32(binary.BigEndian.Uint32(payload))
-	op := opOf(payload)
-	body := payload[wire.RequestHeaderBytes:]
+// countRequest adds a request to the statistics. mu is held.
+func (c *Conn) countRequest(payload []byte) {
 	if c.stage == leaving {
 		return
 	}
+	op := opOf(payload)
 	size := wire.FrameHeaderBytes + len(payload)
 	c.stats.traffic.Received++
 	c.stats.traffic.BytesReceived += uint64(size)
 	sampled := c.shouldSample(requestWeight + size)
 	if sampled {
-		c.sampleFrame(op, body, size, true)
+		c.sampleFrame(op, payload[wire.RequestHeaderBytes:], size, true)
 	}
 	if op != wire.OpPing {
-		c.stats.lastXid = xid
+		c.stats.lastXid = int32(binary.BigEndian.Uint32(payload))
 	}
-	r := request{xid: xid, op: op, at: int64(c.in.at)}
+}
+
+// request handles one request, unless it is a read that must wait for a turn. mu is held.
+func (c *Conn) request(payload []byte) (handled bool) {
+	if c.stage == leaving {
+		return true
+	}
+	op := opOf(payload)
+	body := payload[wire.RequestHeaderBytes:]
+	r := request{xid: int32(binary.BigEndian.Uint32(payload)), op: op, at: int64(c.in.at)}
 	r.code = c.checkRequest(op)
 	if r.code != wire.OK {
 		c.refuseRequest(&r, body)
-		return
+		return true
 	}
 	switch op.Class() {
 	case wire.ClassRead, wire.ClassWatch:
 		r.body = body
 		r.mayBeLong = canBeLong(op)
-		c.answerOrEnqueue(&r)
+		return c.answerOrEnqueue(&r)
 	case wire.ClassWrite, wire.ClassReconfig:
 		c.write(&r, body)
 	case wire.ClassSync:
@@ -206,6 +215,7 @@ func (c *Conn) request(payload []byte) {
 		r.code = wire.ErrUnimplemented
 		c.answerOrEnqueue(&r)
 	}
+	return true
 }
 
 // checkRequest returns the error with which a request is refused before its body is read, or wire.OK. It logs and counts a
@@ -263,15 +273,17 @@ func (c *Conn) connectionRequest(r *request, body []byte) {
 	c.answerOrEnqueue(r)
 }
 
-// answerOrEnqueue answers r at once if nothing is before it, or queues it. mu is held.
-func (c *Conn) answerOrEnqueue(r *request) {
+// answerOrEnqueue answers r at once if nothing is before it, or queues it. Only a read that must wait for a turn is not handled.
+// mu is held.
+func (c *Conn) answerOrEnqueue(r *request) (handled bool) {
 	if c.answersAtOnce() {
-		c.execute(r)
-		return
+		answered := c.execute(r, &c.stepTurns)
+		return answered || c.stage >= draining
 	}
 	r.body = slices.Clone(r.body)
 	c.moveLarge(r)
 	c.enqueue(r)
+	return true
 }
 
 // enqueue queues r, which owns its body by now. mu is held.

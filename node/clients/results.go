@@ -161,8 +161,8 @@ func (s *Service) batchTime() time.Duration {
 
 // markDirty adds c to the connections that the next Flush sends to. c.mu is held.
 func (s *Service) markDirty(c *Conn) {
-	if !c.out.scheduled {
-		c.out.scheduled = true
+	if !c.scheduled {
+		c.scheduled = true
 		s.dirty = append(s.dirty, c)
 	}
 }
@@ -176,7 +176,6 @@ func (s *Service) Flush(busy bool) {
 	if s.writes.Count > 0 {
 		s.Counters.Writes.MergeAll(&s.writes)
 		s.writes = latency.Histogram{}
-		s.firstWindow.Store(int64(s.baseline.FirstWindow()))
 	}
 	s.countEvent()
 	s.writtenBytes.flush()
@@ -190,7 +189,7 @@ func (s *Service) Flush(busy bool) {
 			c.send()
 		}
 	default:
-		s.sender.add(s.dirty...)
+		s.senders.replies.Add(s.dirty...)
 	}
 	clear(s.dirty)
 	s.dirty = s.dirty[:0]

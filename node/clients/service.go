@@ -7,11 +7,15 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
 	"github.com/zabkeeper/zabkeeper/internal/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/policy"
 	"github.com/zabkeeper/zabkeeper/node/auth"
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/budget"
+	"github.com/zabkeeper/zabkeeper/node/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/internal/replycache"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
+	"github.com/zabkeeper/zabkeeper/node/internal/window"
 	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/node/worker"
@@ -136,31 +140,26 @@ type Service struct {
 	Counters        Counters
 	closedTraffic   closedTraffic
 	admission       admission
-	frameBudgets    frameBudgets
-	replies         replyCache
+	thresholds      thresholds
+	replies         *replycache.Cache
 	queued          atomic.Int64 // size of long queues; see Conn.countQueue
 	tlsBytes        atomic.Int64 // what encryption adds to the memory of connections
 	bucket          tokenBucket
 	locals          localSessions
 	sessionRequests sessionRequests
-	sender          sender
-	unread          atomic.Int64 // size of large output buffers; see Conn.countOutput
+	senders         senders
+	shedder         shedder
+	unread          *output.Memory
 	directory       directory
 	activity        activity
 	slowdowns       slowdowns
 	loopToken       loopToken
 	reachedRound    atomic.Uint64 // the last completed round of read indexes
 
-	unreadEvents atomic.Int64 // the part of unread that is events
-
-	watchPermits semaphore // for renewing many watches
-	dropPermits  semaphore // for dropping them
-	readPermits  semaphore // for shared replies
-	replyPermits semaphore // for other long ones
-
-	pipelinePermits semaphore // for many short replies in a row
-
-	firstWindow atomic.Int64 // the size of a connection's window for its first write
+	frames                *budget.Budget // memory for long requests that are being received
+	unauthenticatedFrames *budget.Budget // the same, for clients without a session or a required login
+	renewals              *budget.Budget // turns for renewing many watches
+	drops                 *budget.Budget // for dropping them, which frees the memory that renewals need, and so must not wait behind these
 
 	// refuseUntil is the time until which Open refuses every connection, because the machine has run out of file descriptors or
 	// memory; see Relieve.
@@ -182,7 +181,6 @@ type Service struct {
 
 	// Only the event loop uses these:
 	reports  reports
-	baseline flow.Baseline
 	expiries expiryLog
 	warnedAt [parts]time.Duration // when each part was last logged as near its limit; 0 if it is not
 
@@ -190,7 +188,7 @@ type Service struct {
 	// replica adds it to the cost of applying, to decide when a step has taken long enough.
 	spent int
 
-	droppedEvents map[uint32]*sharedMemory // see countDroppedEvents
+	droppedEvents map[uint32]*output.Shared // see countDroppedEvents
 
 	batchAt time.Duration // see batchTime; 0 until the batch has a reply
 
@@ -235,25 +233,22 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 	if o.IntakeBytesMax > 0 {
 		frameBudgetBytes = int(min(o.IntakeBytesMax, 4*writeBytesMax))
 	}
-	s.frameBudgets.init(frameBudgetBytes)
-	s.replies.bytesMax = replyCacheBytesMax
-	if o.UnreadBytesMax > 0 {
-		s.replies.bytesMax = min(o.UnreadBytesMax/16, replyCacheBytesMax)
-	}
-	s.droppedEvents = map[uint32]*sharedMemory{}
-	s.initPermits()
-	s.baseline.WindowMin = o.LongBytes
-	s.firstWindow.Store(int64(s.baseline.FirstWindow()))
+	s.frames = budget.New(budget.Limits{MainBytes: int64(frameBudgetBytes), ReserveBytes: int64(frameBudgetBytes / 3)})
+	s.unauthenticatedFrames = budget.New(budget.Limits{MainBytes: unauthenticatedBytesMax})
+	s.renewals = budget.New(budget.Limits{Claims: s.watchTurns})
+	s.drops = budget.New(budget.Limits{Claims: s.watchTurns})
+	s.unread = output.NewMemory(o.UnreadBytesMax, s.replyTurns, s.shedder.request)
+	s.replies = replycache.New(o.UnreadBytesMax)
+	s.droppedEvents = map[uint32]*output.Shared{}
+	s.thresholds = scaleThresholds(o.LongBytes)
 	s.directory.init(host, s.serving)
 	s.activity.rotatePeriod(host.Now())
 	s.locals.init(o.IDs, s.serving)
 	s.bucket.init(o.ConnectionThrottle, host.Now())
 	s.expectLeader()
-	s.sender.shed = func() {
-		s.shedOutput()
-		s.shedWatches()
-	}
-	s.sender.wake = host.Start("sender", &s.sender)
+	s.senders = startSenders(host)
+	s.shedder.s = s
+	s.shedder.wake = host.Start("sender", &s.shedder)
 	return s
 }
 
@@ -268,7 +263,11 @@ func (s *Service) Open(socket Socket, from auth.Connection, remote string) *Conn
 		queue:         queue{answerBytes: answerBytesGuess},
 		frameBytesMax: s.opt.FrameBytesMax,
 		unreported:    unreportedReads{bytes: tally{namespaces: &s.Counters.Namespaces, selectSum: bytesRead}},
+		window:        window.New(s.state.Baseline(), s.thresholds.narrowestWindow),
+		stepTurns:     budget.NewTurns(socket.Wake),
 	}
+	c.queueTurns = budget.NewTurns(func() { s.senders.turns.Add(c) })
+	c.out.Init(s.unread)
 	if err := c.addIdentities([]tree.Identity{{Scheme: "ip", ID: from.Address}}); err != nil {
 		return nil
 	}

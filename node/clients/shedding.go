@@ -2,7 +2,11 @@ package clients
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
+	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
 // refuseAfterShedding is how long new connections are refused after Relieve.
@@ -37,4 +41,29 @@ func (d *directory) newestOfLargestHosts() []*Conn {
 		}
 	}
 	return list
+}
+
+// shedder is the worker that closes connections when clients leave too much unread, or have too many watches. The code that
+// notices this holds locks, and cannot visit other connections.
+type shedder struct {
+	s    *Service
+	wake func()
+	due  atomic.Bool
+}
+
+func (w *shedder) request() {
+	w.due.Store(true)
+	w.wake()
+}
+
+func (w *shedder) Step() worker.Next {
+	if w.s.serving.Shutdown() == serving.Stopped {
+		return worker.Next{State: worker.Done}
+	}
+	due := w.due.Swap(false)
+	if due {
+		w.s.shedOutput()
+		w.s.shedWatches()
+	}
+	return worker.Next{State: worker.Parked}
 }

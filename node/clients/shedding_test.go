@@ -42,7 +42,7 @@ func TestRelieve(t *testing.T) {
 	}
 }
 
-// TestUnreadOutput: if the output exceeds its limit although long reads wait at half of it, the client with the most is disconnected.
+// TestUnreadOutput: if the output exceeds its limit, because reads between two writes cannot wait, the client with the most is disconnected.
 func TestUnreadOutput(t *testing.T) {
 	srv := newServer(t, func(o *Options) { o.UnreadBytesMax = 1 << 20 })
 	writer := srv.connected()
@@ -53,7 +53,9 @@ func TestUnreadOutput(t *testing.T) {
 		srv.settle()
 		client := srv.connected()
 		client.sendSpace = 0
+		client.write(0, wire.OpSetData, set("/"))
 		client.write(1, wire.OpGetData, get(path))
+		client.write(2, wire.OpSetData, set("/"))
 		srv.settle()
 		readers = append(readers, client)
 	}
@@ -66,7 +68,7 @@ func TestUnreadOutput(t *testing.T) {
 		client.allowOutput(1 << 30)
 	}
 	srv.settle()
-	if unread := srv.service.unread.Load(); unread != 0 || srv.service.Counters.SlowClosed.Load() != 1 {
+	if unread := srv.service.unread.Bytes(); unread != 0 || srv.service.Counters.SlowClosed.Load() != 1 {
 		t.Errorf("%d bytes count as unread, %d clients were disconnected", unread, srv.service.Counters.SlowClosed.Load())
 	}
 }

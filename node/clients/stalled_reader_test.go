@@ -35,7 +35,7 @@ func TestClientThatReadsOnlyAfterSending(t *testing.T) {
 		if len(client.in) > 0 {
 			t.Fatalf("%s: the client cannot send the last %d bytes", ops, len(client.in))
 		}
-		if unread := client.conn.out.len(); unread > 1_000_000 {
+		if unread := client.conn.out.Len(); unread > 1_000_000 {
 			t.Errorf("%s: the output has grown to %d bytes", ops, unread)
 		}
 		client.allowOutput(10 << 20)

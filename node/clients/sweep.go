@@ -17,9 +17,9 @@ func (s *Service) Sweep(every time.Duration) (activeSessions []uint64) {
 	for _, session := range s.locals.expire(now, pauseMax) {
 		s.expireLocally(session, now)
 	}
-	s.closeStalled(now)
+	s.closeStalledSenders(now)
 	s.closeStalledReaders(now)
-	s.replies.age()
+	s.replies.Age()
 	s.countDroppedEvents()
 	s.shedTLSBuffers()
 	s.summarizeExpiries(now)
@@ -107,7 +107,8 @@ func (c *Conn) takeActivity() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.reportReads()
-	return active || c.flow.Alive(c.stage >= draining) && !c.hungUp()
+	repliesWait := c.out.ReplyBytes() > 0 && c.out.Len() >= c.s.opt.StepBytes
+	return active || c.flow.Alive(c.stage >= draining, repliesWait) && !c.hungUp()
 }
 
 // logLaterMax limits the log entries that clients can cause between two sweeps.

@@ -20,8 +20,8 @@ type watchUse struct {
 // watchBytesBorrowed is enough for the recipes that a client starts while the watches are at their limit: about 25 watches.
 const watchBytesBorrowed = 4 << 10
 
-// addWatch registers the watch of a read, or replaces the reply that began at start by an error. The state is locked, and mu is held.
-func (c *Conn) addWatch(res *tree.ReadResult, start int) {
+// addWatch registers the watch of a read, or reports that it is refused. The state is locked, and mu is held.
+func (c *Conn) addWatch(res *tree.ReadResult) (added bool) {
 	c.s.state.Watches.Lock()
 	defer c.s.state.Watches.Unlock()
 	watches := c.s.state.Current().Watches
@@ -34,30 +34,54 @@ func (c *Conn) addWatch(res *tree.ReadResult, start int) {
 		_, own := watches.Of(id)
 		beyondPeak := max(0, own+tree.WatchBytes(len(res.Path))-c.watching.peak)
 		if c.watching.borrowed+beyondPeak > watchBytesBorrowed {
-			c.refuseWatch(start)
-			return
+			c.reconnectBelow(PartWatches, c.s.watchesResumeBytes())
+			c.refuseGrowth(PartWatches, c.s.opt.WatchesBytesMax)
+			return false
 		}
 		c.watching.borrowed += beyondPeak
 	}
 	watches.Add(id, res.Watch, res.Path)
 	c.countWatches()
+	return true
 }
 
-func (c *Conn) refuseWatch(start int) {
-	c.reconnectBelow(PartWatches, c.s.watchesResumeBytes())
-	c.refuseGrowth(PartWatches, c.s.opt.WatchesBytesMax)
-	c.failReply(start, c.memoryLimitCode())
+// refuseRenewal closes the connection if a request would add so many watches that its client would be disconnected for them anyway. One
+// request can be several times the limit. The state is locked, and mu is held.
+func (c *Conn) refuseRenewal(r *request) (refused bool) {
+	if !renewsWatches(r.op) || len(r.body) <= c.s.thresholds.manyWatches {
+		return false
+	}
+	var req wire.SetWatches
+	body := wire.NewReader(r.body)
+	if r.op == wire.OpSetWatches {
+		req.Decode(&body)
+	} else {
+		req.DecodePersistent(&body)
+	}
+	count := req.Data.Len() + req.Exist.Len() + req.Child.Len() + req.Persistent.Len() + req.Recursive.Len()
+	bytes := int64(count)*tree.WatchBytes(0) + int64(len(r.body))
+	c.s.state.Watches.Lock()
+	used := c.s.state.Current().Watches.Bytes()
+	c.s.state.Watches.Unlock()
+	limit := c.s.opt.WatchesBytesMax
+	if !body.OK() || bytes <= renewalBytesFree || !c.s.watchesOverflow(used+bytes) {
+		return false
+	}
+	c.s.Counters.GrowthRefused[PartWatches].Add(1)
+	c.s.refused("a client was disconnected, because the watches that it renews would be far beyond their memory limit",
+		refusal{client: c.remote, size: bytes, limit: limit, setting: PartWatches.setting(), metric: "growth_refused"})
+	c.closeWhenSent()
+	return true
 }
 
-// countWatches must be called when the connection's watches change. It asks the sender to close connections if there are far
+// countWatches must be called when the connection's watches change. It asks the shedder to close connections if there are far
 // too many watches. The watches are locked, and mu is held.
 func (c *Conn) countWatches() {
 	watches := c.s.state.Current().Watches
 	_, own := watches.Of(tree.WatcherID(c.id))
 	c.watching.peak = max(c.watching.peak, own)
 	if c.s.watchesOverflow(watches.Bytes()) {
-		c.s.sender.mustShed.Store(true)
-		c.s.sender.wake()
+		c.s.shedder.request()
 	}
 }
 
@@ -94,3 +118,7 @@ func (s *Service) shedWatches() {
 		w.mu.Unlock()
 	}
 }
+
+// renewalBytesFree is the memory up to which the watches of a request are added without a check. They may take much less than
+// estimated, if other clients watch the same paths. Java clients stay below it with each of their requests.
+const renewalBytesFree = 4 << 20

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/internal/output"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -100,13 +101,10 @@ func (c *Conn) encode(r *request, body []byte) {
 
 // enterWindow counts a write that is submitted. mu is held.
 func (c *Conn) enterWindow(r *request, bodyBytes int) {
-	if !c.window.Opened() {
-		c.window.Open(int(c.s.firstWindow.Load()))
-	}
 	r.bodyBytes = int32(bodyBytes)
 	timed := c.window.Add(bodyBytes)
 	if timed {
-		c.window.Time(int64(c.s.host.Now()))
+		c.window.Time(c.s.host.Now())
 	}
 }
 
@@ -121,7 +119,7 @@ type submission struct {
 
 func (s *submission) add(txn *tree.Transaction) {
 	if s.framed == nil {
-		s.framed = takeBuffer()
+		s.framed = output.TakeBuffer()
 	}
 	s.framed = tree.AppendFramed(s.framed, txn)
 }
@@ -142,7 +140,7 @@ func (c *Conn) submit() bool {
 	if p.upgraded != 0 {
 		c.s.locals.remove(p.upgraded) // later requests for the session are ordered after its upgrade
 	}
-	recycle(p.framed)
+	output.Recycle(p.framed)
 	*p = submission{}
 	return true
 }

@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
+	"github.com/zabkeeper/zabkeeper/node/internal/window"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
@@ -137,6 +139,9 @@ type Engine struct {
 	tickDue        time.Duration // when the next tick is due, as of the end of the last step; see nextTick
 	nextLeaseCheck time.Duration // when to check the leases
 	nextSweep      time.Duration // when to report the active sessions
+
+	syncTime  window.SyncTime
+	distances window.Distances
 
 	// sweepEvery is how often active sessions are reported to the leader. It is at most an eighth of the shortest
 	// session, so that the lease of such a session has time left for the leader's answer.

@@ -38,6 +38,7 @@ func (e *Engine) noteHealth() {
 	if e.lastTick-e.health.followersCheckedAt >= followersEvery {
 		e.health.followersCheckedAt = e.lastTick
 		e.logLaggingFollowers()
+		e.updateBaseline()
 	}
 }
 

@@ -182,10 +182,7 @@ func (w *logWriter) execute() error {
 	start := w.e.host.Now()
 	allOps := w.ops
 	pausedBefore := w.e.totalPause(start)
-	records := 0
-	for i := range w.ops {
-		records += len(w.ops[i].Records)
-	}
+	records, bytes := sizeOf(w.ops)
 	last := &w.ops[len(w.ops)-1]
 	done, err := w.e.disk.Execute(w.ops, func(op *zab.PersistOp) {
 		w.e.inbox.add(event{seq: op.Seq, link: op.Link, install: op.Kind == zab.PersistInstall})
@@ -202,12 +199,26 @@ func (w *logWriter) execute() error {
 	w.ops = reuse.Emptied(allOps)
 	now := w.e.host.Now()
 	paused := max(0, w.e.totalPause(now)-pausedBefore)
-	w.countSync(max(0, now-start-paused), records)
+	took := max(0, now-start-paused)
+	w.countSync(took, records)
+	if records > 0 {
+		w.e.syncTime.Observe(took, bytes)
+	}
 	w.sealAt = now + sealAfter
 	w.e.wake(true)
 	w.trim() // with slow syncs, the worker may never be idle
 	w.reserveSegment()
 	return nil
+}
+
+func sizeOf(ops []zab.PersistOp) (records, bytes int) {
+	for i := range ops {
+		records += len(ops[i].Records)
+		for j := range ops[i].Records {
+			bytes += len(ops[i].Records[j].Raw)
+		}
+	}
+	return records, bytes
 }
 
 // countSync adds a sync of this many records to the statistics, and logs it if it was slow.

@@ -13,6 +13,7 @@ import (
 func (e *Engine) stamp(to zxid.ServerID, m *election.Message) {
 	now := e.host.Now()
 	m.Sent = int64(now)
+	m.SyncTime = int64(e.syncTime.Get())
 	e.members.roster.use(func(r *roster.Roster) { m.Echo = int64(r.Echo(to, roster.Nanos(now))) })
 }
 
@@ -28,6 +29,7 @@ func (e *Engine) timeHeartbeat(m *election.Message, arrived time.Duration) {
 	})
 	if measured {
 		e.replica.SetRoundTrip(m.From, clock.Millis(time.Duration(mean).Milliseconds()))
+		e.distances.Heard(m.From, time.Duration(mean), time.Duration(m.SyncTime), arrived)
 	}
 }
 
@@ -36,4 +38,13 @@ func (e *Engine) RoundTrip(id zxid.ServerID) (took time.Duration) {
 	now := roster.Nanos(e.host.Now())
 	e.members.roster.use(func(r *roster.Roster) { took = time.Duration(r.RoundTrip(id, now)) })
 	return took
+}
+
+// updateBaseline tells the clients' windows how long a write takes on an idle cluster.
+func (e *Engine) updateBaseline() {
+	core := e.replica.Core()
+	if members := core.Configuration(); members != nil {
+		leader, _ := core.Leader()
+		e.state.Baseline().Set(e.distances.WriteTime(members, e.opt.Self.ID, leader, e.syncTime.Get(), e.lastTick))
+	}
 }

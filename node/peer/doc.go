@@ -21,7 +21,7 @@
 //	hello        [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row, proof, progress,
 //	              votes as of]
 //	election     [type, server number, epoch, counter, round, role, leader, leader's epoch, flags, [servers heard from...]]
-//	heartbeat    the same, and since 0.4.0: sent, echo, priority
+//	heartbeat    the same, and since 0.4.0: sent, echo, priority; since 0.7.0: sync time
 //	question     [32, number, bytes] on server_port, since 0.4.0; the answer is [33, number, bytes]
 //	replication  [type, bytes or nil, epoch, counter, originator, leader's epoch, ...]
 //

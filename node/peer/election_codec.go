@@ -20,6 +20,9 @@ const electionElements = 10
 // heartbeatExtras are [sent, echo, priority]. Heartbeats have them since 0.4.0, and earlier releases skip them.
 const heartbeatExtras = 3
 
+// syncElements is [sync time], which follows the extras since 0.7.0.
+const syncElements = 1
+
 // heardMax limits election.Message.Heard, the servers from which the sender receives heartbeats. It allows for the members
 // of two configurations, and for servers that are not members.
 const heardMax = 4096
@@ -34,10 +37,13 @@ func appendElection(dst []byte, m *election.Message) []byte {
 			flags |= 1 << i
 		}
 	}
-	extras := m.Sent != 0 || m.Priority != 0
-	if extras {
+	extras := m.Sent != 0 || m.Priority != 0 || m.SyncTime != 0
+	switch {
+	case m.SyncTime != 0:
+		e.array(electionElements + heartbeatExtras + syncElements)
+	case extras:
 		e.array(electionElements + heartbeatExtras)
-	} else {
+	default:
 		e.array(electionElements)
 	}
 	e.uint(uint64(m.Kind))
@@ -57,6 +63,9 @@ func appendElection(dst []byte, m *election.Message) []byte {
 		e.uint(uint64(m.Sent))
 		e.uint(uint64(m.Echo))
 		e.uint(uint64(m.Priority))
+	}
+	if m.SyncTime != 0 {
+		e.uint(uint64(m.SyncTime))
 	}
 	return e.b
 }
@@ -99,6 +108,10 @@ func (d *decoder) election(m *election.Message, n int) {
 		m.Sent, m.Echo = int64(d.uint(math.MaxUint64)), int64(d.uint(math.MaxUint64))
 		m.Priority = uint8(d.uint(math.MaxUint8))
 		n -= heartbeatExtras
+		if n >= electionElements+syncElements {
+			m.SyncTime = int64(d.uint(math.MaxInt64))
+			n -= syncElements
+		}
 	}
 	d.skip(n - electionElements)
 }

@@ -20,6 +20,7 @@ type client struct {
 	home         *server   // the only server that it connects to; nil for any
 	candidates   []*server // if it has no home: it connects to those of these servers that serve; nil for any server
 	waitsForever bool      // it has no timer
+	reading      *reading  // nil for that of the run
 
 	timeoutMs             int32
 	session               int64
@@ -46,6 +47,24 @@ type client struct {
 type user interface {
 	begin()
 	next()
+}
+
+// eventUser is a user that handles watch events itself.
+type eventUser interface {
+	event(zxid.Zxid, *wire.Reader)
+}
+
+// reading says how fast a client reads.
+type reading struct {
+	bufferBytes int // the size of its receive buffer
+	us          int // the longest time that it takes to read what has arrived
+}
+
+func (c *client) readingSpeed() reading {
+	if c.reading != nil {
+		return *c.reading
+	}
+	return reading{c.w.params.receiveBufferBytes, c.w.params.readUs}
 }
 
 // call is a request that waits for its answer.
@@ -277,9 +296,8 @@ func (c *client) send(req *call, op wire.OpCode, body []byte) {
 func (c *client) onReply(r *wire.Reader) {
 	var h wire.ReplyHeader
 	h.Decode(r)
-	l, isListener := c.user.(*listener)
-	if h.Xid == wire.XidEvent && isListener {
-		l.event(zxid.Zxid(h.Zxid), r)
+	if u, ok := c.user.(eventUser); ok && h.Xid == wire.XidEvent {
+		u.event(zxid.Zxid(h.Zxid), r)
 		return
 	}
 	if h.Xid == wire.XidEvent {
@@ -303,7 +321,7 @@ func (c *client) onReply(r *wire.Reader) {
 			c.w.check.committed.zxid)
 	}
 	c.checkEventsThrough(z, &req)
-	if isListener {
+	if l, isListener := c.user.(*listener); isListener {
 		l.replied(z, &req)
 	}
 	if req.xid != wire.XidPing { // the Java client's rule

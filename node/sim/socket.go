@@ -52,7 +52,7 @@ var errHungUp = errors.New("the client hung up")
 
 // dial connects a client to a server. It returns nil if the server refuses.
 func (c *client) dial(s *server) *socket {
-	sock := &socket{c: c, s: s, r: c.w.clientRand, receiveSpace: c.w.params.receiveBufferBytes, duringDrain: s.drainResult != nil}
+	sock := &socket{c: c, s: s, r: c.w.clientRand, receiveSpace: c.readingSpeed().bufferBytes, duringDrain: s.drainResult != nil}
 	sock.conn = s.clients.Open(sock, auth.Connection{Address: c.address}, c.address+":1")
 	if sock.conn == nil {
 		return nil
@@ -157,7 +157,7 @@ func (sock *socket) deliver(b []byte) {
 		if !sock.clientGone && !sock.reset {
 			sock.c.onBytes(sock, sent)
 		}
-		sock.c.w.sched.after(int64(sock.r.IntN(1+sock.c.w.params.readUs)), func() { sock.freeReceiveBuffer(len(sent)) })
+		sock.c.w.sched.after(int64(sock.r.IntN(1+sock.c.readingSpeed().us)), func() { sock.freeReceiveBuffer(len(sent)) })
 	})
 }
 

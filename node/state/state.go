@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
+	"github.com/zabkeeper/zabkeeper/node/internal/window"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -31,9 +32,10 @@ type Shared struct {
 	// Watches guards the registry of watches while the state is only read-locked.
 	Watches sync.Mutex
 
-	current *replica.State
-	applied atomic.Uint64
-	serving serving.Machine
+	current  *replica.State
+	applied  atomic.Uint64
+	serving  serving.Machine
+	baseline window.Baseline
 }
 
 // New returns a Shared with this initial state.
@@ -60,6 +62,9 @@ func (s *Shared) Applied() zxid.Zxid { return zxid.Zxid(s.applied.Load()) }
 
 // Serving returns the serving state, for the server's own packages.
 func (s *Shared) Serving() *serving.Machine { return &s.serving }
+
+// Baseline returns how long a write takes on an idle cluster, for the server's own packages.
+func (s *Shared) Baseline() *window.Baseline { return &s.baseline }
 
 // Mode returns the current mode.
 func (s *Shared) Mode() Mode {

@@ -17,21 +17,16 @@ const (
 
 	WritesInFlight // the server has too many writes in flight, or too many bytes of them
 	WriteWindow    // the connection has as many writes in flight as it can have without delaying others
-	OwnQueue       // it has too many unanswered requests
-	AllQueues      // it has a long queue, and all queues together are too long
+	FullQueue      // it has too many unanswered requests, or it has some and all queues together are too long
 
-	UnreadOutput  // the client has not read its replies
-	StalledReader // the client has not read its replies for some time, and the queues have no space for its further requests
+	UnreadOutput // the client has not read its replies
 
 	FrameBehindQueue     // its long request would do nothing but wait in a queue, and the queues are full
 	FrameOfStalledReader // its long request would keep memory that reading clients need
 	FrameMemory          // other long requests are being received
 
-	WatchPermit // other connections are renewing or dropping many watches
-	ReadPermit  // other connections are sending shared replies
-	ReplyMemory // other connections are encoding long replies, or clients have yet to read too many
-
-	PipelinePermit // other connections of a crowd are encoding many short replies, or clients have yet to read too many
+	WatchTurn // other connections are renewing or dropping many watches
+	ReplyTurn // other connections are encoding long replies, or clients have yet to read too many
 
 	Reasons // the number of reasons
 )
@@ -73,21 +68,16 @@ var rules = [Reasons]Rule{
 
 	WritesInFlight: {Name: "writes in flight", EndsAt: Granted, Alive: true},
 	WriteWindow:    {Name: "write window", EndsAt: Progress, Alive: true},
-	OwnQueue:       {Name: "own queue", EndsAt: Progress, Alive: true},
-	AllQueues:      {Name: "all queues", EndsAt: Progress, Alive: true},
+	FullQueue:      {Name: "full queue", EndsAt: Progress, Alive: true},
 
-	UnreadOutput:  {Name: "unread output", EndsAt: Progress, Timed: true, Alive: true},
-	StalledReader: {Name: "stalled reader", EndsAt: Progress, Alive: true},
+	UnreadOutput: {Name: "unread output", EndsAt: Progress, Timed: true, Alive: true},
 
 	FrameBehindQueue:     {Name: "long request behind a queue", EndsAt: Progress, Alive: true},
 	FrameOfStalledReader: {Name: "long request of a stalled reader", EndsAt: Progress, Timed: true, Alive: true},
 	FrameMemory:          {Name: "memory for long requests", EndsAt: Granted, Alive: true},
 
-	WatchPermit: {Name: "permit for watches", EndsAt: Granted, Alive: true},
-	ReadPermit:  {Name: "permit for a shared reply", EndsAt: Granted, Alive: true},
-	ReplyMemory: {Name: "memory for long replies", EndsAt: Granted, Alive: true},
-
-	PipelinePermit: {Name: "permit for pipelined reads", EndsAt: Granted, Alive: true},
+	WatchTurn: {Name: "turn for watches", EndsAt: Granted, Alive: true},
+	ReplyTurn: {Name: "turn for replies", EndsAt: Granted, Alive: true},
 }
 
 // Rule returns the reason's row of the table.

@@ -10,8 +10,6 @@ type State struct {
 
 	// deferred is set if the first request in the queue could be answered, but the step had no lock, budget or memory for it.
 	deferred bool
-	// overfilled is set if a reply was added to full output, because a write was under way behind its request.
-	overfilled bool
 }
 
 // reader says how the client keeps up with its output.
@@ -39,6 +37,7 @@ type Backlog struct {
 	LongQueue             bool // this connection's queue is long enough to be paused when all queues are full
 	AllQueuesFull         bool // the queues of all connections together are at their limit
 	OutputFull            bool // the replies that the client has not read are at their limit
+	WindowHasSpace        bool // its writes in flight are well below its window
 }
 
 // Pause begins a pause.
@@ -65,27 +64,25 @@ func (s *State) Wake(e Event) bool {
 // Alive reports whether the client counts as active although the server hears nothing from it. ZooKeeper's C client sends no
 // ping while it waits for a reply, so that includes a client whose requests or replies wait behind other output. If it has stopped
 // reading, its socket times out.
-func (s *State) Alive(closing bool) bool {
+func (s *State) Alive(closing, repliesWait bool) bool {
 	if rules[s.pause].Alive {
 		return true
 	}
-	return !closing && (s.reader == stalled || s.overfilled || s.deferred)
+	return !closing && (s.reader == stalled || repliesWait || s.deferred)
 }
 
 // Blocks returns why the backlog keeps the connection from accepting a request, or None. If the output is full, call
 // NoteFullOutput first.
 func (s *State) Blocks(b Backlog) Reason {
 	switch {
-	case b.LongQueue && b.AllQueuesFull:
-		return AllQueues
-	case b.Requests >= b.RequestsMax || b.Bytes >= b.BytesMax:
-		return OwnQueue
+	case b.LongQueue && b.AllQueuesFull, b.Requests >= b.RequestsMax, b.Bytes >= b.BytesMax:
+		return FullQueue
 	case !b.OutputFull:
 		return None
 	case s.reader <= behind:
 		return UnreadOutput
 	case s.reader == overdue || b.AllQueuesFull:
-		return StalledReader
+		return FullQueue
 	}
 	return None
 }
@@ -111,10 +108,10 @@ func (s *State) AwaitsProgress() bool { return rules[s.pause].EndsAt&Progress !=
 
 // BelowLowWater reports whether the backlog has shrunk enough for the event Progress. The connection waits for more space than one request
 // needs, so that it is not woken for each.
-func (s *State) BelowLowWater(b Backlog, w *Window) bool {
+func (s *State) BelowLowWater(b Backlog) bool {
 	switch {
 	case s.pause == WriteWindow:
-		return w.belowLowWater()
+		return b.WindowHasSpace
 	case s.pause == FrameBehindQueue && b.Requests > 0:
 		return false
 	case b.OutputFull || b.LongQueue && b.AllQueuesFull:
@@ -140,19 +137,15 @@ func (s *State) NoteFullOutput(now int64, allQueuesFull bool) {
 // ReaderDeadline returns the deadline of a pause for UnreadOutput.
 func (s *State) ReaderDeadline() int64 { return s.readerUntil }
 
-// OnlyQueues reports whether requests may be neither answered nor submitted until all output is sent.
+// OnlyQueues reports whether requests may be neither answered nor submitted until all replies are sent.
 func (s *State) OnlyQueues() bool { return s.reader == stalled }
 
-// NoteOverfilled notes that a reply is added to full output.
-func (s *State) NoteOverfilled() { s.overfilled = true }
-
-// NoteSent notes that all output is sent. queued says whether there are unanswered requests.
+// NoteSent notes that all replies are sent. queued says whether there are unanswered requests.
 func (s *State) NoteSent(queued bool) {
 	if s.reader == stalled && queued {
 		s.deferred = true
 	}
 	s.reader = keepingUp
-	s.overfilled = false
 }
 
 // Defer sets whether the first request in the queue is left for later, although it could be answered.

@@ -17,11 +17,11 @@ func TestOnlyItsEventsEndAPause(t *testing.T) {
 			if s.Wake(event) != want || want && s.Wake(event) {
 				t.Errorf("%s: event %d must wake the connection once: %t", reason, event, want)
 			}
-			if s.Alive(false) != rule.Alive {
+			if s.Alive(false, false) != rule.Alive {
 				t.Errorf("%s: until its next step, the client must count as alive: %t", reason, rule.Alive)
 			}
 			s.Continue()
-			if s.Alive(false) || s.Wake(event) {
+			if s.Alive(false, false) || s.Wake(event) {
 				t.Errorf("%s: the pause lasts beyond the next step", reason)
 			}
 		}
@@ -38,9 +38,9 @@ func TestReaderThatFallsBehind(t *testing.T) {
 	}{
 		{1, false, UnreadOutput},
 		{ReaderTimeout, false, UnreadOutput},
-		{ReaderTimeout + 1, true, StalledReader},
+		{ReaderTimeout + 1, true, FullQueue},
 		{ReaderTimeout + 2, false, None},
-		{ReaderTimeout + 3, true, StalledReader},
+		{ReaderTimeout + 3, true, FullQueue},
 	} {
 		b.AllQueuesFull = step.queuesFull
 		s.NoteFullOutput(step.now, step.queuesFull)
@@ -48,7 +48,7 @@ func TestReaderThatFallsBehind(t *testing.T) {
 			t.Errorf("%+v: got %s", step, got)
 		}
 	}
-	if !s.OnlyQueues() || !s.Alive(false) || s.Alive(true) {
+	if !s.OnlyQueues() || !s.Alive(false, false) || s.Alive(true, false) {
 		t.Error("a stalled reader's requests must be queued, and keep its session alive until the connection closes")
 	}
 	s.NoteSent(true)

@@ -1,0 +1,178 @@
+package clients
+
+import (
+	"math"
+
+	"github.com/zabkeeper/zabkeeper/node/internal/budget"
+	"github.com/zabkeeper/zabkeeper/node/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/internal/replycache"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// How a read is answered:
+//
+//  1. It waits for the connection's earlier requests (see answerOrEnqueue), and for the client to read their replies (outputFull).
+//  2. It is tried with the budget of a short reply. Nearly all reads end here.
+//  3. A long reply needs a turn of the budget for replies, because it takes a processor and memory. So do many short replies in a
+//     row, if the server has a crowd of clients or is short of memory. The read is withdrawn, and begins again in its turn.
+//  4. In its turn, it takes the reply that other readers of the znode have got, or else it is encoded.
+//
+// Only a read between two writes in flight cannot wait, because the second write would change its result.
+
+// read answers a read, unless it must wait for a turn or closes the connection. The state is locked, and mu is held.
+func (c *Conn) read(r *request, header wire.ReplyHeader, turns *budget.Turns) (answered bool) {
+	short := c.s.thresholds.longReply
+	allowed := c.allowance(turns)
+	if allowed == 0 {
+		c.awaitReplyTurn(turns, short)
+		return false
+	}
+	q := query{op: r.op, body: r.body, reply: c.out.Begin(header)}
+	if q.op == wire.OpLinearizable && !q.unwrap() {
+		q.reply.Fail(wire.ErrMarshalling)
+		c.finishReply(r, q.reply.End())
+		return true
+	}
+	c.guard()
+	if needs := c.tryRead(&q, short); needs > 0 {
+		needs, fits := c.readLong(&q, needs, allowed)
+		if !fits {
+			q.reply.Withdraw()
+			c.awaitReplyTurn(turns, needs)
+			return false
+		}
+	}
+	c.reportRead(q.op)
+	size, answered := c.finishRead(r, &q)
+	if !answered {
+		return false
+	}
+	if turns.Has(c.s.unread.Replies()) {
+		c.out.ChargeTo(turns.Spend(size), size)
+	}
+	c.finishReply(r, size)
+	return true
+}
+
+// query is a read that is being answered.
+type query struct {
+	op     wire.OpCode
+	body   []byte
+	reply  output.Reply
+	result tree.ReadResult
+	shared *replycache.Reply // the body of the reply, if that is not in reply
+}
+
+// unwrap replaces a linearizable read by the read inside it, and reports whether that is well formed.
+func (q *query) unwrap() bool {
+	var inner wire.LinearizableRequest
+	r := wire.NewReader(q.body)
+	inner.Decode(&r)
+	q.op, q.body = inner.Op, inner.Body
+	return r.OK() && inner.Op.Class() == wire.ClassRead
+}
+
+// allowance returns how long the next reply may be; 0 if even a short one needs a turn.
+func (c *Conn) allowance(turns *budget.Turns) int {
+	limits, replies := &c.s.thresholds, c.s.unread.Replies()
+	if c.queue.writes > 0 {
+		return math.MaxInt
+	}
+	if turns.Has(replies) {
+		if bytes := turns.Allowance(limits.longReply); bytes > 0 {
+			return bytes
+		}
+	}
+	if c.out.ReplyBytes() >= limits.freeReplies && (c.s.crowded() || replies.HalfFull()) {
+		return 0
+	}
+	return limits.longReply
+}
+
+// awaitReplyTurn asks for a turn in which a reply takes this much memory. What the client has yet to read counts too, so that
+// clients that keep up pass those that do not.
+func (c *Conn) awaitReplyTurn(turns *budget.Turns, bytes int) {
+	if bytes > 0 {
+		bytes += c.out.ReplyBytes() + c.inSocket()
+	}
+	turns.Await(c.s.unread.Replies(), bytes)
+}
+
+// tryRead appends the body of the reply, or returns how long that is if it exceeds bytesMax.
+func (c *Conn) tryRead(q *query, bytesMax int) (needs int) {
+	var b []byte
+	b, q.result, needs = c.s.state.Current().Tree.TryRead(q.op, q.body, &c.reader, q.reply.Buffer(), bytesMax)
+	q.reply.Set(b)
+	c.cost += q.result.Cost
+	return needs
+}
+
+// readLong finds or encodes a reply that is known to need this many bytes. If that is not allowed, it returns the memory to claim.
+func (c *Conn) readLong(q *query, needs, allowed int) (claim int, fits bool) {
+	key := c.cacheKey(q)
+	if key != nil {
+		if shared := c.s.replies.Find(key); shared != nil && c.accepts(len(shared.Body)) {
+			q.shared = shared
+			return 0, allowed > c.s.thresholds.longReply
+		}
+	}
+	if needs <= allowed {
+		needs = c.tryRead(q, allowed)
+	}
+	if needs > 0 {
+		return min(needs, c.reader.BytesMax()), false
+	}
+	if key != nil && q.result.Err == wire.OK {
+		c.s.replies.Note(key, q.reply.Body())
+	}
+	return 0, true
+}
+
+// cacheKey returns the name of a reply in the cache, or nil if clients may get different replies. The trial has checked the
+// client's permission.
+func (c *Conn) cacheKey(q *query) *replycache.Read {
+	if !replycache.Shareable(q.op) || string(q.result.Path) == configPath {
+		return nil
+	}
+	key := &replycache.Read{Op: q.op, Path: string(q.result.Path)}
+	if _, exists := c.s.state.Current().Tree.Read(wire.OpExists, q.body, &c.reader, key.Stat[:0]); exists.Err != wire.OK {
+		return nil
+	}
+	return key
+}
+
+// finishRead applies the limits to a result, sets its watch, and completes the reply.
+func (c *Conn) finishRead(r *request, q *query) (size int, answered bool) {
+	res := &q.result
+	bodyBytes := len(q.reply.Body())
+	if q.shared != nil {
+		bodyBytes = len(q.shared.Body)
+	}
+	switch limit := c.replyLimit(); {
+	case res.TooMuch && c.expectsDisconnect(q):
+		q.reply.Withdraw()
+		c.refuseLongMultiRead()
+		return 0, false
+	case res.TooMuch:
+		q.reply.Fail(res.Err)
+		c.reportLongRead(q)
+	case res.Err != wire.OK:
+		q.reply.Fail(res.Err) // exists still sets a watch on a missing znode
+	case limit > 0 && wire.ReplyHeaderBytes+bodyBytes > limit:
+		c.refuseReply(r, q.reply, limit, c.tooLargeCode())
+		return q.reply.End(), true
+	case len(res.Path) > 0:
+		if string(res.Path) == configPath {
+			c.showMemberListOf(q)
+		}
+		c.unreported.bytes.add(res.Path, bodyBytes)
+		c.noteLongReply(q.op, res.Path, wire.ReplyHeaderBytes+bodyBytes)
+	}
+	if res.Watch != tree.WatchNone && !c.addWatch(res) {
+		q.reply.Fail(c.memoryLimitCode())
+	} else if q.shared != nil {
+		return q.reply.EndWith(q.shared.Body, q.shared.Memory), true
+	}
+	return q.reply.End(), true
+}

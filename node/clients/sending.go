@@ -1,0 +1,164 @@
+package clients
+
+import (
+	"github.com/zabkeeper/zabkeeper/node/internal/sender"
+	"github.com/zabkeeper/zabkeeper/node/worker"
+)
+
+// outBytesMax is the limit for a client's pending output; above it the connection is closed. Only watch
+// events can reach it, because the server stops reading requests earlier.
+const outBytesMax = 64 << 20
+
+// senders serve connections whose own goroutines wait for input. Each kind of work has its own, so that the reply to a write never
+// waits behind long replies or a replay.
+type senders struct {
+	replies *sender.Sender[*Conn] // sends the event loop's replies, and answers the requests that were queued behind them
+	turns   *sender.Sender[*Conn] // answers queued reads in their turns
+	events  *sender.Sender[*Conn] // encodes long series of events, a buffer at a time
+}
+
+func startSenders(host worker.Host) senders {
+	return senders{
+		replies: sender.Start(host, (*Conn).answerDeferred),
+		turns:   sender.Start(host, (*Conn).answerDeferred),
+		events:  sender.Start(host, (*Conn).send),
+	}
+}
+
+func (s *senders) close() {
+	s.replies.Close()
+	s.turns.Close()
+	s.events.Close()
+}
+
+// answerDeferred continues where advance has stopped, and sends the output.
+func (c *Conn) answerDeferred() {
+	c.mu.Lock()
+	canAnswer := c.flow.Deferred() && !c.outputFull() // otherwise sendAll queues it again
+	if !canAnswer {
+		c.queueTurns.Close()
+	}
+	c.mu.Unlock()
+	if canAnswer {
+		c.s.state.RLock()
+		c.mu.Lock()
+		c.checkLeaseOfQueue()
+		c.queueTurns.Begin()
+		if c.stage < draining {
+			c.advance()
+		}
+		c.queueTurns.End()
+		c.mu.Unlock()
+		c.s.state.RUnlock()
+	}
+	c.send()
+}
+
+// outputFull reports whether the client must read some replies before it gets more. Events do not count: a watcher that stays behind
+// them would never be answered. mu is held.
+func (c *Conn) outputFull() bool { return c.out.ReplyBytes() >= c.s.opt.StepBytes }
+
+// checkOutput counts the output and closes the connection of a client that does not read it. mu is held.
+func (c *Conn) checkOutput() {
+	if c.out.IsLarge() {
+		c.checkLargeOutput()
+	}
+}
+
+func (c *Conn) checkLargeOutput() {
+	c.out.Count()
+	if c.out.Len() > outBytesMax && c.stage != closed {
+		c.s.Counters.SlowClosed.Add(1)
+		c.s.refused("a client was disconnected, because it did not read its watch events", refusal{client: c.remote,
+			size: int64(c.out.Len()), limit: outBytesMax, metric: "slow_connections_closed"})
+		c.abortLocked()
+	}
+}
+
+// send sends pending output as far as the socket accepts it.
+func (c *Conn) send() {
+	c.mu.Lock()
+	c.scheduled = false
+	if c.sending {
+		c.out.Count()
+	} else {
+		c.sending = true
+		c.sendAll()
+	}
+	c.mu.Unlock()
+}
+
+// Sent reports the result of Socket.SendRest and continues sending.
+func (c *Conn) Sent(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case !c.out.Sending(): // the connection was aborted
+	case err != nil:
+		c.abortLocked()
+	default:
+		c.out.AcceptedRest()
+		c.sendAll()
+	}
+}
+
+// sendAll sends the output. The caller has set sending. mu is held, except while the socket is used.
+func (c *Conn) sendAll() {
+	encoded := false // whether this call has encoded events
+	for {
+		if c.out.ReplyBytes() == 0 && c.stage < draining {
+			c.onRepliesSent()
+		}
+		if c.out.Len() == 0 {
+			break
+		}
+		if c.out.SourceIsNext() {
+			if encoded { // other clients must not wait until a thousand watchers have got a megabyte each
+				c.scheduled = true
+				c.s.senders.events.Add(c)
+				break
+			}
+			encoded = true
+		}
+		if accepted := c.sendNext(); !accepted {
+			return
+		}
+	}
+	c.out.Count()
+	c.sending = false
+	if c.stage >= draining && c.out.Len() == 0 {
+		c.closeSendingSide()
+	}
+}
+
+// sendNext passes the next bytes to the socket, and reports whether that has accepted all. Otherwise Sent continues, unless the connection
+// was aborted.
+func (c *Conn) sendNext() (accepted bool) {
+	b := c.out.Next()
+	if len(b) == 0 {
+		return c.out.Accepted(0)
+	}
+	c.out.Count()
+	c.mu.Unlock()
+	n, err := c.socket.Send(b)
+	c.mu.Lock()
+	switch {
+	case !c.out.Sending():
+	case err != nil:
+		c.abortLocked()
+	case c.out.Accepted(n):
+		return true
+	default:
+		c.socket.SendRest(b[n:])
+	}
+	return false
+}
+
+// onRepliesSent continues the requests that have waited for the client to read. mu is held.
+func (c *Conn) onRepliesSent() {
+	c.flow.NoteSent(c.queue.len() > 0)
+	c.noteProgress()
+	if c.flow.Deferred() && !c.queueTurns.Waiting() {
+		c.s.senders.replies.Add(c)
+	}
+}

@@ -1,0 +1,191 @@
+package budget
+
+import (
+	"container/list"
+	"math/bits"
+	"sync"
+	"sync/atomic"
+)
+
+// Pool is a part of a budget's memory.
+type Pool uint8
+
+// The pools.
+const (
+	Main Pool = iota
+	Reserve
+)
+
+// reserveDivisor says which part of the free reserve one claim may take.
+const reserveDivisor = 4
+
+// Limits are the limits of a budget.
+type Limits struct {
+	MainBytes    int64 // 0 for no limit on memory
+	ReserveBytes int64
+	// Claims returns how many claims may be granted at a time. It is nil for no limit, and must take no lock.
+	Claims func() int
+}
+
+// laneCount is enough for a lane for each power of two up to 2 GiB.
+const laneCount = 32
+
+// Budget grants claims.
+type Budget struct {
+	limits    Limits
+	contended atomic.Bool
+	halfFull  atomic.Bool
+
+	mu       sync.Mutex
+	used     [2]int64             // by Pool
+	granted  int                  // claims
+	waiting  int                  // claims
+	lanes    [laneCount]list.List // the waiting claims, by the bit length of their size
+	lastLane int                  // from which a claim was last granted
+	claims   uint64               // how many there have been
+}
+
+// New returns a budget of which nothing is used.
+func New(limits Limits) *Budget { return &Budget{limits: limits} }
+
+// Claim is a place in a budget's queue, and once it is granted, the right to do the work.
+type Claim struct {
+	budget  *Budget
+	bytes   int64
+	number  uint64
+	wake    func()
+	place   *list.Element // nil once it has left the queue
+	pool    Pool          // is set before granted
+	granted atomic.Bool
+}
+
+// Claim queues a claim. wake is called when that is granted, perhaps before Claim returns, and must take no lock of a connection.
+func (b *Budget) Claim(bytes int, wake func()) *Claim {
+	c := &Claim{budget: b, bytes: int64(bytes), wake: wake}
+	b.change(func() {
+		b.claims++
+		c.number = b.claims
+		c.place = c.lane().PushBack(c)
+		b.waiting++
+	})
+	return c
+}
+
+// Granted reports whether the work may begin.
+func (c *Claim) Granted() bool { return c.granted.Load() }
+
+// Release ends a claim, whether or not it was granted. Call it once.
+func (c *Claim) Release() {
+	b := c.budget
+	b.change(func() {
+		if c.place != nil {
+			c.leaveQueue()
+			return
+		}
+		b.granted--
+		b.used[c.pool] -= c.bytes
+	})
+}
+
+// Charge counts memory that outlives its claim, or that had none. A negative number returns it.
+func (b *Budget) Charge(pool Pool, bytes int64) {
+	b.change(func() { b.used[pool] += bytes })
+}
+
+// Contended reports whether claims are waiting.
+func (b *Budget) Contended() bool { return b.contended.Load() }
+
+// HalfFull reports whether more than half of the main pool is used.
+func (b *Budget) HalfFull() bool { return b.halfFull.Load() }
+
+// Exhausted reports whether the oldest waiting claim lacks memory.
+func (b *Budget) Exhausted() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.waiting > 0 && !b.mainHasSpace(b.oldest())
+}
+
+// Idle reports whether there are no claims, and no memory is charged.
+func (b *Budget) Idle() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.granted == 0 && b.waiting == 0 && b.used == [2]int64{}
+}
+
+// change calls do with the lock held, and then grants what has become possible.
+func (b *Budget) change(do func()) {
+	b.mu.Lock()
+	do()
+	var granted []*Claim
+	for c := b.next(); c != nil; c = b.next() {
+		c.leaveQueue()
+		b.granted++
+		b.used[c.pool] += c.bytes
+		c.granted.Store(true)
+		granted = append(granted, c)
+	}
+	b.contended.Store(b.waiting > 0)
+	b.halfFull.Store(b.limits.MainBytes > 0 && b.used[Main] > b.limits.MainBytes/2)
+	b.mu.Unlock()
+	for _, c := range granted {
+		c.wake()
+	}
+}
+
+// next returns the claim to grant, with its pool, or nil. mu is held.
+func (b *Budget) next() *Claim {
+	if b.waiting == 0 || b.limits.Claims != nil && b.granted >= b.limits.Claims() {
+		return nil
+	}
+	oldest := b.oldest()
+	for i := range laneCount {
+		lane := (b.lastLane + 1 + i) % laneCount
+		c := b.first(lane)
+		switch {
+		case c == nil:
+			continue
+		case b.limits.MainBytes == 0, c == oldest && b.mainHasSpace(c):
+			c.pool = Main
+		case c.bytes <= max(0, b.limits.ReserveBytes-b.used[Reserve])/reserveDivisor:
+			c.pool = Reserve
+		default:
+			continue
+		}
+		b.lastLane = lane
+		return c
+	}
+	return nil
+}
+
+// mainHasSpace reports whether the main pool can take a claim. One of any size fits into a pool that is half empty. mu is held.
+func (b *Budget) mainHasSpace(c *Claim) bool {
+	limit := b.limits.MainBytes
+	return limit == 0 || b.used[Main]+min(c.bytes, limit/2) <= limit
+}
+
+// oldest returns the claim that has waited longest. mu is held.
+func (b *Budget) oldest() (oldest *Claim) {
+	for lane := range laneCount {
+		if c := b.first(lane); c != nil && (oldest == nil || c.number < oldest.number) {
+			oldest = c
+		}
+	}
+	return oldest
+}
+
+func (b *Budget) first(lane int) *Claim {
+	if front := b.lanes[lane].Front(); front != nil {
+		return front.Value.(*Claim)
+	}
+	return nil
+}
+
+func (c *Claim) lane() *list.List {
+	return &c.budget.lanes[min(bits.Len64(uint64(c.bytes)), laneCount-1)]
+}
+
+func (c *Claim) leaveQueue() {
+	c.lane().Remove(c.place)
+	c.place = nil
+	c.budget.waiting--
+}

@@ -1,0 +1,97 @@
+package budget
+
+import "math"
+
+// Turns holds the claims of a worker whose costly work takes one step at a time. A granted claim is a turn. It is good for one step,
+// and a worker keeps its place in a queue only while each step asks again. So no turn is held while its worker waits for something else.
+type Turns struct {
+	wake    func()
+	current *Claim // the turn of this step; usually nil
+	next    *Claim // what the worker waits for; usually nil
+	asked   bool   // this step has called Await
+	spent   int    // the bytes that it has produced
+}
+
+// NewTurns returns the turns of a worker. wake is as for Budget.Claim.
+func NewTurns(wake func()) Turns { return Turns{wake: wake} }
+
+// Begin begins a step.
+func (t *Turns) Begin() {
+	if t.next != nil {
+		t.takeGranted()
+	}
+}
+
+func (t *Turns) takeGranted() {
+	t.asked = false
+	if t.next.Granted() {
+		t.current, t.next = t.next, nil
+		t.spent = 0
+	}
+}
+
+// Has reports whether this step has a turn of b.
+func (t *Turns) Has(b *Budget) bool { return t.current != nil && t.current.budget == b }
+
+// Await asks for a turn of b in a later step, unless the worker is in that queue already.
+func (t *Turns) Await(b *Budget, bytes int) {
+	t.asked = true
+	if t.next != nil && t.next.budget == b {
+		return
+	}
+	release(&t.next)
+	t.next = b.Claim(bytes, t.wake)
+}
+
+// Waiting reports whether the worker has asked for a turn, and will be woken for it.
+func (t *Turns) Waiting() bool { return t.next != nil }
+
+// Allowance returns how many bytes the next piece of work may take in the current turn; 0 if the turn is over. While others wait, it
+// is over after a quantum, so that a thousand clients can have theirs before one of them gives up.
+func (t *Turns) Allowance(quantum int) int {
+	c := t.current
+	if t.spent >= quantum && c.budget.Contended() {
+		return 0
+	}
+	if c.pool == Main {
+		return math.MaxInt
+	}
+	claimed := max(int(c.bytes), quantum)
+	if t.spent >= claimed {
+		return 0
+	}
+	return 2 * claimed // a claim may be only a lower bound
+}
+
+// Spend counts work of the current turn, and returns the pool that pays for its memory.
+func (t *Turns) Spend(bytes int) Pool {
+	t.spent += bytes
+	return t.current.pool
+}
+
+// End ends a step.
+func (t *Turns) End() {
+	if t.current != nil || t.next != nil {
+		t.releaseUnasked()
+	}
+}
+
+func (t *Turns) releaseUnasked() {
+	release(&t.current)
+	if !t.asked {
+		release(&t.next)
+	}
+}
+
+// Close gives up all claims.
+func (t *Turns) Close() {
+	t.asked = false
+	t.End()
+}
+
+func release(c **Claim) {
+	if *c != nil {
+		(*c).Release()
+		*c = nil
+	}
+}

@@ -1,0 +1,83 @@
+package output
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Reply is a reply that is being written. Nothing else may be added to its output until End, EndWith or Withdraw.
+type Reply struct {
+	o     *Output
+	start int // of its frame in the open buffer
+}
+
+const headersBytes = wire.FrameHeaderBytes + wire.ReplyHeaderBytes
+
+// Begin begins a reply.
+func (o *Output) Begin(header wire.ReplyHeader) Reply {
+	o.open()
+	start := len(o.buf)
+	o.buf = header.Append(wire.BeginFrame(o.buf))
+	return Reply{o, start}
+}
+
+// writeReplyBytes is the length of the reply to a setData, and about that of most other writes.
+const writeReplyBytes = 88
+
+// ExpectWrites doubles a full buffer if the replies to this many writes can fill it, because append would enlarge it by only a
+// quarter at a time.
+func (o *Output) ExpectWrites(writes int) {
+	if cap(o.buf)-len(o.buf) < writeReplyBytes {
+		o.buf = slices.Grow(o.buf, min(len(o.buf), writes*writeReplyBytes))
+	}
+}
+
+// Buffer returns the slice to which the body is appended. Pass the result to Set.
+func (r Reply) Buffer() []byte { return r.o.buf }
+
+// Set stores the result of appending to Buffer.
+func (r Reply) Set(b []byte) { r.o.buf = b }
+
+// Body returns the body so far.
+func (r Reply) Body() []byte { return r.o.buf[r.start+headersBytes:] }
+
+// PayloadBytes returns the length of the header and the body.
+func (r Reply) PayloadBytes() int { return len(r.o.buf) - r.start - wire.FrameHeaderBytes }
+
+// Clear removes the body.
+func (r Reply) Clear() { r.o.buf = r.o.buf[:r.start+headersBytes] }
+
+// Fail removes the body, and sets the header's error.
+func (r Reply) Fail(code wire.ErrorCode) {
+	r.Clear()
+	binary.BigEndian.PutUint32(r.o.buf[len(r.o.buf)-4:], uint32(code)) // the last field of the header
+	if r.start == 0 && cap(r.o.buf) > BufferBytesMax {
+		r.o.buf = append(make([]byte, 0, bufferBytes), r.o.buf...)
+	}
+}
+
+// Withdraw removes the reply.
+func (r Reply) Withdraw() {
+	r.o.buf = r.o.buf[:r.start]
+	if r.start == 0 { // thousands of connections may wait with a buffer that a trial has enlarged
+		Recycle(r.o.buf)
+		r.o.buf = nil
+	}
+}
+
+// End completes the reply, and returns the length of its frame.
+func (r Reply) End() int {
+	r.o.buf = wire.EndFrame(r.o.buf, r.start)
+	return len(r.o.buf) - r.start
+}
+
+// EndWith is End for a reply whose whole body is shared memory.
+func (r Reply) EndWith(body []byte, shared *Shared) int {
+	binary.BigEndian.PutUint32(r.o.buf[r.start:], uint32(wire.ReplyHeaderBytes+len(body)))
+	p := piece{sizes: sizes{length: len(body), replies: len(body)}, bytes: body}
+	r.o.pin(&p, shared)
+	r.o.push(p)
+	return headersBytes + len(body)
+}

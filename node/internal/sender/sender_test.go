@@ -1,0 +1,32 @@
+package sender
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/node/worker"
+)
+
+type host struct {
+	worker.Host
+	wakes int
+}
+
+func (h *host) Start(string, worker.Worker) func() { return func() { h.wakes++ } }
+
+func TestConnectionsAreServedInOrderUntilTheEnd(t *testing.T) {
+	var served []int
+	h := new(host)
+	s := Start(h, func(c int) { served = append(served, c) })
+	require.Equal(t, worker.Parked, s.Step().State)
+	s.Add(1, 2)
+	s.Step()
+	s.Add(3)
+	s.Close()
+	for s.Step().State == worker.Again {
+	}
+	require.Equal(t, []int{1, 2, 3}, served)
+	require.Equal(t, worker.Done, s.Step().State)
+	require.Equal(t, 3, h.wakes)
+}

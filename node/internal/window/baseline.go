@@ -1,0 +1,85 @@
+package window
+
+import (
+	"cmp"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Baseline is how long a write of this server's clients takes on an idle cluster. The event loop sets it.
+type Baseline struct{ nanos atomic.Int64 }
+
+// Get returns the time.
+func (b *Baseline) Get() time.Duration { return time.Duration(b.nanos.Load()) }
+
+// Set changes it.
+func (b *Baseline) Set(took time.Duration) { b.nanos.Store(int64(took)) }
+
+// SyncTime is how long a server needs to sync a short batch. Only one goroutine calls Observe.
+type SyncTime struct{ nanos atomic.Int64 }
+
+// shortBatchBytes is the size up to which the time of a sync says more about the disk than about the load.
+const shortBatchBytes = 256 << 10
+
+// Get returns the recent mean; 0 before the first sync.
+func (s *SyncTime) Get() time.Duration { return time.Duration(s.nanos.Load()) }
+
+// Observe notes a sync. A long batch can only lower the mean. Otherwise wider windows would raise their own target.
+func (s *SyncTime) Observe(took time.Duration, bytes int) {
+	mean := s.Get()
+	if bytes <= shortBatchBytes || took < mean {
+		s.nanos.Store(int64(mean + (took-mean)/4))
+	}
+}
+
+// Distances remembers what the heartbeats of other servers have shown. Only the event loop uses it.
+type Distances struct{ servers map[zxid.ServerID]distance }
+
+type distance struct {
+	roundTrip, sync time.Duration
+	heardAt         time.Duration
+}
+
+// silenceMax is the time after which a server no longer counts toward a quorum.
+const silenceMax = 500 * time.Millisecond
+
+// Heard notes a heartbeat. sync is 0 if its server does not tell, as before 0.7.0.
+func (d *Distances) Heard(id zxid.ServerID, roundTrip, sync, now time.Duration) {
+	if d.servers == nil {
+		d.servers = map[zxid.ServerID]distance{}
+	}
+	d.servers[id] = distance{roundTrip, sync, now}
+}
+
+// WriteTime estimates the Baseline: the way to the leader, and the time until the quickest quorum has synced a record. Distances
+// between other servers are taken to be those from this one. It forgets the servers that are not members.
+func (d *Distances) WriteTime(members *zab.Configuration, self, leader zxid.ServerID, ownSync, now time.Duration) time.Duration {
+	acknowledges := map[zxid.ServerID]time.Duration{self: ownSync}
+	times := []time.Duration{ownSync}
+	for id, server := range d.servers {
+		if members.Member(id) == nil {
+			delete(d.servers, id)
+			continue
+		}
+		took := server.roundTrip + cmp.Or(server.sync, ownSync)
+		times = append(times, took)
+		if now-server.heardAt <= silenceMax {
+			acknowledges[id] = took
+		}
+	}
+	slices.Sort(times)
+	quorum := slices.IndexFunc(times, func(limit time.Duration) bool {
+		return members.Quorum(func(m *zab.Member) bool {
+			took, heard := acknowledges[m.ID]
+			return heard && took <= limit
+		})
+	})
+	if quorum < 0 {
+		quorum = len(times) - 1
+	}
+	return d.servers[leader].roundTrip + times[quorum]
+}

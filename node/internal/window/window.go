@@ -1,0 +1,94 @@
+// Package window limits the writes that one connection has in flight.
+//
+// All writes pass through one queue, so every client waits behind whatever the others have in flight. A window narrows while its writes
+// take much longer than they would on an idle cluster. Time covers multis, watchers and disks alike, so no model of their costs is needed.
+//
+// Contract.
+//
+//   - One write of any size always fits.
+//   - The time on an idle cluster comes from heartbeats and short syncs, and never from writes. So windows cannot move their own target.
+//   - The caller guards a Window with a lock. Baseline and SyncTime need none.
+package window
+
+import "time"
+
+const (
+	// delayMax is what writers may add to twice the time on an idle cluster. Large batches need tens of milliseconds.
+	delayMax = 75 * time.Millisecond
+
+	// writeOverhead is the number of bytes that a write counts in addition to its body.
+	writeOverhead = 32
+	bytesMax      = 64 << 20
+)
+
+// Window is the window of one connection.
+type Window struct {
+	baseline *Baseline
+	sizeMin  int
+	size     int // the limit in bytes; 0 before the first write
+	bytes    int // in flight
+	writes   int // in flight
+	sample   sample
+}
+
+// sample is the write in flight whose latency is being measured.
+type sample struct {
+	position int           // among the writes in flight, from 1; 0 for none
+	at       time.Duration // when it was submitted
+	bytes    int           // the bytes in flight at that time
+}
+
+// New returns a window that never gets narrower than sizeMin bytes.
+func New(baseline *Baseline, sizeMin int) Window { return Window{baseline: baseline, sizeMin: sizeMin} }
+
+// Full reports whether the next write must wait.
+func (w *Window) Full() bool { return w.writes > 0 && w.bytes >= w.size }
+
+// BelowLowWater reports whether a connection that waits for its window may continue.
+func (w *Window) BelowLowWater() bool { return w.bytes <= w.size/4*3 }
+
+// Add counts a submitted write. If it returns true, the caller must call Time. The write that fills the window is timed in place
+// of an earlier one, because it waits longest.
+func (w *Window) Add(bodyBytes int) (timed bool) {
+	w.bytes += bodyBytes + writeOverhead
+	w.writes++
+	return w.sample.position == 0 || w.Full() && w.sample.bytes < w.size
+}
+
+// Time begins to time the latest write.
+func (w *Window) Time(now time.Duration) {
+	if w.size == 0 {
+		// The first size grows with the distance, because a burst would otherwise need many round trips to open the window.
+		w.size = int(min(int64(w.sizeMin)*(4+2*w.baseline.Get().Milliseconds()), bytesMax))
+	}
+	w.sample = sample{position: w.writes, at: now, bytes: w.bytes}
+}
+
+// Complete counts the oldest write as answered, and adjusts the window if that was timed.
+func (w *Window) Complete(bodyBytes int, now time.Duration) {
+	w.bytes -= bodyBytes + writeOverhead
+	w.writes--
+	if w.sample.position == 0 {
+		return
+	}
+	w.sample.position--
+	if w.sample.position == 0 {
+		w.adjust(now - w.sample.at)
+	}
+}
+
+func (w *Window) adjust(took time.Duration) {
+	used := w.sample.bytes
+	target := 2*w.baseline.Get() + delayMax
+	switch {
+	case took > target && used >= w.sizeMin:
+		// Aim a little below the target, but do not give up more than seven eighths for one slow sync.
+		wantedSize := int(int64(used) * int64(target) / int64(took) * 3 / 4)
+		w.size = max(min(w.size, max(wantedSize, w.size/8)), w.sizeMin)
+	case took > target || used < w.size: // this connection is not the cause, or needs no more
+	case took <= target/4*3:
+		w.size = min(2*used, bytesMax)
+	default:
+		w.size = min(used+used/8, bytesMax)
+	}
+}

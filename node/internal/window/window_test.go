@@ -1,0 +1,135 @@
+package window
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+)
+
+const testWriteBytes = 968 // counts as 1,000
+
+// pipeline is a cluster that applies one write after the other, and clients that write as much as their windows allow.
+type pipeline struct {
+	baseline Baseline
+	windows  []Window
+	now      time.Duration
+	latency  time.Duration // the time of a write on an idle cluster
+	cost     time.Duration // of applying one
+	inFlight []write
+}
+
+type write struct {
+	due    time.Duration
+	window *Window
+}
+
+func newPipeline(writers int, latency time.Duration) *pipeline {
+	p := &pipeline{cost: 100 * time.Microsecond}
+	p.moveTo(latency)
+	for range writers {
+		p.windows = append(p.windows, New(&p.baseline, 32<<10))
+	}
+	return p
+}
+
+func (p *pipeline) moveTo(latency time.Duration) {
+	p.latency = latency
+	p.baseline.Set(latency)
+}
+
+// nextDue returns when a write that is submitted now is answered.
+func (p *pipeline) nextDue() time.Duration {
+	if len(p.inFlight) == 0 {
+		return p.now + p.latency
+	}
+	return max(p.now+p.latency, p.inFlight[len(p.inFlight)-1].due+p.cost)
+}
+
+// run floods for a while, and returns the longest wait for a single write, and how much of the time the cluster was busy.
+func (p *pipeline) run(length time.Duration) (wait time.Duration, busy float64) {
+	done := 0
+	for end := p.now + length; p.now < end; done++ {
+		for i := range p.windows {
+			for w := &p.windows[i]; !w.Full(); {
+				p.inFlight = append(p.inFlight, write{p.nextDue(), w})
+				if w.Add(testWriteBytes) {
+					w.Time(p.now)
+				}
+			}
+		}
+		wait = max(wait, p.nextDue()-p.now)
+		first := p.inFlight[0]
+		p.inFlight = p.inFlight[1:]
+		p.now = first.due
+		first.window.Complete(testWriteBytes, p.now)
+	}
+	return wait, float64(time.Duration(done)*p.cost) / float64(length)
+}
+
+func TestWindowsBoundTheWaitAndKeepTheClusterBusy(t *testing.T) {
+	for _, test := range []struct {
+		writers           int
+		distance, waitMax time.Duration
+	}{
+		{1, time.Millisecond, 120 * time.Millisecond},
+		{15, time.Millisecond, 120 * time.Millisecond},
+		{1, 50 * time.Millisecond, 270 * time.Millisecond},
+		{15, 50 * time.Millisecond, 270 * time.Millisecond},
+	} {
+		p := newPipeline(test.writers, test.distance)
+		p.run(15 * time.Second)
+		// That is long enough for a target that follows the flood to drift.
+		if wait, busy := p.run(2 * time.Minute); wait > test.waitMax || busy < 0.98 {
+			t.Errorf("%+v: a write waits for %s, and the cluster is busy for %.2f of the time", test, wait, busy)
+		}
+	}
+}
+
+func TestWindowStaysOpenWhenTheQuorumMovesAway(t *testing.T) {
+	p := newPipeline(1, time.Millisecond)
+	p.run(time.Second)
+	p.moveTo(150 * time.Millisecond)
+	p.run(500 * time.Millisecond)
+	if _, busy := p.run(time.Second); busy < 0.98 {
+		t.Errorf("the cluster is busy for %.2f of the time", busy)
+	}
+}
+
+func TestOneWriteOfAnySizeFits(t *testing.T) {
+	w := New(new(Baseline), 1000)
+	require.False(t, w.Full(), "an empty window")
+	w.Add(1 << 20)
+	w.Time(0)
+	require.True(t, w.Full(), "a window with one long write")
+}
+
+func TestLongBatchesCannotRaiseTheSyncTime(t *testing.T) {
+	var s SyncTime
+	observe := func(took time.Duration, bytes int) time.Duration {
+		for range 50 {
+			s.Observe(took, bytes)
+		}
+		return s.Get().Round(time.Millisecond)
+	}
+	require.Equal(t, 20*time.Millisecond, observe(20*time.Millisecond, 100))
+	require.Equal(t, 20*time.Millisecond, observe(time.Second, 10<<20))
+	require.Equal(t, 5*time.Millisecond, observe(5*time.Millisecond, 10<<20))
+}
+
+func TestWriteTimeIsThatOfTheQuickestQuorum(t *testing.T) {
+	const ms = time.Millisecond
+	members := &zab.Configuration{Members: []zab.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}, {ID: 4}}}
+	var d Distances
+	d.Heard(2, ms, 20*ms, 0)
+	d.Heard(3, 50*ms, 0, 0)
+	d.Heard(4, 0, ms, 0)
+	d.Heard(5, 900*ms, 0, 0)
+	require.Equal(t, 21*ms, d.WriteTime(members, 1, 1, 2*ms, 0), "with the slow disk of the near follower")
+	require.Equal(t, 71*ms, d.WriteTime(members, 1, 3, 2*ms, 0), "with a distant leader")
+	d.Heard(3, 50*ms, 0, time.Second)
+	require.Equal(t, 52*ms, d.WriteTime(members, 1, 1, 2*ms, time.Second), "without the near follower")
+	require.Equal(t, 52*ms, d.WriteTime(members, 1, 1, 2*ms, time.Hour), "without a quorum")
+}

@@ -1,0 +1,12 @@
+package tree
+
+import "github.com/zabkeeper/zabkeeper/wire"
+
+// ReadFits reports whether Read would append at most bytesMax bytes, which must be positive.
+//
+// Deprecated: Use TryRead, which keeps the answer.
+func (t *Tree) ReadFits(op wire.OpCode, body []byte, who *Reader, bytesMax int) bool {
+	unchanged := *who
+	_, res, needs := t.TryRead(op, body, &unchanged, nil, bytesMax)
+	return needs == 0 && !res.TooMuch
+}

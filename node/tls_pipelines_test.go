@@ -19,14 +19,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// TestPipelinedReadsWithTLS: on a server with many connections, pipelined reads need a permit. With TLS, another goroutine then sends
-// the replies, and needs a second permit to encrypt them.
+// TestPipelinedReadsWithTLS: on a server with many connections, pipelined reads need a turn. With TLS, another goroutine then sends
+// the replies, and needs a permit to encrypt them.
 func TestPipelinedReadsWithTLS(t *testing.T) {
 	t.Parallel()
 	const (
 		idleClients = 520 // pipelines need permits above 512 connections
 		readers     = 16
-		reads       = 300 // enough for several turns with the permit
+		reads       = 300 // enough for several turns
 	)
 	certs := newCertManager(t, nil)
 	c := newCluster(t, 1, func(o *Options) {

@@ -15,6 +15,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/policy"
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
 	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -106,7 +108,7 @@ func (p *peer) expect(op wire.OpCode, body []byte, want wire.ErrorCode) {
 	p.write(1, op, body)
 	p.srv.settle()
 	if got := p.replies(); !slices.Equal(got, []string{fmt.Sprintf("1:%d", want)}) {
-		p.srv.t.Errorf("%s %s: got %v, want the code %d", op, pathOf(op, body), got, want)
+		p.srv.t.Errorf("%s %s: got %v, want the code %d", op, pipeline.PathOf(op, body), got, want)
 	}
 }
 
@@ -189,20 +191,6 @@ func TestTrialReportsOnlyMissingParents(t *testing.T) {
 	require.Empty(t, srv.audited)
 }
 
-func TestNoticesHaveALimit(t *testing.T) {
-	srv := newSharedServer(t)
-	for i := range noticesMax + 10 {
-		srv.service.notices.add(notice{message: "noticed", who: fmt.Sprint(i)}, firstRequest{})
-	}
-	if lines := srv.logged("noticed"); len(lines) != noticesMax {
-		t.Errorf("%d lines", len(lines))
-	}
-	srv.now += refusalLogInterval
-	if len(srv.logged("more clients in a minute")) != 1 || !srv.service.notices.add(notice{message: "noticed", who: "0"}, firstRequest{}) {
-		t.Error("after a minute, the log must say that it has left some out, and begin again")
-	}
-}
-
 func TestMembersSeeThatTheParentsOfTheirSubtreeExist(t *testing.T) {
 	srv := newSharedServer(t)
 	srv.setRules(ruleFor("/"), ruleFor("/t/a", "a"), ruleFor("/missing/a", "a"))
@@ -263,7 +251,7 @@ func TestNewRulesDisconnectRefusedClients(t *testing.T) {
 	watcher.expect(wire.OpAddWatch, recursiveWatch("/t/a"), wire.OK)
 	srv.loggedInAs("b", "pw").expect(wire.OpSetData, set("/t/b"), wire.OK)
 	internal := srv.connected()
-	internal.conn.from.Internal = true
+	internal.conn.who.From().Internal = true
 	internal.expect(wire.OpSetData, set("/t/a"), wire.OK)
 
 	same := *srv.policy.Load()
@@ -286,7 +274,7 @@ func TestLogNamesUsersOfOldPasswords(t *testing.T) {
 	if lines := srv.logged("password"); len(lines) != 1 || !strings.Contains(lines[0], `sasl:a","message":"a client still uses an old`) {
 		t.Errorf("after the reload: %q", lines)
 	}
-	srv.service.notices.forget()
+	srv.service.log.ForgetNotices()
 	srv.loggedInAs("a", "new")
 	if lines := srv.logged("password"); lines != nil {
 		t.Errorf("after a login with the new password: %q", lines)
@@ -305,8 +293,9 @@ func TestLongMessagesHideNamesInsideRules(t *testing.T) {
 	srv := newSharedServer(t)
 	srv.setRules(ruleFor("/t/a", "a"))
 	page := srv.dial()
-	page.conn.from.Internal = true
-	if got := page.conn.PathOf(&LongMessage{path: "/t/a/hidden"}); got != "/t/a/…" {
+	page.conn.who.From().Internal = true
+	srv.service.log.RefuseLong("reply", clientlog.LongReply, "", clientlog.Details{Path: "/t/a/hidden"})
+	if got := page.conn.PathOf(&srv.service.LongMessages(time.Minute)[0]); got != "/t/a/…" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -343,6 +332,6 @@ func TestRulesKnowTheNameForAnySASLUser(t *testing.T) {
 	srv := newSharedServer(t)
 	srv.setRules(ruleFor("/t/a", "anyone"))
 	client := srv.connected()
-	require.NoError(t, client.conn.addIdentities([]tree.Identity{{Scheme: tree.SchemeAnyUser, ID: "anyone"}}))
+	require.True(t, client.conn.who.Certify([]tree.Identity{{Scheme: tree.SchemeAnyUser, ID: "anyone"}}, nil))
 	client.expect(wire.OpGetData, get("/t/a"), wire.OK)
 }

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/input"
+	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -12,14 +14,24 @@ import (
 // such pause has one reason, and package flow has the table of reasons. This file has the only ways into a pause and out of it, and
 // the order in which a request is checked against the limits:
 //
-//	Question                                   Asked by         Limits in
-//	is there memory to receive it?             frameMustWait    frame_budget.go
-//	does the server accept requests?           serverMustWait   loop_token.go, hold.go, admission.go
-//	has the connection too much unanswered?    backlogBlocks    queue.go, sending.go
-//	may this request begin now?                requestMustWait  writes.go, pace.go
-//	may its reply be encoded now?              read             read.go
+//	Question                                 Asked by         Reasons                                       Owner of the limit
+//	is there memory to receive it?           frameMustWait    FrameMemory                                   input, with a budget
+//	                                                          FrameBehindQueue, FrameOfStalledReader        flow
+//	does the server accept requests?         serverMustWait   LoopStalled                                   lease
+//	                                                          NoLeader                                      serving
+//	                                                          WritesInFlight                                admission
+//	has the connection too much unanswered?  backlogBlocks    FullQueue                                     flow, admission
+//	                                                          UnreadOutput                                  flow, Options.StepBytes
+//	may this request begin now?              requestMustWait  WriteWindow                                   window
+//	                                                          WatchTurn                                     Service.renewals, a budget
+//	                                                          Slowed                                        slowdown
+//	may its reply be encoded now?            read (read.go)   ReplyTurn                                     output, with a budget
 //
-// A step asks again after every pause, so a needless wake-up is harmless.
+// The other reasons concern the beginning of a connection (handshake.go) and its end (closing.go). A step asks again after every
+// pause, so a needless wake-up is harmless.
+
+// queueBytesMax limits the bytes of a client's queued requests.
+const queueBytesMax = 4 << 20
 
 // pause ends the step, and parks the connection. mu is held.
 func (c *Conn) pause(reason flow.Reason) worker.State {
@@ -36,9 +48,9 @@ func (c *Conn) deadlineOf(reason flow.Reason) time.Duration {
 	switch reason {
 	case flow.LoopStalled:
 		// This also covers a loop token that expired while the loop was renewing it. The loop then wakes no connection.
-		return c.s.host.Now() + c.s.loopToken.grace()
+		return c.s.host.Now() + c.s.loopToken.Grace()
 	case flow.Slowed:
-		return c.pace.until
+		return c.pace.Until()
 	case flow.UnreadOutput:
 		return time.Duration(c.flow.ReaderDeadline())
 	default:
@@ -83,20 +95,42 @@ func (c *Conn) Paused() flow.Reason {
 	return c.flow.Paused()
 }
 
+// sessionMustWait pauses a client that asks for a new session, if an operator has slowed it.
+func (c *Conn) sessionMustWait() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	wanted := c.attempt.Wanted()
+	if wanted.ID != 0 {
+		c.pace.Restore()
+		return false
+	}
+	if c.attempt.Submitted() || c.terms.established || c.stage >= draining {
+		return false
+	}
+	slowed := c.pace.DelaysNewSession(wanted.TimeoutMs)
+	if slowed {
+		c.pause(flow.Slowed)
+	}
+	return slowed
+}
+
 // frameMustWait returns why the rest of a long frame cannot be received yet. Otherwise it has claimed its memory. mu is held.
 func (c *Conn) frameMustWait() flow.Reason {
-	if c.frame.claim == nil {
-		b := c.frameBudget()
+	if !c.frame.Begun() {
+		b := c.s.frames.Unauthenticated
+		if c.terms.established && c.who.LoggedIn() {
+			b = c.s.frames.Admitted
+		}
 		if reason := c.flow.BlocksLongFrame(c.observeBacklog(), b.HalfFull() || b.Contended()); reason != flow.None {
 			return reason
 		}
-		slowed := c.longFrameMustWait()
+		slowed := c.phase == inSession && c.pace.DelaysLongFrame(c.terms.timeoutMs)
 		if slowed {
 			return flow.Slowed
 		}
-		c.frame = longFrame{claim: b.Claim(c.in.need, c.socket.Wake), budget: b, bytes: c.in.need}
+		c.frame.Begin(b, c.in.Need(), c.socket.Wake)
 	}
-	if !c.frame.claim.Granted() {
+	if !c.frame.Granted() {
 		return flow.FrameMemory
 	}
 	return flow.None
@@ -112,10 +146,10 @@ func (c *Conn) serverMustWait(payload []byte, tokenValid bool) flow.Reason {
 		return flow.NoLeader
 	}
 	longBytes := 0
-	if len(payload) > shortInputBytes && !readsState(payload) {
+	if len(payload) > input.ShortBytes && !readsState(payload) {
 		longBytes = len(payload)
 	}
-	ok, throttled := c.s.admission.admits(c, c.queue.writes > 0, longBytes)
+	ok, throttled := c.s.writes.Admits(c.socket, c.queue.Writes() > 0, longBytes)
 	if throttled {
 		c.s.Counters.ThrottleWaits.Add(1)
 	}
@@ -128,7 +162,7 @@ func (c *Conn) serverMustWait(payload []byte, tokenValid bool) flow.Reason {
 
 // backlogBlocks returns why the connection must get rid of earlier requests or replies first. mu is held.
 func (c *Conn) backlogBlocks() flow.Reason {
-	queueHasSpace := c.queued == 0 && c.queue.len() < c.s.opt.RequestsPerClient && c.queue.bytes < queueBytesMax
+	queueHasSpace := !c.queued.IsLong() && c.queue.Len() < c.s.opt.RequestsPerClient && c.queue.Bytes() < queueBytesMax
 	if queueHasSpace && !c.outputFull() {
 		return flow.None // the usual case, in which collecting a Backlog would take up to 2 % of a request's time
 	}
@@ -146,12 +180,12 @@ func (c *Conn) observeBacklog() flow.Backlog {
 
 func (c *Conn) backlog() flow.Backlog {
 	return flow.Backlog{
-		Requests:       c.queue.len(),
+		Requests:       c.queue.Len(),
 		RequestsMax:    c.s.opt.RequestsPerClient,
-		Bytes:          c.queue.bytes,
+		Bytes:          c.queue.Bytes(),
 		BytesMax:       queueBytesMax,
-		LongQueue:      c.queued > 0,
-		AllQueuesFull:  c.s.queuesFull(),
+		LongQueue:      c.queued.IsLong(),
+		AllQueuesFull:  c.s.queues.Full(),
 		OutputFull:     c.outputFull(),
 		WindowHasSpace: c.window.BelowLowWater(),
 	}
@@ -159,20 +193,21 @@ func (c *Conn) backlog() flow.Backlog {
 
 // requestMustWait returns why a complete request cannot begin yet. mu is held.
 func (c *Conn) requestMustWait(request []byte) flow.Reason {
-	switch opOf(request).Class() {
+	switch pipeline.OpOf(request).Class() {
 	case wire.ClassWrite:
 		if c.window.Full() {
 			return flow.WriteWindow
 		}
 	case wire.ClassWatch:
-		costly := len(request) > c.s.thresholds.manyWatches || c.asksForReplay(request)
+		_, replays := c.feed.ReplayRequest(pipeline.OpOf(request), request[wire.RequestHeaderBytes:], c.terms.timeoutMs)
+		costly := replays || len(request) > c.s.thresholds.manyWatches
 		if costly && c.answersAtOnce() && !c.stepTurns.Has(c.s.renewals) {
 			c.stepTurns.Await(c.s.renewals, len(request))
 			return flow.WatchTurn
 		}
 	default:
 	}
-	slowed := c.slowdownDelays(request) // last, because it counts against the rate of a slowdown
+	slowed := c.pace.DelaysRequest(request, c.frame.Begun(), c.terms.timeoutMs) // last, because it counts against the rate of a slowdown
 	if slowed {
 		return flow.Slowed
 	}
@@ -181,10 +216,10 @@ func (c *Conn) requestMustWait(request []byte) flow.Reason {
 
 // answersAtOnce reports whether the next request is answered in this step, unless it is a write or a sync. mu is held.
 func (c *Conn) answersAtOnce() bool {
-	return c.queue.len() == 0 && c.stateLocked && !c.flow.OnlyQueues()
+	return c.queue.Len() == 0 && c.stateLocked && !c.flow.OnlyQueues()
 }
 
 // maySubmit reports whether the next write in the queue may be submitted now. mu is held.
 func (c *Conn) maySubmit() bool {
-	return !c.flow.OnlyQueues() && !c.window.Full() && c.queue.maySubmit()
+	return !c.flow.OnlyQueues() && !c.window.Full() && c.queue.MaySubmit()
 }

@@ -253,7 +253,7 @@ func TestWindowHoldsBackAFlood(t *testing.T) {
 	}
 	srv.stepClients()
 	wantPause(t, flood, flow.WriteWindow)
-	if inFlight := flood.conn.queue.writes; inFlight != 2 {
+	if inFlight := flood.conn.queue.Writes(); inFlight != 2 {
 		t.Errorf("%d slow writes are in flight, want as many as fill the narrowest window", inFlight)
 	}
 	srv.settle()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

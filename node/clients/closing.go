@@ -1,9 +1,10 @@
 package clients
 
 import (
+	"github.com/zabkeeper/zabkeeper/node/internal/delivery"
 	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
 	"github.com/zabkeeper/zabkeeper/node/worker"
-	"github.com/zabkeeper/zabkeeper/tree"
 )
 
 // A connection ends in one of two ways. closeWhenSent lets it send its output, then closes the sending side, and reads
@@ -33,10 +34,10 @@ func (c *Conn) closeSendingSide() {
 		return
 	}
 	c.stage = closed
-	c.checkDelivery() // now, because with TLS the end of the stream is data, too
+	now := c.s.host.Now()
+	c.delivery.NoteClose(now)
 	c.socket.CloseWrite()
-	c.closedAt = c.s.host.Now()
-	c.deadline.Store(int64(c.closedAt + lingerTimeout))
+	c.deadline.Store(int64(now + delivery.LingerTimeout))
 	c.wake(flow.Closed)
 }
 
@@ -49,37 +50,24 @@ func (c *Conn) abort() {
 
 // abortLocked is abort with mu held. It releases the memory of the connection's requests.
 func (c *Conn) abortLocked() {
-	if c.s.serving.Stopping() && c.losesAnswers() {
-		c.delivery.lost = true
-	}
 	c.stage = closed
-	c.closedAt = 0
+	writes, bytes := 0, 0
+	for _, r := range c.queue.All() {
+		if r.Submitted {
+			writes++
+			bytes += r.InFlight
+		}
+		c.s.large.Release(&r.Large)
+	}
+	c.delivery.NoteAbort(writes, c.s.serving.Stopping())
 	c.out.Drop()
 	c.queueTurns.Close()
-	writes, bytes := c.dropQueue()
-	if writes > 0 {
-		c.delivery.lost = true
-	}
-	c.releaseLarge(&c.large)
-	c.s.admission.leave(writes, bytes)
+	c.queue = pipeline.Queue{}
+	c.countQueue()
+	c.s.large.Release(&c.large)
+	c.s.writes.Leave(writes, bytes)
 	c.socket.Close()
 	c.wake(flow.Closed)
-}
-
-// dropQueue discards the unanswered requests, and returns the number and the size of the submitted writes among them.
-// mu is held.
-func (c *Conn) dropQueue() (writes, bytes int) {
-	for i := c.queue.head; i < len(c.queue.items); i++ {
-		r := &c.queue.items[i]
-		if r.submitted {
-			writes++
-			bytes += r.size
-		}
-		c.releaseLarge(&r.large)
-	}
-	c.queue = queue{}
-	c.countQueue()
-	return writes, bytes
 }
 
 // endInput drops all further input. Pending output is still sent.
@@ -91,9 +79,9 @@ func (c *Conn) endInput() worker.State {
 // linger reads and drops input after the last reply, because closing a socket with unread input resets the
 // connection, and the client could lose the reply.
 func (c *Conn) linger() worker.State {
-	c.droppedAt.Store(int64(c.in.at))
-	c.in.drop()
-	if c.in.err != nil {
+	c.delivery.NoteInputDropped(c.in.At())
+	c.in.Drop()
+	if c.in.Err() != nil {
 		return c.onDisconnect()
 	}
 	c.mu.Lock()
@@ -108,37 +96,8 @@ func (c *Conn) linger() worker.State {
 func (c *Conn) onDisconnect() worker.State {
 	c.abort()
 	c.s.removeConnection(c)
-	c.in.drop()
-	c.in.received(0, nil)
+	c.in.Drop()
+	c.in.Received(0, nil)
 	c.phase = unwatching
 	return c.dropWatches()
-}
-
-// dropWatches removes the watches of a connection that has ended.
-func (c *Conn) dropWatches() worker.State {
-	if !c.mayDropWatches() {
-		return worker.Parked
-	}
-	// The locks are released in between, so that other clients need not wait until a million watches are removed.
-	state := c.s.state
-	for more := true; more; {
-		state.RLock()
-		state.Watches.Lock()
-		more = state.Current().Watches.RemoveSome(tree.WatcherID(c.id))
-		state.Watches.Unlock()
-		state.RUnlock()
-	}
-	return worker.Done
-}
-
-// mayDropWatches pauses the connection unless it has few watches, or a turn.
-func (c *Conn) mayDropWatches() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.watching.peak <= int64(c.s.thresholds.manyWatches) || c.stepTurns.Has(c.s.drops) {
-		return true
-	}
-	c.stepTurns.Await(c.s.drops, int(c.watching.peak))
-	c.pause(flow.WatchTurn)
-	return false
 }

@@ -5,45 +5,26 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/internal/admission"
 	"github.com/zabkeeper/zabkeeper/node/internal/budget"
+	"github.com/zabkeeper/zabkeeper/node/internal/delivery"
+	"github.com/zabkeeper/zabkeeper/node/internal/dialect"
+	"github.com/zabkeeper/zabkeeper/node/internal/events"
 	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/handshake"
+	"github.com/zabkeeper/zabkeeper/node/internal/identity"
+	"github.com/zabkeeper/zabkeeper/node/internal/input"
+	"github.com/zabkeeper/zabkeeper/node/internal/lease"
 	"github.com/zabkeeper/zabkeeper/node/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/internal/slowdown"
+	"github.com/zabkeeper/zabkeeper/node/internal/stats"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
+	"github.com/zabkeeper/zabkeeper/node/internal/watches"
 	"github.com/zabkeeper/zabkeeper/node/internal/window"
-	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/node/worker"
-	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
-	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
-
-// Socket sends a client's bytes and runs the connection's worker. No method waits.
-type Socket interface {
-	// Send sends as much as the socket accepts now. If some of b is left, the caller passes it to SendRest.
-	Send(b []byte) (int, error)
-	// SendRest sends b as the client reads, and then calls Conn.Sent. If the client reads nothing for too
-	// long, Sent gets an error.
-	SendRest(b []byte)
-	// CloseWrite closes the sending side.
-	CloseWrite()
-	Close()
-	// Wake makes a parked connection step again. It may be called with any lock held.
-	Wake()
-	// Forward connects the client to one of these servers of another cluster, beginning with the bytes that it has sent
-	// so far, and calls Conn.Forwarded. If a server has answered, the Conn then only receives the error that ends the
-	// connection.
-	Forward(received []byte, servers []string)
-	// Recall makes Forward give up, unless a server has answered.
-	Recall()
-}
-
-// Inspector is a Socket that can ask the system about the other end of its connection.
-type Inspector interface {
-	// HungUp reports whether the client has closed or reset the connection, even if bytes from it are still unread.
-	HungUp() bool
-	// Undelivered returns how many of the bytes that Send has accepted are not on the client's machine yet.
-	Undelivered() int
-}
 
 // phase says how a connection handles its next input. Only the goroutine that steps the connection changes it.
 type phase uint8
@@ -59,118 +40,6 @@ const (
 	unwatching                 // the client is gone, but its watches are not
 )
 
-// Conn is a client's connection. Only one goroutine at a time steps it and supplies its bytes.
-type Conn struct {
-	s              *Service
-	id             uint64
-	socket         Socket
-	from           auth.Connection
-	remote         string // with the port
-	directoryIndex int    // its index in directory.order
-	openedMs       int64  // ms since the Unix epoch
-
-	// Only the goroutine that steps the connection uses these:
-	in             input
-	frameBytesMax  int
-	phase          phase
-	connectRequest *connectRequest // while attaching
-	parked         bool            // the last step has ended with a pause
-	wakeAt         time.Duration   // the deadline of that pause; 0 for none
-	stepTurns      budget.Turns
-	repeatsRead    bool // the first request in the buffer has passed all checks, and waits for a turn
-
-	// Other goroutines read these without mu:
-	session     atomic.Uint64
-	lease       lease
-	treeGrowth  atomic.Int64 // how much its writes have added to the tree's bytes
-	tlsBytes    atomic.Int64 // its part of Service.tlsBytes
-	active      atomic.Bool  // a frame was received since the last sweep
-	isForwarded atomic.Bool  // another cluster serves the client
-
-	// deadline is when a sweep closes the connection; 0 for never. It limits the wait for the connect request, and the
-	// lingering after the last reply. In between, the session's timeout applies instead.
-	deadline atomic.Int64
-
-	// waitsUntil is the time until which the client is sure to wait for its session; 0 before it has asked. After that
-	// it may have tried another server, and a late transaction from here would take the session away from its new
-	// connection.
-	waitsUntil atomic.Int64
-
-	// isClient is set when the connect request arrives, which tells a client from a four-letter word. awaitsLeader is
-	// set while that request waits for a leader. The connection sets each flag and then reads the mode, while SetMode
-	// changes the mode and then reads the flags. So one of the two always sees the other.
-	isClient     atomic.Bool
-	awaitsLeader atomic.Bool
-
-	// droppedAt is when input last arrived after the connection began to end. It shows that the client has not yet read
-	// the end of the stream.
-	droppedAt atomic.Int64
-
-	mu sync.Mutex // guards the rest
-	client
-	queue           queue
-	queueTurns      budget.Turns // for the first request in the queue
-	frame           longFrame
-	out             output.Output
-	sending         bool // a goroutine is sending the output
-	scheduled       bool // a sender or the event loop will call send
-	stage           stage
-	stats           stats
-	delivery        delivery
-	sampling        sampling
-	pace            pace
-	watching        watchUse
-	reconnectLimits reconnectLimits
-	flow            flow.State
-	window          window.Window
-	unreported      unreportedReads
-	stepState
-
-	queued int // its part of Service.queued
-
-	closedAt        time.Duration // when the sending side was closed after the last reply; 0 before that, and after an abort
-	awaitsLoopSince time.Duration // since when a request has waited for the event loop to renew its token; 0 if none does
-
-	// waitsForIndex is set while the connection is in Service.awaitingIndex, because a sync in its queue waits for a read
-	// index.
-	waitsForIndex bool
-
-	// attachAgain is set from when the leader's refusal of an attach is applied until the connection's next step.
-	attachAgain bool
-}
-
-// stepState belongs to the current step or request. Conn.mu guards it, because the event loop and the sender answer requests, too.
-type stepState struct {
-	stateLocked bool       // the step holds the state's read lock, so it may answer reads at once
-	cost        int        // of reading the state, in the tree's units
-	large       int        // size of the request if it is a large one
-	pending     submission // transactions that go to the event loop together, at the end of the step
-
-	// clockAt is the latest reading of the clock, and clockValidUntilCost the cost at which it must be read again; see replyTime.
-	clockAt             time.Duration
-	clockValidUntilCost int
-}
-
-// client says who is connected, and what it may do.
-type client struct {
-	reader    tree.Reader
-	idList    []tree.Identity
-	admitted  bool // authentication is not enforced, or has succeeded
-	saslLogin auth.Login
-	access    accessState
-	timeoutMs int32
-	password  [wire.PasswordBytes]byte
-
-	connected   bool // the session is established
-	local       bool // the session is known only to this server
-	readOnly    bool // the session began while there was no leader
-	hasReadOnly bool // the client asked with the read-only byte
-	command     bool // the client says that it manages the cluster
-	hidden      bool // only operators are served
-
-	zxidAdvanced bool // a reply on this connection has advanced the client's zxid
-}
-
 // stage says how far a connection has come toward its end. It only advances. Any goroutine may advance it, with
 // Conn.mu, and the phase follows at the connection's next step.
 type stage uint8
@@ -182,42 +51,140 @@ const (
 	closed         // the sending side is closed, or the whole socket
 )
 
-// stats holds what the four-letter words report about a connection. Conn.mu guards it.
-type stats struct {
-	traffic      Traffic
-	lastOp       wire.OpCode
-	lastXid      int32
-	lastZxid     zxid.Zxid
-	lastResponse int64 // monotonic, ns
-	latency      latency.Sum
-	lastLatency  time.Duration
+// Conn is a client's connection. It reads a request, orders it, and answers it. Only one goroutine at a time steps it and supplies
+// its bytes.
+type Conn struct {
+	s        *Service
+	id       uint64
+	socket   Socket
+	openedMs int64 // since the Unix epoch
+
+	// Only the goroutine that steps the connection changes these:
+	phase       phase
+	in          input.Buffer
+	attempt     handshake.Attempt
+	tls         usage.TLSShare
+	stepTurns   budget.Turns
+	repeatsRead bool          // the first request in the buffer has passed all checks, and waits for a turn
+	parked      bool          // the last step has ended with a pause
+	wakeAt      time.Duration // the deadline of that pause; 0 for none
+
+	// Other goroutines read these without mu:
+	session     atomic.Uint64
+	lease       lease.Lease
+	treeGrowth  atomic.Int64 // how much its writes have added to the tree's bytes
+	active      atomic.Bool  // a frame was received since the last sweep
+	isForwarded atomic.Bool  // another cluster serves the client
+
+	// deadline is when a sweep closes the connection; 0 for never. It limits the wait for the connect request, and the
+	// lingering after the last reply. In between, the session's timeout applies instead.
+	deadline atomic.Int64
+
+	// isClient is set when the connect request arrives, which tells a client from a four-letter word. awaitsLeader is
+	// set while that request waits for a leader. The connection sets each flag and then reads the mode, while SetMode
+	// changes the mode and then reads the flags. So one of the two always sees the other.
+	isClient     atomic.Bool
+	awaitsLeader atomic.Bool
+
+	mu    sync.Mutex // guards the rest
+	stage stage
+
+	// Who is connected:
+	who     identity.Client
+	dialect dialect.Client
+	terms   sessionTerms
+
+	// Its requests:
+	frame         input.LongFrame
+	queue         pipeline.Queue
+	queueTurns    budget.Turns // for the first request in the queue
+	waitsForIndex bool         // it is among Service.syncs
+	stepState
+
+	// What makes them wait:
+	flow      flow.State
+	tokenWait lease.TokenWait
+	pace      slowdown.Pace
+	window    window.Window
+	queued    admission.QueueShare
+
+	// Its watches and its output:
+	watcher   watches.Watcher
+	feed      events.Feed
+	reconnect usage.Reconnect
+	out       output.Output
+	sending   bool // a goroutine is sending the output
+	scheduled bool // a sender or the event loop will call send
+	delivery  delivery.Tracker
+	stats     stats.Conn
+}
+
+// sessionTerms describe the session of a connection.
+type sessionTerms struct {
+	established bool
+	local       bool // only this server knows the session
+	timeoutMs   int32
+	password    [wire.PasswordBytes]byte
+
+	zxidAdvanced bool // the client has taken the zxid of a reply on this connection as the last one that it has seen
+}
+
+// stepState belongs to the current step or request. Conn.mu guards it, because the event loop and the senders answer requests, too.
+type stepState struct {
+	stateLocked bool       // the step holds the state's read lock, so it may answer reads at once
+	cost        int        // of reading the state, in the tree's units
+	large       int        // size of the request if it is a large one
+	pending     submission // transactions that go to the event loop together, at the end of the step
+
+	// clockAt is the latest reading of the clock, and clockValidUntilCost the cost at which it must be read again.
+	clockAt             time.Duration
+	clockValidUntilCost int
+}
+
+// resetCost begins a series of replies.
+func (s *stepState) resetCost() {
+	s.cost = 0
+	s.clockValidUntilCost = 0
+}
+
+// clockCost is the work after which replyTime reads the clock again: some tens of microseconds.
+const clockCost = 100
+
+// replyTime returns when a read counts as answered. Short reads that leave together share one reading of the clock, which would
+// otherwise take 2 % of their time.
+func (s *stepState) replyTime(host worker.Host) time.Duration {
+	if s.cost >= s.clockValidUntilCost {
+		s.clockAt = host.Now()
+		s.clockValidUntilCost = s.cost + clockCost
+	}
+	return s.clockAt
 }
 
 // Buffer returns the buffer for the next bytes from the client. The caller then calls Received.
 func (c *Conn) Buffer() []byte {
-	return c.in.nextBuffer(c.s.frames.Contended() || c.s.admission.overLimit.Load() || c.s.unread.Replies().Contended() && c.s.crowded())
+	s := c.s
+	mayWait := s.frames.Admitted.Contended() || s.writes.OverLimit() || s.unread.Replies().Contended() && s.crowded()
+	return c.in.Space(mayWait)
 }
 
 // ReleaseBuffer frees the buffer, unless it holds the beginning of a request, and reports whether it did. A caller
 // that must block in a read calls it first, and waits with memory of its own.
 func (c *Conn) ReleaseBuffer() bool {
-	if len(c.in.bytes()) > 0 {
+	if len(c.in.Bytes()) > 0 {
 		return false
 	}
-	c.in.free()
+	c.in.Free()
 	return true
 }
 
 // Received adds the n bytes that were read into Buffer; n may be 0. After an error, the connection handles
 // the bytes it has and then ends.
 func (c *Conn) Received(n int, err error) {
-	c.in.received(n, err)
+	c.in.Received(n, err)
 	if n > 0 {
-		c.in.at = c.s.host.Now()
+		c.in.Stamp(c.s.host.Now())
 	}
-	if n > tlsShortRecordBytes && c.tlsBytes.Load() > 0 {
-		c.countTLS(tlsIdleBytes + tlsRecordBytes)
-	}
+	c.tls.NoteRead(&c.s.tlsBuffers, n)
 }
 
 // Step handles the input received so far.
@@ -225,14 +192,14 @@ func (c *Conn) Step() worker.Next {
 	if c.parked {
 		c.endPause()
 	}
-	if c.frame.claim != nil {
+	if c.frame.Begun() {
 		c.mu.Lock()
-		c.frame.silentSince = 0
+		c.frame.Continue()
 		c.mu.Unlock()
 	}
 	c.stepTurns.Begin()
 	next := c.step()
-	if c.frame.claim != nil {
+	if c.frame.Begun() {
 		c.endLongFrame()
 	}
 	if next != worker.Done {
@@ -265,10 +232,10 @@ func (c *Conn) step() worker.State {
 
 // awaitInput asks for more input, or ends the connection if there will be none.
 func (c *Conn) awaitInput() worker.State {
-	if c.in.err != nil {
+	if c.in.Err() != nil {
 		return c.onDisconnect()
 	}
-	if c.in.isLong() {
+	if c.in.IsLong() {
 		return c.moreOfLongFrame()
 	}
 	return worker.Input
@@ -276,14 +243,14 @@ func (c *Conn) awaitInput() worker.State {
 
 // greet distinguishes a four-letter word from the length of a frame.
 func (c *Conn) greet() worker.State {
-	b := c.in.bytes()
+	b := c.in.Bytes()
 	if len(b) < wire.FrameHeaderBytes {
-		c.in.need = wire.FrameHeaderBytes
+		c.in.Expect(wire.FrameHeaderBytes)
 		return c.awaitInput()
 	}
 	if string(b[:4]) == wire.Routed {
-		c.from.Routed = true
-		c.in.skip(4)
+		c.who.From().Routed = true
+		c.in.Skip(4)
 		return worker.Again
 	}
 	c.phase = connecting
@@ -291,7 +258,7 @@ func (c *Conn) greet() worker.State {
 	if isWord && c.s.opt.Word != nil {
 		c.phase = answeringWord
 		c.mu.Lock()
-		c.stats.traffic.Received++
+		c.stats.Word()
 		c.mu.Unlock()
 	}
 	return worker.Again
@@ -299,10 +266,10 @@ func (c *Conn) greet() worker.State {
 
 // answerWord answers a four-letter word, including any arguments after it.
 func (c *Conn) answerWord() worker.State {
-	b := c.in.bytes()
+	b := c.in.Bytes()
 	answer, missing := c.s.opt.Word(c, string(b[:4]), b[4:])
 	if missing > 0 {
-		c.in.need = len(b) + missing
+		c.in.Expect(len(b) + missing)
 		return c.awaitInput()
 	}
 	c.mu.Lock()
@@ -310,4 +277,29 @@ func (c *Conn) answerWord() worker.State {
 	c.stage = max(c.stage, draining)
 	c.mu.Unlock()
 	return c.endInput()
+}
+
+// moreOfLongFrame asks for more of a long frame, as soon as there is memory for all of it.
+func (c *Conn) moreOfLongFrame() worker.State {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stage >= draining {
+		return c.endInput()
+	}
+	if reason := c.frameMustWait(); reason != flow.None {
+		return c.pause(reason)
+	}
+	c.frame.AwaitClient(c.s.host.Now())
+	return worker.Input
+}
+
+// endLongFrame releases the claim and the buffer of a long frame, once that is handled or dropped.
+func (c *Conn) endLongFrame() {
+	if len(c.in.Bytes()) > 0 {
+		return
+	}
+	c.in.Free()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.frame.End()
 }

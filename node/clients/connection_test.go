@@ -78,26 +78,12 @@ func TestReadsAfterWriteTakeManySteps(t *testing.T) {
 	for client.step() {
 	}
 	srv.apply(-1)
-	if n := client.conn.queue.len(); n < 1000 || n >= reads {
+	if n := client.conn.queue.Len(); n < 1000 || n >= reads {
 		t.Errorf("%d of %d reads are left to the client's own worker", n, reads)
 	}
 	srv.settle()
 	if n := len(client.replies()); n != reads+1 {
 		t.Errorf("got %d of %d replies in the end", n, reads+1)
-	}
-}
-
-// TestQueueFreesItsMemory, although it is never empty.
-func TestQueueFreesItsMemory(t *testing.T) {
-	var q queue
-	q.push(request{})
-	for range 100_000 {
-		q.push(request{})
-		q.countNext()
-		q.pop()
-	}
-	if cap(q.items) > 2000 {
-		t.Errorf("a queue of one request has room for %d", cap(q.items))
 	}
 }
 
@@ -422,27 +408,27 @@ func TestWritesInFlightAreLimited(t *testing.T) {
 	second.write(2, wire.OpSetData, set("/"))
 	for second.step() {
 	}
-	if second.conn.queue.len() != 1 || second.state != worker.Parked {
-		t.Errorf("%d requests were accepted, and the connection is in state %d; want one and a wait", second.conn.queue.len(), second.state)
+	if second.conn.queue.Len() != 1 || second.state != worker.Parked {
+		t.Errorf("%d requests were accepted, and the connection is in state %d; want one and a wait", second.conn.queue.Len(), second.state)
 	}
 	first.conn.abort() // its replies will find no connection
 	for second.step() {
 	}
-	if second.conn.queue.len() != 2 {
-		t.Errorf("%d requests were accepted after the other client disconnected, want 2", second.conn.queue.len())
+	if second.conn.queue.Len() != 2 {
+		t.Errorf("%d requests were accepted after the other client disconnected, want 2", second.conn.queue.Len())
 	}
 	first.disconnected = true
 	srv.settle()
 	expect(t, second, "1:0", "2:0")
-	if srv.service.admission.writes != 0 || srv.service.admission.bytes != 0 {
-		t.Errorf("%d writes of %d bytes count as in flight", srv.service.admission.writes, srv.service.admission.bytes)
+	if writes, bytes := srv.service.writes.InFlight(); writes != 0 || bytes != 0 {
+		t.Errorf("%d writes of %d bytes count as in flight", writes, bytes)
 	}
 }
 
 func TestRequestsThatWaitedTooLongAreRefused(t *testing.T) {
 	srv := newServer(t, func(o *Options) { o.Throttle = Throttle{Requests: 10, RefuseWait: time.Millisecond} })
 	client := srv.connected()
-	srv.service.admission.enter(11, 0)
+	srv.service.writes.Enter(11, 0)
 	client.write(1, wire.OpCreate, create("/refused", 0))
 	client.write(2, wire.OpPing, nil)
 	for client.step() {
@@ -451,7 +437,7 @@ func TestRequestsThatWaitedTooLongAreRefused(t *testing.T) {
 		t.Errorf("%d waits are counted, want 1", n)
 	}
 	srv.now += 2 * time.Millisecond
-	srv.service.admission.leave(11, 0)
+	srv.service.writes.Leave(11, 0)
 	srv.settle()
 	expect(t, client, fmt.Sprintf("1:%d", wire.ErrThrottledOp), "-2:0")
 	if n := srv.service.Counters.Throttled.Load(); n != 1 {
@@ -472,7 +458,7 @@ func TestLargeRequestsAreLimited(t *testing.T) {
 	rest := first.in[10:]
 	first.in = first.in[:10]
 	srv.settle()
-	if n := srv.service.Counters.largeBytes.Load(); n == 0 {
+	if n := srv.service.large.Bytes(); n == 0 {
 		t.Error("a request that is being received does not count")
 	}
 	second.write(1, wire.OpSetData, large)
@@ -488,7 +474,7 @@ func TestLargeRequestsAreLimited(t *testing.T) {
 	srv.settle()
 	first.disconnected = true
 	srv.settle()
-	if n := srv.service.Counters.largeBytes.Load(); n != 0 {
+	if n := srv.service.large.Bytes(); n != 0 {
 		t.Errorf("%d bytes are counted without any connection", n)
 	}
 }

@@ -23,7 +23,7 @@ const (
 // TurnAway refuses all further clients. Those that have a session go on until they are disconnected.
 func (s *Service) TurnAway() (disconnectGroup func() (remaining, inDoubt int)) {
 	s.serving.Advance(serving.Refusing) // first, so that the list has every connection that gets a session
-	all := s.directory.all()
+	all := s.directory.All()
 	d := &drainingClients{staying: all, groupSize: max(groupMin, len(all)/groupsMax+1)}
 	return d.disconnectGroup
 }
@@ -49,10 +49,10 @@ func (d *drainingClients) disconnectGroup() (remaining, inDoubt int) {
 func (c *Conn) leftInDoubt() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.delivery.lost {
+	if c.delivery.Lost() {
 		return true
 	}
-	return c.stage == closed && c.queue.len() > 0
+	return c.stage == closed && c.queue.Len() > 0
 }
 
 // stepDrain takes a connection one step toward its end, and reports whether the process may end without harm to its
@@ -61,18 +61,18 @@ func (c *Conn) stepDrain() (done bool) {
 	if !c.isClient.Load() || c.isForwarded.Load() {
 		return true // it has no session on this server
 	}
-	if c.s.directory.find(c.id) == nil {
+	if c.s.directory.Find(c.id) == nil {
 		return true // it has ended
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.stage == closed { // closing the socket before the client does could destroy the last answers
 		now := c.s.host.Now()
-		return int64(now) >= c.deadline.Load() && !c.mayLoseAnswerOnClose(now)
+		return int64(now) >= c.deadline.Load() && !c.delivery.MustLinger(now)
 	}
 	c.stage = max(c.stage, leaving)
-	awaitsSession := !c.connected && c.waitsUntil.Load() != 0
-	if c.queue.len() == 0 && !awaitsSession {
+	awaitsSession := !c.terms.established && c.attempt.Begun()
+	if c.queue.Len() == 0 && !awaitsSession {
 		c.closeWhenSent()
 	}
 	return false

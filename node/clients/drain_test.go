@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/internal/delivery"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -33,7 +34,7 @@ func TestDrain(t *testing.T) {
 	if remaining, _ := disconnectGroup(); remaining != 1 {
 		t.Errorf("%d clients are left, want the one that has not hung up", remaining)
 	}
-	srv.now += lingerTimeout
+	srv.now += delivery.LingerTimeout
 	if remaining, inDoubt := disconnectGroup(); remaining != 0 || inDoubt != 0 {
 		t.Errorf("the server waits for %d clients that never hang up, and %d are in doubt", remaining, inDoubt)
 	}
@@ -51,7 +52,7 @@ func TestDrainWaitsForAnswersInTransit(t *testing.T) {
 	disconnectGroup := srv.service.TurnAway()
 	disconnectGroup()
 	for range 5 {
-		srv.now += lingerTimeout / 2
+		srv.now += delivery.LingerTimeout / 2
 		slowReader.write(2, wire.OpPing, nil)
 		srv.settle()
 		srv.sweep()
@@ -60,7 +61,7 @@ func TestDrainWaitsForAnswersInTransit(t *testing.T) {
 		t.Fatalf("%d clients are left, want the two that have written; closed: the slow link %t, the slow reader %t",
 			remaining, slowLink.closed, slowReader.closed)
 	}
-	srv.now += lingerTimeout
+	srv.now += delivery.LingerTimeout
 	srv.sweep()
 	if remaining, _ := disconnectGroup(); remaining != 1 || slowLink.closed {
 		t.Errorf("%d clients are left, want the one on the slow link", remaining)
@@ -86,7 +87,7 @@ func TestDrainForgetsDeliveredAnswers(t *testing.T) {
 	disconnectGroup := srv.service.TurnAway()
 	disconnectGroup()
 	lostLate.undelivered = 24
-	srv.now += lingerTimeout
+	srv.now += delivery.LingerTimeout
 	srv.sweep()
 	if remaining, inDoubt := disconnectGroup(); remaining != 0 || inDoubt != 0 {
 		t.Errorf("%d clients are left and %d in doubt, although all have their answers", remaining, inDoubt)

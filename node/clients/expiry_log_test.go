@@ -33,7 +33,7 @@ func TestTheExpiryOfALocalSessionIsLogged(t *testing.T) {
 	var log strings.Builder
 	srv := newServer(t, func(o *Options) { o.Log, o.LocalSessions.Enabled = zerolog.New(&log).Level(zerolog.InfoLevel), true })
 	client := srv.connected()
-	for range client.conn.timeoutMs/1000 + 3 {
+	for range client.conn.terms.timeoutMs/1000 + 3 {
 		srv.now += time.Second
 		srv.service.Sweep(time.Second)
 	}

@@ -156,8 +156,14 @@ type peer struct {
 
 func (srv *server) dial() *peer {
 	srv.t.Helper()
+	return srv.dialFrom("10.0.0.1:5")
+}
+
+// dialFrom is dial for a client that the log names otherwise.
+func (srv *server) dialFrom(remote string) *peer {
+	srv.t.Helper()
 	client := &peer{srv: srv, sendSpace: 1 << 30, awake: true}
-	if client.conn = srv.service.Open(client, auth.Connection{Address: "10.0.0.1"}, "10.0.0.1:5"); client.conn == nil {
+	if client.conn = srv.service.Open(client, auth.Connection{Address: "10.0.0.1"}, remote); client.conn == nil {
 		srv.t.Fatal("refused")
 	}
 	srv.clients = append(srv.clients, client)

@@ -1,74 +1,61 @@
 package clients
 
-import "sync"
+import (
+	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
+)
 
-// A recipe that runs in the background, such as Curator's LeaderLatch or kazoo's DataWatch, stops at an error until its client
-// reconnects. So if a connection got an error for a watch or a lock, the server closes it once memory is free again. Its
-// session continues (decision 32).
-
-// reconnectLimits has a number of bytes for each Part. The connection is closed when the usage of that part falls below it;
-// 0 for never.
-type reconnectLimits [parts]int64
-
-func (r *reconnectLimits) isDue(usage *[parts]Usage) bool {
-	for part, below := range r {
-		if usage[part].Bytes < below {
-			return true
-		}
-	}
-	return false
-}
-
-// highestReconnectLimits has the highest reconnectLimits of all connections, so that a sweep seldom has to visit them. Its
-// lock may be taken while any other is held.
-type highestReconnectLimits struct {
-	mu      sync.Mutex
-	highest reconnectLimits
-}
-
-func (h *highestReconnectLimits) add(r reconnectLimits) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for part, below := range r {
-		h.highest[part] = max(h.highest[part], below)
-	}
-}
-
-func (h *highestReconnectLimits) take() reconnectLimits {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	highest := h.highest
-	h.highest = reconnectLimits{}
-	return highest
-}
+// A recipe that has got an error, or whose event was withheld, waits until its client reconnects. So the server closes such a connection
+// once the cause is gone. Its session continues (decision 32).
 
 // reconnectBelow makes a later sweep close the connection, once the part uses fewer than these bytes. mu is held.
 func (c *Conn) reconnectBelow(part Part, bytes int64) {
-	c.reconnectLimits[part] = bytes
-	c.s.highestReconnectLimits.add(c.reconnectLimits)
+	c.reconnect[part] = bytes
+	c.s.reconnects.Add(c.reconnect)
 }
 
 // reconnectRefusedClients closes the connections for which memory is free again. The caller holds no lock.
 func (s *Service) reconnectRefusedClients() {
-	highest := s.highestReconnectLimits.take()
-	if highest == (reconnectLimits{}) {
+	highest := s.reconnects.Take()
+	if highest == (usage.Reconnect{}) {
 		return
 	}
-	usage := s.Memory()
-	if !highest.isDue(&usage) {
-		s.highestReconnectLimits.add(highest)
+	parts := s.Memory()
+	if !highest.IsDue(&parts) {
+		s.reconnects.Add(highest)
 		return
 	}
-	for _, c := range s.directory.all() {
+	for _, c := range s.directory.All() {
 		c.mu.Lock()
 		switch {
 		case c.stage >= draining:
-		case c.reconnectLimits.isDue(&usage):
-			s.refused("a client was disconnected, so that it asks again for the watches or locks that were refused",
-				refusal{client: c.remote})
+		case c.reconnect.IsDue(&parts):
+			c.who.Refuse(clientlog.MemoryFreeAgain, clientlog.Details{})
 			c.closeWhenSent()
 		default:
-			s.highestReconnectLimits.add(c.reconnectLimits)
+			s.reconnects.Add(c.reconnect)
+		}
+		c.mu.Unlock()
+	}
+}
+
+// applyReloadedPolicy visits all connections after users, passwords and access rules were reloaded, and closes those that earlier
+// rules have refused. The caller holds no lock.
+func (s *Service) applyReloadedPolicy() {
+	current := s.opt.Auth.Policy()
+	if current == s.policy {
+		return
+	}
+	s.policy = current
+	s.log.ForgetNotices()
+	for _, c := range s.directory.All() {
+		c.mu.Lock()
+		if c.stage < draining {
+			c.who.ReportPassword()
+			if c.who.RefusedByOtherRules(current.Rules) {
+				c.who.Refuse(clientlog.RulesChanged, clientlog.Details{})
+				c.closeWhenSent()
+			}
 		}
 		c.mu.Unlock()
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/internal/budget"
+	"github.com/zabkeeper/zabkeeper/node/internal/input"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -33,7 +35,7 @@ func (srv *server) stepClients() {
 func (srv *server) heldBytes() int {
 	bytes := len(srv.submits)
 	for _, client := range srv.clients {
-		bytes += len(client.conn.in.b) + client.conn.queue.bytes
+		bytes += client.conn.in.Size() + client.conn.queue.Bytes()
 	}
 	return bytes
 }
@@ -41,11 +43,11 @@ func (srv *server) heldBytes() int {
 func (srv *server) wantNothingCounted() {
 	srv.t.Helper()
 	s := srv.service
-	for name, b := range map[string]*budget.Budget{"frames": s.frames, "unauthenticated frames": s.unauthenticatedFrames,
+	for name, b := range map[string]*budget.Budget{"frames": s.frames.Admitted, "unauthenticated frames": s.frames.Unauthenticated,
 		"replies": s.unread.Replies(), "renewals": s.renewals, "drops": s.drops} {
 		assert.True(srv.t, b.Idle(), "the budget for %s is idle", name)
 	}
-	assert.Zero(srv.t, s.queued.Load(), "bytes in queues")
+	assert.Zero(srv.t, s.queues.Bytes(), "bytes in queues")
 	assert.Zero(srv.t, s.unread.Bytes(), "unread bytes")
 }
 
@@ -79,16 +81,16 @@ func TestManyWritersWait(t *testing.T) {
 			for client.step() {
 			}
 		}
-		limit := 8*writeBytes + 2*test.size + writers*2*shortInputBytes
+		limit := 8*writeBytes + 2*test.size + writers*2*input.ShortBytes
 		if test.afterSync {
-			limit += writers * inputBytes
+			limit += writers * input.PooledBytes
 		}
 		if got := srv.heldBytes(); got > limit {
 			t.Errorf("%s: the server holds %d bytes, want at most %d", name, got, limit)
 		}
 		bystander.write(1, wire.OpSetData, set("/"))
 		srv.stepClients()
-		if bystander.conn.queue.writes != 1 {
+		if bystander.conn.queue.Writes() != 1 {
 			t.Errorf("%s: the short write of another client waits", name)
 		}
 		srv.settle()
@@ -129,12 +131,12 @@ func TestShortWritesKeepNoLongWriteOut(t *testing.T) {
 	srv.stepClients()
 	long.write(1, wire.OpSetData, setTo(10_000))
 	srv.stepClients()
-	if long.conn.queue.writes != 1 {
+	if long.conn.queue.Writes() != 1 {
 		t.Error("the long write waits for short ones, which can come without end")
 	}
 	srv.settle()
 	expect(t, long, "1:0")
-	if counted := srv.service.admission.bytes; counted != 0 {
+	if _, counted := srv.service.writes.InFlight(); counted != 0 {
 		t.Errorf("%d bytes count as in flight", counted)
 	}
 }
@@ -167,8 +169,8 @@ func TestFramesDoNotWaitBehindMuchLongerOnes(t *testing.T) {
 			slow.in = slow.in[:100_000]
 			srv.settle()
 		}
-		if got := quick.call(wire.OpSetData, setTo(test.quick)); got != "0" || !srv.service.frames.Contended() {
-			t.Errorf("%+v: got %q; others wait: %t", test, got, srv.service.frames.Contended())
+		if got := quick.call(wire.OpSetData, setTo(test.quick)); got != "0" || !srv.service.frames.Admitted.Contended() {
+			t.Errorf("%+v: got %q; others wait: %t", test, got, srv.service.frames.Admitted.Contended())
 		}
 	}
 }
@@ -265,7 +267,7 @@ func TestFrameBehindUnreadRepliesLosesItsMemory(t *testing.T) {
 	frozen.write(1, wire.OpSetData, set("/"))
 	frozen.write(2, wire.OpGetData, get("/large"))
 	frozen.write(3, wire.OpSetData, setTo(200_000))
-	for frozen.conn.frame.claim == nil {
+	for !frozen.conn.frame.Begun() {
 		frozen.step()
 	}
 	srv.apply(-1)
@@ -294,12 +296,12 @@ func TestLongWriteWaitsOnlyForBytes(t *testing.T) {
 	}
 	long.write(1, wire.OpSetData, setTo(5000))
 	long.stepAll()
-	if long.conn.queue.writes != 0 {
+	if long.conn.queue.Writes() != 0 {
 		t.Error("it has passed the limit for bytes")
 	}
 	srv.apply(1)
 	long.stepAll()
-	if long.conn.queue.writes != 1 {
+	if long.conn.queue.Writes() != 1 {
 		t.Error("it waits for the short writes of others")
 	}
 }
@@ -328,7 +330,7 @@ func TestTLSBuffersUseFreeMemoryFirst(t *testing.T) {
 
 func TestTLSBuffersAreCountedAndFreed(t *testing.T) {
 	const count = 10
-	limit := int64(count * (ConnectionBytes + tlsIdleBytes + tlsRecordBytes/2))
+	limit := int64(count * (ConnectionBytes + usage.TLSIdleBytes + usage.TLSRecordBytes/2))
 	srv := newServer(t, func(o *Options) {
 		o.SessionsBytesMax = limit
 		o.RoomBytes = 1
@@ -337,7 +339,7 @@ func TestTLSBuffersAreCountedAndFreed(t *testing.T) {
 		srv.connected().conn.Secure(&tls.ConnectionState{})
 	}
 	used := func() int64 { return srv.service.Memory()[PartSessions].Bytes }
-	if used() < count*(ConnectionBytes+tlsIdleBytes) {
+	if used() < count*(ConnectionBytes+usage.TLSIdleBytes) {
 		t.Errorf("%d sessions with TLS count as %d bytes", count, used())
 	}
 	for _, client := range srv.clients {

@@ -15,7 +15,7 @@ func (s *Service) Hold() {
 	if s.serving.State() != serving.ReadWrite && !s.holding() {
 		return // only the clients of ReadWrite can go on with a new leader
 	}
-	s.expectLeader() // first, so that a client that connects in between waits, too
+	s.door.ExpectLeader() // first, so that a client that connects in between waits, too
 	s.serving.Become(serving.Holding)
 	s.forgetReports()
 }
@@ -25,7 +25,7 @@ func (s *Service) endHold() {
 	s.EndLeases(0)
 	s.releasedAt.Store(int64(s.host.Now()))
 	s.serving.Become(serving.ReadWrite)
-	for _, c := range s.directory.all() {
+	for _, c := range s.directory.All() {
 		c.awaitsLeader.Store(false)
 		c.notify(flow.LeaderFound)
 	}
@@ -35,7 +35,7 @@ func (s *Service) endHold() {
 // reason to think that others serve clients. alone reports that it has no contact with a quorum.
 func (s *Service) LimitHold(isolated time.Duration, alone bool) {
 	now := s.host.Now()
-	for _, c := range s.directory.all() {
+	for _, c := range s.directory.All() {
 		c.limitHold(now, isolated, alone)
 	}
 }
@@ -46,38 +46,32 @@ func (c *Conn) limitHold(now, isolated time.Duration, alone bool) {
 	if c.stage >= draining {
 		return
 	}
-	if !c.connected {
-		if c.mayHaveGivenUp(now) {
+	if !c.terms.established {
+		if c.attempt.MayHaveGivenUp(now) {
 			c.abortLocked()
 		}
 		return
 	}
-	timeout := time.Duration(c.timeoutMs) * time.Millisecond
+	timeout := time.Duration(c.terms.timeoutMs) * time.Millisecond
 	// A client waits here for at most a quarter of its timeout while it could be served elsewhere.
 	isolatedTooLong := isolated > timeout/4
 	// A majority that this server cannot reach may be counting the timeout down. The client needs the last third to
 	// reconnect, which is also what its own timer leaves it.
-	mayExpire := alone && c.lease.age(now) >= timeout*2/3
+	mayExpire := alone && c.lease.Age(now) >= timeout*2/3
 	if isolatedTooLong || mayExpire {
 		c.abortLocked()
 		c.s.Counters.HoldClosed.Add(1)
 	}
 }
 
-// mayHaveGivenUp reports whether a client has waited so long for its session that it may have tried another server.
-func (c *Conn) mayHaveGivenUp(now time.Duration) bool {
-	until := c.waitsUntil.Load()
-	return until != 0 && int64(now) > until
-}
-
 // Awaited implements replica.Waiters.
 func (s *Service) Awaited(txn *tree.Transaction) bool {
 	awaited := false
-	if c := s.directory.find(tree.RequestConnection(txn.Request)); c != nil {
+	if c := s.directory.Find(tree.RequestConnection(txn.Request)); c != nil {
 		awaited = c.confirmAwaited(txn)
 	}
 	if !awaited {
-		s.locals.finished(txn)
+		s.locals.Finished(txn)
 	}
 	return awaited
 }
@@ -87,7 +81,7 @@ func (s *Service) Awaited(txn *tree.Transaction) bool {
 func (c *Conn) confirmAwaited(txn *tree.Transaction) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if txn.Op == tree.OpAttachSession && (c.mayHaveGivenUp(c.s.host.Now()) || c.hungUp()) {
+	if txn.Op == tree.OpAttachSession && (c.attempt.MayHaveGivenUp(c.s.host.Now()) || c.delivery.HungUp()) {
 		c.abortLocked() // it would take the session away from the client's new connection
 	}
 	return c.stage < draining
@@ -97,9 +91,9 @@ func (c *Conn) confirmAwaited(txn *tree.Transaction) bool {
 // after its client has reconnected.
 func (s *Service) Abandon(txn *tree.Transaction) {
 	if txn.Settings&tree.SettingLocalSession != 0 {
-		s.locals.remove(txn.Session)
+		s.locals.Remove(txn.Session)
 	}
-	c := s.directory.find(tree.RequestConnection(txn.Request))
+	c := s.directory.Find(tree.RequestConnection(txn.Request))
 	if c == nil {
 		return
 	}

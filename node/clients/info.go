@@ -34,23 +34,24 @@ func (c *Conn) ID() uint64 { return c.id }
 func (c *Conn) Info() Info {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := &c.stats
+	s := c.stats.Latest()
+	tls := c.who.From().TLS
 	return Info{
-		Remote:       c.remote,
+		Remote:       c.who.Remote(),
 		Session:      c.session.Load(),
-		TimeoutMs:    c.timeoutMs,
+		TimeoutMs:    c.terms.timeoutMs,
 		OpenedMs:     c.openedMs,
-		Queued:       c.queue.len(),
-		Received:     s.traffic.Received,
-		Sent:         s.traffic.Sent,
-		WithTLS:      c.from.TLS != nil,
-		Certified:    c.from.TLS != nil && len(c.from.TLS.PeerCertificates) > 0,
-		LastOp:       s.lastOp,
-		LastXid:      s.lastXid,
-		LastZxid:     s.lastZxid,
-		LastResponse: time.Duration(s.lastResponse),
-		LastLatency:  s.lastLatency,
-		Latency:      s.latency,
+		Queued:       c.queue.Len(),
+		Received:     s.Traffic.Received,
+		Sent:         s.Traffic.Sent,
+		WithTLS:      tls != nil,
+		Certified:    tls != nil && len(tls.PeerCertificates) > 0,
+		LastOp:       s.LastOp,
+		LastXid:      s.LastXid,
+		LastZxid:     s.LastZxid,
+		LastResponse: s.LastResponse,
+		LastLatency:  s.LastLatency,
+		Latency:      s.Latency,
 	}
 }
 
@@ -58,7 +59,7 @@ func (c *Conn) Info() Info {
 func (c *Conn) Client() tree.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return tree.ClientOf(c.idList)
+	return tree.ClientOf(c.who.List())
 }
 
 // Session returns the client's session, or 0 if it has none or the connection is closing, and its address with the
@@ -69,7 +70,7 @@ func (c *Conn) Session() (id uint64, remote string) {
 	if c.stage < draining {
 		id = c.session.Load()
 	}
-	return id, c.remote
+	return id, c.who.Remote()
 }
 
 // Grown returns the bytes that the connection's writes have added to the tree.
@@ -79,24 +80,24 @@ func (c *Conn) Grown() int64 { return c.treeGrowth.Load() }
 func (c *Conn) Watcher() tree.WatcherID { return tree.WatcherID(c.id) }
 
 // Connections returns the connections in order of creation.
-func (s *Service) Connections() []*Conn { return s.directory.all() }
+func (s *Service) Connections() []*Conn { return s.directory.All() }
 
 // Count returns the number of connections.
-func (s *Service) Count() int { return s.directory.count() }
+func (s *Service) Count() int { return s.directory.Count() }
 
 // SessionOf returns the session of the connection with this number, or 0.
 func (s *Service) SessionOf(id tree.WatcherID) uint64 {
-	if c := s.directory.find(uint64(id)); c != nil {
+	if c := s.directory.Find(uint64(id)); c != nil {
 		return c.session.Load()
 	}
 	return 0
 }
 
 // LocalSessions returns the sessions known only to this server, in order.
-func (s *Service) LocalSessions() []tree.Session { return s.locals.list() }
+func (s *Service) LocalSessions() []tree.Session { return s.locals.List() }
 
 // LocalSessionCount returns the number of sessions known only to this server.
-func (s *Service) LocalSessionCount() int { return s.locals.count() }
+func (s *Service) LocalSessionCount() int { return s.locals.Count() }
 
 // TokenDeficit returns the state of the limit on new connections.
-func (s *Service) TokenDeficit() TokenDeficit { return s.bucket.deficit() }
+func (s *Service) TokenDeficit() TokenDeficit { return s.door.TokenDeficit() }

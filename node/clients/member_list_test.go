@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/zabkeeper/zabkeeper/internal/memberlist"
+	"github.com/zabkeeper/zabkeeper/node/internal/dialect"
+	"github.com/zabkeeper/zabkeeper/node/internal/identity"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -28,7 +30,7 @@ func TestServerZero(t *testing.T) {
 		client.in = wire.EndFrame(req.Append(wire.BeginFrame(client.in)), 0)
 		srv.settle()
 		session := client.readConnectResponse()
-		client.write(1, wire.OpGetData, (&wire.PathWatchRequest{Path: []byte(configPath)}).Append(nil))
+		client.write(1, wire.OpGetData, (&wire.PathWatchRequest{Path: []byte(dialect.ConfigPath)}).Append(nil))
 		srv.settle()
 		var h wire.ReplyHeader
 		var got wire.DataResponse
@@ -38,10 +40,10 @@ func TestServerZero(t *testing.T) {
 			t.Errorf("%+v: got %+v, %q", test, got, got.Data)
 		}
 		client.out = nil
-		hidden := wire.SetACLRequest{Path: []byte(configPath), ACL: wire.NewACLs(wire.ACL{Perms: 1, ID: wire.ID{Scheme: "ip", ID: "10.9.9.9"}}), Version: -1}
-		txn = tree.Transaction{Op: tree.OpSetACL, Origin: 1, Session: uint64(session.SessionID), Request: tree.RequestNumber(client.conn.id, 0), Identities: superIdentities, Body: hidden.Append(nil)}
+		hidden := wire.SetACLRequest{Path: []byte(dialect.ConfigPath), ACL: wire.NewACLs(wire.ACL{Perms: 1, ID: wire.ID{Scheme: "ip", ID: "10.9.9.9"}}), Version: -1}
+		txn = tree.Transaction{Op: tree.OpSetACL, Origin: 1, Session: uint64(session.SessionID), Request: tree.RequestNumber(client.conn.id, 0), Identities: identity.Super, Body: hidden.Append(nil)}
 		st.Tree.Apply(srv.zxid, &txn, st.Watches, srv.service, &srv.result)
-		client.write(2, wire.OpGetData, (&wire.PathWatchRequest{Path: []byte(configPath)}).Append(nil))
+		client.write(2, wire.OpGetData, (&wire.PathWatchRequest{Path: []byte(dialect.ConfigPath)}).Append(nil))
 		srv.settle()
 		if n := len(client.out); n != wire.FrameHeaderBytes+wire.ReplyHeaderBytes || !slices.Equal(client.replies(), []string{fmt.Sprintf("2:%d", wire.ErrNoAuth)}) {
 			t.Errorf("%+v: an error of %d bytes", test, n)
@@ -66,9 +68,9 @@ func TestMemberList(t *testing.T) {
 	}
 	for _, want := range []string{shown, stored} {
 		var got wire.DataResponse
-		got.Decode(ask(wire.OpGetData, configPath))
+		got.Decode(ask(wire.OpGetData, dialect.ConfigPath))
 		var stat wire.Stat
-		stat.Decode(ask(wire.OpExists, configPath))
+		stat.Decode(ask(wire.OpExists, dialect.ConfigPath))
 		if string(got.Data) != want || stat != got.Stat {
 			t.Errorf("got %q with %+v, and from exists %+v; want %q", got.Data, got.Stat, stat, want)
 		}

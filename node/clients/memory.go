@@ -5,60 +5,38 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
-
-// Part is a part of the state that clients can make grow. Each has its own limit, so that a leak of one does not stop the others.
-type Part int
-
-// The parts.
-const (
-	PartTree Part = iota
-	PartWatches
-	PartSessions
-	parts
-)
-
-func (p Part) String() string { return [...]string{"tree", "watches", "sessions"}[p] }
-
-func (p Part) setting() string { return p.String() + "_bytes_max" }
-
-// Usage is the memory of a part.
-type Usage struct {
-	Part  Part
-	Bytes int64
-	Max   int64 // 0 for no limit
-}
-
-// NearLimit reports whether operators should act.
-func (u Usage) NearLimit() bool { return u.Max > 0 && u.Bytes >= u.Max-u.Max/4 }
 
 // ConnectionBytes is what an idle connection takes, with its goroutine.
 const ConnectionBytes = 10 << 10
 
+// Bytes estimates the memory of the connection while it is idle.
+func (c *Conn) Bytes() int64 { return ConnectionBytes + c.tls.Bytes() }
+
 // Memory returns the usage of each part. The caller holds no lock.
-func (s *Service) Memory() [parts]Usage {
-	usage := s.memoryWithoutTLS()
-	usage[PartSessions].Bytes += s.tlsExcessBytes(usage)
-	return usage
+func (s *Service) Memory() [usage.Parts]Usage {
+	parts := s.memoryWithoutTLS()
+	parts[PartSessions].Bytes += s.tlsBuffers.Excess(s.opt.RoomBytes, parts)
+	return parts
 }
 
-func (s *Service) memoryWithoutTLS() [parts]Usage {
-	sessions := int64(s.directory.count())*ConnectionBytes + int64(s.locals.count())*tree.SessionBytes
+func (s *Service) memoryWithoutTLS() [usage.Parts]Usage {
+	sessions := int64(s.directory.Count())*ConnectionBytes + int64(s.locals.Count())*tree.SessionBytes
 	s.state.RLock()
 	defer s.state.RUnlock()
 	s.state.Watches.Lock()
 	defer s.state.Watches.Unlock()
 	current := s.state.Current()
 	return [...]Usage{
-		{PartTree, current.Tree.Bytes(), s.opt.TreeBytesMax},
-		{PartWatches, current.Watches.Bytes(), s.opt.WatchesBytesMax},
-		{PartSessions, sessions + int64(current.Tree.SessionCount())*tree.SessionBytes, s.opt.SessionsBytesMax},
+		{Part: PartTree, Bytes: current.Tree.Bytes(), Max: s.opt.TreeBytesMax},
+		{Part: PartWatches, Bytes: current.Watches.Bytes(), Max: s.opt.WatchesBytesMax},
+		{Part: PartSessions, Bytes: sessions + int64(current.Tree.SessionCount())*tree.SessionBytes, Max: s.opt.SessionsBytesMax},
 	}
 }
 
@@ -69,18 +47,6 @@ type Holders struct {
 	Client       string // of this server: an address, with a port unless the part is PartSessions
 	Session      uint64
 	ClientBytes  int64
-}
-
-// printedPathBytesMax bounds a path in logs and metrics.
-const printedPathBytesMax = 200
-
-// printablePath shortens and escapes a path for logs and metrics.
-func printablePath(path string) string {
-	if len(path) > printedPathBytesMax {
-		path = path[:printedPathBytesMax] + "…"
-	}
-	quoted := strconv.Quote(strings.ToValidUTF8(path, "")) // so that no character of a client reorders the line
-	return quoted[1 : len(quoted)-1]
 }
 
 // Largest finds the holders of a part. It visits every connection. The caller holds no lock.
@@ -97,16 +63,16 @@ func (s *Service) Largest(u Usage) Holders {
 
 // largestInTree names the largest subtree, and the client that has added the most, if that is more than a hundredth.
 func (s *Service) largestInTree(treeBytes int64) (h Holders) {
-	for _, c := range s.directory.all() {
+	for _, c := range s.directory.All() {
 		grown := c.treeGrowth.Load()
 		if grown > max(h.ClientBytes, treeBytes/100) {
-			h = c.asHolder(grown)
+			h = holder(c, grown)
 		}
 	}
 	s.state.RLock()
 	largest := s.state.Current().Tree.LargestSubtrees(1)[0]
 	s.state.RUnlock()
-	h.Subtree = printablePath(largest.Path)
+	h.Subtree = clientlog.PrintablePath(largest.Path)
 	h.SubtreeBytes = largest.Bytes
 	return h
 }
@@ -116,16 +82,16 @@ func (s *Service) largestWatcher() Holders {
 	if len(list) == 0 {
 		return Holders{}
 	}
-	return list[0].asHolder(list[0].bytes)
+	return holder(list[0].Conn, list[0].bytes)
 }
 
 // largestAddress names the address whose connections and recent sessions take the most.
 func (s *Service) largestAddress() (h Holders) {
 	bytes := map[string]int64{}
-	for _, c := range s.directory.all() {
-		bytes[c.from.Address] += c.Bytes()
+	for _, c := range s.directory.All() {
+		bytes[c.who.Address()] += c.Bytes()
 	}
-	for address, sessions := range s.sessionRequests.all() {
+	for address, sessions := range s.door.SessionRequests() {
 		bytes[address] += int64(sessions) * tree.SessionBytes
 	}
 	for _, address := range slices.Sorted(maps.Keys(bytes)) {
@@ -136,8 +102,8 @@ func (s *Service) largestAddress() (h Holders) {
 	return h
 }
 
-func (c *Conn) asHolder(bytes int64) Holders {
-	return Holders{Client: c.remote, Session: c.session.Load(), ClientBytes: bytes}
+func holder(c *Conn, bytes int64) Holders {
+	return Holders{Client: c.who.Remote(), Session: c.session.Load(), ClientBytes: bytes}
 }
 
 type watcher struct {
@@ -147,7 +113,7 @@ type watcher struct {
 
 // watchers returns the connections with watches, those with the most first.
 func (s *Service) watchers() (list []watcher) {
-	for conns := range slices.Chunk(s.directory.all(), 1000) {
+	for conns := range slices.Chunk(s.directory.All(), 1000) {
 		s.state.RLock()
 		s.state.Watches.Lock()
 		for _, c := range conns {
@@ -166,7 +132,7 @@ func (s *Service) watchers() (list []watcher) {
 func (s *Service) warnOfMemory(now time.Duration) {
 	for _, u := range s.Memory() {
 		warnedAt := s.warnedAt[u.Part]
-		if warnedAt != 0 && now-warnedAt < refusalLogInterval {
+		if warnedAt != 0 && now-warnedAt < clientlog.Interval {
 			continue
 		}
 		switch {
@@ -183,7 +149,7 @@ func (s *Service) warnOfMemory(now time.Duration) {
 
 func (s *Service) logNearLimit(u Usage) {
 	h := s.Largest(u)
-	e := s.opt.Log.Warn().Int64("bytes", u.Bytes).Int64("limit", u.Max).Str("setting", u.Part.setting())
+	e := s.opt.Log.Warn().Int64("bytes", u.Bytes).Int64("limit", u.Max).Str("setting", usage.Setting(u.Part))
 	if h.Subtree != "" {
 		e.Str("largest_subtree", h.Subtree).Int64("subtree_bytes", h.SubtreeBytes)
 	}

@@ -1,8 +1,6 @@
 package clients
 
 import (
-	"time"
-
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/state"
 )
@@ -26,13 +24,13 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 		s.Counters.HoldClosed.Add(sessions)
 	default:
 		if next == serving.Closed && !gracefully {
-			s.expectLeader()
+			s.door.ExpectLeader()
 		}
 		s.disconnectAll(gracefully)
 	}
 	s.replies.Clear() // the state may have been replaced
 	s.serving.Become(next)
-	for _, c := range s.directory.all() {
+	for _, c := range s.directory.All() {
 		c.retryConnect()
 		if next == serving.ReadWrite && c.awaitsOtherCluster() {
 			c.socket.Recall() // a server of the other cluster may accept clients, but never answer
@@ -44,11 +42,11 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 // session.
 func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 	s.serving.Become(serving.Closed)
-	s.locals.removeAll()
-	for _, c := range s.directory.all() {
-		c.lease.clearReports() // they may be lost with the link, and a later grant must not confirm them
+	s.locals.RemoveAll()
+	for _, c := range s.directory.All() {
+		c.lease.ClearReports() // they may be lost with the link, and a later grant must not confirm them
 		c.mu.Lock()
-		if c.connected && c.stage < draining {
+		if c.terms.established && c.stage < draining {
 			sessions++
 		}
 		switch {
@@ -66,8 +64,8 @@ func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 // Close closes all connections and accepts no new ones.
 func (s *Service) Close() {
 	s.serving.Advance(serving.Stopped) // first, so that the directory adds no connection after the list is made
-	s.locals.removeAll()
-	for _, c := range s.directory.all() {
+	s.locals.RemoveAll()
+	for _, c := range s.directory.All() {
 		c.abort()
 	}
 	s.senders.close()
@@ -76,12 +74,3 @@ func (s *Service) Close() {
 
 // holding reports whether the clients wait for a leader.
 func (s *Service) holding() bool { return s.serving.State() == serving.Holding }
-
-// leaderWaitMax is how long new clients may wait after this server has started or lost its leader. An election usually
-// takes a fraction of it.
-const leaderWaitMax = time.Second
-
-// expectLeader lets new clients wait for a leader during the next moments, instead of being refused.
-func (s *Service) expectLeader() { s.leaderUntil.Store(int64(s.host.Now() + leaderWaitMax)) }
-
-func (s *Service) expectsLeader() bool { return int64(s.host.Now()) < s.leaderUntil.Load() }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/state"
-	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -50,13 +49,6 @@ func TestHiddenTree(t *testing.T) {
 	srv.settle()
 	client.replies()
 	ask("1:0 2:0")
-}
-
-// TestLocalSessionsBeganHere: otherwise an interrupted copy could not continue with local sessions.
-func TestLocalSessionsBeganHere(t *testing.T) {
-	if srv := newServer(t); !srv.service.beganHere(tree.LocalSessionBit | 5) {
-		t.Error("a session of this cluster counts as one of the original")
-	}
 }
 
 // TestOnlyOperatorsBecomeSuper: the scheme has no credentials.

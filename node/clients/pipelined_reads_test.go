@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/input"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -94,7 +95,7 @@ func TestPipelinesTakeTurnsOnlyInACrowd(t *testing.T) {
 	if !first.awake || second.awake {
 		t.Errorf("the first has a permit: %v, the second: %v; want only the first, so that a processor stays free", first.awake, second.awake)
 	}
-	if got := len(third.conn.in.b); got != shortInputBytes {
+	if got := third.conn.in.Size(); got != input.ShortBytes {
 		t.Errorf("a connection that arrives while others wait holds a buffer of %d bytes", got)
 	}
 	srv.settle()

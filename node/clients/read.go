@@ -4,7 +4,9 @@ import (
 	"math"
 
 	"github.com/zabkeeper/zabkeeper/node/internal/budget"
+	"github.com/zabkeeper/zabkeeper/node/internal/dialect"
 	"github.com/zabkeeper/zabkeeper/node/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
 	"github.com/zabkeeper/zabkeeper/node/internal/replycache"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -21,20 +23,20 @@ import (
 // Only a read between two writes in flight cannot wait, because the second write would change its result.
 
 // read answers a read, unless it must wait for a turn or closes the connection. The state is locked, and mu is held.
-func (c *Conn) read(r *request, header wire.ReplyHeader, turns *budget.Turns) (answered bool) {
+func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, turns *budget.Turns) (answered bool) {
 	short := c.s.thresholds.longReply
 	allowed := c.allowance(turns)
 	if allowed == 0 {
 		c.awaitReplyTurn(turns, short)
 		return false
 	}
-	q := query{op: r.op, body: r.body, reply: c.out.Begin(header)}
+	q := query{op: r.Op, body: r.Body, reply: c.out.Begin(header)}
 	if q.op == wire.OpLinearizable && !q.unwrap() {
 		q.reply.Fail(wire.ErrMarshalling)
 		c.finishReply(r, q.reply.End())
 		return true
 	}
-	c.guard()
+	c.who.Guard()
 	if needs := c.tryRead(&q, short); needs > 0 {
 		needs, fits := c.readLong(&q, needs, allowed)
 		if !fits {
@@ -43,7 +45,7 @@ func (c *Conn) read(r *request, header wire.ReplyHeader, turns *budget.Turns) (a
 			return false
 		}
 	}
-	c.reportRead(q.op)
+	c.who.ReportRead(q.op)
 	size, answered := c.finishRead(r, &q)
 	if !answered {
 		return false
@@ -76,7 +78,7 @@ func (q *query) unwrap() bool {
 // allowance returns how long the next reply may be; 0 if even a short one needs a turn.
 func (c *Conn) allowance(turns *budget.Turns) int {
 	limits, replies := &c.s.thresholds, c.s.unread.Replies()
-	if c.queue.writes > 0 {
+	if c.queue.Writes() > 0 {
 		return math.MaxInt
 	}
 	if turns.Has(replies) {
@@ -94,7 +96,7 @@ func (c *Conn) allowance(turns *budget.Turns) int {
 // clients that keep up pass those that do not.
 func (c *Conn) awaitReplyTurn(turns *budget.Turns, bytes int) {
 	if bytes > 0 {
-		bytes += c.out.ReplyBytes() + c.inSocket()
+		bytes += c.out.ReplyBytes() + c.delivery.InSocket()
 	}
 	turns.Await(c.s.unread.Replies(), bytes)
 }
@@ -102,7 +104,7 @@ func (c *Conn) awaitReplyTurn(turns *budget.Turns, bytes int) {
 // tryRead appends the body of the reply, or returns how long that is if it exceeds bytesMax.
 func (c *Conn) tryRead(q *query, bytesMax int) (needs int) {
 	var b []byte
-	b, q.result, needs = c.s.state.Current().Tree.TryRead(q.op, q.body, &c.reader, q.reply.Buffer(), bytesMax)
+	b, q.result, needs = c.s.state.Current().Tree.TryRead(q.op, q.body, c.who.Reader(), q.reply.Buffer(), bytesMax)
 	q.reply.Set(b)
 	c.cost += q.result.Cost
 	return needs
@@ -112,7 +114,7 @@ func (c *Conn) tryRead(q *query, bytesMax int) (needs int) {
 func (c *Conn) readLong(q *query, needs, allowed int) (claim int, fits bool) {
 	key := c.cacheKey(q)
 	if key != nil {
-		if shared := c.s.replies.Find(key); shared != nil && c.accepts(len(shared.Body)) {
+		if shared := c.s.replies.Find(key); shared != nil && c.dialect.Accepts(len(shared.Body)) {
 			q.shared = shared
 			return 0, allowed > c.s.thresholds.longReply
 		}
@@ -121,7 +123,7 @@ func (c *Conn) readLong(q *query, needs, allowed int) (claim int, fits bool) {
 		needs = c.tryRead(q, allowed)
 	}
 	if needs > 0 {
-		return min(needs, c.reader.BytesMax()), false
+		return min(needs, c.who.Reader().BytesMax()), false
 	}
 	if key != nil && q.result.Err == wire.OK {
 		c.s.replies.Note(key, q.reply.Body())
@@ -132,46 +134,48 @@ func (c *Conn) readLong(q *query, needs, allowed int) (claim int, fits bool) {
 // cacheKey returns the name of a reply in the cache, or nil if clients may get different replies. The trial has checked the
 // client's permission.
 func (c *Conn) cacheKey(q *query) *replycache.Read {
-	if !replycache.Shareable(q.op) || string(q.result.Path) == configPath {
+	if !replycache.Shareable(q.op) || string(q.result.Path) == dialect.ConfigPath {
 		return nil
 	}
 	key := &replycache.Read{Op: q.op, Path: string(q.result.Path)}
-	if _, exists := c.s.state.Current().Tree.Read(wire.OpExists, q.body, &c.reader, key.Stat[:0]); exists.Err != wire.OK {
+	if _, exists := c.s.state.Current().Tree.Read(wire.OpExists, q.body, c.who.Reader(), key.Stat[:0]); exists.Err != wire.OK {
 		return nil
 	}
 	return key
 }
 
-// finishRead applies the limits to a result, sets its watch, and completes the reply.
-func (c *Conn) finishRead(r *request, q *query) (size int, answered bool) {
+// finishRead applies the client's limits to a result, sets its watch, and completes the reply.
+func (c *Conn) finishRead(r *pipeline.Request, q *query) (size int, answered bool) {
 	res := &q.result
 	bodyBytes := len(q.reply.Body())
 	if q.shared != nil {
 		bodyBytes = len(q.shared.Body)
 	}
-	switch limit := c.replyLimit(); {
-	case res.TooMuch && c.expectsDisconnect(q):
-		q.reply.Withdraw()
-		c.refuseLongMultiRead()
-		return 0, false
-	case res.TooMuch:
-		q.reply.Fail(res.Err)
-		c.reportLongRead(q)
-	case res.Err != wire.OK:
-		q.reply.Fail(res.Err) // exists still sets a watch on a missing znode
-	case limit > 0 && wire.ReplyHeaderBytes+bodyBytes > limit:
-		c.refuseReply(r, q.reply, limit, c.tooLargeCode())
-		return q.reply.End(), true
-	case len(res.Path) > 0:
-		if string(res.Path) == configPath {
-			c.showMemberListOf(q)
+	if res.Err != wire.OK {
+		if res.TooMuch && c.dialect.RefuseLongRead(q.op, q.body, res.Path) {
+			q.reply.Withdraw()
+			c.closeWhenSent()
+			return 0, false
 		}
-		c.unreported.bytes.add(res.Path, bodyBytes)
-		c.noteLongReply(q.op, res.Path, wire.ReplyHeaderBytes+bodyBytes)
+		q.reply.Fail(res.Err) // exists still sets a watch on a missing znode
+	} else if refused := c.dialect.LimitReadReply(r, q.reply); refused {
+		return q.reply.End(), true
+	} else if len(res.Path) > 0 {
+		if string(res.Path) == dialect.ConfigPath {
+			c.dialect.ShowMemberListTo(q.op, q.body, q.reply, c.s.state.Current().Tree)
+		}
+		c.stats.ReadBytes(res.Path, bodyBytes)
+		c.dialect.NoteReply(q.op, res.Path, wire.ReplyHeaderBytes+bodyBytes)
 	}
-	if res.Watch != tree.WatchNone && !c.addWatch(res) {
-		q.reply.Fail(c.memoryLimitCode())
-	} else if q.shared != nil {
+
+	if res.Watch != tree.WatchNone {
+		if added := c.watcher.Add(res); !added {
+			c.reconnectBelow(PartWatches, c.s.watchLimit.ResumeBytes())
+			q.reply.Fail(c.dialect.MemoryLimitCode())
+			return q.reply.End(), true
+		}
+	}
+	if q.shared != nil {
 		return q.reply.EndWith(q.shared.Body, q.shared.Memory), true
 	}
 	return q.reply.End(), true

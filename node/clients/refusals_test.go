@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -45,7 +47,7 @@ func TestRefusalsAreLogged(t *testing.T) {
 	tooLong()
 	tooLong()
 	logged("10.0.0.1:5", "2130706432", "1048575", "frame_bytes_max", "long_requests_refused")
-	srv.now += refusalLogInterval
+	srv.now += clientlog.Interval
 	tooLong()
 	logged("frame_bytes_max")
 	if n := srv.service.Counters.TooLong.Load(); n != 3 {
@@ -54,7 +56,7 @@ func TestRefusalsAreLogged(t *testing.T) {
 	for range 4 {
 		srv.dial()
 	}
-	if srv.service.Open(&peer{srv: srv}, srv.clients[0].conn.from, "10.0.0.1:6") != nil {
+	if srv.service.Open(&peer{srv: srv}, *srv.clients[0].conn.who.From(), "10.0.0.1:6") != nil {
 		t.Error("a fifth client of an address was accepted")
 	}
 	logged("10.0.0.1:6", "max_client_connections", "connection_rejected")
@@ -131,13 +133,5 @@ func TestNamespaces(t *testing.T) {
 	srv.service.UpdateCounters()
 	if got := srv.service.Counters.Namespaces.List(); !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
-	}
-	srv.service.Counters.Namespaces.exceeded([]byte("/" + strings.Repeat("x", namespaceBytesMax+1)))
-	for n := range 2 * namespacesMax {
-		srv.service.Counters.Namespaces.exceeded(fmt.Appendf(nil, "/%d/x", n))
-	}
-	list := srv.service.Counters.Namespaces.List()
-	if long := slices.ContainsFunc(list, func(n Namespace) bool { return len(n.Name) > namespaceBytesMax }); long || len(list) != namespacesMax {
-		t.Errorf("%d namespaces, want %d; one has a long name: %v", len(list), namespacesMax, long)
 	}
 }

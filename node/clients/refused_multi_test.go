@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -44,10 +45,10 @@ func TestARefusedMultiHasAResultForEachStep(t *testing.T) {
 		{"version", byLeader(tree.RefusedWrap), wire.ErrMarshalling, atLimit},
 		{"too long", byLeader(tree.RefusedTooLong), wire.ErrMarshalling, atLimit},
 		{"ClickHouse", func(client *peer) {
-			client.conn.reader.Keeper = true
+			client.conn.who.Reader().Keeper = true
 			byLeader(tree.RefusedGrowth)(client)
 		}, wire.OK, atLimit},
-		{"read-only", func(client *peer) { client.conn.readOnly = true }, wire.ErrNotReadOnly, []wire.ErrorCode{wire.ErrNotReadOnly, later, later}},
+		{"read-only", func(client *peer) { client.conn.who.Introduce(false, state.ReadOnly) }, wire.ErrNotReadOnly, []wire.ErrorCode{wire.ErrNotReadOnly, later, later}},
 		{"throttled", func(client *peer) {
 			client.srv.service.opt.Throttle.RefuseWait = time.Millisecond
 			for len(client.in) > 0 { // until the server has read it
@@ -78,7 +79,7 @@ func TestARefusedMultiHasAResultForEachStep(t *testing.T) {
 func TestARefusedEmptyMultiHasAnEnd(t *testing.T) {
 	client := newServer(t).connected()
 	client.write(1, wire.OpMulti, wire.AppendMultiEnd(nil))
-	client.conn.readOnly = true
+	client.conn.who.Introduce(false, state.ReadOnly)
 	client.srv.settle()
 
 	r := wire.NewReader(client.out[wire.FrameHeaderBytes:])
@@ -107,7 +108,7 @@ func TestALockWithoutReserveGetsNoError(t *testing.T) {
 	}
 	client.disconnected = true
 	srv.settle()
-	if writes := srv.service.admission.writes; writes != 0 {
+	if writes, _ := srv.service.writes.InFlight(); writes != 0 {
 		t.Errorf("%d writes still count as in flight", writes)
 	}
 }

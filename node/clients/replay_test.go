@@ -212,8 +212,8 @@ func TestStalledReplaysCountAsUnreadOutput(t *testing.T) {
 	second.conn.abort()
 	srv.settle()
 	srv.service.Sweep(0)
-	if got, left := len(first.replies()), srv.service.unread.Bytes(); got != 501 || left != 0 || len(srv.service.droppedEvents) > 0 {
-		t.Errorf("got %d frames, want 501; %d bytes and %d chunks are still counted", got, left, len(srv.service.droppedEvents))
+	if got, left := len(first.replies()), srv.service.unread.Bytes(); got != 501 || left != 0 || srv.service.events.ForgetDropped() > 0 {
+		t.Errorf("got %d frames, want 501; %d bytes and %d chunks are still counted", got, left, srv.service.events.ForgetDropped())
 	}
 }
 
@@ -221,7 +221,7 @@ func TestOnlyTheSettingLeavesOutOldEvents(t *testing.T) {
 	srv := newServerWithHistory(t, 1<<20, replayEvents)
 	client, seen := srv.clientWithoutWatches()
 	st := srv.service.state.Current()
-	timeoutMs := int64(client.conn.timeoutMs)
+	timeoutMs := int64(client.conn.terms.timeoutMs)
 	for _, timeMs := range []int64{1, 2 * timeoutMs, 3 * timeoutMs} {
 		srv.zxid++
 		st.Zxid = srv.zxid

@@ -1,12 +1,15 @@
 package clients
 
 import (
-	"encoding/binary"
 	"slices"
+	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/internal/admission"
+	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
 	"github.com/zabkeeper/zabkeeper/node/worker"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -20,12 +23,9 @@ const (
 	DefaultStepBytes = 256 << 10
 )
 
-// queueBytesMax limits the bytes of a client's queued requests.
-const queueBytesMax = 4 << 20
-
 // serve handles complete requests in the buffer, up to the limits of a step.
 func (c *Conn) serve() worker.State {
-	payload, ok := c.nextRequest()
+	payload, ok := c.dialect.NextRequest(&c.in)
 	if ok && payload == nil {
 		return c.receive()
 	}
@@ -40,9 +40,9 @@ func (c *Conn) serve() worker.State {
 	c.mu.Lock()
 	c.stateLocked = reads
 	c.resetCost()
-	syncsBefore := c.queue.allSyncs
+	syncsBefore := c.queue.Syncs()
 	next := c.requests()
-	asksForIndex := c.queue.allSyncs > syncsBefore
+	asksForIndex := c.queue.Syncs() > syncsBefore
 	c.stateLocked = false
 	submitted := c.submit()
 	c.countQueue()
@@ -63,9 +63,9 @@ func (c *Conn) serve() worker.State {
 
 // receive asks for the rest of a frame, or closes the connection if there is no memory for a large request.
 func (c *Conn) receive() worker.State {
-	if size := c.in.need - wire.FrameHeaderBytes; size > c.s.opt.largeFrom() {
+	if size := c.in.Need() - wire.FrameHeaderBytes; c.s.large.IsLarge(size) {
 		c.mu.Lock()
-		fits := c.reserveLarge(size)
+		fits := c.s.large.Reserve(&c.large, size, &c.who)
 		c.mu.Unlock()
 		if !fits {
 			c.closeGracefully()
@@ -80,7 +80,7 @@ func (c *Conn) receive() worker.State {
 func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.checkDeliveryOnInput()
+	c.delivery.NoteInput(c.in.At())
 	tokenValid := c.checkLoopToken()
 	if c.stage >= draining {
 		return true, false // let it end
@@ -89,12 +89,7 @@ func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
 		c.pause(reason)
 		return false, false
 	}
-	return true, c.queue.len() == 0 && readsState(payload)
-}
-
-// opOf returns the operation of a request that has a complete header.
-func opOf(payload []byte) wire.OpCode {
-	return wire.OpCode(int32(binary.BigEndian.Uint32(payload[4:])))
+	return true, c.queue.Len() == 0 && readsState(payload)
 }
 
 // readsState reports whether a request reads the state. It is called for the first request of a step: if that
@@ -103,7 +98,7 @@ func readsState(payload []byte) bool {
 	if len(payload) < wire.RequestHeaderBytes {
 		return false
 	}
-	switch opOf(payload).Class() {
+	switch pipeline.OpOf(payload).Class() {
 	case wire.ClassWrite, wire.ClassReconfig, wire.ClassSync:
 		return false
 	}
@@ -112,34 +107,32 @@ func readsState(payload []byte) bool {
 
 // requests handles the requests in the buffer. mu is held.
 func (c *Conn) requests() worker.State {
-	if c.reader.Keeper {
-		c.frameBytesMax = max(c.frameBytesMax, keeperFrameBytesMax)
-	}
+	c.dialect.NoteLibrary()
 	for n := 0; n < stepRequestsMax && c.cost < stepCostMax; n++ {
 		if c.stage >= draining {
 			return c.endInput()
 		}
 		if reason := c.backlogBlocks(); reason != flow.None {
-			if c.frame.claim != nil && c.outputFull() {
-				c.frame.silentSince = max(c.s.host.Now(), 1)
+			if c.frame.Begun() && c.outputFull() {
+				c.frame.AwaitClient(c.s.host.Now())
 			}
 			return c.pause(reason)
 		}
-		payload, ok := c.nextRequest()
+		payload, ok := c.dialect.NextRequest(&c.in)
 		if ok && payload == nil {
 			return worker.Input
 		}
-		if n > 0 && c.s.admission.overLimit.Load() && !readsState(payload) {
+		if n > 0 && c.s.writes.OverLimit() && !readsState(payload) {
 			return worker.Again // prepare decides about each write
 		}
 		if !ok {
-			c.refuseFrame()
+			c.dialect.RefuseFrame(c.in.Bytes(), true)
 			return c.endRequests()
 		}
 		if len(payload) < wire.RequestHeaderBytes {
 			return c.endRequests()
 		}
-		reserved := c.reserveLarge(len(payload))
+		reserved := c.s.large.Reserve(&c.large, len(payload), &c.who)
 		if !reserved {
 			return c.endRequests()
 		}
@@ -147,14 +140,16 @@ func (c *Conn) requests() worker.State {
 			if reason := c.requestMustWait(payload); reason != flow.None {
 				return c.pause(reason)
 			}
-			c.countRequest(payload)
+			if c.stage != leaving {
+				c.stats.Request(payload)
+			}
 		}
 		c.repeatsRead = !c.request(payload)
 		if c.repeatsRead {
 			return c.pause(flow.ReplyTurn)
 		}
-		c.in.skip(c.in.need)
-		c.releaseLarge(&c.large)
+		c.in.Skip(c.in.Need())
+		c.s.large.Release(&c.large)
 	}
 	return worker.Again
 }
@@ -165,105 +160,71 @@ func (c *Conn) endRequests() worker.State {
 	return c.endInput()
 }
 
-// countRequest adds a request to the statistics. mu is held.
-func (c *Conn) countRequest(payload []byte) {
-	if c.stage == leaving {
-		return
-	}
-	op := opOf(payload)
-	size := wire.FrameHeaderBytes + len(payload)
-	c.stats.traffic.Received++
-	c.stats.traffic.BytesReceived += uint64(size)
-	sampled := c.shouldSample(requestWeight + size)
-	if sampled {
-		c.sampleFrame(op, payload[wire.RequestHeaderBytes:], size, true)
-	}
-	if op != wire.OpPing {
-		c.stats.lastXid = int32(binary.BigEndian.Uint32(payload))
-	}
-}
-
 // request handles one request, unless it is a read that must wait for a turn. mu is held.
 func (c *Conn) request(payload []byte) (handled bool) {
 	if c.stage == leaving {
 		return true
 	}
-	op := opOf(payload)
+	op := pipeline.OpOf(payload)
 	body := payload[wire.RequestHeaderBytes:]
-	r := request{xid: int32(binary.BigEndian.Uint32(payload)), op: op, at: int64(c.in.at)}
-	r.code = c.checkRequest(op)
-	if r.code != wire.OK {
-		c.refuseRequest(&r, body)
-		return true
+	r := pipeline.Request{Xid: pipeline.XidOf(payload), Op: op, At: c.in.At()}
+	r.Code = c.who.Check(op)
+	if r.Code == wire.OK && c.s.opt.Throttle.RefuseWait > 0 && c.waitedTooLong(op) {
+		c.who.Refuse(clientlog.WaitedTooLong, clientlog.Details{})
+		r.Code = wire.ErrThrottledOp
+	}
+	if r.Code != wire.OK {
+		if op == wire.OpMulti {
+			r.Multi, _ = tree.CheckMulti(body) // a malformed one has no steps to answer
+		}
+		return c.answerOrEnqueue(&r)
 	}
 	switch op.Class() {
 	case wire.ClassRead, wire.ClassWatch:
-		r.body = body
-		r.mayBeLong = canBeLong(op)
+		r.Body = body
 		return c.answerOrEnqueue(&r)
 	case wire.ClassWrite, wire.ClassReconfig:
 		c.write(&r, body)
 	case wire.ClassSync:
-		r.kind = waitIndex
-		r.round = c.s.loop.ReadIndex()
-		r.body = slices.Clone(body)
+		r.Kind = pipeline.AfterReadIndex
+		r.Round = c.s.loop.ReadIndex()
+		r.Body = slices.Clone(body)
 		c.enqueue(&r)
-		c.s.waitForIndex(c)
+		c.s.syncs.add(c)
 	case wire.ClassConnection:
 		c.connectionRequest(&r, body)
 	case wire.ClassUnknown:
-		r.code = wire.ErrUnimplemented
+		r.Code = wire.ErrUnimplemented
 		c.answerOrEnqueue(&r)
 	}
 	return true
 }
 
-// checkRequest returns the error with which a request is refused before its body is read, or wire.OK. It logs and counts a
-// refusal. mu is held.
-func (c *Conn) checkRequest(op wire.OpCode) wire.ErrorCode {
-	if !c.admitted && !isLogin(op) {
-		if refusal := c.requireAdmission(auth.UseTree); refusal != nil {
-			return wire.ErrSessionClosedRequireSASLAuth
-		}
-	}
-	if c.hidden {
-		if refusal := c.refuseIfHidden(op); refusal != nil {
-			return wire.ErrNoAuth
-		}
-	}
-	throttled := c.waitedTooLong(op)
-	if throttled {
-		return wire.ErrThrottledOp
-	}
-	if c.readOnly && refusedReadOnly(op) {
-		return wire.ErrNotReadOnly
-	}
-	return wire.OK
-}
-
-// canBeLong reports whether the reply to a read can grow with the tree.
-func canBeLong(op wire.OpCode) bool {
-	switch op {
-	case wire.OpGetData, wire.OpExists, wire.OpGetACL:
+// waitedTooLong reports whether a request has waited longer than Throttle.RefuseWait. A wait for a leader or for a slowdown does not
+// count. mu is held.
+func (c *Conn) waitedTooLong(op wire.OpCode) bool {
+	slowed, changedAt := c.pace.Slowed()
+	if slowed || admission.NeverRefused(op) { // an operator who slows a client was promised that no request fails
 		return false
 	}
-	return op.Class() == wire.ClassRead
+	since := max(c.in.At(), time.Duration(c.s.releasedAt.Load()), changedAt)
+	return c.s.host.Now()-since > c.s.opt.Throttle.RefuseWait
 }
 
 // connectionRequest handles a request that concerns only the connection. mu is held.
-func (c *Conn) connectionRequest(r *request, body []byte) {
+func (c *Conn) connectionRequest(r *pipeline.Request, body []byte) {
 	answered := true
-	switch r.op {
+	switch r.Op {
 	case wire.OpPing:
-		r.xid = wire.XidPing
+		r.Xid = wire.XidPing
 	case wire.OpAuth:
-		r.code, answered = c.authenticate(body)
+		r.Code, answered = c.who.Authenticate(body)
 	case wire.OpSASL:
 		var token []byte
-		token, r.code, answered = c.login(body)
-		r.body = (&wire.SASLToken{Token: token}).Append(nil)
+		token, r.Code, answered = c.who.SASL(body)
+		r.Body = (&wire.SASLToken{Token: token}).Append(nil)
 	case wire.OpSetReplyLimit:
-		r.body = body
+		r.Body = body
 	default: // whoAmI is answered in turn
 	}
 	if !answered {
@@ -275,22 +236,22 @@ func (c *Conn) connectionRequest(r *request, body []byte) {
 
 // answerOrEnqueue answers r at once if nothing is before it, or queues it. Only a read that must wait for a turn is not handled.
 // mu is held.
-func (c *Conn) answerOrEnqueue(r *request) (handled bool) {
+func (c *Conn) answerOrEnqueue(r *pipeline.Request) (handled bool) {
 	if c.answersAtOnce() {
 		answered := c.execute(r, &c.stepTurns)
 		return answered || c.stage >= draining
 	}
-	r.body = slices.Clone(r.body)
-	c.moveLarge(r)
+	r.Body = slices.Clone(r.Body)
+	r.Large, c.large = c.large, 0
 	c.enqueue(r)
 	return true
 }
 
 // enqueue queues r, which owns its body by now. mu is held.
-func (c *Conn) enqueue(r *request) {
-	c.queue.push(*r)
+func (c *Conn) enqueue(r *pipeline.Request) {
+	c.queue.Push(r)
 	c.encodeNext()
-	if c.answerable(c.queue.first()) {
+	if c.answerable(c.queue.First()) {
 		c.flow.Defer(true)
 	}
 }

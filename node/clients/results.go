@@ -3,16 +3,42 @@ package clients
 import (
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/internal/audittrail"
+	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/internal/counters"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 	"github.com/zabkeeper/zabkeeper/node/latency"
+	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // The event loop calls these methods with the results of the records that it applies, and then Flush.
 
+// batch is what the event loop collects while it applies a batch of records, so that it takes the locks of shared things only once.
+type batch struct {
+	dirty        []*Conn           // connections with new output
+	writes       latency.Histogram // how long the answered writes took
+	writtenBytes counters.Tally    // bytes that the clients of all servers have written
+	at           time.Duration     // when the first write was answered; 0 before that
+
+	// spent is the work that replies and events have cost the event loop since the last call of Spent, in the tree's units. The
+	// replica adds it to the cost of applying, to decide when a step has taken long enough.
+	spent int
+}
+
+// time returns when the first write was answered. The replies of a batch leave together, so one reading of the clock serves for all.
+func (b *batch) time(host worker.Host) time.Duration {
+	if b.at == 0 {
+		b.at = host.Now()
+	}
+	return b.at
+}
+
 // Reply implements replica.Sink.
 func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
-	s.locals.finished(txn)
+	s.locals.Finished(txn)
 	c := s.findForReply(tree.RequestConnection(req))
 	if c == nil {
 		return
@@ -30,54 +56,91 @@ func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tre
 			c.onSessionResult(res)
 		}
 	default:
-		if s.opt.Audit != nil {
-			c.audit(txn, res)
-		}
-		if res.Failed() {
-			c.refusedWrite(txn, res)
-		} else {
-			c.noteGrowth(res)
-		}
+		s.noteResult(c, txn, res)
 		c.cost = 0
 		c.complete(tree.RequestSequence(req), z, res)
-		s.spent += c.cost
+		s.batch.spent += c.cost
 	}
 	s.markDirty(c)
 }
 
+// noteResult reports and counts the result of a client's write, and gives a refusal an error that the client can handle. c.mu is held.
+func (s *Service) noteResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
+	if s.audit != nil {
+		s.audit.Write(c.who.Actor(), txn, res)
+	}
+	if res.Failed() {
+		t := s.state.Current().Tree
+		reconnectLater := c.dialect.ExplainFailure(txn, res, t)
+		if reconnectLater {
+			c.reconnectBelow(PartTree, usage.TreeResumeBytes(t.Bytes(), s.opt.TreeBytesMax))
+		}
+		return
+	}
+	if res.Grown != 0 {
+		c.treeGrowth.Add(res.Grown)
+	}
+	if res.OverQuota != "" {
+		c.who.Refuse(clientlog.SoftQuotaExceeded, clientlog.Details{Path: res.OverQuota})
+	}
+}
+
+// Written implements replica.Sink.
+func (s *Service) Written(txn *tree.Transaction, res *tree.Result) {
+	if txn.Op == tree.OpMirror { // a copy sets Stats as it likes
+		s.replies.Clear()
+	}
+	if txn.Op != tree.OpMulti {
+		s.batch.writtenBytes.Add(res.Target, res.DataBytes)
+		return
+	}
+	for step := range txn.Steps {
+		switch step.Op {
+		case wire.OpCheck, wire.OpCheckNotExists, wire.OpCheckCzxid:
+		default:
+			s.batch.writtenBytes.Add(step.Path, len(step.Data))
+		}
+	}
+}
+
+// eventCost is what delivering an event to one connection costs the event loop, in the tree's units.
+const eventCost = 2
+
 // WatchEvent implements tree.EventSink.
 func (s *Service) WatchEvent(w tree.WatcherID, ev *tree.Event) {
-	if s.event != ev {
-		s.countEvent()
-		s.event = ev
-	}
-	s.notified++
-	s.spent += eventCost
-	if c := s.directory.find(uint64(w)); c != nil {
+	s.events.CountEvent(ev)
+	s.batch.spent += eventCost
+	if c := s.directory.Find(uint64(w)); c != nil {
 		c.mu.Lock()
-		c.event(ev)
+		eventsTo{c}.WatchEvent(w, ev)
 		s.markDirty(c)
 		c.mu.Unlock()
 	}
 }
 
-// countEvent notes how many clients the last event was for.
-func (s *Service) countEvent() {
-	if s.event == nil {
+// WatchEvents implements tree.BatchSink.
+func (s *Service) WatchEvents(w tree.WatcherID, batch *tree.Events) {
+	s.batch.spent += s.events.CountBatch(batch.Batch) + eventCost
+	c := s.directory.Find(uint64(w))
+	if c == nil {
 		return
 	}
-	s.Counters.Watchers[s.event.Type].Add(s.notified)
-	s.event = nil
-	s.notified = 0
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mayStillReply() {
+		c.feed.AddBatch(batch)
+		c.checkOutput()
+		s.markDirty(c)
+	}
 }
 
 // SessionMoved implements replica.Sink.
 func (s *Service) SessionMoved(session uint64, owner zxid.ServerID, req uint64) {
 	var c *Conn
 	if owner == s.opt.Server {
-		c = s.directory.find(tree.RequestConnection(req))
+		c = s.directory.Find(tree.RequestConnection(req))
 	}
-	old := s.directory.attach(session, c)
+	old := s.directory.Attach(session, c)
 	if old != nil && old != c {
 		s.closeOnFlush(old)
 	}
@@ -85,61 +148,41 @@ func (s *Service) SessionMoved(session uint64, owner zxid.ServerID, req uint64) 
 
 // SessionClosed implements replica.Sink.
 func (s *Service) SessionClosed(res *tree.Result) {
-	c := s.directory.attach(res.Session.ID, nil)
-	s.auditEnd(c, res)
+	c := s.directory.Attach(res.Session.ID, nil)
+	if s.audit != nil && res.Session.Owner == s.opt.Server {
+		s.auditEnd(c, res)
+	}
 	if c != nil {
 		s.closeOnFlush(c)
 	}
 }
 
+// auditEnd records the end of a session, whose connection may be nil.
+func (s *Service) auditEnd(c *Conn, res *tree.Result) {
+	var who audittrail.Actor
+	if c != nil {
+		c.mu.Lock()
+		who = c.who.Actor()
+		c.mu.Unlock()
+	}
+	who.Session = res.Session.ID
+	s.audit.SessionEnd(who, res.Ephemerals)
+}
+
 // findForReply returns the connection with this id, or nil. A batch usually has several writes of a connection in a row, and only the
 // first needs the directory's lock. As with the directory, the connection may have been closed by the time that the caller locks it.
 func (s *Service) findForReply(id uint64) *Conn {
-	if n := len(s.dirty); n > 0 && s.dirty[n-1].id == id {
-		return s.dirty[n-1]
+	if n := len(s.batch.dirty); n > 0 && s.batch.dirty[n-1].id == id {
+		return s.batch.dirty[n-1]
 	}
-	return s.directory.find(id)
+	return s.directory.Find(id)
 }
 
 // Spent implements replica.Sink.
 func (s *Service) Spent() int {
-	spent := s.spent
-	s.spent = 0
+	spent := s.batch.spent
+	s.batch.spent = 0
 	return spent
-}
-
-// waitForIndex makes c continue when a read index covers its sync. c.mu is held.
-func (s *Service) waitForIndex(c *Conn) {
-	if c.waitsForIndex {
-		return
-	}
-	c.waitsForIndex = true
-	s.indexLock.Lock()
-	s.awaitingIndex = append(s.awaitingIndex, c)
-	s.indexLock.Unlock()
-}
-
-// ReadIndexReached answers the syncs up to this round.
-func (s *Service) ReadIndexReached(round uint64) {
-	s.reachedRound.Store(round)
-	s.ReadIndexConfirmed(round)
-	s.reports.reach(round)
-	s.indexLock.Lock()
-	conns := s.awaitingIndex
-	s.awaitingIndex = nil
-	s.indexLock.Unlock()
-	for _, c := range conns {
-		c.mu.Lock()
-		c.waitsForIndex = false
-		if c.stage < draining {
-			c.advance()
-			if c.queue.allSyncs > 0 {
-				s.waitForIndex(c)
-			}
-		}
-		s.markDirty(c)
-		c.mu.Unlock()
-	}
 }
 
 // closeOnFlush closes a connection after the next Flush has sent its output.
@@ -150,20 +193,11 @@ func (s *Service) closeOnFlush(c *Conn) {
 	s.markDirty(c)
 }
 
-// batchTime returns when the first write since the last Flush was answered. The replies of a batch leave together, so one reading
-// of the clock serves for all.
-func (s *Service) batchTime() time.Duration {
-	if s.batchAt == 0 {
-		s.batchAt = s.host.Now()
-	}
-	return s.batchAt
-}
-
 // markDirty adds c to the connections that the next Flush sends to. c.mu is held.
 func (s *Service) markDirty(c *Conn) {
 	if !c.scheduled {
 		c.scheduled = true
-		s.dirty = append(s.dirty, c)
+		s.batch.dirty = append(s.batch.dirty, c)
 	}
 }
 
@@ -173,24 +207,23 @@ const flushAtOnce = 4
 // Flush sends new output. For a few connections it does so at once; otherwise the sender does it, so that the
 // next batch need not wait. busy reports that another batch is waiting.
 func (s *Service) Flush(busy bool) {
-	if s.writes.Count > 0 {
-		s.Counters.Writes.MergeAll(&s.writes)
-		s.writes = latency.Histogram{}
+	if s.batch.writes.Count > 0 {
+		s.Counters.Writes.MergeAll(&s.batch.writes)
+		s.batch.writes = latency.Histogram{}
 	}
-	s.countEvent()
-	s.writtenBytes.flush()
-	s.batch = nil
-	s.batchAt = 0
+	s.events.Flush()
+	s.batch.writtenBytes.Flush()
+	s.batch.at = 0
 	switch {
-	case len(s.dirty) == 0:
+	case len(s.batch.dirty) == 0:
 		return
-	case len(s.dirty) <= flushAtOnce && !busy:
-		for _, c := range s.dirty {
+	case len(s.batch.dirty) <= flushAtOnce && !busy:
+		for _, c := range s.batch.dirty {
 			c.send()
 		}
 	default:
-		s.senders.replies.Add(s.dirty...)
+		s.senders.replies.Add(s.batch.dirty...)
 	}
-	clear(s.dirty)
-	s.dirty = s.dirty[:0]
+	clear(s.batch.dirty)
+	s.batch.dirty = s.batch.dirty[:0]
 }

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/node/internal/sender"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
@@ -68,9 +69,7 @@ func (c *Conn) checkOutput() {
 func (c *Conn) checkLargeOutput() {
 	c.out.Count()
 	if c.out.Len() > outBytesMax && c.stage != closed {
-		c.s.Counters.SlowClosed.Add(1)
-		c.s.refused("a client was disconnected, because it did not read its watch events", refusal{client: c.remote,
-			size: int64(c.out.Len()), limit: outBytesMax, metric: "slow_connections_closed"})
+		c.who.Refuse(clientlog.EventsUnread, clientlog.Details{Size: int64(c.out.Len()), Limit: outBytesMax})
 		c.abortLocked()
 	}
 }
@@ -156,7 +155,7 @@ func (c *Conn) sendNext() (accepted bool) {
 
 // onRepliesSent continues the requests that have waited for the client to read. mu is held.
 func (c *Conn) onRepliesSent() {
-	c.flow.NoteSent(c.queue.len() > 0)
+	c.flow.NoteSent(c.queue.Len() > 0)
 	c.noteProgress()
 	if c.flow.Deferred() && !c.queueTurns.Waiting() {
 		c.s.senders.replies.Add(c)

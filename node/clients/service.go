@@ -1,26 +1,39 @@
 package clients
 
 import (
+	"cmp"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/rs/zerolog"
-
-	"github.com/zabkeeper/zabkeeper/internal/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/policy"
 	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/internal/admission"
+	"github.com/zabkeeper/zabkeeper/node/internal/audittrail"
 	"github.com/zabkeeper/zabkeeper/node/internal/budget"
+	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/internal/counters"
+	"github.com/zabkeeper/zabkeeper/node/internal/delivery"
+	"github.com/zabkeeper/zabkeeper/node/internal/dialect"
+	"github.com/zabkeeper/zabkeeper/node/internal/directory"
+	"github.com/zabkeeper/zabkeeper/node/internal/events"
+	"github.com/zabkeeper/zabkeeper/node/internal/handshake"
+	"github.com/zabkeeper/zabkeeper/node/internal/identity"
+	"github.com/zabkeeper/zabkeeper/node/internal/input"
+	"github.com/zabkeeper/zabkeeper/node/internal/lease"
+	"github.com/zabkeeper/zabkeeper/node/internal/localsession"
 	"github.com/zabkeeper/zabkeeper/node/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
 	"github.com/zabkeeper/zabkeeper/node/internal/replycache"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
+	"github.com/zabkeeper/zabkeeper/node/internal/slowdown"
+	"github.com/zabkeeper/zabkeeper/node/internal/stats"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
+	"github.com/zabkeeper/zabkeeper/node/internal/watches"
 	"github.com/zabkeeper/zabkeeper/node/internal/window"
-	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/tree"
-	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // Loop is the connections' view of the event loop. No method waits.
@@ -35,281 +48,167 @@ type Loop interface {
 	Wake(now bool)
 }
 
-// Limits are the limits for clients. Unless noted, 0 means no limit.
-type Limits struct {
-	MinSessionMs      int32
-	MaxSessionMs      int32
-	HandshakeTimeout  time.Duration
-	FrameBytesMax     int
-	ReplyBytesMax     int // for clients that have set no limit of their own
-	ReadBytesMax      int // raises tree.ReadBytesMax
-	ClientsPerHost    int
-	ClientsMax        int
-	UnreadBytesMax    int64 // output of all clients that they have not read
-	OutstandingMax    int   // writes in flight above which clients must wait
-	RequestsPerClient int   // unanswered requests above which a connection is not read from
-
-	// The memory of each Part. The leader enforces the limit of the tree; a Service only warns.
-	TreeBytesMax, WatchesBytesMax, SessionsBytesMax int64
-	WriteBytesMax                                   int64 // of all writes in flight, if that is less than writeBytesMax
-	// IntakeBytesMax is the memory for long requests that are being received; 0 for four times the writes in flight.
-	IntakeBytesMax int64
-	// RoomBytes is the memory that the three parts share with the buffers of TLS; 0 for no limit. Only the buffers that do not fit
-	// into it count toward SessionsBytesMax.
-	RoomBytes int64
-
-	// HistoryBytes is the memory for the recent watch events; 0 for no history.
-	HistoryBytes int64
-	// ReplayEvents sends missed events to clients that do not ask for them.
-	ReplayEvents bool
-
-	Throttle           Throttle
-	ConnectionThrottle ConnectionThrottle
-}
-
-// Options are the settings of a Service.
-type Options struct {
-	Limits
-	Server   zxid.ServerID
-	IDs      uint64 // the part of local session ids that is unique to this process
-	Settings tree.Settings
-	Auth     *auth.Providers
-
-	StepBytes     int // output that a client must read before it gets more replies; 0 for DefaultStepBytes
-	LocalSessions LocalSessions
-
-	// LongBytes is the length from which a reply is long, and the narrowest window for a connection's writes; 0 for 32 KiB.
-	LongBytes int
-	// CostlySteps is how many connections may work on long replies at the same time; 0 for no limit, also for many watches.
-	CostlySteps int
-
-	Reconfig   bool
-	ServerZero bool // clients know the server wire.NumberOfZero as 0
-	MemberList memberlist.Policy
-	Operators  auth.Operators
-	// Word answers a four-letter word and the bytes after it, or returns how many more bytes it needs. It may
-	// wait. If it is nil, four-letter words are not supported.
-	Word func(c *Conn, word string, rest []byte) (answer string, more int)
-	// Audit is called for every change by a client and must not wait; nil for none.
-	Audit func(*Audited)
-	Log   zerolog.Logger
-}
-
-// Counters count events of connections, under the names of ZooKeeper's metrics.
-type Counters struct {
-	Rejected      atomic.Uint64 // refused connections
-	AuthFailed    atomic.Uint64
-	ReplyRefused  atomic.Uint64 // replies that were too long for the client
-	SlowClosed    atomic.Uint64 // connections closed because the client did not read
-	Unconfirmed   atomic.Uint64 // connections closed because their lease ended
-	HoldClosed    atomic.Uint64 // connections that were kept without a leader, and then closed
-	ThrottleWaits atomic.Uint64 // request_throttle_wait_count
-	Throttled     atomic.Uint64 // throttled_ops
-	LargeRejected atomic.Uint64 // large_requests_rejected
-	TooLong       atomic.Uint64 // requests of more than FrameBytesMax, which end the connection
-	Ahead         atomic.Uint64 // connections of clients that have seen a later zxid than this server
-	QuotaExceeded atomic.Uint64 // writes that a quota has refused
-	TooCostly     atomic.Uint64 // writes that change too much for one transaction
-	TooManyOwned  atomic.Uint64 // ephemeral znodes that were refused, because their sessions have too many
-	AccessRefused atomic.Uint64 // requests and events that the access rules have refused
-	AccessTrials  atomic.Uint64 // those that rules on trial would have refused
-	GrowthRefused [parts]atomic.Uint64
-	Namespaces    Namespaces
-	largeBytes    atomic.Int64  // current bytes of large requests
-	Opened        atomic.Uint64 // connections
-	Ended         atomic.Uint64 // connections
-	Renewed       atomic.Uint64 // sessions that continued on a new connection
-	Silent        atomic.Uint64 // connections without a connect request in time
-	BadHandshakes atomic.Uint64 // failed TLS handshakes
-	Handshaking   atomic.Int64  // connections that have begun a handshake of TLS and not completed it
-	WatchBytes    atomic.Uint64 // bytes of the watch events that were sent
-	Replays       atomic.Uint64 // renewals of watches that got missed events, if there were any
-	ReplaysShort  atomic.Uint64 // renewals for which the history did not reach back far enough
-	Reads, Writes latency.Meter
-	Watchers      [5]latency.Numbers                        // how many clients each event was for, by its type
-	Ensemble      struct{ Right, Wrong, Any atomic.Uint64 } // requests with the name of an ensemble
-}
-
-// Service serves the clients of one server.
+// Service serves the clients of one server. It holds what their connections share.
 type Service struct {
-	opt             Options
-	loop            Loop
-	state           *state.Shared
-	serving         *serving.Machine
-	host            worker.Host
-	Counters        Counters
-	closedTraffic   closedTraffic
-	admission       admission
-	thresholds      thresholds
-	replies         *replycache.Cache
-	queued          atomic.Int64 // size of long queues; see Conn.countQueue
-	tlsBytes        atomic.Int64 // what encryption adds to the memory of connections
-	bucket          tokenBucket
-	locals          localSessions
-	sessionRequests sessionRequests
-	senders         senders
-	shedder         shedder
-	unread          *output.Memory
-	directory       directory
-	activity        activity
-	slowdowns       slowdowns
-	loopToken       loopToken
-	reachedRound    atomic.Uint64 // the last completed round of read indexes
+	Counters Counters
 
-	frames                *budget.Budget // memory for long requests that are being received
-	unauthenticatedFrames *budget.Budget // the same, for clients without a session or a required login
-	renewals              *budget.Budget // turns for renewing many watches
-	drops                 *budget.Budget // for dropping them, which frees the memory that renewals need, and so must not wait behind these
+	opt        Options
+	thresholds thresholds
+	loop       Loop
+	state      *state.Shared
+	serving    *serving.Machine
+	host       worker.Host
 
-	// refuseUntil is the time until which Open refuses every connection, because the machine has run out of file descriptors or
-	// memory; see Relieve.
+	// Who is connected:
+	directory *directory.Directory[*Conn]
+	locals    *localsession.Table[*Conn]
+	door      *handshake.Door
+	gate      *identity.Gate
+	dialects  dialect.Settings
+
+	// What may make a request wait; see backpressure.go:
+	loopToken lease.LoopToken
+	slowdowns slowdown.Table
+	frames    input.Budgets
+	writes    *admission.Writes
+	queues    *admission.Queues
+	unread    *output.Memory
+	renewals  *budget.Budget // turns for renewing many watches
+	drops     *budget.Budget // for dropping them, which frees the memory that renewals need, and so must not wait behind these
+
+	// What may refuse one:
+	large      *admission.Large
+	watchLimit *watches.Limit
+	tlsBuffers usage.TLSBuffers
+	reconnects usage.Reconnects
+
+	// Output:
+	replies *replycache.Cache
+	events  *events.Hub
+	senders senders
+	shedder shedder
+	syncs   syncs
+
+	// For operators:
+	log     *clientlog.Log
+	audit   *audittrail.Trail // nil for none
+	traffic stats.Total
+	sampler stats.Sampler
+
+	// refuseUntil is the time until which Open refuses every connection; see Relieve.
 	refuseUntil atomic.Int64
-
-	// leaderUntil is the time until which a closed server lets new clients wait for a leader, instead of turning them away.
-	leaderUntil atomic.Int64
-
 	// releasedAt is when the last hold ended. The time that a request has spent in a hold does not count as overload.
 	releasedAt atomic.Int64
 
-	highestReconnectLimits highestReconnectLimits
-
-	notices notices
-	policy  *policy.Policy // that the last sweep has seen
-
-	indexLock     sync.Mutex
-	awaitingIndex []*Conn // connections with waiting syncs
-
 	// Only the event loop uses these:
-	reports  reports
-	expiries expiryLog
-	warnedAt [parts]time.Duration // when each part was last logged as near its limit; 0 if it is not
-
-	// spent is the work that replies and events have cost the event loop since the last call of Spent, in the tree's units. The
-	// replica adds it to the cost of applying, to decide when a step has taken long enough.
-	spent int
-
-	droppedEvents map[uint32]*output.Shared // see countDroppedEvents
-
-	batchAt time.Duration // see batchTime; 0 until the batch has a reply
-
-	// The event loop collects these while it applies a batch of records, so that it takes their locks only once, in Flush:
-	dirty        []*Conn           // connections with new output
-	writes       latency.Histogram // how long the answered writes took
-	writtenBytes tally             // bytes that the clients of all servers have written
-	event        *tree.Event       // the latest event
-	notified     int               // how many clients got that event
-	batch        *sharedBatch      // the latest batch of events
-
-	logLock      sync.Mutex
-	toLog        []func()
-	loggedAt     map[string]time.Duration // when each kind of refusal was last logged
-	longMessages []LongMessage            // the oldest first
-	missingZxid  missingZxid              // the oldest one that this server has not caught up with
+	batch    batch
+	reports  lease.Reports
+	expiries clientlog.Expiries
+	policy   *policy.Policy             // that the last sweep has seen
+	warnedAt [usage.Parts]time.Duration // when each part was last logged as near its limit; 0 if it is not
 }
 
 // New returns a service without connections.
 func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service {
-	if o.StepBytes == 0 {
-		o.StepBytes = DefaultStepBytes
-	}
-	if o.LongBytes == 0 {
-		o.LongBytes = defaultLongBytes
-	}
-	s := &Service{
-		opt:       o,
-		loop:      loop,
-		state:     shared,
-		serving:   shared.Serving(),
-		host:      host,
-		policy:    o.Auth.Policy(),
-		loggedAt:  map[string]time.Duration{},
-		admission: admission{writesMax: o.OutstandingMax, bytesMax: writeBytesMax, throttle: o.Throttle.Requests},
-	}
-	s.writtenBytes = tally{namespaces: &s.Counters.Namespaces, selectSum: bytesWritten}
-	if o.WriteBytesMax > 0 {
-		s.admission.bytesMax = int(min(o.WriteBytesMax, writeBytesMax))
-	}
-	frameBudgetBytes := 4 * s.admission.bytesMax
-	if o.IntakeBytesMax > 0 {
-		frameBudgetBytes = int(min(o.IntakeBytesMax, 4*writeBytesMax))
-	}
-	s.frames = budget.New(budget.Limits{MainBytes: int64(frameBudgetBytes), ReserveBytes: int64(frameBudgetBytes / 3)})
-	s.unauthenticatedFrames = budget.New(budget.Limits{MainBytes: unauthenticatedBytesMax})
-	s.renewals = budget.New(budget.Limits{Claims: s.watchTurns})
-	s.drops = budget.New(budget.Limits{Claims: s.watchTurns})
-	s.unread = output.NewMemory(o.UnreadBytesMax, s.replyTurns, s.shedder.request)
+	o.StepBytes = cmp.Or(o.StepBytes, DefaultStepBytes)
+	s := &Service{opt: o, loop: loop, state: shared, serving: shared.Serving(), host: host, policy: o.Auth.Policy()}
+	s.thresholds = scaleThresholds(cmp.Or(o.LongBytes, defaultLongBytes))
+	s.log = clientlog.New(&s.opt.Log, &s.Counters, host.Now)
+	s.audit = audittrail.New(o.Audit, host.WallMs)
+	s.sampler.Rotate(host.Now())
+	s.batch.writtenBytes = counters.NewWriteTally(&s.Counters.Namespaces)
+
+	s.directory = directory.New[*Conn](host, s.serving, o.ClientsPerHost, o.ClientsMax)
+	s.locals = localsession.New(o.IDs, shared, host, (*Conn).closeGracefully)
+	s.door = handshake.NewDoor(handshake.Options{
+		Throttle:         o.ConnectionThrottle,
+		LocalSessions:    o.LocalSessions.Enabled,
+		SessionsBytesMax: o.SessionsBytesMax,
+		SessionsBytes:    func() int64 { return s.Memory()[PartSessions].Bytes },
+	}, shared, host, s.log)
+	s.gate = identity.NewGate(o.Auth, o.Operators, o.Settings, shared, s.log, s.audit)
+	s.dialects = dialect.Settings{FrameBytesMax: o.FrameBytesMax, ReplyBytesMax: o.ReplyBytesMax, ServerZero: o.ServerZero,
+		MemberList: o.MemberList, Log: s.log}
+
+	s.initLimits()
 	s.replies = replycache.New(o.UnreadBytesMax)
-	s.droppedEvents = map[uint32]*output.Shared{}
-	s.thresholds = scaleThresholds(o.LongBytes)
-	s.directory.init(host, s.serving)
-	s.activity.rotatePeriod(host.Now())
-	s.locals.init(o.IDs, s.serving)
-	s.bucket.init(o.ConnectionThrottle, host.Now())
-	s.expectLeader()
+	s.events = events.NewHub(shared, s.log, o.ReplayEvents, s.thresholds.replayStep)
 	s.senders = startSenders(host)
 	s.shedder.s = s
 	s.shedder.wake = host.Start("sender", &s.shedder)
 	return s
 }
 
+func (s *Service) initLimits() {
+	o := &s.opt
+	writeBytes := min(cmp.Or(o.WriteBytesMax, admission.WriteBytesMax), admission.WriteBytesMax)
+	s.frames = input.NewBudgets(min(cmp.Or(o.IntakeBytesMax, 4*writeBytes), 4*admission.WriteBytesMax))
+	s.writes = admission.NewWrites(o.OutstandingMax, int(writeBytes), o.Throttle.Requests)
+	s.queues = admission.NewQueues(2 * int(writeBytes))
+	s.unread = output.NewMemory(o.UnreadBytesMax, s.replyTurns, s.shedder.request)
+	s.renewals = budget.New(budget.Limits{Claims: s.watchTurns})
+	s.drops = budget.New(budget.Limits{Claims: s.watchTurns})
+	s.large = admission.NewLarge(o.Throttle, o.FrameBytesMax)
+	s.watchLimit = watches.NewLimit(s.state, o.WatchesBytesMax, s.shedder.request)
+}
+
 // Open returns a new connection, or nil if a limit is reached. The caller steps it until it is done.
 func (s *Service) Open(socket Socket, from auth.Connection, remote string) *Conn {
-	c := &Conn{
-		s:             s,
-		socket:        socket,
-		from:          from,
-		remote:        remote,
-		openedMs:      s.host.WallMs(),
-		queue:         queue{answerBytes: answerBytesGuess},
-		frameBytesMax: s.opt.FrameBytesMax,
-		unreported:    unreportedReads{bytes: tally{namespaces: &s.Counters.Namespaces, selectSum: bytesRead}},
-		window:        window.New(s.state.Baseline(), s.thresholds.narrowestWindow),
-		stepTurns:     budget.NewTurns(socket.Wake),
+	c := &Conn{s: s, socket: socket, openedMs: s.host.WallMs(), queue: pipeline.NewQueue()}
+	if err := c.who.Init(s.gate, from, remote, tree.Reader{Settings: s.opt.Settings, ReadBytesMax: s.opt.ReadBytesMax}); err != nil {
+		return nil
 	}
+	c.dialect = dialect.New(&s.dialects, &c.who)
+	c.pace = slowdown.NewPace(&s.slowdowns, &c.who, s.host.Now)
+	c.window = window.New(s.state.Baseline(), s.thresholds.narrowestWindow)
+	c.stepTurns = budget.NewTurns(socket.Wake)
 	c.queueTurns = budget.NewTurns(func() { s.senders.turns.Add(c) })
 	c.out.Init(s.unread)
-	if err := c.addIdentities([]tree.Identity{{Scheme: "ip", ID: from.Address}}); err != nil {
-		return nil
-	}
-	c.reader.Settings = s.opt.Settings
-	c.reader.ReadBytesMax = s.opt.ReadBytesMax
+	inspector, _ := socket.(delivery.Inspector)
+	c.delivery.Init(&c.out, inspector)
+	c.feed = events.NewFeed(s.events, &c.out, &c.who, &c.stats)
 	c.deadline.Store(int64(s.host.Now() + s.opt.HandshakeTimeout))
+
 	if int64(s.host.Now()) < s.refuseUntil.Load() {
-		s.Counters.Rejected.Add(1)
+		s.log.Count(clientlog.TooManyConnections)
 		return nil
 	}
-	added, limit, setting := s.directory.add(c, s.opt.ClientsPerHost, s.opt.ClientsMax)
-	if !added {
-		s.Counters.Rejected.Add(1)
-		if setting != "" {
-			s.refused("a client could not connect, because there are too many connections", refusal{client: remote,
-				limit: int64(limit), setting: setting, metric: "connection_rejected"})
-		}
-		return nil
+	limit := s.directory.Add(c, from.Address, func(id uint64) {
+		c.id = id
+		c.watcher = watches.NewWatcher(s.watchLimit, tree.WatcherID(id), &c.who)
+		c.stats = stats.NewConn(id, &c.who, &s.Counters, &s.sampler)
+	})
+	switch {
+	case limit == nil:
+		s.Counters.Opened.Add(1)
+		return c
+	case limit.Setting == "":
+		s.log.Count(clientlog.TooManyConnections)
+	default:
+		c.who.Refuse(clientlog.TooManyConnections, clientlog.Details{Limit: int64(limit.Connections), Setting: limit.Setting})
 	}
-	s.Counters.Opened.Add(1)
-	return c
+	return nil
 }
 
 // logClient logs an event of a client if debug logging is on.
 func (s *Service) logClient(c *Conn, what string) {
 	if entry := s.opt.Log.Debug(); entry.Enabled() {
-		entry.Str("client", c.remote).Str("session", fmt.Sprintf("0x%x", c.session.Load())).Msg(what)
+		entry.Str("client", c.who.Remote()).Str("session", fmt.Sprintf("0x%x", c.session.Load())).Msg(what)
 	}
 }
 
 // removeConnection removes a connection that has ended, except for its watches.
 func (s *Service) removeConnection(c *Conn) {
 	s.Counters.Ended.Add(1)
-	c.countTLS(0)
+	c.tls.Set(&s.tlsBuffers, 0)
 	if c.session.Load() != 0 {
 		s.logClient(c, "client disconnected")
 	}
-	s.closedTraffic.Lock()
-	s.directory.remove(c)
-	s.closedTraffic.take(c)
-	s.closedTraffic.Unlock()
+	s.traffic.Lock()
+	defer s.traffic.Unlock()
+	s.directory.Remove(c.id, c.session.Load(), c.active.Load())
 	c.mu.Lock()
-	c.reportReads()
-	c.mu.Unlock()
+	defer c.mu.Unlock()
+	s.traffic.Take(&c.stats)
+	c.stats.Report()
 }

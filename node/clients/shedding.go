@@ -1,11 +1,12 @@
 package clients
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
@@ -16,31 +17,11 @@ const refuseAfterShedding = time.Second
 // the server needs some for itself. It returns how many it closed.
 func (s *Service) Relieve() int {
 	s.refuseUntil.Store(int64(s.host.Now() + refuseAfterShedding))
-	list := s.directory.newestOfLargestHosts()
+	list := s.directory.NewestOfLargestHosts()
 	for _, c := range list {
 		c.abort()
 	}
 	return len(list)
-}
-
-// newestOfLargestHosts returns the newest connections of the addresses that have the most, up to a tenth of all.
-func (d *directory) newestOfLargestHosts() []*Conn {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	largestCount := 0
-	for _, n := range d.byHost {
-		largestCount = max(largestCount, n)
-	}
-	list := make([]*Conn, 0, (len(d.conns)+9)/10)
-	for _, c := range slices.Backward(d.order) {
-		if len(list) == cap(list) {
-			break
-		}
-		if c != nil && d.byHost[c.from.Address] > largestCount/2 {
-			list = append(list, c)
-		}
-	}
-	return list
 }
 
 // shedder is the worker that closes connections when clients leave too much unread, or have too many watches. The code that
@@ -66,4 +47,56 @@ func (w *shedder) Step() worker.Next {
 		w.s.shedWatches()
 	}
 	return worker.Next{State: worker.Parked}
+}
+
+// shedWatches closes the connections with the most watches until the others may keep theirs. Their sessions continue.
+func (s *Service) shedWatches() {
+	bytes := s.Memory()[PartWatches].Bytes
+	if !s.watchLimit.Overflows(bytes) {
+		return
+	}
+	for _, w := range s.watchers() {
+		if !s.watchLimit.Overflows(bytes) {
+			return
+		}
+		bytes -= w.bytes
+		w.mu.Lock()
+		if w.stage != closed {
+			w.who.Refuse(clientlog.MostWatches, clientlog.Details{Size: w.bytes, Limit: s.opt.WatchesBytesMax})
+			w.abortLocked()
+		}
+		w.mu.Unlock()
+	}
+}
+
+// shedTLSBuffers closes idle connections whose buffers for records have grown, while these keep new sessions out. Nothing else
+// frees such a buffer. The clients reconnect, and their sessions continue.
+func (s *Service) shedTLSBuffers() {
+	limit := s.opt.SessionsBytesMax
+	if limit == 0 || !s.tlsBuffers.InUse() {
+		return
+	}
+	parts := s.memoryWithoutTLS()
+	counted := s.tlsBuffers.Excess(s.opt.RoomBytes, parts)
+	excess := min(counted, parts[PartSessions].Bytes+counted-limit)
+	if excess <= 0 {
+		return
+	}
+	for _, c := range s.directory.All() {
+		if excess <= 0 {
+			return
+		}
+		if c.tls.Bytes() <= usage.TLSIdleBytes {
+			continue
+		}
+		c.mu.Lock()
+		if c.stage < draining && c.queue.Len() == 0 && !c.flow.Paused().Rule().Alive {
+			c.who.Refuse(clientlog.TLSBuffersFreed, clientlog.Details{Limit: limit})
+			c.closeWhenSent()
+		}
+		if c.stage >= draining {
+			excess -= usage.TLSRecordBytes
+		}
+		c.mu.Unlock()
+	}
 }

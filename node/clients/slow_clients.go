@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
 )
 
 // stalledAfter is how long a client may neither send nor read while others wait for its memory.
@@ -11,16 +13,13 @@ const stalledAfter = 5 * time.Second
 
 // closeStalledSenders closes the connections that keep others from sending long requests. Their sessions continue.
 func (s *Service) closeStalledSenders(now time.Duration) {
-	if !s.frames.Contended() && !s.unauthenticatedFrames.Contended() {
+	if !s.frames.Admitted.Contended() && !s.frames.Unauthenticated.Contended() {
 		return
 	}
-	for _, c := range s.directory.all() {
+	for _, c := range s.directory.All() {
 		c.mu.Lock()
-		frame := c.frame
-		if frame.silentSince > 0 && now-frame.silentSince >= stalledAfter && frame.budget.Contended() && c.stage != closed {
-			s.Counters.SlowClosed.Add(1)
-			s.refused("a client was disconnected, because it paused in the middle of a long request while others waited for memory",
-				refusal{client: c.remote, size: int64(frame.bytes), metric: "slow_connections_closed"})
+		if bytes := c.frame.Blocks(now - stalledAfter); bytes > 0 && c.stage != closed {
+			c.who.Refuse(clientlog.StalledSender, clientlog.Details{Size: int64(bytes)})
 			c.abortLocked()
 		}
 		c.mu.Unlock()
@@ -33,7 +32,7 @@ func (s *Service) closeStalledReaders(now time.Duration) {
 	if !replies.Contended() {
 		return
 	}
-	for _, c := range s.directory.all() {
+	for _, c := range s.directory.All() {
 		memory := c.out.Memory()
 		if memory == 0 {
 			continue
@@ -41,21 +40,13 @@ func (s *Service) closeStalledReaders(now time.Duration) {
 		if !replies.Exhausted() {
 			return
 		}
-		if c.observeReading(now) < stalledAfter {
-			continue
+		c.mu.Lock()
+		if c.out.Stalled(c.delivery.InSocket(), now) >= stalledAfter {
+			c.who.Refuse(clientlog.StalledReader, clientlog.Details{Size: memory})
+			c.abortLocked()
 		}
-		s.Counters.SlowClosed.Add(1)
-		s.refused("a client was disconnected, because it had stopped reading its replies while others waited for memory",
-			refusal{client: c.remote, size: memory, metric: "slow_connections_closed"})
-		c.abort()
+		c.mu.Unlock()
 	}
-}
-
-// observeReading returns for how long the calls have seen the client read nothing.
-func (c *Conn) observeReading(now time.Duration) time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.out.Stalled(c.inSocket(), now)
 }
 
 // shedOutput closes the connections with the most unread output until the rest is within the limit. Replies stop well
@@ -64,16 +55,13 @@ func (s *Service) shedOutput() {
 	if !s.unread.Overflows() {
 		return
 	}
-	list := slices.DeleteFunc(s.directory.all(), func(c *Conn) bool { return c.out.Memory() == 0 })
+	list := slices.DeleteFunc(s.directory.All(), func(c *Conn) bool { return c.out.Memory() == 0 })
 	slices.SortStableFunc(list, func(a, b *Conn) int { return cmp.Compare(b.out.Memory(), a.out.Memory()) })
 	for _, c := range list {
 		if !s.unread.Overflows() {
 			return
 		}
-		s.Counters.SlowClosed.Add(1)
-		s.refused("a client was disconnected, because clients read too slowly and it had the most unread output", refusal{
-			client: c.remote, size: c.out.Memory(), limit: s.opt.UnreadBytesMax, setting: "the machine's memory, GOMEMLIMIT",
-			metric: "slow_connections_closed"})
+		c.who.Refuse(clientlog.MostUnread, clientlog.Details{Size: c.out.Memory(), Limit: s.opt.UnreadBytesMax})
 		c.abort()
 	}
 }

@@ -63,7 +63,7 @@ func TestASlowedConnectionStillGetsAnswers(t *testing.T) {
 	for i := range int32(100) {
 		client.write(i, wire.OpGetData, get("/"))
 	}
-	srv.advanceTime(time.Duration(client.conn.timeoutMs) * time.Millisecond)
+	srv.advanceTime(time.Duration(client.conn.terms.timeoutMs) * time.Millisecond)
 	got := len(client.replies())
 	if got < 5 || got > 6 {
 		t.Errorf("%d replies within the session's timeout", got)
@@ -116,7 +116,7 @@ func confirmation() []byte {
 func TestSlowingEndsNoLease(t *testing.T) {
 	srv := newServer(t)
 	client := srv.connected()
-	timeout := time.Duration(client.conn.timeoutMs) * time.Millisecond
+	timeout := time.Duration(client.conn.terms.timeoutMs) * time.Millisecond
 	client.call(wire.OpLinearizable, confirmation())
 	slowAll(t, srv, 0.01, anyone)
 	client.call(wire.OpGetData, get("/")) // takes the only turn

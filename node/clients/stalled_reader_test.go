@@ -61,7 +61,7 @@ func TestStalledReadersStayWithinTheQueues(t *testing.T) {
 	}
 	before := srv.zxid
 	srv.advanceTime(2 * flow.ReaderTimeout)
-	if queued := srv.service.queued.Load(); queued == 0 || queued > 2*writeBytes+size {
+	if queued := srv.service.queues.Bytes(); queued == 0 || queued > 2*writeBytes+size {
 		t.Errorf("the queues have %d bytes", queued)
 	}
 	if srv.zxid != before {

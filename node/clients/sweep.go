@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/node/internal/localsession"
+	"github.com/zabkeeper/zabkeeper/tree"
 )
 
 // Sweep closes connections and local sessions that have timed out. It returns the sessions that were active
@@ -14,31 +16,32 @@ func (s *Service) Sweep(every time.Duration) (activeSessions []uint64) {
 	activeSessions = append(activeSessions, s.sweepDeparted(now)...)
 
 	pauseMax := every + time.Duration(clock.PauseMax)*time.Millisecond
-	for _, session := range s.locals.expire(now, pauseMax) {
-		s.expireLocally(session, now)
+	for _, session := range s.locals.Expire(now, pauseMax) {
+		s.expireLocally(session)
 	}
 	s.closeStalledSenders(now)
 	s.closeStalledReaders(now)
 	s.replies.Age()
 	s.countDroppedEvents()
 	s.shedTLSBuffers()
-	s.summarizeExpiries(now)
+	s.expiries.Summarize(&s.opt.Log, now)
 	s.endSlowdowns(now)
 	s.reconnectRefusedClients()
-	s.activity.rotatePeriod(now)
+	s.sampler.Rotate(now)
 	s.applyReloadedPolicy()
-	s.writeLog(now)
+	s.warnOfMemory(now) // before the refusals that it explains
+	s.log.Flush()
 	return activeSessions
 }
 
 // sweepConnections closes the connections that have timed out, and returns the active global sessions. It asks for the
-// read index whose grant will confirm that the leader got this report; see lease.
+// read index whose grant will confirm that the leader got this report; see package lease.
 func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) {
-	expectsLeader := s.expectsLeader()
+	expectsLeader := s.door.ExpectsLeader()
 	holding := s.holding()
 	open := s.serving.State().Open()
 	anyLease := false
-	for _, c := range s.directory.all() {
+	for _, c := range s.directory.All() {
 		if !expectsLeader {
 			c.retryConnect() // if there is still no leader, that turns the client away
 		}
@@ -50,14 +53,14 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 		}
 		id := c.session.Load()
 		s.renewLease(c)
-		if c.lease.exists() {
+		if c.lease.Exists() {
 			anyLease = true
 		}
 		active := c.takeActivity()
 		if !active || id == 0 {
 			continue
 		}
-		local := s.locals.touch(id, now)
+		local := s.locals.Touch(id, now)
 		if local {
 			continue
 		}
@@ -67,11 +70,11 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 		}
 		activeSessions = append(activeSessions, id)
 		if open { // otherwise the report may reach no leader, and this connection only waits for its last answers to leave
-			c.lease.reported(now)
+			c.lease.Reported(now)
 		}
 	}
 	if anyLease && !holding {
-		s.reports.add(s.loop.ReadIndex(), now)
+		s.reports.Add(s.loop.ReadIndex(), now)
 	}
 	return activeSessions
 }
@@ -82,8 +85,8 @@ func (s *Service) sweepDeparted(now time.Duration) (activeSessions []uint64) {
 	if s.holding() {
 		return nil
 	}
-	for _, id := range s.directory.takeDeparted() {
-		if local := s.locals.touch(id, now); !local {
+	for _, id := range s.directory.TakeDeparted() {
+		if local := s.locals.Touch(id, now); !local {
 			activeSessions = append(activeSessions, id)
 		}
 	}
@@ -96,7 +99,9 @@ func (c *Conn) timedOut(now time.Duration) bool {
 	if deadline == 0 || int64(now) < deadline {
 		return false
 	}
-	return !c.lingers(now)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.delivery.MustLinger(now)
 }
 
 // takeActivity reports whether the client was active since the last call, or waits for this server. It also reports its reads.
@@ -106,32 +111,23 @@ func (c *Conn) takeActivity() bool {
 	active := c.active.Swap(false)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.reportReads()
+	c.stats.Report()
 	repliesWait := c.out.ReplyBytes() > 0 && c.out.Len() >= c.s.opt.StepBytes
-	return active || c.flow.Alive(c.stage >= draining, repliesWait) && !c.hungUp()
+	return active || c.flow.Alive(c.stage >= draining, repliesWait) && !c.delivery.HungUp()
 }
 
-// logLaterMax limits the log entries that clients can cause between two sweeps.
-const logLaterMax = 100
+// Expired logs an expiry. The event loop calls it without a lock.
+func (s *Service) Expired(expiry *tree.Expiry) { s.expiries.Add(&s.opt.Log, expiry, s.host.Now()) }
 
-// logLater calls write during the next sweep, which holds no lock.
-func (s *Service) logLater(write func()) {
-	s.logLock.Lock()
-	defer s.logLock.Unlock()
-	if len(s.toLog) < logLaterMax {
-		s.toLog = append(s.toLog, write)
+// expireLocally closes and logs a local session that has expired.
+func (s *Service) expireLocally(session localsession.Expired[*Conn]) {
+	expiry := tree.Expiry{
+		Session:   tree.Session{ID: session.ID, TimeoutMs: int32(session.Timeout.Milliseconds()), Owner: s.opt.Server},
+		SilenceMs: session.Silence.Milliseconds(),
 	}
-}
-
-// writeLog writes the entries that logLater has collected.
-func (s *Service) writeLog(now time.Duration) {
-	s.logLock.Lock()
-	toLog := s.toLog
-	s.toLog = nil
-	s.logLock.Unlock()
-	s.warnOfMemory(now) // before the refusals that it explains
-	for _, write := range toLog {
-		write()
+	if session.Conn != nil {
+		expiry.Client = session.Conn.Client()
+		session.Conn.closeGracefully()
 	}
-	s.notices.write(&s.opt.Log, now)
+	s.Expired(&expiry)
 }

@@ -27,7 +27,7 @@ func scaleThresholds(longBytes int) thresholds {
 }
 
 // crowded reports whether the server has so many connections that their pipelines could keep the event loop from running.
-func (s *Service) crowded() bool { return s.directory.count() > s.thresholds.crowd }
+func (s *Service) crowded() bool { return s.directory.Count() > s.thresholds.crowd }
 
 // replyTurns returns how many connections may work on long replies at a time. A crowd leaves a processor free even if there are only
 // two. The links wait until all connections that were woken before them have run, and on that processor each only takes a moment to pause.

@@ -1,128 +1,47 @@
 package clients
 
 import (
-	"sync"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/latency"
 )
 
-// Traffic counts requests, replies and events.
-type Traffic struct {
-	Received, Sent           uint64
-	BytesReceived, BytesSent uint64
-	// The lengths of replies in bytes; 0 before the first one.
-	LastAnswer, LeastAnswer, LongestAnswer int
-	lastAt                                 int64 // monotonic, ns
-}
-
-// addReply counts a reply of this many bytes.
-func (t *Traffic) addReply(bytes int, at int64) {
-	t.Sent++
-	t.BytesSent += uint64(bytes)
-	if t.LeastAnswer == 0 || bytes < t.LeastAnswer {
-		t.LeastAnswer = bytes
-	}
-	t.LongestAnswer = max(t.LongestAnswer, bytes)
-	t.LastAnswer = bytes
-	t.lastAt = at
-}
-
-func (t *Traffic) add(o *Traffic) {
-	t.Received += o.Received
-	t.Sent += o.Sent
-	t.BytesReceived += o.BytesReceived
-	t.BytesSent += o.BytesSent
-	if t.LeastAnswer == 0 || (o.LeastAnswer > 0 && o.LeastAnswer < t.LeastAnswer) {
-		t.LeastAnswer = o.LeastAnswer
-	}
-	t.LongestAnswer = max(t.LongestAnswer, o.LongestAnswer)
-	if o.lastAt > t.lastAt {
-		t.LastAnswer = o.LastAnswer
-		t.lastAt = o.lastAt
-	}
-}
-
-// closedTraffic counts the traffic of closed connections. Its lock is taken before those of the directory and of
-// connections, so that a connection that is just closing is counted exactly once.
-type closedTraffic struct {
-	sync.Mutex
-	traffic Traffic
-}
-
-// take adds c's counters to those of closed connections and resets c's. The lock is held.
-func (p *closedTraffic) take(c *Conn) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	p.traffic.add(&c.stats.traffic)
-	c.stats = stats{}
-}
-
 // Traffic returns the traffic since the start or the last ResetTraffic, and the number of unanswered
 // requests.
 func (s *Service) Traffic() (t Traffic, outstanding int) {
-	s.closedTraffic.Lock()
-	defer s.closedTraffic.Unlock()
-	t = s.closedTraffic.traffic
-	for _, c := range s.directory.all() {
-		c.mu.Lock()
-		t.add(&c.stats.traffic)
-		outstanding += c.queue.len()
-		c.mu.Unlock()
-	}
+	s.traffic.Lock()
+	defer s.traffic.Unlock()
+	t = s.traffic.Base()
+	s.eachLocked(func(c *Conn) {
+		c.stats.AddTo(&t)
+		outstanding += c.queue.Len()
+	})
 	return t, outstanding
 }
 
 // ResetTraffic resets the server's counters, but not those of single connections.
 func (s *Service) ResetTraffic() {
-	s.closedTraffic.Lock()
-	defer s.closedTraffic.Unlock()
-	s.closedTraffic.traffic = Traffic{}
-	for _, c := range s.directory.all() {
-		c.mu.Lock()
-		t := &c.stats.traffic
-		// This wraps around, until the connection's own counters are added.
-		s.closedTraffic.traffic.Received -= t.Received
-		s.closedTraffic.traffic.Sent -= t.Sent
-		s.closedTraffic.traffic.BytesReceived -= t.BytesReceived
-		s.closedTraffic.traffic.BytesSent -= t.BytesSent
-		t.LastAnswer = 0
-		t.LeastAnswer = 0
-		t.LongestAnswer = 0
-		c.mu.Unlock()
-	}
+	s.traffic.Lock()
+	defer s.traffic.Unlock()
+	s.traffic.Reset()
+	s.eachLocked(func(c *Conn) { s.traffic.Discount(&c.stats) })
 }
 
 // ResetConnections resets the counters of all connections.
 func (s *Service) ResetConnections() {
-	s.closedTraffic.Lock()
-	defer s.closedTraffic.Unlock()
-	for _, c := range s.directory.all() {
-		s.closedTraffic.take(c)
-	}
-}
-
-// unreportedReads are a connection's reads that the Counters do not have yet. They get them at each sweep, so that a read takes none
-// of their locks. Conn.mu guards it.
-type unreportedReads struct {
-	latency latency.Sum
-	bytes   tally
-}
-
-// reportReads adds the connection's reads to the Counters. mu is held.
-func (c *Conn) reportReads() {
-	u := &c.unreported
-	if u.latency.Count > 0 {
-		c.s.Counters.Reads.Merge(u.latency)
-		u.latency = latency.Sum{}
-	}
-	u.bytes.flush()
+	s.traffic.Lock()
+	defer s.traffic.Unlock()
+	s.eachLocked(func(c *Conn) { s.traffic.Take(&c.stats) })
 }
 
 // UpdateCounters adds the reads since the last sweep to Counters.Reads and Counters.Namespaces.
-func (s *Service) UpdateCounters() {
-	for _, c := range s.directory.all() {
+func (s *Service) UpdateCounters() { s.eachLocked(func(c *Conn) { c.stats.Report() }) }
+
+// eachLocked calls do for each connection, with its lock held.
+func (s *Service) eachLocked(do func(*Conn)) {
+	for _, c := range s.directory.All() {
 		c.mu.Lock()
-		c.reportReads()
+		do(c)
 		c.mu.Unlock()
 	}
 }
@@ -134,3 +53,10 @@ func (s *Service) Latency() latency.Sum {
 	l.Merge(s.Counters.Writes.Get().Sum)
 	return l
 }
+
+// Activity returns an estimate of the traffic in the last seconds, with one entry for each sampled frame. The caller adds
+// them up.
+func (s *Service) Activity() []Activity { return s.sampler.Activity(s.host.Now()) }
+
+// LongMessages returns the latest long messages within a time before now.
+func (s *Service) LongMessages(within time.Duration) []LongMessage { return s.log.LongMessages(within) }

@@ -19,13 +19,13 @@ func TestLatencyOfAQueuedReadIncludesItsWait(t *testing.T) {
 	const wait = 40 * time.Millisecond
 	srv.now += wait
 	srv.settle()
-	if got := client.conn.stats.lastLatency; got != wait {
+	if got := client.conn.Info().LastLatency; got != wait {
 		t.Errorf("the read behind a write took %v, want %v", got, wait)
 	}
 
 	srv.now += wait
 	client.zxidOf(wire.OpGetData, get("/"))
-	if got := client.conn.stats.lastLatency; got != 0 {
+	if got := client.conn.Info().LastLatency; got != 0 {
 		t.Errorf("a read that did not wait took %v", got)
 	}
 }

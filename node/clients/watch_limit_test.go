@@ -50,8 +50,8 @@ func (srv *server) reconnectWithWatches(prefix string, count int) *peer {
 func TestLeakedWatchesStopOnlyTheirClient(t *testing.T) {
 	var log bytes.Buffer
 	srv := newWatchedServer(t, &log)
-	leaker, other := srv.connected(), srv.connected()
-	leaker.conn.remote = "leaker:1"
+	leaker, other := srv.dialFrom("leaker:1"), srv.connected()
+	leaker.connect(wire.ConnectResponse{})
 	leaker.leakWatches("/leak")
 	if used := srv.service.Memory()[PartWatches].Bytes; used > watchLimit+watchBytesBorrowed {
 		t.Fatalf("the watches take %d bytes", used)

@@ -4,108 +4,103 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/internal/input"
 	"github.com/zabkeeper/zabkeeper/node/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // write validates a write and encodes it for the event loop, now or later.
-func (c *Conn) write(r *request, body []byte) {
-	if c.local && r.op == wire.OpCloseSession {
+func (c *Conn) write(r *pipeline.Request, body []byte) {
+	if c.terms.local && r.Op == wire.OpCloseSession {
 		c.stage = leaving
 		c.answerOrEnqueue(r)
 		return
 	}
-	switch r.op {
+	switch r.Op {
 	case wire.OpReconfig:
-		if c.callsServerZero() {
-			body = numberServerZero(body)
-		}
-		r.code = c.checkReconfig(body)
+		body = c.dialect.TranslateReconfig(body)
+		r.Code = c.checkReconfig(body)
 	case wire.OpMirror:
-		r.code = c.checkMirror(body)
+		r.Code = c.checkMirror(body)
 	case wire.OpMulti:
-		r.multi, r.code = tree.CheckMulti(body)
+		r.Multi, r.Code = tree.CheckMulti(body)
 	default:
-		r.code = tree.CheckForm(r.op, body, c.reader.Identities, c.s.opt.Settings)
+		r.Code = tree.CheckForm(r.Op, body, c.who.Reader().Identities, c.s.opt.Settings)
 	}
-	if r.code == wire.OK {
-		c.checkAccess(r, body)
+	if r.Code == wire.OK {
+		r.Forbidden = c.who.CheckWrite(r.Op, body)
 	}
-	if r.code != wire.OK {
+	if r.Forbidden.Enforced() {
+		r.Code = wire.ErrNoAuth
+		r.Body = body // so that the queue counts the memory of the refusal
+	}
+	if r.Code != wire.OK {
 		c.answerOrEnqueue(r)
 		return
 	}
-	c.noteLongWrite(r.op, body)
-	r.kind = waitCommit
-	r.size = len(body)
-	c.moveLarge(r)
-	if c.queue.submittedUpTo == len(c.queue.items) && c.maySubmit() {
+	c.dialect.NoteWrite(r.Op, body)
+	r.Kind = pipeline.AfterCommit
+	r.InFlight = len(body)
+	r.Large, c.large = c.large, 0
+	if c.queue.AllSubmitted() && c.maySubmit() {
 		c.encode(r, body) // the usual case: no copy of the body
-		c.queue.push(*r)
-		c.queue.countNext()
+		c.queue.PushSubmitted(r)
 		return
 	}
-	r.body = slices.Clone(body)
+	r.Body = slices.Clone(body)
 	c.enqueue(r)
 }
 
 // encodeNext encodes the queued writes that may be submitted now. mu is held.
 func (c *Conn) encodeNext() {
-	q := &c.queue
-	for q.submittedUpTo < len(q.items) {
-		if r := &q.items[q.submittedUpTo]; r.kind == waitCommit && !r.submitted {
-			if !c.maySubmit() {
-				return
-			}
-			c.encode(r, r.body)
-			q.bytes -= len(r.body)
-			r.body = nil
-		}
-		q.countNext()
+	for r := c.queue.NextWrite(); r != nil && c.maySubmit(); r = c.queue.NextWrite() {
+		c.encode(r, r.Body)
+		c.queue.DropBody(r)
 	}
 }
 
 // encode assigns a number to a write and adds its transaction to those that submit passes on. mu is held.
-func (c *Conn) encode(r *request, body []byte) {
-	if c.local && c.s.opt.LocalSessions.Upgrade && tree.CreatesEphemeral(r.op, body) {
+func (c *Conn) encode(r *pipeline.Request, body []byte) {
+	if c.terms.local && c.s.opt.LocalSessions.Upgrade && tree.CreatesEphemeral(r.Op, body) {
 		c.upgrade()
 	}
-	c.queue.sequence++
-	r.submitted = true
-	r.sequence = tree.RequestSequence(c.queue.sequence)
-	c.enterWindow(r, len(body))
-	op, _ := tree.OpFor(r.op)
-	ids := c.reader.Identities
-	if r.op == wire.OpMirror || (isInvitation(op, body) && c.isAdmitted(auth.Manage)) {
-		ids = superIdentities
-	}
-	txn := tree.Transaction{Op: op, Origin: c.s.opt.Server, Request: tree.RequestNumber(c.id, r.sequence),
-		Session: c.reader.Session, Identities: ids, Body: body}
-	if r.op == wire.OpReconfig && c.isAdmitted(auth.Manage) {
-		txn.Settings = tree.SettingOperator
-	}
-	if c.local {
-		txn.Settings |= tree.SettingLocalSession
-		if op != tree.OpReconfig { // the reply to a reconfig does not name the session
-			c.s.locals.addWritesInFlight(txn.Session, 1)
-		}
-	}
-	if c.queue.writes == 0 && r.size <= shortInputBytes {
-		r.size = 0 // the admission holds back no such write, so many of them could keep long writes out forever
-	}
-	c.pending.add(&txn)
-	c.pending.writes++
-	c.pending.bytes += r.size
-}
-
-// enterWindow counts a write that is submitted. mu is held.
-func (c *Conn) enterWindow(r *request, bodyBytes int) {
-	r.bodyBytes = int32(bodyBytes)
-	timed := c.window.Add(bodyBytes)
+	r.Submitted = true
+	r.Sequence = tree.RequestSequence(c.queue.NextSequence())
+	r.BodyBytes = int32(len(body))
+	timed := c.window.Add(len(body))
 	if timed {
 		c.window.Time(c.s.host.Now())
 	}
+	op, _ := tree.OpFor(r.Op)
+	txn := tree.Transaction{Op: op, Origin: c.s.opt.Server, Request: tree.RequestNumber(c.id, r.Sequence), Body: body}
+	c.who.Sign(&txn)
+	if c.terms.local {
+		txn.Settings |= tree.SettingLocalSession
+		if op != tree.OpReconfig { // the reply to a reconfig does not name the session
+			c.s.locals.AddWritesInFlight(txn.Session, 1)
+		}
+	}
+	if c.queue.Writes() == 0 && r.InFlight <= input.ShortBytes {
+		r.InFlight = 0 // the admission holds back no such write, so many of them could keep long writes out forever
+	}
+	c.pending.add(&txn)
+	c.pending.writes++
+	c.pending.bytes += r.InFlight
+}
+
+// upgrade turns the session into a global one, with a transaction before the one that needs it. Later
+// requests of the client belong to the global session. mu is held.
+func (c *Conn) upgrade() {
+	id := c.who.Session()
+	c.s.locals.Upgrade(id)
+	c.lease.Begin(c.s.host.Now(), c.terms.timeoutMs)
+	txn := tree.Transaction{Op: tree.OpCreateSession, Origin: c.s.opt.Server, Request: tree.RequestNumber(c.id, 0),
+		Session: id, Identities: c.who.Reader().Identities, Body: tree.AppendSessionBody(nil, c.terms.timeoutMs, c.terms.password, c.id)}
+	c.pending.add(&txn)
+	c.pending.upgraded = id
+	c.terms.local = false
 }
 
 // submission holds the transactions of a step for the event loop, which gets them together when the step ends.
@@ -130,15 +125,15 @@ func (c *Conn) submit() bool {
 	p := &c.pending
 	if p.writes == 0 {
 		if p.counted > 0 {
-			c.s.admission.leave(0, p.counted)
+			c.s.writes.Leave(0, p.counted)
 			p.counted = 0
 		}
 		return false
 	}
-	c.s.admission.enter(p.writes, p.bytes-p.counted)
+	c.s.writes.Enter(p.writes, p.bytes-p.counted)
 	c.s.loop.Submit(p.framed)
 	if p.upgraded != 0 {
-		c.s.locals.remove(p.upgraded) // later requests for the session are ordered after its upgrade
+		c.s.locals.Remove(p.upgraded) // later requests for the session are ordered after its upgrade
 	}
 	output.Recycle(p.framed)
 	*p = submission{}
@@ -157,27 +152,23 @@ func (c *Conn) checkReconfig(body []byte) wire.ErrorCode {
 	if c.s.opt.Reconfig {
 		return wire.OK
 	}
-	if !c.command {
+	if !c.who.IsCommand() {
 		return wire.ErrReconfigDisabled
 	}
-	if err := c.requireAdmission(auth.Manage); err != nil {
+	if err := c.who.Require(auth.Manage); err != nil {
 		return wire.ErrReconfigDisabled
 	}
 	return wire.OK
 }
 
-// superIdentities are the identities of transactions that the server makes for operators.
-var superIdentities = tree.NewIdentities([]tree.Identity{tree.Super})
-
-// mirrorFrameBytesMax limits requests that copy another cluster. That cluster may have accepted longer requests than
-// this one does, and its transactions can be longer than the requests that caused them.
-const mirrorFrameBytesMax = 15<<20 + 64<<10
-
 // checkMirror allows operators to copy another cluster into this one.
 func (c *Conn) checkMirror(body []byte) wire.ErrorCode {
-	if err := c.requireAdmission(auth.Manage); err != nil {
+	if err := c.who.Require(auth.Manage); err != nil {
 		return wire.ErrNoAuth
 	}
-	c.frameBytesMax = mirrorFrameBytesMax
-	return tree.CheckForm(wire.OpMirror, body, c.reader.Identities, c.s.opt.Settings)
+	c.dialect.AllowCopies()
+	return tree.CheckForm(wire.OpMirror, body, c.who.Reader().Identities, c.s.opt.Settings)
 }
+
+// countQueue must be called when the queue has changed. mu is held.
+func (c *Conn) countQueue() { c.queued.Set(c.s.queues, c.queue.Memory()) }

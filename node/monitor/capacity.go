@@ -11,6 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/internal/counters"
 )
 
 // countMemory adds the memory of each part of the state, its limit, and how often that has refused a client. It also
@@ -26,7 +27,7 @@ func (m *Monitor) countMemory(list *measurements) {
 	}
 	list.gauge("watch_history_bytes", m.clients.HistoryBytes())
 	list.counter("watch_replays", m.clientCounters().Replays.Load())
-	list.counter("watch_replays_short", m.clientCounters().ReplaysShort.Load())
+	list.refusals(counters.ReplaysShort, m.clientCounters())
 }
 
 // warning describes what needs an operator's attention although the server works; "" for nothing. Anyone may read it, so it

@@ -11,6 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/internal/counters"
 	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -202,43 +203,48 @@ func (m *Monitor) proposalSizes() (last, shortest, longest int64) {
 	return p.Last.Load(), p.Least.Load(), p.Longest.Load()
 }
 
+// refusals adds a counter whose name also appears in the log.
+func (list *measurements) refusals(m counters.Metric, all *counters.Counters) {
+	list.counter(m.Name, m.Of(all).Load())
+}
+
 func (m *Monitor) countClients(list *measurements) {
 	if m.standIn == nil {
 		m.clients.UpdateCounters()
 	}
-	counters := m.clientCounters()
-	list.counter("connection_request_count", counters.Opened.Load())
-	list.counter("connection_drop_count", counters.Ended.Load())
-	list.counter("connection_rejected", counters.Rejected.Load()+m.status().Rejected)
-	list.counter("connection_revalidate_count", counters.Renewed.Load())
-	list.counter("revalidate_count", counters.Renewed.Load())
-	list.counter("sessionless_connections_expired", counters.Silent.Load())
-	list.counter("unsuccessful_handshake", counters.BadHandshakes.Load())
-	list.gauge("outstanding_tls_handshake", counters.Handshaking.Load())
-	list.add("auth_failed_count", "", counters.AuthFailed.Load(), monotonicGauge)
-	list.counter("ensemble_auth_success", counters.Ensemble.Right.Load())
-	list.counter("ensemble_auth_fail", counters.Ensemble.Wrong.Load())
-	list.counter("ensemble_auth_skip", counters.Ensemble.Any.Load())
-	list.counter("watch_bytes", counters.WatchBytes.Load())
-	list.numbers("node_created_watch_count", counters.Watchers[wire.EventNodeCreated].Get())
-	list.numbers("node_deleted_watch_count", counters.Watchers[wire.EventNodeDeleted].Get())
-	list.numbers("node_changed_watch_count", counters.Watchers[wire.EventNodeDataChanged].Get())
-	list.numbers("node_children_watch_count", counters.Watchers[wire.EventNodeChildrenChanged].Get())
-	list.counter("large_replies_refused", counters.ReplyRefused.Load())
-	list.counter("slow_connections_closed", counters.SlowClosed.Load())
-	list.counter("unconfirmed_sessions_closed", counters.Unconfirmed.Load())
-	list.counter("held_connections_closed", counters.HoldClosed.Load())
-	list.counter("long_requests_refused", counters.TooLong.Load())
-	list.counter("clients_ahead_refused", counters.Ahead.Load())
-	list.counter("quota_exceeded", counters.QuotaExceeded.Load())
-	list.counter("large_writes_refused", counters.TooCostly.Load())
-	list.counter("ephemerals_refused", counters.TooManyOwned.Load())
-	list.counter("request_throttle_wait_count", counters.ThrottleWaits.Load())
-	list.counter("throttled_ops", counters.Throttled.Load())
-	list.counter("large_requests_rejected", counters.LargeRejected.Load())
-	list.addPercentiles("readlatency", counters.Reads.Get())
-	list.addPercentiles("updatelatency", counters.Writes.Get())
-	for _, n := range counters.Namespaces.List() {
+	all := m.clientCounters()
+	list.counter("connection_request_count", all.Opened.Load())
+	list.counter("connection_drop_count", all.Ended.Load())
+	list.counter(counters.Rejected.Name, all.Rejected.Load()+m.status().Rejected)
+	list.counter("connection_revalidate_count", all.Renewed.Load())
+	list.counter("revalidate_count", all.Renewed.Load())
+	list.counter("sessionless_connections_expired", all.Silent.Load())
+	list.refusals(counters.BadHandshakes, all)
+	list.gauge("outstanding_tls_handshake", all.Handshaking.Load())
+	list.add(counters.AuthFailed.Name, "", all.AuthFailed.Load(), monotonicGauge)
+	list.counter("ensemble_auth_success", all.Ensemble.Right.Load())
+	list.counter("ensemble_auth_fail", all.Ensemble.Wrong.Load())
+	list.counter("ensemble_auth_skip", all.Ensemble.Any.Load())
+	list.counter("watch_bytes", all.WatchBytes.Load())
+	list.numbers("node_created_watch_count", all.Watchers[wire.EventNodeCreated].Get())
+	list.numbers("node_deleted_watch_count", all.Watchers[wire.EventNodeDeleted].Get())
+	list.numbers("node_changed_watch_count", all.Watchers[wire.EventNodeDataChanged].Get())
+	list.numbers("node_children_watch_count", all.Watchers[wire.EventNodeChildrenChanged].Get())
+	list.refusals(counters.ReplyRefused, all)
+	list.refusals(counters.SlowClosed, all)
+	list.refusals(counters.Unconfirmed, all)
+	list.counter("held_connections_closed", all.HoldClosed.Load())
+	list.refusals(counters.TooLong, all)
+	list.refusals(counters.Ahead, all)
+	list.refusals(counters.QuotaExceeded, all)
+	list.refusals(counters.TooCostly, all)
+	list.refusals(counters.TooManyOwned, all)
+	list.counter("request_throttle_wait_count", all.ThrottleWaits.Load())
+	list.refusals(counters.Throttled, all)
+	list.refusals(counters.LargeRejected, all)
+	list.addPercentiles("readlatency", all.Reads.Get())
+	list.addPercentiles("updatelatency", all.Writes.Get())
+	for _, n := range all.Namespaces.List() {
 		if n.Read.Count > 0 {
 			list.add("read_per_namespace", n.Name, ofNumbers(n.Read), gauge)
 		}

@@ -192,7 +192,7 @@ func stages(touched []string) [][]string {
 	all := [][]string{append([]string{"a test", "-skip=RandomWalk|TestSearch$"}, touched...)}
 	inNode := strings.HasPrefix(touched[0], "./node/")
 	if inNode {
-		all = append(all, []string{"a test of the engine", "./node/engine", "./node/replica"})
+		all = append(all, []string{"a test of connections or the engine", "./node/clients", "./node/engine", "./node/replica"})
 	} else {
 		all = append(all, []string{"a short walk or search", "./zab", "-run=RandomWalk|TestSearch$"})
 	}

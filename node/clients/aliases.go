@@ -1,0 +1,55 @@
+package clients
+
+import (
+	"github.com/zabkeeper/zabkeeper/node/internal/admission"
+	"github.com/zabkeeper/zabkeeper/node/internal/audittrail"
+	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/internal/counters"
+	"github.com/zabkeeper/zabkeeper/node/internal/handshake"
+	"github.com/zabkeeper/zabkeeper/node/internal/slowdown"
+	"github.com/zabkeeper/zabkeeper/node/internal/stats"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
+)
+
+// These types belong to packages below node/internal, whose comments describe their fields.
+type (
+	// Activity is traffic of one client on one path.
+	Activity = stats.Activity
+	// Audited is an operation and its result, for the audit log.
+	Audited = audittrail.Audited
+	// ConnectionThrottle limits how fast clients connect.
+	ConnectionThrottle = handshake.ConnectionThrottle
+	// Counters count events of connections.
+	Counters = counters.Counters
+	// LongMessage is a request or a reply that was close to its limit, or above it.
+	LongMessage = clientlog.LongMessage
+	// Namespace says how much clients do below one child of the root node.
+	Namespace = counters.Namespace
+	// Namespaces holds all of them.
+	Namespaces = counters.Namespaces
+	// Part is a part of the state that clients can make grow.
+	Part = usage.Part
+	// Slowdown limits the requests and new sessions of some clients for a time.
+	Slowdown = slowdown.Slowdown
+	// Throttle sets when requests wait and when they are refused.
+	Throttle = admission.Throttle
+	// TokenDeficit is the state of the ConnectionThrottle.
+	TokenDeficit = handshake.TokenDeficit
+	// Traffic counts requests, replies and events.
+	Traffic = stats.Traffic
+	// Usage is the memory of a Part.
+	Usage = usage.Usage
+)
+
+// The parts.
+const (
+	PartTree     = usage.Tree
+	PartWatches  = usage.Watches
+	PartSessions = usage.Sessions
+)
+
+// The results of audited operations.
+const (
+	Success = audittrail.Success
+	Failure = audittrail.Failure
+)

@@ -1,0 +1,29 @@
+package clients
+
+// Socket sends a client's bytes and runs the connection's worker. No method waits.
+type Socket interface {
+	// Send sends as much as the socket accepts now. If some of b is left, the caller passes it to SendRest.
+	Send(b []byte) (int, error)
+	// SendRest sends b as the client reads, and then calls Conn.Sent. If the client reads nothing for too
+	// long, Sent gets an error.
+	SendRest(b []byte)
+	// CloseWrite closes the sending side.
+	CloseWrite()
+	Close()
+	// Wake makes a parked connection step again. It may be called with any lock held.
+	Wake()
+	// Forward connects the client to one of these servers of another cluster, beginning with the bytes that it has sent
+	// so far, and calls Conn.Forwarded. If a server has answered, the Conn then only receives the error that ends the
+	// connection.
+	Forward(received []byte, servers []string)
+	// Recall makes Forward give up, unless a server has answered.
+	Recall()
+}
+
+// Inspector is a Socket that can ask the system about the other end of its connection.
+type Inspector interface {
+	// HungUp reports whether the client has closed or reset the connection, even if bytes from it are still unread.
+	HungUp() bool
+	// Undelivered returns how many of the bytes that Send has accepted are not on the client's machine yet.
+	Undelivered() int
+}

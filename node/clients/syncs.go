@@ -1,0 +1,59 @@
+package clients
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+// syncs are the connections whose syncs wait for a read index.
+type syncs struct {
+	reached atomic.Uint64 // the last completed round of read indexes
+
+	mu      sync.Mutex
+	waiting []*Conn
+}
+
+// add makes c continue when a read index is reached. c.mu is held.
+func (s *syncs) add(c *Conn) {
+	if c.waitsForIndex {
+		return
+	}
+	c.waitsForIndex = true
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waiting = append(s.waiting, c)
+}
+
+func (s *syncs) take() []*Conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	waiting := s.waiting
+	s.waiting = nil
+	return waiting
+}
+
+// ReadIndexReached answers the syncs up to this round.
+func (s *Service) ReadIndexReached(round uint64) {
+	s.syncs.reached.Store(round)
+	s.ReadIndexConfirmed(round)
+	s.reports.Reach(round)
+	for _, c := range s.syncs.take() {
+		c.mu.Lock()
+		c.waitsForIndex = false
+		if c.stage < draining {
+			c.advance()
+			if c.queue.Syncs() > 0 {
+				s.syncs.add(c)
+			}
+		}
+		s.markDirty(c)
+		c.mu.Unlock()
+	}
+}
+
+// Sync asks the leader what is committed. The returned function reports whether this server has applied all of it.
+func (s *Service) Sync() (reached func() bool) {
+	round := s.loop.ReadIndex()
+	s.loop.Wake(false)
+	return func() bool { return s.syncs.reached.Load() >= round }
+}

@@ -1,0 +1,116 @@
+package clients
+
+import (
+	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/worker"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// watchRequest answers an operation on watches, or closes the connection instead. Events that a renewal finds are sent before the reply.
+//
+// A client with many watches sends several setWatches. If the connection breaks between their replies, it must ask again from
+// the same zxid, so these replies do not advance its zxid (rule events-before-zxids). The state is locked, and mu is held.
+func (c *Conn) watchRequest(r *pipeline.Request, header wire.ReplyHeader) (answered bool) {
+	renews := pipeline.IsRenewal(r.Op)
+	if renews && len(r.Body) > c.s.thresholds.manyWatches && c.watcher.RefusesRenewal(r.Op, r.Body) {
+		c.closeWhenSent()
+		return false
+	}
+	var scratch [64]byte
+	body, code := c.watcher.Request(r.Op, r.Body, eventsTo{c}, scratch[:0])
+	header.Err = code
+	if code == wire.OK && renews {
+		body = c.replay(r, body)
+		if !c.terms.zxidAdvanced {
+			header.Zxid = min(header.Zxid, relativeZxid(r.Body))
+		}
+	}
+	reply := c.out.Begin(header)
+	if code == wire.OK {
+		reply.Set(append(reply.Buffer(), body...))
+	}
+	c.countReply(r, zxid.Zxid(header.Zxid), reply.End(), c.s.host.Now())
+	c.checkOutput()
+	return true
+}
+
+// relativeZxid returns the last zxid that the sender of a well-formed setWatches has seen.
+func relativeZxid(body []byte) int64 {
+	r := wire.NewReader(body)
+	return max(r.Long(), 0)
+}
+
+// replay adds the missed events to the output if a renewal asks for them, and appends the rest of the reply's body to dst.
+func (c *Conn) replay(r *pipeline.Request, dst []byte) []byte {
+	req, asks := c.feed.ReplayRequest(r.Op, r.Body, c.terms.timeoutMs)
+	if !asks {
+		return dst
+	}
+	began, exists := c.s.locals.Beginning(c.who.Session())
+	if !exists {
+		began, exists = c.s.state.Current().Tree.SessionBeginning(c.who.Session())
+	}
+	if !exists {
+		return dst
+	}
+	return c.feed.Replay(&req, began, dst)
+}
+
+// eventsTo writes events to the output of a connection whose lock is held.
+type eventsTo struct{ c *Conn }
+
+func (e eventsTo) WatchEvent(_ tree.WatcherID, ev *tree.Event) {
+	if e.c.mayStillReply() {
+		e.c.feed.Add(ev)
+		e.c.checkOutput()
+	}
+}
+
+// mayStillReply reports whether a reply can follow the present output. Until then, the client must get its events, because the zxid
+// of that reply would hide them from setWatches (rule events-before-zxids). mu is held.
+func (c *Conn) mayStillReply() bool {
+	if c.stage == draining {
+		return c.queue.Writes() > 0
+	}
+	return c.stage != closed
+}
+
+// dropWatches removes the watches of a connection that has ended. If they are many, that needs a turn.
+func (c *Conn) dropWatches() worker.State {
+	c.mu.Lock()
+	peak := int(c.watcher.Peak())
+	if peak > c.s.thresholds.manyWatches && !c.stepTurns.Has(c.s.drops) {
+		defer c.mu.Unlock()
+		c.stepTurns.Await(c.s.drops, peak)
+		return c.pause(flow.WatchTurn)
+	}
+	c.mu.Unlock()
+	c.watcher.DropAll()
+	return worker.Done
+}
+
+// HistoryBytes returns the memory of the recent events. The caller holds no lock.
+func (s *Service) HistoryBytes() int64 {
+	s.state.RLock()
+	defer s.state.RUnlock()
+	used, _ := s.state.Current().Tree.KeptEventBytes()
+	return used
+}
+
+// countDroppedEvents counts as unread output the events that only the replays of slow clients keep alive. The event loop calls it.
+func (s *Service) countDroppedEvents() {
+	s.events.ForgetDropped()
+	for _, c := range s.directory.All() {
+		if !c.out.HasSources() {
+			continue
+		}
+		s.state.RLock()
+		c.mu.Lock()
+		c.feed.CountDropped()
+		c.mu.Unlock()
+		s.state.RUnlock()
+	}
+}

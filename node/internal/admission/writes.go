@@ -1,0 +1,111 @@
+// Package admission limits the memory of the requests that a server has received from all its clients, and not answered yet: writes in
+// flight, requests that wait in queues, and large requests.
+//
+// Contract. At the first two limits the server stops reading, so further bytes wait in the client, and short requests pass (decision 33).
+// Only the limits of Throttle, which ZooKeeper has too, refuse anything. All methods may be called with any lock held.
+package admission
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+// Writes limits the writes in flight of all clients of this server. At the limit, connections that already
+// have writes in flight are not read from. At the limit for bytes, long writes wait too. No request is refused.
+type Writes struct {
+	writesMax int
+	bytesMax  int
+	throttle  int // above this number of writes, connections without a write in flight wait, too; 0 for no limit
+
+	overLimit atomic.Bool // bytes is above bytesMax
+
+	mu      sync.Mutex
+	writes  int
+	bytes   int
+	waiting []Waiter
+}
+
+// Waiter is a connection that can be woken.
+type Waiter interface{ Wake() }
+
+// WriteBytesMax is the highest limit for the bytes of all writes in flight.
+const WriteBytesMax = 64 << 20
+
+// NewWrites returns a limit for this many writes and bytes. throttle is Throttle.Requests.
+func NewWrites(writesMax, bytesMax, throttle int) *Writes {
+	return &Writes{writesMax: writesMax, bytesMax: bytesMax, throttle: throttle}
+}
+
+// OverLimit reports whether the writes have too many bytes. It takes no lock.
+func (a *Writes) OverLimit() bool { return a.overLimit.Load() }
+
+// InFlight returns what is counted.
+func (a *Writes) InFlight() (writes, bytes int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.writes, a.bytes
+}
+
+// Enter counts writes that were submitted.
+func (a *Writes) Enter(writes, bytes int) {
+	a.mu.Lock()
+	a.writes += writes
+	a.addBytes(bytes)
+	a.mu.Unlock()
+}
+
+// addBytes counts bytes as in flight. mu is held.
+func (a *Writes) addBytes(bytes int) {
+	a.bytes += bytes
+	if a.bytes > a.bytesMax {
+		a.overLimit.Store(true)
+	}
+}
+
+// Leave releases the budget of writes that were answered or whose connection ended.
+func (a *Writes) Leave(writes, bytes int) {
+	a.mu.Lock()
+	a.writes -= writes
+	a.bytes -= bytes
+	backBelowLimit := a.bytes <= a.bytesMax && a.overLimit.Load()
+	if backBelowLimit {
+		a.overLimit.Store(false)
+	}
+	var waiting []Waiter
+	if len(a.waiting) > 0 && (backBelowLimit || !a.full()) {
+		waiting = a.waiting
+		a.waiting = nil
+	}
+	a.mu.Unlock()
+	for _, w := range waiting {
+		w.Wake()
+	}
+}
+
+// full reports whether clients must still wait. mu is held.
+func (a *Writes) full() bool {
+	return a.writes > a.writesMax || a.bytes > a.bytesMax || a.throttled()
+}
+
+func (a *Writes) throttled() bool { return a.throttle > 0 && a.writes > a.throttle }
+
+// Admits reports whether a connection may send more requests. If not, the connection is woken when it should
+// ask again. writing is set if it has writes in flight. If it begins with a long write, longBytes is the size of that write.
+// These bytes count from now on, or all connections that are woken together could pass before the first of them has
+// submitted its write.
+func (a *Writes) Admits(w Waiter, writing bool, longBytes int) (ok, throttled bool) {
+	long := longBytes > 0
+	if !writing && !long && a.throttle == 0 {
+		return true, false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	throttled = a.throttled()
+	mustWait := (writing && a.full()) || (long && a.bytes > a.bytesMax)
+	if !throttled && !mustWait {
+		a.addBytes(longBytes)
+		return true, false
+	}
+	a.waiting = append(a.waiting, w)
+	return false, throttled
+}

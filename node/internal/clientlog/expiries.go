@@ -1,0 +1,98 @@
+package clientlog
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+)
+
+// Of the expiries in a period, expiryLinesMax get a line each. The others are summarized.
+const (
+	expiryLinesMax     = 100
+	expiryPeriod       = 10 * time.Second
+	expirySummaryAfter = 2 * time.Second
+	burstAddressesMax  = 1000
+	burstExamples      = 5
+)
+
+// Expiries says which sessions have expired. Only the event loop uses it.
+type Expiries struct {
+	began time.Duration // when the current period began
+	lines int           // how many expiries got a line in it
+	burst *expiryBurst  // nil if every expiry has been logged
+}
+
+// expiryBurst sums up expiries that got no line of their own.
+type expiryBurst struct {
+	began                time.Duration
+	sessions, ephemerals int
+	clients, servers     map[string]int
+}
+
+// Add logs an expiry.
+func (x *Expiries) Add(log *zerolog.Logger, expiry *tree.Expiry, now time.Duration) {
+	if x.lines == 0 || now-x.began >= expiryPeriod {
+		x.began = now
+		x.lines = 0
+	}
+	address := cmp.Or(expiry.Client.Address, "unknown")
+	if x.lines >= expiryLinesMax {
+		if x.burst == nil {
+			x.burst = &expiryBurst{began: now, clients: map[string]int{}, servers: map[string]int{}}
+		}
+		x.burst.add(expiry, address)
+		return
+	}
+	x.lines++
+	e := log.Info().Str("session", fmt.Sprintf("0x%x", expiry.Session.ID)).Str("client", address)
+	if len(expiry.Client.Identities) > 0 {
+		e.Str("identities", Escaped(expiry.Client.Identities))
+	}
+	e.Uint32("client_server", uint32(expiry.Session.Owner))
+	if expiry.SilenceMs > 0 {
+		e.Int64("silence_ms", expiry.SilenceMs)
+	}
+	e.Int32("timeout_ms", expiry.Session.TimeoutMs).Int("ephemerals", expiry.Ephemerals)
+	if len(expiry.Examples) > 0 {
+		e.Str("paths", Escaped(expiry.Examples))
+	}
+	e.Msg("session expired: its client was silent for too long")
+}
+
+func (b *expiryBurst) add(expiry *tree.Expiry, address string) {
+	b.sessions++
+	b.ephemerals += expiry.Ephemerals
+	b.servers[strconv.Itoa(int(expiry.Session.Owner))]++
+	if len(b.clients) < burstAddressesMax || b.clients[address] > 0 {
+		b.clients[address]++
+	}
+}
+
+// Summarize logs the expiries that got no line of their own.
+func (x *Expiries) Summarize(log *zerolog.Logger, now time.Duration) {
+	burst := x.burst
+	if burst == nil || now-burst.began < expirySummaryAfter {
+		return
+	}
+	x.burst = nil
+	log.Warn().Int("sessions", burst.sessions).Int("ephemerals", burst.ephemerals).Str("clients", mostFrequent(burst.clients)).
+		Str("client_servers", mostFrequent(burst.servers)).Msg("more sessions expired; 'zabkeeper history --since 10m' lists each")
+}
+
+func mostFrequent(counts map[string]int) string {
+	names := slices.Sorted(maps.Keys(counts))
+	slices.SortStableFunc(names, func(a, b string) int { return counts[b] - counts[a] })
+	names = names[:min(len(names), burstExamples)]
+	for i, name := range names {
+		names[i] = fmt.Sprintf("%s (%d)", name, counts[name])
+	}
+	return strings.Join(names, ", ")
+}

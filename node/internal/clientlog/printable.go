@@ -1,0 +1,29 @@
+package clientlog
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// printedPathBytesMax bounds a path in logs and metrics.
+const printedPathBytesMax = 200
+
+// PrintablePath shortens and escapes a path for logs and metrics.
+func PrintablePath(path string) string {
+	if len(path) > printedPathBytesMax {
+		path = path[:printedPathBytesMax] + "…"
+	}
+	quoted := strconv.Quote(strings.ToValidUTF8(path, "")) // so that no character of a client reorders the line
+	return quoted[1 : len(quoted)-1]
+}
+
+// Escaped lists texts of a client, shortened and with an escape sequence for every character that is not printable.
+func Escaped(texts []string) string {
+	var list []string
+	for _, text := range texts[:min(len(texts), burstExamples)] {
+		quoted := fmt.Sprintf("%.200q", text)
+		list = append(list, quoted[1:len(quoted)-1])
+	}
+	return strings.Join(list, ", ")
+}

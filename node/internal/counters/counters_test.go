@@ -1,0 +1,31 @@
+package counters
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/node/latency"
+)
+
+func TestNamespacesAreLimited(t *testing.T) {
+	var n Namespaces
+	CountQuotaExceeded(&n, []byte("/"+strings.Repeat("x", namespaceBytesMax+1)))
+	require.Empty(t, n.List())
+	for i := range 2 * namespacesMax {
+		CountQuotaExceeded(&n, fmt.Appendf(nil, "/%d/x", i))
+	}
+	require.Len(t, n.List(), namespacesMax)
+}
+
+func TestTallyFlushesWhenTheNamespaceChanges(t *testing.T) {
+	var n Namespaces
+	reads := NewReadTally(&n)
+	reads.Add([]byte("/a/1"), 6)
+	reads.Add([]byte("/a/2"), 6)
+	require.Empty(t, n.List())
+	reads.Add([]byte("/b"), 0)
+	require.Equal(t, []Namespace{{Name: "a", Read: latency.NumberSum{Count: 2, Total: 20, Least: 10, Most: 10}}}, n.List())
+}

@@ -1,0 +1,118 @@
+package counters
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/zabkeeper/zabkeeper/node/latency"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Namespaces counts only the first namespacesMax children of the root node that clients use, and none with a very long
+// name.
+const (
+	namespacesMax     = 256
+	namespaceBytesMax = 256
+)
+
+// Namespace says how much clients do below one child of the root node.
+type Namespace struct {
+	Name          string
+	Read, Written latency.NumberSum // bytes of paths and data
+	QuotaExceeded uint64
+}
+
+// Namespaces holds all Namespaces. Its lock may be taken while any other is held.
+type Namespaces struct {
+	mu   sync.Mutex
+	list map[string]*Namespace
+}
+
+// List returns copies, sorted by name.
+func (n *Namespaces) List() (list []Namespace) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(n.list)) {
+		list = append(list, *n.list[name])
+	}
+	return list
+}
+
+// change calls do with the namespace of this name, unless there are too many.
+func (n *Namespaces) change(name string, do func(*Namespace)) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	namespace := n.list[name]
+	if namespace == nil {
+		if name == "" || len(n.list) >= namespacesMax {
+			return
+		}
+		// A multiRead succeeds with any bytes as a path, and Prometheus refuses all metrics if one label is not UTF-8.
+		if wire.CheckPath("/"+name) != wire.OK {
+			return
+		}
+		if n.list == nil {
+			n.list = make(map[string]*Namespace)
+		}
+		namespace = &Namespace{Name: name}
+		n.list[namespace.Name] = namespace
+	}
+	do(namespace)
+}
+
+// CountQuotaExceeded counts a write that a quota has refused.
+func CountQuotaExceeded(n *Namespaces, path []byte) {
+	n.change(string(namespaceOf(path)), func(namespace *Namespace) { namespace.QuotaExceeded++ })
+}
+
+// namespaceOf returns the first component of a path, or nothing if it is too long.
+func namespaceOf(path []byte) []byte {
+	if len(path) == 0 {
+		return nil
+	}
+	name := path[1:]
+	if end := bytes.IndexByte(name, '/'); end >= 0 {
+		name = name[:end]
+	}
+	if len(name) > namespaceBytesMax {
+		return nil
+	}
+	return name
+}
+
+// Tally collects sizes of requests, which usually have the same namespace, so that most need no lock.
+type Tally struct {
+	name       string            // the namespace of the latest requests
+	sum        latency.NumberSum // their sizes, since the last flush
+	namespaces *Namespaces
+	selectSum  func(*Namespace) *latency.NumberSum // selects the sum that Flush adds to: reads or writes
+}
+
+// NewReadTally returns a tally of reads.
+func NewReadTally(n *Namespaces) Tally {
+	return Tally{namespaces: n, selectSum: func(n *Namespace) *latency.NumberSum { return &n.Read }}
+}
+
+// NewWriteTally returns a tally of writes.
+func NewWriteTally(n *Namespaces) Tally {
+	return Tally{namespaces: n, selectSum: func(n *Namespace) *latency.NumberSum { return &n.Written }}
+}
+
+// Add counts a request for this many bytes of data.
+func (t *Tally) Add(path []byte, size int) {
+	if name := namespaceOf(path); string(name) != t.name {
+		t.Flush()
+		t.name = string(name)
+	}
+	t.sum.Add(len(path) + size)
+}
+
+// Flush passes the sum to the Namespaces.
+func (t *Tally) Flush() {
+	if t.sum.Count > 0 {
+		t.namespaces.change(t.name, func(n *Namespace) { t.selectSum(n).Merge(t.sum) })
+		t.sum = latency.NumberSum{}
+	}
+}

@@ -1,0 +1,99 @@
+package handshake
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/node/worker"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Attempt is a connection's attempt to get its session.
+type Attempt struct {
+	wanted      tree.Session // its id is 0 for a new one
+	mode        state.Mode   // of the server when the client was admitted
+	hasReadOnly bool         // the client has asked with the read-only byte
+
+	// submitted is set once the transaction for the session is with the event loop. From then on the replicated session
+	// table decides, and the connection only waits for the result.
+	submitted bool
+
+	// overtaken is set from when the leader's refusal of an attach is applied until the connection's next step. The caller's lock guards it.
+	overtaken bool
+
+	// waitsUntil is the time until which the client is sure to wait for its session; 0 before it has asked. After that
+	// it may have tried another server, and a late transaction from here would take the session away from its new
+	// connection. Any goroutine may read it.
+	waitsUntil atomic.Int64
+}
+
+// Begin notes a request that the Door has accepted in this mode. timeoutMs is within the server's limits.
+func (a *Attempt) Begin(req *wire.ConnectRequest, timeoutMs int32, mode state.Mode, now time.Duration) {
+	a.wanted = tree.Session{ID: uint64(req.SessionID), TimeoutMs: timeoutMs}
+	if len(req.Password) == wire.PasswordBytes {
+		copy(a.wanted.Password[:], req.Password)
+	}
+	a.mode = mode
+	a.hasReadOnly = req.HasReadOnly
+	timeout := time.Duration(timeoutMs) * time.Millisecond
+	a.waitsUntil.Store(int64(now + min(leaderWaitMax, timeout/4)))
+}
+
+// Begun reports whether the client has asked for a session.
+func (a *Attempt) Begun() bool { return a.waitsUntil.Load() != 0 }
+
+// Wanted returns the session that it has asked for. The id is 0 for a new one.
+func (a *Attempt) Wanted() tree.Session { return a.wanted }
+
+// Mode returns the mode in which the client was admitted.
+func (a *Attempt) Mode() state.Mode { return a.mode }
+
+// Submitted reports whether the event loop has the transaction for the session.
+func (a *Attempt) Submitted() bool { return a.submitted }
+
+// MayHaveGivenUp reports whether the client has waited so long for its session that it may have tried another server.
+func (a *Attempt) MayHaveGivenUp(now time.Duration) bool {
+	until := a.waitsUntil.Load()
+	return until != 0 && int64(now) > until
+}
+
+// Submit returns the transaction that creates the session, or attaches it to the connection with this number.
+func (a *Attempt) Submit(connection uint64, host worker.Host) tree.Transaction {
+	a.submitted = true
+	txn := tree.Transaction{Op: tree.OpAttachSession, Session: a.wanted.ID}
+	if a.wanted.ID == 0 {
+		txn.Op = tree.OpCreateSession
+		host.Random(a.wanted.Password[:])
+	}
+	txn.Body = tree.AppendSessionBody(nil, a.wanted.TimeoutMs, a.wanted.Password, connection)
+	return txn
+}
+
+// NoteOvertaken notes that the leader has refused the attach, because another one of the same session was ordered first. Only the client
+// knows which of the two it wants, so this one is repeated only while the client is sure to wait for it. The event loop calls it.
+func (a *Attempt) NoteOvertaken(now time.Duration) (repeat bool) {
+	if a.MayHaveGivenUp(now) {
+		return false
+	}
+	a.overtaken = true
+	return true
+}
+
+// Repeat reports whether the attach must be submitted again, and prepares that.
+func (a *Attempt) Repeat() bool {
+	if !a.overtaken {
+		return false
+	}
+	a.overtaken = false
+	a.submitted = false
+	return true
+}
+
+// Answer returns the frame that gives the client a session. An empty session means that its own has expired.
+func (a *Attempt) Answer(s *tree.Session, readOnly bool) []byte {
+	answer := wire.ConnectResponse{TimeoutMs: s.TimeoutMs, SessionID: int64(s.ID), Password: s.Password,
+		ReadOnly: readOnly, HasReadOnly: a.hasReadOnly}
+	return wire.EndFrame(answer.Append(wire.BeginFrame(nil)), 0)
+}

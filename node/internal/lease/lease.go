@@ -1,0 +1,75 @@
+// Package lease tells how long a client's session is sure to last.
+//
+// A server may be cut off without knowing it, while a majority expires the sessions of its clients. So each report of
+// active sessions is followed by a read index. Its grant proves that a leader with a quorum got the report, and later
+// leaders give a full timeout. A client whose reports are not confirmed is disconnected in time
+// (rule leave-before-expiry).
+//
+// The grant alone is that proof. The records up to its index do not matter here, and may wait for a slow disk for a
+// long time.
+//
+// Contract. Only the event loop uses Reports, and the methods of a Lease that concern reports. All else may be read by any goroutine.
+package lease
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// Lease says how long a connection's session is sure to last: until from plus timeout.
+type Lease struct {
+	// from is the earliest time from which any leader can be counting the session's timeout. It is 0 without a global
+	// session.
+	from    atomic.Int64
+	timeout atomic.Int64
+
+	// first and latest are the times of the oldest and the newest unconfirmed report that names the session; 0 for
+	// none. A confirmed report moves from to its time. Reports between the two are not remembered, which only delays a
+	// renewal. Only the event loop uses them.
+	first  time.Duration
+	latest time.Duration
+}
+
+// Begin starts the lease. Call it before the transaction for the session is submitted.
+func (l *Lease) Begin(now time.Duration, timeoutMs int32) {
+	l.timeout.Store(int64(timeoutMs) * int64(time.Millisecond))
+	l.from.Store(max(1, int64(now)))
+}
+
+// Reported notes that the session is in the report of this time.
+func (l *Lease) Reported(now time.Duration) {
+	l.latest = now
+	if l.first == 0 {
+		l.first = now
+	}
+}
+
+// ClearReports forgets the unconfirmed reports, and returns whether there were any.
+func (l *Lease) ClearReports() (had bool) {
+	had = l.first != 0
+	l.first = 0
+	l.latest = 0
+	return had
+}
+
+// Exists reports whether the connection has a global session, or has asked for one.
+func (l *Lease) Exists() bool { return l.from.Load() != 0 }
+
+// Age returns how much of the lease is used up; 0 without a global session.
+func (l *Lease) Age(now time.Duration) time.Duration {
+	if from := l.from.Load(); from != 0 {
+		return now - time.Duration(from)
+	}
+	return 0
+}
+
+// NearlyExpired reports whether less than a fifth of the lease is left.
+func (l *Lease) NearlyExpired(now time.Duration) bool {
+	return int64(l.Age(now)) > l.timeout.Load()*4/5
+}
+
+// Expired reports whether nothing is left of the lease.
+func (l *Lease) Expired(now time.Duration) bool { return int64(l.Age(now)) >= l.timeout.Load() }
+
+// Start returns the earliest time from which any leader can be counting the session's timeout; 0 without a global session.
+func (l *Lease) Start() time.Duration { return time.Duration(l.from.Load()) }

@@ -1,0 +1,68 @@
+package lease
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// Connections answer reads and pings without the event loop, but only the loop reports sessions and ends leases. If it
+// stalls, the other servers may expire a session whose client still gets answers. So a connection accepts requests only
+// while the loop has looked at the leases a moment ago (rule answer-only-with-a-loop-token).
+
+// LoopToken is the event loop's permission for connections to accept requests. It expires unless the loop renews it.
+type LoopToken struct {
+	// until is when the token expires. It is 0 before the first renewal, and then never expires: a loop that ends no leases issues no
+	// token, and its connections need none.
+	until atomic.Int64
+	// period is the longest time between two renewals.
+	period atomic.Int64
+}
+
+const (
+	// loopTokenPeriods is for how many periods a token is valid. Four periods are an eighth of the shortest session, so
+	// the token expires before any lease that had a fifth left when it was issued.
+	loopTokenPeriods = 4
+	// overduePeriods is how long a loop needs after a stall to notice that its first report is overdue.
+	overduePeriods = 2
+	// loopTokenPeriodMin keeps the token from expiring between two ticks, if sessions may be very short.
+	loopTokenPeriodMin = 10 * time.Millisecond
+)
+
+// Expired reports whether the event loop is late.
+func (t *LoopToken) Expired(now time.Duration) bool {
+	until := t.until.Load()
+	return until != 0 && int64(now) > until
+}
+
+// Grace returns how long connections wait for a stalled loop before they look at their leases themselves. After a pause of the whole
+// process, the loop is only a moment behind.
+func (t *LoopToken) Grace() time.Duration { return 2 * time.Duration(t.period.Load()) }
+
+// Renew issues a token, and promises the next one within a period.
+func (t *LoopToken) Renew(now, period time.Duration) {
+	period = max(period, loopTokenPeriodMin)
+	t.period.Store(int64(period))
+	t.until.Store(int64(now + loopTokenPeriods*period))
+}
+
+// OutlastsRecovery reports whether a lease lasts until a loop that has stalled knows whether it still has a leader.
+func (l *Lease) OutlastsRecovery(now, period time.Duration) bool {
+	return !l.Expired(now + overduePeriods*max(period, loopTokenPeriodMin))
+}
+
+// TokenWait is a connection's wait for the token. The caller guards it with a lock.
+type TokenWait struct {
+	since time.Duration // 0 if no request waits
+}
+
+// Check reports whether the token is valid, and if not, whether the connection must be closed without the loop.
+func (w *TokenWait) Check(t *LoopToken, l *Lease, now time.Duration) (valid, leaseEnds bool) {
+	if !t.Expired(now) {
+		w.since = 0
+		return true, false
+	}
+	if w.since == 0 {
+		w.since = now
+	}
+	return false, now-w.since >= t.Grace() && l.NearlyExpired(now)
+}

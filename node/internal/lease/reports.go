@@ -1,0 +1,102 @@
+package lease
+
+import (
+	"slices"
+	"time"
+)
+
+// Reports tracks the reports of active sessions by the rounds of read indexes that follow them. Only the event loop
+// uses them.
+type Reports struct {
+	// unconfirmed are the reports whose rounds the leader has not granted yet, oldest first.
+	unconfirmed []report
+	// confirmed is the time of the newest report whose round was granted, and confirmedAt the time of that grant.
+	confirmed, confirmedAt time.Duration
+	// pending are the reports whose read indexes this server has not applied yet, granted or not, oldest first.
+	pending []report
+	// reached is the time of the newest report whose read index is applied. This server has applied whatever a leader
+	// had committed by then.
+	reached time.Duration
+}
+
+type report struct {
+	round uint64
+	at    time.Duration
+}
+
+// reportsMax bounds a list of reports. A later round covers the earlier ones, so the newest can be replaced.
+const reportsMax = 256
+
+// Add notes a report, and the round that follows it.
+func (r *Reports) Add(round uint64, at time.Duration) {
+	r.pending = append(r.pending[:min(len(r.pending), reportsMax-1)], report{round, at})
+	r.unconfirmed = append(r.unconfirmed[:min(len(r.unconfirmed), reportsMax-1)], report{round, at})
+}
+
+// Confirm notes that a leader has granted the rounds up to this one.
+func (r *Reports) Confirm(round uint64, now time.Duration) {
+	at, found := takeReports(&r.unconfirmed, round)
+	if found {
+		r.confirmed = at
+		r.confirmedAt = now
+	}
+}
+
+// Reach notes that this server has applied their read indexes.
+func (r *Reports) Reach(round uint64) {
+	at, found := takeReports(&r.pending, round)
+	if found {
+		r.reached = at
+	}
+}
+
+// Overdue reports whether this server has waited this long to apply the read index of a report.
+func (r *Reports) Overdue(now, limit time.Duration) bool {
+	return len(r.pending) > 0 && now-r.pending[0].at >= limit
+}
+
+// takeReports removes the reports up to a round from a list, and returns the time of the newest.
+func takeReports(list *[]report, round uint64) (newest time.Duration, found bool) {
+	n := 0
+	for n < len(*list) && (*list)[n].round <= round {
+		newest = (*list)[n].at
+		n++
+	}
+	*list = slices.Delete(*list, 0, n)
+	return newest, n > 0
+}
+
+// Forget gives up the reports that are not confirmed. They may be lost with the link, so the grant of a later round must not confirm them.
+func (r *Reports) Forget() {
+	r.unconfirmed = nil
+	r.pending = nil
+}
+
+// Renew extends a lease by the confirmed reports. hasSession tells whether the transaction for its session is applied. It returns
+// false if they were confirmed too late.
+func (r *Reports) Renew(l *Lease, hasSession bool) (inTime bool) {
+	from := l.from.Load()
+	if from == 0 {
+		return true
+	}
+	if !hasSession {
+		// The transaction was not committed at the time that this server has reached. A leader counts the timeout only from when it
+		// applies that transaction.
+		l.from.Store(max(from, int64(r.reached)))
+		return true
+	}
+	if l.first == 0 || l.first > r.confirmed {
+		return true // no report of this session was confirmed since the last renewal
+	}
+	if int64(r.confirmedAt) >= from+l.timeout.Load() {
+		return false // the session may have expired before the report arrived
+	}
+	if l.latest <= r.confirmed {
+		l.from.Store(int64(l.latest))
+		l.ClearReports()
+		return true
+	}
+	l.from.Store(int64(l.first))
+	l.first = l.latest
+	return true
+}

@@ -1,0 +1,173 @@
+package pipeline
+
+import "unsafe"
+
+// Queue holds a connection's unanswered requests.
+//
+// Writes are submitted to the event loop before earlier requests are answered; otherwise no batches would
+// form. But the requests between two writes must be answered after the first write is applied and before the
+// second, whatever they cost. So a write is submitted early only if the cost of the requests before it is
+// limited, and all of them are sure to be answered in time: it is the first request in the queue, or the
+// first request is a submitted write.
+type Queue struct {
+	items         []Request
+	head          int
+	submittedUpTo int // all writes before this index are submitted
+
+	// Numbers of requests from head up to submittedUpTo:
+	writes int
+	syncs  int
+	reads  int
+	lists  int // reads whose replies can grow with the tree
+
+	// Totals of the queue:
+	allSyncs int
+	bytes    int // of the bodies
+
+	sequence   uint64 // of the last transaction
+	replyBytes int    // about the longest of the recent replies
+}
+
+// firstReplyBytes is the expected size of a client's first replies.
+const firstReplyBytes = 16 << 10
+
+// NewQueue returns an empty queue.
+func NewQueue() Queue { return Queue{replyBytes: firstReplyBytes} }
+
+// Len returns the number of requests.
+func (q *Queue) Len() int { return len(q.items) - q.head }
+
+// Bytes returns the length of their bodies. A submitted write has none.
+func (q *Queue) Bytes() int { return q.bytes }
+
+// Memory returns what the requests take, except for the writes in flight.
+func (q *Queue) Memory() int { return q.bytes + (q.Len()-q.writes)*int(unsafe.Sizeof(Request{})) }
+
+// Writes returns the number of writes in flight.
+func (q *Queue) Writes() int { return q.writes }
+
+// Syncs returns the number of requests that wait for a read index.
+func (q *Queue) Syncs() int { return q.allSyncs }
+
+// First returns the oldest request.
+func (q *Queue) First() *Request { return &q.items[q.head] }
+
+// Awaits reports whether the first request is the submitted write with this sequence number.
+func (q *Queue) Awaits(sequence uint64) bool {
+	return q.Len() > 0 && q.First().Submitted && q.First().Sequence == sequence
+}
+
+// All returns the requests, the oldest first.
+func (q *Queue) All() []Request { return q.items[q.head:] }
+
+// NextSequence returns the number of the connection's next transaction.
+func (q *Queue) NextSequence() uint64 {
+	q.sequence++
+	return q.sequence
+}
+
+// Push adds a request, which owns its body by now.
+func (q *Queue) Push(r *Request) {
+	q.items = append(q.items, *r)
+	q.bytes += len(r.Body)
+	if r.Kind == AfterReadIndex {
+		q.allSyncs++
+	}
+}
+
+// PushSubmitted adds a write that was submitted at once, because AllSubmitted and MaySubmit held.
+func (q *Queue) PushSubmitted(r *Request) {
+	q.items = append(q.items, *r)
+	q.writes++
+	q.submittedUpTo++
+}
+
+// AllSubmitted reports whether no write waits in the queue.
+func (q *Queue) AllSubmitted() bool { return q.submittedUpTo == len(q.items) }
+
+// NextWrite returns the oldest write that is not submitted, or nil. Call it after Push and Pop.
+func (q *Queue) NextWrite() *Request {
+	for ; q.submittedUpTo < len(q.items); q.submittedUpTo++ {
+		r := &q.items[q.submittedUpTo]
+		if r.Kind == AfterCommit && !r.Submitted {
+			return r
+		}
+		q.count(r, 1)
+	}
+	return nil
+}
+
+// DropBody frees the body of a write that has just been submitted.
+func (q *Queue) DropBody(r *Request) {
+	q.bytes -= len(r.Body)
+	r.Body = nil
+}
+
+func (q *Queue) count(r *Request, n int) {
+	switch r.Kind {
+	case AfterCommit:
+		q.writes += n
+	case AfterReadIndex:
+		q.syncs += n
+	case AfterEarlier:
+		q.reads += n
+		if r.isList() {
+			q.lists += n
+		}
+	}
+}
+
+// Pop removes the first request, which NextWrite has passed.
+func (q *Queue) Pop() {
+	r := q.First()
+	q.count(r, -1)
+	q.bytes -= len(r.Body)
+	if r.Kind == AfterReadIndex {
+		q.allSyncs--
+	}
+	*r = Request{}
+	q.head++
+	switch {
+	case q.head == len(q.items):
+		q.items = q.items[:0]
+		if cap(q.items) > queueItemsKept {
+			q.items = nil
+		}
+		q.head = 0
+		q.submittedUpTo = 0
+	case q.head > queueItemsKept && q.head*2 > len(q.items):
+		n := copy(q.items, q.items[q.head:])
+		clear(q.items[n:])
+		q.items = q.items[:n]
+		q.submittedUpTo -= q.head
+		q.head = 0
+	}
+}
+
+// queueItemsKept is how many unused items a queue may keep.
+const queueItemsKept = 256
+
+// NoteReply notes the length of a reply. A maximum that slowly decays predicts those between two writes.
+func (q *Queue) NoteReply(bytes int) { q.replyBytes = max(bytes, q.replyBytes-q.replyBytes/64) }
+
+// Limits for the requests between two submitted writes: their number, the number of lists, and the expected bytes of all replies.
+const (
+	betweenReadsMax = 1024
+	betweenListsMax = 4
+	betweenBytesMax = 1 << 20
+)
+
+// MaySubmit reports whether the order of the requests allows the next write to be submitted now.
+func (q *Queue) MaySubmit() bool {
+	if q.submittedUpTo == q.head {
+		return true
+	}
+	first := q.First()
+	if first.Kind != AfterCommit || !first.Submitted {
+		return false
+	}
+	if q.syncs > 0 {
+		return false // its answer may come after the write is applied
+	}
+	return q.reads <= betweenReadsMax && q.lists <= betweenListsMax && q.reads*q.replyBytes <= betweenBytesMax
+}

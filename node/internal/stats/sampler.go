@@ -1,0 +1,120 @@
+package stats
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+)
+
+// A server keeps a sample of its clients' traffic in the last seconds, from which operators learn who does what. A
+// frame is in the sample with the probability weight/threshold. When a period's sample is full, its threshold doubles.
+// So memory and work are bounded, light traffic is counted exactly, and neither a rare large frame nor a brief
+// connection is overlooked.
+const (
+	activityPeriod  = time.Second
+	activityPeriods = 5 // and the current one
+	samplesMax      = 1024
+	requestWeight   = 256 // added to the bytes of each request, so that short requests are sampled, too
+	randomBits      = 24
+
+	samplePathBytesMax = 200
+	identitiesShownMax = 4
+)
+
+// Activity is traffic of one client on one path.
+type Activity struct {
+	Session                 uint64
+	Client                  *tree.Client
+	Path                    string  // for a multi, its first path; an ancestor if the path is long; "" if there is none
+	Requests, Writes, Bytes float64 // per second
+}
+
+type sample struct {
+	session        uint64
+	client         *tree.Client
+	path           string
+	priority       uint64 // the highest threshold at which it stays in the sample
+	bytes          uint32
+	request, write bool
+}
+
+func (s *sample) weight() uint64 {
+	if s.request {
+		return requestWeight + uint64(s.bytes)
+	}
+	return uint64(s.bytes)
+}
+
+type period struct {
+	began     time.Duration
+	threshold uint64
+	samples   []sample
+}
+
+// Sampler holds the samples.
+type Sampler struct {
+	threshold atomic.Uint64 // of the current period
+	mu        sync.Mutex
+	periods   []period // the current one is last
+}
+
+// Rotate begins the next period if it is time. Call it before the first sample, too.
+func (a *Sampler) Rotate(now time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	threshold := uint64(requestWeight)
+	if n := len(a.periods); n > 0 {
+		last := &a.periods[n-1]
+		if now-last.began < activityPeriod {
+			return
+		}
+		threshold = max(threshold, last.threshold*uint64(len(last.samples))/samplesMax) // the same traffic would just fit
+	}
+	if len(a.periods) > activityPeriods {
+		a.periods = slices.Delete(a.periods, 0, 1)
+	}
+	a.periods = append(a.periods, period{began: now, threshold: threshold})
+	a.threshold.Store(threshold)
+}
+
+func (a *Sampler) add(s sample) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	p := &a.periods[len(a.periods)-1]
+	for len(p.samples) == samplesMax {
+		p.threshold *= 2
+		p.samples = slices.DeleteFunc(p.samples, func(s sample) bool { return s.priority < p.threshold })
+		a.threshold.Store(p.threshold)
+	}
+	if s.priority >= p.threshold {
+		p.samples = append(p.samples, s)
+	}
+}
+
+// Activity returns an estimate of the traffic in the last seconds, with one entry for each sampled frame. The caller adds
+// them up.
+func (a *Sampler) Activity(now time.Duration) (list []Activity) {
+	a.mu.Lock()
+	periods := slices.Clone(a.periods)
+	current := &periods[len(periods)-1]
+	current.samples = slices.Clone(current.samples) // the others do not change any more
+	a.mu.Unlock()
+	seconds := max(now-periods[0].began, activityPeriod).Seconds()
+	for _, p := range periods {
+		for _, frame := range p.samples {
+			rate := max(1, float64(p.threshold)/float64(frame.weight())) / seconds
+			entry := Activity{Session: frame.session, Client: frame.client, Path: frame.path, Bytes: rate * float64(frame.bytes)}
+			if frame.request {
+				entry.Requests = rate
+			}
+			if frame.write {
+				entry.Writes = rate
+			}
+			list = append(list, entry)
+		}
+	}
+	return list
+}

@@ -1,0 +1,44 @@
+package usage
+
+import "sync"
+
+// A recipe that runs in the background, such as Curator's LeaderLatch or kazoo's DataWatch, stops at an error until its client
+// reconnects. So if a connection got an error for a watch or a lock, the server closes it once memory is free again. Its
+// session continues (decision 32).
+
+// Reconnect has a number of bytes for each Part. A connection is closed when the usage of that part falls below it; 0 for never.
+type Reconnect [Parts]int64
+
+// IsDue reports whether memory is free again.
+func (r *Reconnect) IsDue(usage *[Parts]Usage) bool {
+	for part, below := range r {
+		if usage[part].Bytes < below {
+			return true
+		}
+	}
+	return false
+}
+
+// Reconnects has the highest Reconnect of all connections, so that a sweep seldom has to visit them.
+type Reconnects struct {
+	mu      sync.Mutex
+	highest Reconnect
+}
+
+// Add notes the Reconnect of a connection.
+func (h *Reconnects) Add(r Reconnect) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for part, below := range r {
+		h.highest[part] = max(h.highest[part], below)
+	}
+}
+
+// Take returns the highest, and forgets it.
+func (h *Reconnects) Take() Reconnect {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	highest := h.highest
+	h.highest = Reconnect{}
+	return highest
+}

@@ -1,0 +1,49 @@
+package usage
+
+import "sync/atomic"
+
+// What encryption adds to the memory of a connection. The buffer for a record grows with the longest one, and never shrinks.
+const (
+	TLSIdleBytes        = 14 << 10
+	TLSRecordBytes      = 40 << 10 // added once the client has sent a record that is not short
+	tlsShortRecordBytes = 2 << 10
+)
+
+// TLSBuffers counts what encryption adds to the memory of all connections.
+type TLSBuffers struct{ bytes atomic.Int64 }
+
+// InUse reports whether any connection is encrypted.
+func (t *TLSBuffers) InUse() bool { return t.bytes.Load() > 0 }
+
+// Excess returns how much of the buffers does not fit into the memory that the parts leave free of room, which is 0 for no limit. Only
+// that counts toward the sessions, so a limit admits as many sessions with TLS as without, unless the server runs short (decision 44).
+func (t *TLSBuffers) Excess(room int64, withoutTLS [Parts]Usage) int64 {
+	if room == 0 {
+		return 0
+	}
+	for _, u := range withoutTLS {
+		room -= u.Bytes
+	}
+	return max(t.bytes.Load()-max(room, 0), 0)
+}
+
+// TLSShare is one connection's part of TLSBuffers. Only the goroutine that steps the connection changes it.
+type TLSShare struct{ bytes atomic.Int64 }
+
+// Bytes returns the share; 0 without TLS.
+func (s *TLSShare) Bytes() int64 { return s.bytes.Load() }
+
+// Set changes the share.
+func (s *TLSShare) Set(all *TLSBuffers, bytes int64) {
+	if before := s.bytes.Load(); bytes != before {
+		s.bytes.Store(bytes)
+		all.bytes.Add(bytes - before)
+	}
+}
+
+// NoteRead notes that one read has returned n bytes.
+func (s *TLSShare) NoteRead(all *TLSBuffers, n int) {
+	if n > tlsShortRecordBytes && s.Bytes() > 0 {
+		s.Set(all, TLSIdleBytes+TLSRecordBytes)
+	}
+}

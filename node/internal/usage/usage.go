@@ -1,0 +1,40 @@
+// Package usage names the parts of a server's memory that clients can make grow, and holds the rules that follow from their limits.
+//
+// Contract. The package measures nothing: the caller passes the bytes. Reconnects has its own lock, which may be taken while any
+// other is held.
+package usage
+
+// Part is a part of the state that clients can make grow. Each has its own limit, so that a leak of one does not stop the others.
+type Part int
+
+// The parts.
+const (
+	Tree Part = iota
+	Watches
+	Sessions
+	Parts // their number
+)
+
+func (p Part) String() string { return [...]string{"tree", "watches", "sessions"}[p] }
+
+// Setting returns the name of a part's limit.
+func Setting(p Part) string { return p.String() + "_bytes_max" }
+
+// Usage is the memory of a part.
+type Usage struct {
+	Part  Part
+	Bytes int64
+	Max   int64 // 0 for no limit
+}
+
+// NearLimit reports whether operators should act.
+func (u Usage) NearLimit() bool { return u.Max > 0 && u.Bytes >= u.Max-u.Max/4 }
+
+// TreeResumeBytes returns the bytes below which a tree that is full now accepts growth again. The leader's limit may be lower than
+// this server's, which is 0 for none.
+func TreeResumeBytes(bytes, limit int64) int64 {
+	if limit > 0 {
+		bytes = min(bytes, limit)
+	}
+	return bytes - bytes/32
+}

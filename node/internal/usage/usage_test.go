@@ -1,0 +1,32 @@
+package usage
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOnlyTLSBuffersBeyondTheFreeRoomCount(t *testing.T) {
+	var all TLSBuffers
+	var plain, encrypted TLSShare
+	encrypted.Set(&all, TLSIdleBytes)
+	plain.NoteRead(&all, 10_000)
+	encrypted.NoteRead(&all, 10_000)
+	const buffers = TLSIdleBytes + TLSRecordBytes
+	parts := [Parts]Usage{{Bytes: 700}, {Bytes: 300}}
+	for room, want := range map[int64]int64{0: 0, 1 << 20: 0, 1100: buffers - 100, 500: buffers} {
+		require.Equal(t, want, all.Excess(room, parts), "with a room of %d", room)
+	}
+	encrypted.Set(&all, 0)
+	require.False(t, all.InUse())
+}
+
+func TestTheHighestReconnectIsDueFirst(t *testing.T) {
+	var all Reconnects
+	all.Add(Reconnect{Watches: 100})
+	all.Add(Reconnect{Watches: 50})
+	highest := all.Take()
+	require.False(t, highest.IsDue(&[Parts]Usage{Watches: {Bytes: 100}}))
+	require.True(t, highest.IsDue(&[Parts]Usage{Watches: {Bytes: 99}}))
+	require.Zero(t, all.Take())
+}

@@ -26,6 +26,8 @@ var (
 		metric: counters.Rejected, setting: "connection_throttle.tokens"}
 	HandshakeFailed = &Refusal{message: "a client's TLS handshake failed",
 		metric: counters.BadHandshakes, setting: "[tls]"}
+	TLSAtPlainPort = &Refusal{message: "a client uses TLS at a port without it; connect it without TLS, or to the port for TLS",
+		metric: counters.BadHandshakes, setting: "[tls]"}
 	ClientAhead = &Refusal{message: "a client was refused, because it has seen a later zxid than this server",
 		metric: counters.Ahead}
 	Forwarded = &Refusal{message: "a client was passed on to another cluster, where this server's access rules do not apply",

@@ -40,3 +40,11 @@ func TestOnlyClientsWithALimitOfTheirOwnGetNewErrors(t *testing.T) {
 		require.Equal(t, want, header.Err)
 	}
 }
+
+func TestATLSHelloIsNoLongRequest(t *testing.T) {
+	c := newClient(t)
+	c.RefuseFrame([]byte{0x16, 3, 1, 5}, false)
+	counted := c.settings.Log.Counters()
+	require.EqualValues(t, 1, counted.BadHandshakes.Load())
+	require.Zero(t, counted.TooLong.Load())
+}

@@ -59,6 +59,11 @@ func (c *Client) requestLimit(op wire.OpCode) int {
 
 // RefuseFrame reports a frame that is too long or has no valid length. In a session, its first bytes usually have the path.
 func (c *Client) RefuseFrame(b []byte, inSession bool) {
+	const tlsHandshake, tlsMajorVersion = 0x16, 3
+	if !inSession && b[0] == tlsHandshake && b[1] == tlsMajorVersion {
+		c.who.Refuse(clientlog.TLSAtPlainPort, clientlog.Details{})
+		return
+	}
 	d := clientlog.Details{Size: int64(binary.BigEndian.Uint32(b)), Limit: int64(c.frameBytesMax)}
 	if inSession && len(b) >= headersBytes {
 		op := pipeline.OpOf(b[wire.FrameHeaderBytes:])

@@ -12,7 +12,8 @@
 //	snapshot openers     one for each follower that needs a snapshot, short-lived
 //	accept               the listener
 //	one per client       reads and steps its connection; answers reads from the state
-//	sender               sends the loop's replies if there are many connections
+//	senders              one each for the loop's replies, queued long reads, and long series of events
+//	shedder              closes connections at the limits for unread output and watches
 //	one per slow client  sends what its socket did not accept at once, short-lived
 //	peer transport       sockets to other servers; calls the engine
 //
@@ -26,8 +27,8 @@
 //  2. clients.Conn.mu: a connection's queue and output.
 //  3. state.Shared.Watches: the registry of watches, while the state is only read-locked.
 //
-// The engine's inbox and guests, the clients' directory, admission, local sessions and token
-// bucket, and the sender's queue have their own locks. Code that holds one of these takes no
+// The engine's inbox and guests, and the packages below node/internal, such as the directory and
+// the budgets, have their own locks. Code that holds one of these takes no
 // other lock. No lock that the loop takes is held while a file is used, and only socket
 // operations that do not wait run under one.
 package node

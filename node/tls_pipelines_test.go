@@ -6,7 +6,6 @@ import (
 	"net"
 	"reflect"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/node/internal/output"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -24,7 +24,7 @@ import (
 func TestPipelinedReadsWithTLS(t *testing.T) {
 	t.Parallel()
 	const (
-		idleClients = 520 // pipelines need permits above 512 connections
+		idleClients = 520 // pipelines need turns above 512 connections
 		readers     = 16
 		reads       = 300 // enough for several turns
 	)
@@ -97,6 +97,6 @@ func readPipelined(session *frames.Conn, reads int32, path string, value []byte)
 
 // unreadBytes returns how much output the server counts as unread. It uses reflection, because no method or metric reports that.
 func unreadBytes(n *Node) int64 {
-	counter := reflect.ValueOf(n.clients).Elem().FieldByName("unread")
-	return (*atomic.Int64)(counter.Addr().UnsafePointer()).Load()
+	memory := reflect.ValueOf(n.clients).Elem().FieldByName("unread")
+	return (*output.Memory)(memory.UnsafePointer()).Bytes()
 }

@@ -38,7 +38,6 @@ func (e *Engine) noteHealth() {
 	if e.lastTick-e.health.followersCheckedAt >= followersEvery {
 		e.health.followersCheckedAt = e.lastTick
 		e.logLaggingFollowers()
-		e.updateBaseline()
 	}
 }
 

@@ -71,6 +71,7 @@ func (e *Engine) tick() {
 			e.nextSweep = e.lastTick + min(e.sweepEvery, 2*TickEvery)
 		}
 		e.reportActiveSessions()
+		e.updateBaseline()
 		e.noteMissing()
 		e.noteTable()
 		e.heal()

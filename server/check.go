@@ -36,7 +36,7 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 		err = p.refuseZooKeeperData()
 	}
 	if err == nil {
-		_, err = p.Config.AccessRules()
+		err = p.checkAccessRules()
 	}
 	if err == nil && p.Table == nil { // it has yet to join, and the cluster decides its number and addresses
 		if problems := p.Config.Validate(nil); problems != nil {

@@ -20,14 +20,17 @@ func reloadKeytab(o auth.Options, done <-chan struct{}, log zerolog.Logger) {
 		if !ok {
 			continue
 		}
-		for failed := false; wait.For(keytabEvery, done); {
+		for failure := ""; wait.For(keytabEvery, done); {
 			changed, err := keys.Reload()
-			if err != nil && !failed {
+			if err != nil && err.Error() != failure {
 				log.Error().Err(err).Msg("cannot use the changed keytab; the old keys stay in use")
 			} else if changed {
 				log.Info().Msg("using the new keytab")
 			}
-			failed = err != nil
+			failure = ""
+			if err != nil {
+				failure = err.Error()
+			}
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/rs/zerolog/diode"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/printable"
 )
 
 // logLinesMax is how many log lines may wait for a slow disk or terminal.
@@ -38,9 +39,21 @@ func NewLogger(l *config.Log, terminal bool, out io.Writer) (zerolog.Logger, err
 	zerolog.SetGlobalLevel(level)
 	if !logsJSON(l, terminal) {
 		out = zerolog.ConsoleWriter{Out: out, TimeFormat: time.TimeOnly}
+	} else {
+		out = printableJSON{out}
 	}
 	zerolog.TimeFieldFormat = time.RFC3339Nano
 	return zerolog.New(out).With().Timestamp().Logger(), nil
+}
+
+// printableJSON escapes the characters that JSON allows, but with which a client could control the terminal of the log's reader.
+type printableJSON struct{ out io.Writer }
+
+func (w printableJSON) Write(line []byte) (int, error) {
+	if _, err := w.out.Write(printable.JSON(line)); err != nil {
+		return 0, err
+	}
+	return len(line), nil
 }
 
 func logsJSON(l *config.Log, terminal bool) bool {

@@ -7,6 +7,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/access"
 	"github.com/zabkeeper/zabkeeper/internal/policy"
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
 )
@@ -88,9 +89,32 @@ func changedAmong(a, b *config.Config, keys ...string) []string {
 	return slices.DeleteFunc(config.Changed(a, b), func(key string) bool { return !slices.Contains(keys, key) })
 }
 
+// checkAccessRules returns the mistakes in the access rules, and adds the probable ones to the plan's warnings.
+func (p *Plan) checkAccessRules() error {
+	rules, err := p.Config.AccessRules()
+	p.Warnings = append(p.Warnings, ruleWarnings(p.Config, rules)...)
+	return err
+}
+
+// ruleWarnings returns the probable mistakes in the access rules of these settings.
+func ruleWarnings(c *config.Config, rules *access.Rules) (warnings config.Problems) {
+	users := c.SASL.Passwords()
+	isUser := func(name string) bool {
+		_, exists := users[name]
+		return exists || name == c.SASL.AnyUser
+	}
+	for _, d := range rules.Doubts(access.Logins{IsUser: isUser, Kerberos: c.SASL.Keytab != ""}) {
+		warnings = append(warnings, config.Problem{File: c.AccessFile, Value: d.Rule, What: d.What, Fix: d.Fix})
+	}
+	return warnings
+}
+
 func logPolicy(log zerolog.Logger, c *config.Config, p *policy.Policy) {
 	if all, onTrial := p.Rules.Count(); all > 0 {
 		log.Info().Int("rules", all).Int("on_trial", onTrial).Str("fingerprint", p.Rules.Fingerprint()).Msg("using the access rules")
+	}
+	for _, w := range ruleWarnings(c, p.Rules) {
+		log.Warn().Msg(w.String())
 	}
 	users := c.SASL.Passwords()
 	for _, user := range slices.Sorted(maps.Keys(c.SASL.OldPasswords)) {

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -218,4 +220,12 @@ func TestTimeout(t *testing.T) {
 		status, _, stderr := run("", "cli", "--timeout", timeout, addr, "sync", "/")
 		return status == 1 && strings.HasPrefix(stderr, "sync /: no answer within "+timeout), fmt.Sprint(status, " ", stderr)
 	})
+}
+
+func TestOwnerCannotFakeLinesOfGetACL(t *testing.T) {
+	_, address := newServer(t)
+	status, _, stderr := run("", "cli", address, "create", "/a", "", "world:anyone:r,digest:a\nb:hash:r")
+	require.Zero(t, status, stderr)
+	_, stdout, _ := run("", "cli", address, "getAcl", "/a")
+	require.Equal(t, 4, strings.Count(stdout, "\n"), stdout)
 }

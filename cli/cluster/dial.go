@@ -61,6 +61,14 @@ func (c *Cluster) String() string { return c.name }
 // LogsIn reports whether Dial logs in.
 func (c *Cluster) LogsIn() bool { return c.scheme != "" }
 
+// Auth returns the login in the form of --auth, or "".
+func (c *Cluster) Auth() string {
+	if !c.LogsIn() {
+		return ""
+	}
+	return c.scheme + ":" + c.credentials
+}
+
 func shortName(c *Cluster) string {
 	name := c.Servers[0] + c.Chroot
 	if n := len(c.Servers) - 1; n > 0 {

@@ -59,6 +59,7 @@ Exit status: 1 if servers refused or lost something, 3 if none could be reached.
 			}
 			o.Servers, o.Parent = c.Servers, c.Chroot
 			o.Dial = c.Dialer
+			o.Auth = c.Auth()
 			o.Workload = load.Workload(workload)
 			return runBench(cmd.Context(), env, o, format)
 		},

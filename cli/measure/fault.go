@@ -64,6 +64,9 @@ func sendOperatorCommand(ctx context.Context, env *cluster.Environment, address,
 		return console.Exit(console.StatusNoServers, err)
 	}
 	if answer = strings.TrimSpace(answer); answer == "" || strings.HasPrefix(answer, "refused: ") {
+		if c.LogsIn() {
+			answer += "; this command cannot use the login in --auth, so run it on the server's machine"
+		}
 		return console.Exit(console.StatusFailed, fmt.Errorf("%s: %s", c.Servers[0], strings.TrimPrefix(answer, "refused: ")))
 	}
 	_, err = fmt.Fprintln(env.Stdout, answer)

@@ -94,6 +94,9 @@ func ask(ctx context.Context, target *cluster.Cluster, server, word string) (str
 	}
 	answer, err = asker.Operate(ctx, server, word)
 	if err != nil || answer == "" || strings.HasPrefix(answer, "refused: ") {
+		if target.LogsIn() {
+			advice += "; a word cannot carry the login in --auth"
+		}
 		return "", console.Exit(console.StatusFailed, errors.New(advice))
 	}
 	return answer, nil

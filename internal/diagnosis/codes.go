@@ -31,6 +31,7 @@ const (
 	CertificateExpires Code = "certificate_expires"
 	MembersDiffer      Code = "members_differ"
 	RulesDiffer        Code = "rules_differ"
+	ClockDiffers       Code = "clock_differs"
 	ReplacedRuns       Code = "replaced_runs"
 	Waiting            Code = "waiting"
 	BackupsOld         Code = "backups_old"
@@ -109,6 +110,8 @@ var Catalogue = []Entry{
 		"Replace the file, for example with 'zabkeeper cert'. The server uses the new one without a restart."},
 	{RulesDiffer, Warning, "the-access-rules-differ", "The servers have different access rules, so clients may get around them.",
 		"Give all servers the same access_file, and reload them. Upgrade those that are too old for it."},
+	{ClockDiffers, Warning, "a-clock-is-wrong", "The clocks of the servers differ.",
+		"Set the clock, and keep it right with NTP. The server needs no restart."},
 	{MembersDiffer, Warning, "the-members-differ-from-the-list", "A change of the members is not complete.",
 		"Start or restart the servers that it waits for, with the same table. 'zabkeeper status' names them."},
 	{Waiting, Warning, "a-server-does-not-serve-clients", "A migration or another change is not complete.",

@@ -23,6 +23,8 @@ type Self struct {
 	Figures *Figures `json:"figures,omitempty"`
 	// Untested is set in an answer to roll if no new write has tested the voters' disks.
 	Untested bool `json:"untested,omitempty"`
+	// TimeMs is the server's wall clock, in milliseconds since 1970; 0 before 0.7.0.
+	TimeMs int64 `json:"time_ms,omitempty"`
 }
 
 // Figures describe a server's size and load. Counters begin at its start, and the four-letter command srst resets them.
@@ -71,6 +73,9 @@ type Server struct {
 	Self       *Self    // nil if it has not answered self
 	OutOfReach bool     // its address is only valid on its own machine, so it was not asked
 	Failure    *Finding // why it has not answered
+
+	Clock  *Clock   // nil if it has not told its time
+	Guests []Server // of a leader: the servers that follow it without being members, if they were asked
 }
 
 // Answered reports whether the server could be asked.

@@ -48,7 +48,8 @@ func Diagnose(servers []Server) Verdict {
 	leader := Leader(servers)
 	findings := append([]Finding{}, clusterFindings(servers, leader)...)
 	findings = append(findings, splitClusterFindings(servers)...)
-	findings = append(findings, accessRuleFindings(servers)...)
+	findings = append(findings, accessRuleFindings(withGuests(servers, leader))...)
+	findings = append(findings, clockFindings(servers)...)
 	for i := range servers {
 		s := &servers[i]
 		for _, f := range serverFindings(s, leader) {
@@ -70,6 +71,20 @@ func Diagnose(servers []Server) Verdict {
 		return Verdict{OK, "No trouble shows from here, but the leader was not asked.", findings}
 	}
 	return Verdict{OK, "The cluster is healthy.", findings}
+}
+
+// withGuests returns the servers, followed by the leader's guests that are not among them. leader may be nil.
+func withGuests(servers []Server, leader *Server) []Server {
+	if leader == nil {
+		return servers
+	}
+	all := slices.Clone(servers)
+	for _, guest := range leader.Guests {
+		if !slices.ContainsFunc(servers, func(s Server) bool { return s.Number == guest.Number }) {
+			all = append(all, guest)
+		}
+	}
+	return all
 }
 
 func needsAction(f Finding) bool { return f.Severity != Notice }

@@ -35,6 +35,7 @@ type Options struct {
 	Caveat        string   // a persistent warning about the settings; "" for none
 	MemberList    memberlist.Policy
 	ClientRules   wire.ClientRules
+	WallMs        func() int64 // the clock that dates transactions; nil for the machine's
 	Version       string
 	Recovery      Recovery
 	Certificates  func() []certificates.Expiry // returns when this server's certificates expire; nil for none

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/clients"
@@ -106,7 +107,15 @@ func (m *Monitor) wordSelf(c *clients.Conn) string {
 	self.Warning = m.warning()
 	self.Observations = m.observe(c)
 	self.Figures = m.selfFigures()
+	self.TimeMs = m.wallMs()
 	return jsonLine(&self)
+}
+
+func (m *Monitor) wallMs() int64 {
+	if m.opt.WallMs == nil {
+		return time.Now().UnixMilli()
+	}
+	return m.opt.WallMs()
 }
 
 func jsonLine(d *diagnosis.Self) string {

@@ -107,6 +107,8 @@ func (c metrics) collectOwn(out chan<- prometheus.Metric) {
 				f.value, certificate.File)
 		}
 	}
+	out <- prometheus.MustNewConstMetric(prometheus.NewDesc("clock_seconds", "The server's wall clock, in seconds since 1970.",
+		nil, nil), prometheus.GaugeValue, float64(c.m.wallMs())/1000)
 	flag("members_differ", "1 while the members differ from this server's edited node table, otherwise 0.", status.membersDiffer)
 	histogram(out, "write_duration_seconds", "Time from the arrival of a write to its reply.",
 		c.m.clientCounters().Writes.Get())

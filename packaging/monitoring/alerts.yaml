@@ -56,6 +56,18 @@ groups:
           code: rules_differ
           description: "Give all servers the same access_file, and reload them. Upgrade those that are too old for it."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#the-access-rules-differ
+      - alert: ZabkeeperClockDiffers
+        # Each clock is compared with the time of its scrape, and then with the median of its cluster.
+        expr: >-
+          abs((clock_seconds{job="zabkeeper"} - timestamp(clock_seconds{job="zabkeeper"})) - on (cluster) group_left ()
+          quantile by (cluster) (0.5, clock_seconds{job="zabkeeper"} - timestamp(clock_seconds{job="zabkeeper"}))) > 30
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from those of the other servers"
+          code: clock_differs
+          description: "Set the clock, and keep it right with NTP. The server needs no restart."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-clock-is-wrong
       - alert: ZabkeeperMembersDiffer
         expr: members_differ{job="zabkeeper"} == 1
         for: 15m

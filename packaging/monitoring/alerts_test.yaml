@@ -221,6 +221,17 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="ZabkeeperRulesDiffer", alertstate="firing"})
         eval_time: 15m
         exp_samples: [{labels: '{instance="b"}', value: 1}, {labels: '{instance="d"}', value: 1}, {labels: '{instance="e"}', value: 1}]
+  - interval: 1m # c is an hour ahead of its cluster, and all of the other cluster differ from Prometheus alike
+    input_series:
+      - {series: 'clock_seconds{job="zabkeeper",cluster="1",instance="a"}', values: '0+60x20'}
+      - {series: 'clock_seconds{job="zabkeeper",cluster="1",instance="b"}', values: '5+60x20'}
+      - {series: 'clock_seconds{job="zabkeeper",cluster="1",instance="c"}', values: '3600+60x20'}
+      - {series: 'clock_seconds{job="zabkeeper",cluster="2",instance="d"}', values: '900+60x20'}
+      - {series: 'clock_seconds{job="zabkeeper",cluster="2",instance="e"}', values: '900+60x20'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="ZabkeeperClockDiffers", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{instance="c"}', value: 1}]
   - interval: 1m # a makes a backup every 10 minutes, b has stopped making them, and c has ended
     input_series:
       - {series: 'backup_current_timestamp_seconds{job="zabkeeper-backup",instance="a"}', values: '0x9 600x9 1200x9 1800x9 2400x9'}

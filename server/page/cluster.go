@@ -44,7 +44,18 @@ func (p *Page) cluster(w http.ResponseWriter, r *http.Request) {
 		s.Voter = s.Voter || len(all) == 1
 		servers = append(servers, s)
 	}
-	answer(w, map[string]any{"servers": servers, "verdict": diagnosis.Diagnose(all)})
+	answer(w, map[string]any{"servers": servers, "verdict": withoutZnodes(diagnosis.Diagnose(all))})
+}
+
+// withoutZnodes removes the names of znodes. Servers tell them to this one because they trust it, but the view is open to anyone.
+func withoutZnodes(v diagnosis.Verdict) diagnosis.Verdict {
+	for i := range v.Findings {
+		if f := &v.Findings[i]; f.Code == diagnosis.LargeZnode {
+			f.Evidence = "a request or a reply was near its limit, or above it; the server's log names the znode"
+		}
+	}
+	v.Findings = slices.Compact(v.Findings)
+	return v
 }
 
 func describeServer(d *diagnosis.Server) server {

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
@@ -33,10 +34,12 @@ func (a Asker) Server(ctx context.Context, address string) diagnosis.Server {
 		return s
 	}
 	parseSrvr(answer, &s)
+	asked := time.Now()
 	s.Self = a.self(ctx, address)
 	if s.Self == nil {
 		return s
 	}
+	s.Clock = diagnosis.CompareClock(s.Self, asked, time.Now())
 	s.Number = s.Self.Number
 	if s.Role == diagnosis.NotServing { // srvr has not said why
 		s.Problem = cmp.Or(s.Self.Trouble, s.Self.Why, s.Problem)
@@ -81,6 +84,30 @@ func parseSrvr(answer string, s *diagnosis.Server) {
 // Servers asks servers concurrently, and returns them with their answers. It keeps a number or a member's line that the
 // caller has already filled in.
 func (a Asker) Servers(ctx context.Context, servers []diagnosis.Server) []diagnosis.Server {
+	return a.addGuests(ctx, a.askAll(ctx, servers))
+}
+
+// addGuests asks the leader's guests if it has access rules, because guests serve clients too, and each needs the rules itself.
+func (a Asker) addGuests(ctx context.Context, servers []diagnosis.Server) []diagnosis.Server {
+	leader := diagnosis.Leader(servers)
+	if leader == nil || leader.Self == nil || leader.Self.Clients.Access == "" || leader.Guests != nil {
+		return servers
+	}
+	var guests []diagnosis.Server
+	for _, f := range leader.Self.Followers {
+		line, err := wire.ParseEnsembleServer(f.Row)
+		if !f.Member && err == nil && line.ClientPort != 0 { // the follower of a backup has no such port
+			guests = append(guests, diagnosis.Server{Number: f.Number, Address: line.ClientAddress()})
+		}
+	}
+	leader.Guests = slices.DeleteFunc(a.askAll(ctx, guests), func(s diagnosis.Server) bool {
+		// From here, the address may lead to another server.
+		return s.Self == nil || s.Self.Number != s.Number || s.Self.Cluster != leader.Self.Cluster
+	})
+	return servers
+}
+
+func (a Asker) askAll(ctx context.Context, servers []diagnosis.Server) []diagnosis.Server {
 	asked := slices.Clone(servers)
 	var all sync.WaitGroup
 	for i, known := range servers {
@@ -119,7 +146,7 @@ func (a Asker) WithOthers(ctx context.Context, asked []diagnosis.Server) []diagn
 			others = append(others, diagnosis.Server{Number: m.Number, Address: m.ClientAddress(), Member: m})
 		}
 	}
-	return append(asked, a.Servers(ctx, others)...)
+	return a.addGuests(ctx, append(asked, a.askAll(ctx, others)...))
 }
 
 // membersOf returns the members according to the leader, or else to the first server that names any. One that is cut off may have

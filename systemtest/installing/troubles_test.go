@@ -27,6 +27,7 @@ var troubleshootingCases = []struct {
 	{heading: "A server does not serve clients", test: cutOff},
 	{heading: "The members differ from the list", test: membersDiffer},
 	{heading: "The access rules differ", test: rulesDiffer},
+	{heading: "A clock is wrong"}, // it has no commands, and the servers share this machine's clock
 	{heading: "A replaced server still runs", test: replacedRuns},
 	{heading: "A disk is stuck", test: stuckDisk},
 	{heading: "A disk is full", test: fullDisks},

@@ -46,6 +46,9 @@ func TestTroubleshooting(t *testing.T) {
 	slots := make(chan struct{}, sitesAtOnce)
 	var all sync.WaitGroup
 	for _, trouble := range troubleshootingCases {
+		if trouble.test == nil {
+			continue
+		}
 		slots <- struct{}{}
 		all.Go(func() {
 			defer func() { <-slots }()

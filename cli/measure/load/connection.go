@@ -67,6 +67,10 @@ func dial(ctx context.Context, address string, o *Options, resume *connection) (
 		_ = nc.Close()
 		return nil, fmt.Errorf("%s: %w", address, err)
 	}
+	if err := c.logIn(o.Auth); err != nil {
+		_ = nc.Close()
+		return nil, fmt.Errorf("%s: %w", address, err)
+	}
 	_ = nc.SetDeadline(time.Time{})
 	return c, nil
 }
@@ -99,6 +103,9 @@ func dialAny(ctx context.Context, o *Options) (*connection, error) {
 		c, err := dial(ctx, address, o, nil)
 		if err == nil {
 			return c, nil
+		}
+		if errors.Is(err, errLogin) {
+			return nil, err
 		}
 		errs = append(errs, err)
 	}

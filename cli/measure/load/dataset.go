@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -100,7 +101,12 @@ func (g *dataset) clean(ctx context.Context) error {
 	defer cancel()
 	c, err := client.Dial(dialing, client.Options{Servers: g.o.Servers, Dialer: g.o.Dial, OnState: func(client.StateChange) {}})
 	if err == nil {
-		_, err = c.DeleteAll(ctx, g.root, 0)
+		if scheme, credentials, logsIn := strings.Cut(g.o.Auth, ":"); logsIn {
+			err = c.AddAuth(ctx, scheme, []byte(credentials))
+		}
+		if err == nil {
+			_, err = c.DeleteAll(ctx, g.root, 0)
+		}
 		_ = c.Close(ctx) // if it fails, the session times out
 	}
 	if err != nil && !errors.Is(err, client.ErrNoNode) {

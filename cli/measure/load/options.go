@@ -40,6 +40,8 @@ type Options struct {
 	Workload Workload
 	// Dial opens connections; nil for plain TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Auth is SCHEME:CREDENTIALS, with which every connection logs in; empty for none.
+	Auth string
 
 	Connections    int // for Watch the watchers, for Sessions the sessions, for Failover the writers
 	InFlight       int // requests in flight per connection

@@ -33,9 +33,9 @@ var (
 	// needingAnEnsemble are the commands that do not get far enough with a single server.
 	needingAnEnsemble = []string{"backup create", "follow", "lead", "migrate", "node replace"}
 	// askingWithWords send only four-letter words here, which need no login.
-	askingWithWords = []string{"balance", "node add", "node list", "node remove", "status"}
+	askingWithWords = []string{"balance", "node add", "node list", "node remove", "status", "word"}
 	// refusingTheLogin need admin rights for a word, which cannot carry a login. They must say so.
-	refusingTheLogin = []string{"fault", "word"}
+	refusingTheLogin = []string{"fault"}
 )
 
 // TestCommandsObeyTheConnectionFlags looks at what each command sends to the server in --server.

@@ -16,6 +16,8 @@ type child struct {
 	Name  string `json:"name"`
 	Stat  *stat  `json:"stat,omitempty"`  // if the client may read it
 	Place int    `json:"place,omitempty"` // in the queue of a lock, from 1
+	// Participant is the name that a contender for a lock has stored, such as host:pid.
+	Participant string `json:"participant,omitempty"`
 	kind
 }
 

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
@@ -74,7 +75,34 @@ func describeLock(ctx context.Context, c *client.Client, dir string, listed []ch
 		}
 		l.Holders = append(l.Holders, holder)
 	}
-	return l, nil
+	return l, nameParticipants(ctx, c, dir, listed, l.Holders)
+}
+
+// participantBytesMax is the most data that can be the name of a participant.
+const participantBytesMax = 100
+
+// nameParticipants reads the names of the contenders in the lists, with one request.
+func nameParticipants(ctx context.Context, c *client.Client, dir string, lists ...[]child) error {
+	var reads client.Reads
+	var contenders []*child
+	for _, list := range lists {
+		for i := range list {
+			if entry := &list[i]; entry.Place > 0 && entry.Stat != nil && entry.Stat.Length <= participantBytesMax {
+				reads.Get(path.Join(dir, entry.Name))
+				contenders = append(contenders, entry)
+			}
+		}
+	}
+	if len(contenders) == 0 {
+		return nil
+	}
+	results, err := c.MultiRead(ctx, &reads)
+	for i, result := range results { // one that has failed has no data
+		if utf8.Valid(result.Data) {
+			contenders[i].Participant = string(result.Data)
+		}
+	}
+	return err
 }
 
 func isContender(c child) bool {

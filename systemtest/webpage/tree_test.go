@@ -67,13 +67,13 @@ func liveTree(page *visit, session *client.Client) {
 func lockHolder(page *visit, session *client.Client) {
 	page.Helper()
 	holder := processes.Connect(page, client.Options{Servers: page.cluster.Addresses()[2:]})
-	held, err := recipes.NewLock(holder, "/locks/backup", recipes.LockOptions{}).Acquire(page.Context())
+	held, err := recipes.NewLock(holder, "/locks/backup", recipes.LockOptions{Identifier: "web1:4120"}).Acquire(page.Context())
 	require.NoError(page, err)
-	for _, id := range []string{"00a41c7be2d94f6b8a53c0de19f7b264", "0009e5f3a8b1472c9d60b4e7c2a1f835"} { // they sort before the holder
-		page.create(session, "/locks/backup/"+id+"__lock__", "", client.CreateOptions{Mode: client.ModeEphemeralSequential})
+	for i, id := range []string{"00a41c7be2d94f6b8a53c0de19f7b264", "0009e5f3a8b1472c9d60b4e7c2a1f835"} { // they sort before the holder
+		page.create(session, "/locks/backup/"+id+"__lock__", fmt.Sprintf("web%d:3377", i+2), client.CreateOptions{Mode: client.ModeEphemeralSequential})
 	}
 	page.open("#/tree/locks/backup")
-	page.awaitText(fmt.Sprintf("Lock held by session %#x; 2 waiting", holder.SessionID()))
+	page.awaitText(fmt.Sprintf("Lock held by web1:4120, session %#x; 2 waiting", holder.SessionID()))
 	marks := page.run(`[...document.querySelectorAll('.children .mono + *')].map(e => e.innerText).join()`)
 	if marks != "holder,waits (1),waits (2)" {
 		page.Errorf("the queue is %q", marks)
@@ -87,7 +87,7 @@ func lockHolder(page *visit, session *client.Client) {
 	page.click("/locks/backup/")
 	page.awaitText("Lock held by")
 	require.NoError(page, held.Release(page.Context()))
-	page.awaitText(fmt.Sprintf("Lock held by session %#x; 1 waiting", session.SessionID()))
+	page.awaitText(fmt.Sprintf("Lock held by web2:3377, session %#x; 1 waiting", session.SessionID()))
 }
 
 func searchNames(page *visit, c *client.Client) {
@@ -95,6 +95,12 @@ func searchNames(page *visit, c *client.Client) {
 	page.create(c, "/deep/down/old-Needle", "found it", client.CreateOptions{Parents: true})
 	page.open("#/tree/")
 	page.awaitText("deep")
+	for _, name := range []string{"deep", "down"} {
+		page.tabTo("Children of " + name)
+		page.key("Enter")
+	}
+	page.awaitText("old-Needle")
+	page.screenshot("branches", 1280, 560, "light")
 	page.tabTo("Names that begin with")
 	page.typeText("needle")
 	page.awaitText("No child begins with this.")

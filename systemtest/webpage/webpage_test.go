@@ -166,6 +166,9 @@ func TestPage(t *testing.T) {
 	page.awaitText(`"memory": "512Mi"`)
 	page.awaitText(`text & <i>more</i>`)
 	page.awaitText("\"2\": 72057594037927937,\n  \"1\": [\n    1.10,\n    {},\n    \"a\\\",:[\"\n  ]\n}")
+	if key := page.run(`document.querySelector('.json .key').innerText`); !strings.HasPrefix(fmt.Sprint(key), `"`) {
+		t.Errorf("the first coloured key is %v", key)
+	}
 	page.screenshot("node", 1280, 860, "light")
 	page.screenshot("node-phone", 390, 844, "dark")
 	page.open("#/tree/services")

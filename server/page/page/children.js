@@ -4,6 +4,10 @@ import { number, plural } from './numbers.js'
 import { join, parent } from './paths.js'
 import { api, link, poll } from './server.js'
 
+// unfolded has the paths whose children are shown below them, the oldest first. It outlasts a change of the view.
+const unfolded = new Set()
+const unfoldedMax = 30 // each costs a request at every update
+
 // showChildren fills a card with the children of path, and returns a function that brings them up to date.
 // A node may have a million children: they come in pages, and by the beginning of their names.
 export async function showChildren(card, path, shown) {
@@ -14,6 +18,7 @@ export async function showChildren(card, path, shown) {
   const rows = el('ul', { className: 'children' })
   const more = el('button', { type: 'button', hidden: true }, 'Show more')
   const pagesOf = pageReader(path)
+  const branchReaders = new Map()
   let pages = 1
   let searched = false // the rows are the results of a search, which is too costly to repeat
   let latest = 0 // only the answer to the latest request is shown
@@ -30,11 +35,29 @@ export async function showChildren(card, path, shown) {
     if (searched) return
     const mine = ++latest
     const list = await pagesOf(find.value, pages)
+    const items = await rowsOf(path, list, find.value)
     if (mine !== latest) return
     if (path === shown) title.textContent = plural(list.count, 'child', 'children')
-    const items = inOrder(list, find.value).map(child => row(path, child, shown, list.lock))
     if (!items.length && find.value) items.push(el('li', { className: 'soft' }, 'No child begins with this. Search looks further.'))
     show(describeLock(list.lock), items, list.more)
+  }
+  const rowsOf = (dir, list, prefix) => Promise.all(inOrder(list, prefix).map(async child => {
+    const item = row(dir, child, shown, list.lock)
+    const to = join(dir, child.name)
+    if (child.stat?.children) item.prepend(toggle(to, child.name))
+    if (child.stat?.children && unfolded.has(to)) item.append(await branch(to))
+    return item
+  }))
+  // A branch has only the first page of its children.
+  async function branch(dir) {
+    if (!branchReaders.has(dir)) branchReaders.set(dir, pageReader(dir))
+    try {
+      const list = await branchReaders.get(dir)('', 1)
+      const all = list.more ? el('li', {}, el('a', { href: link(dir) }, `All ${number(list.count)} children`)) : null
+      return el('ul', {}, ...await rowsOf(dir, list, ''), all)
+    } catch (e) {
+      return el('ul', {}, el('li', { className: 'soft' }, e.message))
+    }
   }
   async function search() {
     const mine = ++latest
@@ -46,7 +69,14 @@ export async function showChildren(card, path, shown) {
   more.addEventListener('click', () => {
     const before = rows.children.length
     pages++
-    load().then(() => rows.children[before]?.firstChild.focus(), failed) // the button may disappear
+    load().then(() => rows.children[before]?.querySelector('a').focus(), failed) // the button may disappear
+  })
+  rows.addEventListener('click', event => { // not on the buttons, which an update replaces
+    const dir = event.target.closest('.toggle')?.value
+    if (!dir) return
+    if (!unfolded.delete(dir)) unfolded.add(dir)
+    if (unfolded.size > unfoldedMax) unfolded.delete(unfolded.values().next().value)
+    load().then(() => [...rows.querySelectorAll('.toggle')].find(button => button.value === dir)?.focus({ preventScroll: true }), failed)
   })
   find.addEventListener('input', () => {
     pages = 1
@@ -93,7 +123,8 @@ function inOrder({ children, lock }, prefix) {
 function describeLock(lock) {
   if (!lock?.holding) return []
   const session = lock.holding === 1 && lock.holders[0].stat?.owner
-  return ['Lock held by ', session ? el('a', { href: '#/sessions/' + session }, `session ${session}`) : plural(lock.holding, 'client'),
+  const holder = lock.holding === 1 && lock.holders[0].participant
+  return ['Lock held by ', holder && stored(holder), holder && ', ', session ? el('a', { href: '#/sessions/' + session }, `session ${session}`) : plural(lock.holding, 'client'),
     lock.waiting ? `; ${number(lock.waiting)} waiting` : '']
 }
 
@@ -106,12 +137,17 @@ function row(path, child, shown, lock) {
   const to = join(path, child.name)
   const holds = child.place <= lock?.holding
   const about = holds ? el('span', { className: 'badge ok' }, 'holder') : el('span', { className: 'soft' }, describeChild(child, lock))
-  return el('li', {}, el('a', { href: link(to), ariaCurrent: to === shown ? 'page' : null }, stored(child.name), about))
+  const name = stored(child.participant ?? child.name)
+  if (child.participant) name.title = child.name
+  return el('li', {}, el('a', { href: link(to), ariaCurrent: to === shown ? 'page' : null }, name, about))
 }
+
+const toggle = (path, name) =>
+  el('button', { type: 'button', className: 'toggle', value: path, ariaLabel: `Children of ${name}`, ariaExpanded: unfolded.has(path) })
 
 function describeChild({ stat, place, container, ttl_ms: ttl }, lock) {
   if (place) return `waits (${number(place - lock.holding)})`
   if (!stat) return 'no access'
   const kind = stat.owner ? 'ephemeral' : container ? 'container' : ttl ? 'TTL' : ''
-  return [kind, stat.children ? number(stat.children) + ' ›' : ''].filter(Boolean).join(', ')
+  return [kind, stat.children ? number(stat.children) : ''].filter(Boolean).join(', ')
 }

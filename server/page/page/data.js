@@ -1,4 +1,5 @@
 // The forms in which the data of a node is shown. None of them changes a value.
+import { el, stored } from './elements.js'
 import { jsonTokens } from './server.js'
 
 export const fromBase64 = data => Uint8Array.from(atob(data ?? ''), c => c.charCodeAt(0))
@@ -48,6 +49,18 @@ function indented(text) {
       default: return token
     }
   }).join('')
+}
+
+// Longer JSON has no colours, because so many elements would make the page slow.
+const colouredMax = 20000
+
+// coloured shows indented JSON with a class for each kind of token.
+export function coloured(text) {
+  if (text.length > colouredMax) return stored(text)
+  const parts = text.split(new RegExp(`(${jsonTokens.source})`)) // white space and tokens take turns
+  const kindOf = (token, next) => next === ':' ? 'key' : token.startsWith('"') ? 'string' : 'literal'
+  return el('span', { className: 'mono json' },
+    ...parts.map((part, i) => i % 2 && !'{}[],:'.includes(part) ? el('span', { className: kindOf(part, parts[i + 2]) }, part) : part))
 }
 
 export function dump(bytes) {

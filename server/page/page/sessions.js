@@ -52,8 +52,8 @@ export async function showSessions(view, path, left) {
   const render = () => {
     const found = connections.filter(c => c.remote_socket_address.includes(find.value) || hex(c.session_id).includes(find.value))
     rows.replaceChildren(found.length ? table(found.slice(0, rowsMax).map(c => [
-      ['Session', el('span', { className: 'mono' }, hex(c.session_id))],
-      ['Client', el('span', { className: 'mono' }, c.remote_socket_address)],
+      ['Session', el('span', { className: 'mono whole' }, hex(c.session_id))],
+      ['Client', el('span', { className: 'mono whole' }, c.remote_socket_address)],
       ['Since', time(c.established)],
       ['Timeout', c.session_timeout / 1000 + ' s', 'number'],
       ['Requests', Number(c.packets_received).toLocaleString(), 'number'],

@@ -6,6 +6,7 @@ import { api, link, pause, poll } from './server.js'
 import { showNode } from './znode.js'
 
 const refreshMs = 2000
+const patienceMs = 500
 
 // cameFrom is the path that was shown last. After a step up, the keyboard goes on from there.
 let cameFrom
@@ -19,6 +20,7 @@ export async function showTree(view, path, left) {
   const stale = el('p', { className: 'caution', role: 'status', hidden: true })
   view.replaceChildren(el('div', { className: 'place' }, crumbs(path, link), goTo(path)), stale, el('div', { className: 'tree' }, waiting(), waiting()))
   const [list, detail] = view.querySelectorAll('.tree > section')
+  explainWaiting(view.querySelector('.tree > :last-child .waiting'))
   try {
     const node = await api('GET', 'node', { path })
     keepCurrent(await showCards(list, detail, path, node), stale, left)
@@ -27,10 +29,18 @@ export async function showTree(view, path, left) {
     }
   } catch (e) {
     if (left.aborted) return
-    trouble(e.status === 403 ? `Permission denied. Log in as a user who may read ${path}.` : e.message)
+    trouble(/permission denied$/.test(e.message) ? `Permission denied. Log in as a user who may read ${path}.` : e.message)
     list.replaceChildren(el('a', { href: link(parent(path)) }, '↑ ' + parent(path)))
     detail.replaceChildren(el('h2', {}, stored(path)), el('p', { className: 'soft' }, 'This znode cannot be shown.'))
   }
+}
+
+// explainWaiting adds the cluster's verdict to a line that is still there after a moment.
+async function explainWaiting(line) {
+  await pause(patienceMs)
+  if (!line.isConnected) return
+  const reason = await poll('cluster').then(({ verdict }) => verdict.level === 'ok' ? 'It is busy.' : verdict.summary, e => e.message)
+  line.append(' ', el('a', { href: '#/' }, reason))
 }
 
 // showCards shows a node and a list, and returns a function that brings both up to date.

@@ -1,6 +1,6 @@
 // What one znode has: its data, its ACL and its stat.
 import { aclButton, describeACL } from './acl.js'
-import { formsOf, fromBase64 } from './data.js'
+import { coloured, formsOf, fromBase64 } from './data.js'
 import { deleteButton } from './deletion.js'
 import { createButton, editButton, resumeEdit } from './editing.js'
 import { el, reload, renew, stored } from './elements.js'
@@ -34,7 +34,7 @@ export function showNode(card, path, node) {
   let forms
   let chosen = '' // by the user
   let session // whose client is shown
-  const showData = () => renew(text, [stored(forms[choice.value]())])
+  const showData = () => renew(text, [(choice.value === 'JSON' ? coloured : stored)(forms[choice.value]())])
   choice.addEventListener('change', () => {
     chosen = choice.value
     showData()
@@ -58,10 +58,13 @@ export function showNode(card, path, node) {
     }
   }
   update()
-  card.replaceChildren(bar, dataBar, text, empty, el('section', { className: 'part' }, aclBar, acl), facts, owner)
+  card.replaceChildren(bar, dataBar, text, empty, el('section', { className: 'part' }, aclBar, acl), facts, owner, mayWrite() ? '' : readOnlyNote())
   resumeEdit(card, path)
   return update
 }
+
+const readOnlyNote = () => el('p', { className: 'soft note part' }, 'This page only reads. To change znodes here, set ', el('code', {}, 'write = true'),
+  ' under ', el('code', {}, '[admin]'), ' in the server’s settings. Or use ', el('code', {}, 'zabkeeper edit'), '.')
 
 function factsOf({ stat: s, container, ttl_ms: ttl }) {
   const facts = [['Created', time(s.created)], ['Changed', time(s.changed)], ['Version', `${s.version} of the data, ${s.acl_version} of the ACL`],

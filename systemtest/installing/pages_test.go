@@ -48,6 +48,15 @@ const pollTimeout = 5 * time.Minute
 // measuring are commands that measure for a while. For this test a moment is enough.
 var measuring = regexp.MustCompile(`^zabkeeper bench [^#]*`)
 
+// tutorial matches the pages whose readers do each step twice, as people do after a mistake.
+var tutorial = regexp.MustCompile(`/(first-[a-z-]+|sharing)\.md$`)
+
+// withoutRoot matches the pages that an ordinary user follows. Those with Go programs would have to fill a new build cache.
+var withoutRoot = regexp.MustCompile(`/(sharing|first-lock-java|first-lock-python)\.md$`)
+
+// doneAlready matches the harmless failures of a step that is repeated.
+var doneAlready = regexp.MustCompile(`already exists|does not exist|File exists`)
+
 // TestPages does what README.md and the pages in docs say, word by word, each on a machine of its own that is a copy of this
 // one. It runs the commands of a page in their order, and compares what they print with what the page shows.
 func TestPages(t *testing.T) {
@@ -77,6 +86,7 @@ func TestPages(t *testing.T) {
 		t.Run(strings.TrimSuffix(filepath.Base(page), ".md"), func(t *testing.T) {
 			t.Parallel()
 			r := reader{T: t, page: page, text: withoutProcedures(string(text)), skipped: skipped}
+			r.repeats, r.ordinary = tutorial.MatchString(page), withoutRoot.MatchString(page)
 			r.read(blocks(r.text))
 			commandsRun.Add(int64(r.commandsRun))
 		})
@@ -102,6 +112,8 @@ type reader struct {
 	text        string
 	release     string           // whose page it is; empty for today's
 	leftOut     []*regexp.Regexp // commands of that page whose differences are accepted
+	repeats     bool             // see tutorial
+	ordinary    bool             // the reader is not root
 	session     *session
 	skipped     []atomic.Int64 // for each entry of notRunnable, how many commands it has matched
 	commandsRun int            // how many visible commands were typed
@@ -121,15 +133,44 @@ func (r *reader) read(all []block) {
 			r.write(b)
 			continue
 		}
-		for _, c := range commandsAt(all, i) {
-			if !r.cannotRun(c) {
-				r.start()
-				r.do(c)
-			}
-		}
+		r.follow(b, commandsAt(all, i))
 	}
 	for _, c := range r.background {
 		r.awaitOutput(c.command, c.output, len(c.shown))
+	}
+}
+
+// follow types the commands of a block. A script is one step. Where the page shows a prompt, each command is one.
+func (r *reader) follow(b block, commands []command) {
+	commands = slices.DeleteFunc(commands, r.cannotRun)
+	steps := [][]command{commands}
+	if b.language == "console" {
+		steps = slices.Collect(slices.Chunk(commands, 1))
+	}
+	for _, step := range steps {
+		for _, c := range step {
+			r.start()
+			r.do(c)
+		}
+		if r.repeats && !b.comment {
+			r.repeat(step)
+		}
+	}
+}
+
+// repeat types the commands of a step again, except those that still run in another terminal.
+func (r *reader) repeat(step []command) {
+	for _, c := range step {
+		if longRunning.MatchString(quoted.ReplaceAllString(c.text, "")) {
+			continue
+		}
+		status, output := r.session.enterWithRetry(c.text)
+		r.awaitServerStart(c, output)
+		printed := readOutput(r.session, output)
+		asShown := len(c.shown) > 0 && firstMissingLine(c.shown, printed) == ""
+		if status != 0 && !asShown && !doneAlready.MatchString(printed) {
+			r.Errorf("%s:%d: %s\nfails the second time, with exit status %d:\n%s", r.page, c.line, c.text, status, printed)
+		}
 	}
 }
 

@@ -42,6 +42,16 @@ func (m *machine) open(dir string, environment ...string) *session {
 	return s
 }
 
+// dropRoot makes the shell that of an ordinary user, in an empty home directory.
+func (s *session) dropRoot() {
+	s.Helper()
+	s.run("chmod 1777 /var/log && install -d -o nobody /home/reader") // enter writes to the former
+	_, err := fmt.Fprintln(s.in, "HOME=/home/reader exec setpriv --reuid nobody --regid nogroup --clear-groups bash")
+	require.NoError(s, err)
+	status, output := s.enter(`set -o pipefail; cd && test "$(id -u)" != 0`, false)
+	require.Zero(s, status, readOutput(s, output))
+}
+
 func (s *session) close() { _ = syscall.Kill(-s.shell.Process.Pid, syscall.SIGKILL) }
 
 func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }

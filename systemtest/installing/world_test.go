@@ -121,4 +121,7 @@ func (r *reader) start() {
 	}
 	r.session = m.open("/root/zabkeeper", "HOME=/root", "EDITOR=sed -i s/8/9/",
 		"PATH=/usr/local/go/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin")
+	if r.ordinary {
+		r.session.dropRoot()
+	}
 }

@@ -162,16 +162,27 @@ func awaitLeader(ctx context.Context, admitted func() bool, whenLate func() erro
 				return err
 			}
 		}
-		if waited < findLeaderTimeout && ctx.Err() == nil {
+		if waited <= electionTimeout && ctx.Err() == nil {
 			continue
 		}
-		why := "it does not answer"
-		askCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), remote.AskTime)
-		if status, err := client.Status(askCtx, self, thisProcess); err == nil {
-			why = status.Why
+		why := whyWithoutLeader(ctx, self)
+		if waited >= findLeaderTimeout || ctx.Err() != nil || strings.Contains(why, finalRefusal) {
+			return fmt.Errorf("the follower in this command does not find the cluster's leader: %s", why)
 		}
-		cancel()
-		return fmt.Errorf("the follower in this command does not find the cluster's leader: %s", why)
 	}
 	return nil
+}
+
+// finalRefusal is in the refusal of a leader that will never admit the follower. A hello has only the text of its reason.
+const finalRefusal = "is not a member and has no token"
+
+// whyWithoutLeader asks the follower in this process what it waits for.
+func whyWithoutLeader(ctx context.Context, self client.Dialer) string {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), remote.AskTime)
+	defer cancel()
+	status, err := client.Status(ctx, self, thisProcess)
+	if err != nil {
+		return "it does not answer"
+	}
+	return status.Why
 }

@@ -169,6 +169,7 @@ func TestPage(t *testing.T) {
 	if key := page.run(`document.querySelector('.json .key').innerText`); !strings.HasPrefix(fmt.Sprint(key), `"`) {
 		t.Errorf("the first coloured key is %v", key)
 	}
+	page.awaitText("worker-196")
 	page.screenshot("node", 1280, 860, "light")
 	page.screenshot("node-phone", 390, 844, "dark")
 	page.open("#/tree/services")

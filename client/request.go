@@ -60,7 +60,7 @@ func (c *Client) do(ctx context.Context, req *request) ([]byte, error) {
 			c.opt.FrameBytesMax)
 	}
 	if err := ctx.Err(); err != nil {
-		return nil, endedBeforeCall{err}
+		return nil, endedContextError{err}
 	}
 	select {
 	case c.slots <- struct{}{}:
@@ -117,12 +117,12 @@ func (c *Client) wakeWriter() {
 
 func notSent(why error) error { return fmt.Errorf("%w: %w", ErrNotSent, why) }
 
-// endedBeforeCall is the error of a call whose context had ended already. It is an ErrNotSent, but does not blame the connection.
-type endedBeforeCall struct{ why error }
+// endedContextError is the error of a call whose context had ended already. It is an ErrNotSent, but does not blame the connection.
+type endedContextError struct{ why error }
 
-func (e endedBeforeCall) Error() string { return "nothing was sent: " + e.why.Error() }
+func (e endedContextError) Error() string { return "nothing was sent: " + e.why.Error() }
 
-func (e endedBeforeCall) Unwrap() []error { return []error{ErrNotSent, e.why} }
+func (e endedContextError) Unwrap() []error { return []error{ErrNotSent, e.why} }
 
 // abandon gives up on req unless it is finished, and returns the phase it was in. A sent
 // request stays in the fifo, because its reply will still arrive in order.

@@ -102,17 +102,14 @@ func (w *World) copyAt(id zxid.ServerID) *server {
 }
 
 // copyActsFor reports whether what the others know about a server may be true of its copy instead.
-func (w *World) copyActsFor(s *server) bool {
-	c := w.copyAt(s.id)
-	return c != nil && c.passesForMoved
-}
+func (w *World) copyActsFor(id zxid.ServerID) bool { return w.servers[id-1].passesForMoved }
 
 // errGuestCopy keeps the copy of a guest out of the run. It has no vote, and no address at which its original could be found.
 var errGuestCopy = errors.New("the copy of a guest is not simulated")
 
 // checkAccepted checks that s may accept the hello of another machine.
 func (s *server) checkAccepted(other *server) error {
-	if s.isCopy || !other.isCopy || other.passesForMoved {
+	if s.isCopy || !other.isCopy || s.w.copyActsFor(other.id) {
 		return nil
 	}
 	if s.outsider == 0 && s.hasMemberWithAddress(other.id) {

@@ -82,7 +82,7 @@ func TestOriginalReturnsAfterItsCopyHasPassedForMoved(t *testing.T) {
 	original := w.aFollower()
 	w.shutDown(original)
 	c := w.copyDisk(original, w.stagingTable(w.servers, original), w.randomStream(84))
-	c.passesForMoved = true
+	original.passesForMoved = true
 	c.startCopy()
 	w.await(t, "the copy serves", c.serving)
 	copiedAt := c.state.Applied()

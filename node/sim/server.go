@@ -34,7 +34,7 @@ type server struct {
 	outsider int // from 1 for servers of another cluster; see startOutsiders
 
 	isCopy         bool // an outsider that runs from a copy of a server's disk; see startStaging
-	passesForMoved bool // a copy that no server can tell from its original after a move
+	passesForMoved bool // it has had a copy that no server can tell from it after a move
 
 	// State that outlives the process.
 	clockBase   int64   // ms

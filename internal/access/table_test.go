@@ -35,3 +35,21 @@ func TestMistypedMembersAreRefused(t *testing.T) {
 		assert.Error(t, err, text)
 	}
 }
+
+// One request can ask about several paths. If the guard kept the trial's refusal, the request would count as allowed.
+func TestRealRefusalOutranksATrial(t *testing.T) {
+	rules := New([]Rule{{Path: "/closed"}, {Path: "/also-closed"}, {Path: "/trial", Trial: true}})
+	g := guardOf(rules, "sasl:a")
+	for _, path := range []string{"/trial", "/closed", "/trial", "/also-closed"} {
+		g.Allows([]byte(path), Read)
+	}
+	assert.Equal(t, Refusal{Rule: "/closed", Path: "/closed"}, g.Take())
+}
+
+// A reload keeps the rules in force if the new ones are equal.
+func TestFirstRulesDifferFromNone(t *testing.T) {
+	some := New([]Rule{{Path: "/a"}})
+	assert.False(t, New(nil).Equal(some))
+	assert.False(t, some.Equal(New(nil)))
+	assert.False(t, some.Equal(New([]Rule{{Path: "/b"}})))
+}

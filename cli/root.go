@@ -19,8 +19,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/operate"
 	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/cli/shell"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // groups has the commands in the order of the help text.
@@ -96,7 +96,7 @@ func withOneDash(args []string, flags *pflag.FlagSet) string {
 }
 
 // errorText is what every command prints for an error, which may quote a client, a server or a file.
-func errorText(err error) string { return printable.Text(console.PlainWords(err)) }
+func errorText(err error) string { return wording.Printable(console.PlainWords(err)) }
 
 func hasCommand(c *cobra.Command, name string) bool {
 	return slices.ContainsFunc(c.Commands(), func(sub *cobra.Command) bool { return sub.Name() == name || sub.HasAlias(name) })

@@ -14,7 +14,7 @@ import (
 	"github.com/rs/zerolog/diode"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // logLinesMax is how many log lines may wait for a slow disk or terminal.
@@ -50,7 +50,7 @@ func NewLogger(l *config.Log, terminal bool, out io.Writer) (zerolog.Logger, err
 type printableJSON struct{ out io.Writer }
 
 func (w printableJSON) Write(line []byte) (int, error) {
-	if _, err := w.out.Write(printable.JSON(line)); err != nil {
+	if _, err := w.out.Write(wording.PrintableJSON(line)); err != nil {
 		return 0, err
 	}
 	return len(line), nil

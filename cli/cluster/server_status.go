@@ -11,7 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -90,8 +90,8 @@ func (c *Cluster) Probe(ctx context.Context, out io.Writer) error {
 	servers := []ServerStatus{{Address: address}}
 	askServers(ctx, remote.Asker{Dial: c.Dialer, Timeout: probeTimeout}, servers)
 	if s := &servers[0]; s.Role == RoleDown || s.Role == string(diagnosis.NotServing) { // a server whose tree is being replaced must not be restarted
-		return console.Exit(console.StatusFailed, errors.New(printable.Line(s.Role+": "+s.Problem)))
+		return console.Exit(console.StatusFailed, errors.New(wording.PrintableLine(s.Role+": "+s.Problem)))
 	}
-	_, err := fmt.Fprintf(out, "Mode: %s\n", printable.Line(servers[0].Role))
+	_, err := fmt.Fprintf(out, "Mode: %s\n", wording.PrintableLine(servers[0].Role))
 	return err
 }

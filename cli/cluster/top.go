@@ -10,7 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/names"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
@@ -30,7 +30,7 @@ func (c *Cluster) Top(ctx context.Context, r top.Request) (*top.Answer, error) {
 	}
 	a, err := c.askTop(ctx, server, r, steps*r.Timeout()+AskTime)
 	if err != nil {
-		return nil, console.Failed(errors.New(printable.Line(fmt.Sprintf("%s: %s", server, Reason(err)))))
+		return nil, console.Failed(errors.New(wording.PrintableLine(fmt.Sprintf("%s: %s", server, Reason(err)))))
 	}
 	return a, nil
 }
@@ -105,7 +105,7 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 			unsupported = true
 			reason = c.Reason(ctx, got.server, got.err)
 		}
-		reasons[got.server] = printable.Line(reason)
+		reasons[got.server] = wording.PrintableLine(reason)
 	}
 	unreachable := &UnreachableError{c.Servers, reasons, c.autodetected}
 	switch {
@@ -146,5 +146,5 @@ func OwnerText(o *top.Owner) string {
 	if o.Problem != "" {
 		text += " (" + o.Problem + ")"
 	}
-	return printable.Line(text)
+	return wording.PrintableLine(text)
 }

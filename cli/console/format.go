@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // Format is how a command prints its result: the value of the flag --output.
@@ -71,7 +71,7 @@ func (f Format) Write(w io.Writer, v any) error {
 			return err
 		}
 	}
-	_, err = w.Write(printable.JSON(out)) // in YAML, toYAML has quoted the strings that need it
+	_, err = w.Write(wording.PrintableJSON(out)) // in YAML, toYAML has quoted the strings that need it
 	return err
 }
 

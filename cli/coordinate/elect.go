@@ -10,7 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 func newElectCommand(env *cluster.Environment) *cobra.Command {
@@ -136,7 +136,7 @@ func (l *lockedCommand) list(ctx context.Context, output console.Format) error {
 		if p.Leads {
 			state = "leads"
 		}
-		_, _ = fmt.Fprintln(l.env.Stdout, printable.Line(p.Name), state)
+		_, _ = fmt.Fprintln(l.env.Stdout, wording.PrintableLine(p.Name), state)
 	}
 	return nil
 }

@@ -20,9 +20,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/coordinate/internal/holder"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // The exit statuses of lock and elect, in addition to the command's own. All but the
@@ -166,7 +166,7 @@ func runLocked(cmd *cobra.Command, env *cluster.Environment, f *lockFlags, args 
 
 // newLockedCommand takes the path of the lock and the command from args.
 func newLockedCommand(env *cluster.Environment, f *lockFlags, args []string) (*lockedCommand, error) {
-	if f.name != printable.Line(f.name) {
+	if f.name != wording.PrintableLine(f.name) {
 		return nil, fmt.Errorf("--name %q has characters that cannot be printed in a line", f.name)
 	}
 	c, err := env.Cluster.Find("")

@@ -15,8 +15,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 type importer struct {
@@ -73,7 +73,7 @@ znodes. If an import is interrupted, run it again to continue.`,
 			})
 			if !im.dryRun { // also for what was imported before an error
 				err = cmp.Or(err, raiseCounters(c.Context(), im.zk, &counters, func(err error) {
-					_, _ = fmt.Fprintln(env.Stderr, "warning:", printable.Line(err.Error()))
+					_, _ = fmt.Fprintln(env.Stderr, "warning:", wording.PrintableLine(err.Error()))
 				}))
 			}
 			summary := "%d created, %d changed, %d different and kept\n"
@@ -82,7 +82,7 @@ znodes. If an import is interrupted, run it again to continue.`,
 			}
 			_, _ = fmt.Fprintf(env.Stderr, summary, im.created, im.changed, im.kept)
 			if err != nil { // it may quote the input
-				return console.Failed(errors.New(printable.Line(console.PlainWords(err))))
+				return console.Failed(errors.New(wording.PrintableLine(console.PlainWords(err))))
 			}
 			return nil
 		},
@@ -151,7 +151,7 @@ func (im *importer) apply(ctx context.Context, changes []*subtree.Change) error 
 		default: // the usual case, which is only counted
 			continue
 		}
-		if _, err := fmt.Fprintln(im.out, verb, printable.Line(c.Path)); err != nil {
+		if _, err := fmt.Fprintln(im.out, verb, wording.PrintableLine(c.Path)); err != nil {
 			return err
 		}
 	}

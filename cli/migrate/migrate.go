@@ -16,7 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
@@ -282,7 +282,7 @@ is reported. The exit status is 1 if there are differences.`,
 				Compared: func(n int) { nodes.Store(int64(n)) }}
 			err = comparison.Run(c.Context(), func(d migration.Difference) error {
 				different++
-				_, err := fmt.Fprintln(env.Stdout, printable.Line(d.Path+": "+d.What))
+				_, err := fmt.Fprintln(env.Stdout, wording.PrintableLine(d.Path+": "+d.What))
 				return err
 			})
 			endProgress()

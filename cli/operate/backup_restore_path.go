@@ -10,7 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -39,15 +39,15 @@ func (r *restorer) restoreSubtree(ctx context.Context, state backup.Loaded) erro
 		switch {
 		case action == subtree.CounterLow:
 			report(fmt.Sprintf("warning: the counter of %s was too high to restore; its next sequential children get numbers that were used before",
-				printable.Line(path)))
+				wording.PrintableLine(path)))
 		case action == subtree.KindKept:
-			report(fmt.Sprintf("warning: %s is now another kind of znode, and cannot be replaced while clients use it", printable.Line(path)))
+			report(fmt.Sprintf("warning: %s is now another kind of znode, and cannot be replaced while clients use it", wording.PrintableLine(path)))
 		case action == subtree.KindUnknown && count[action] == 1:
 			report(fmt.Sprintf("warning: %s, and perhaps others, were created again since then, and these servers do not tell of which kind; "+
-				"they delete containers once these are empty", printable.Line(path)))
+				"they delete containers once these are empty", wording.PrintableLine(path)))
 		case action == subtree.KindUnknown:
 		case r.dryRun || action != subtree.Created: // the usual case is only counted
-			_, _ = fmt.Fprintln(out, action, printable.Line(path))
+			_, _ = fmt.Fprintln(out, action, wording.PrintableLine(path))
 		}
 	})
 	summary := "%s as of %s: %d created, %d set, %s set, %d deleted, %d in use and kept\n"

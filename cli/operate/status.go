@@ -15,8 +15,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -225,7 +225,7 @@ func checkLocal(ctx context.Context, env *cluster.Environment, c *cluster.Cluste
 		}
 	}
 	if _, err = io.WriteString(env.Stdout, warnings.String()); err == nil && self.Trouble != "" {
-		err = console.Exit(console.StatusFailed, errors.New(printable.Line(self.Trouble)))
+		err = console.Exit(console.StatusFailed, errors.New(wording.PrintableLine(self.Trouble)))
 	}
 	return err
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -64,10 +64,10 @@ func (check *stopCheck) answer(ctx context.Context, output console.Format) error
 	if output != console.Text {
 		err = output.Write(check.env.Stdout, verdict)
 	} else if verdict.MayStop {
-		_, err = fmt.Fprintf(check.env.Stdout, "server %d may stop: %s\n", verdict.Number, printable.Line(verdict.Why))
+		_, err = fmt.Fprintf(check.env.Stdout, "server %d may stop: %s\n", verdict.Number, wording.PrintableLine(verdict.Why))
 	}
 	if err == nil && !verdict.MayStop {
-		err = console.Exit(console.StatusFailed, fmt.Errorf("do not stop server %d: %s", verdict.Number, printable.Line(verdict.Why)))
+		err = console.Exit(console.StatusFailed, fmt.Errorf("do not stop server %d: %s", verdict.Number, wording.PrintableLine(verdict.Why)))
 	}
 	return err
 }
@@ -93,7 +93,7 @@ func (check *stopCheck) whyNoLeader() error {
 	for i := range check.servers {
 		s := &check.servers[i]
 		if s.Failure != nil && s.Failure.Code == diagnosis.TLSFailed {
-			return fmt.Errorf("%w; %s: %s", err, s.Address, printable.Line(s.Failure.Evidence))
+			return fmt.Errorf("%w; %s: %s", err, s.Address, wording.PrintableLine(s.Failure.Evidence))
 		}
 	}
 	return err
@@ -137,7 +137,7 @@ func (check *stopCheck) writeWithLogin(ctx context.Context, leader *diagnosis.Se
 		return false
 	}
 	if _, _, err := check.writeRecord(ctx, leader.Address); err != nil {
-		_, _ = fmt.Fprintf(check.env.Stderr, "Warning: the test write has failed: %s\n", printable.Line(err.Error()))
+		_, _ = fmt.Fprintf(check.env.Stderr, "Warning: the test write has failed: %s\n", wording.PrintableLine(err.Error()))
 		return false
 	}
 	return true

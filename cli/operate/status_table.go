@@ -13,7 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -63,20 +63,20 @@ func (screen statusScreen) lines(servers []diagnosis.Server, verdict diagnosis.V
 	if margin := leader.Margin(); margin != nil && len(margin.Servers) > 1 {
 		lines = append(lines, screen.margin(margin, findings)...)
 	}
-	return append(lines, printable.Line(fmt.Sprintf("%s leads epoch %d", leader.Address, leader.Epoch())))
+	return append(lines, wording.PrintableLine(fmt.Sprintf("%s leads epoch %d", leader.Address, leader.Epoch())))
 }
 
 // margin returns what the leader says about further failures. Scripts get its own words.
 func (screen statusScreen) margin(margin *wire.Margin, shown []diagnosis.Finding) []string {
 	switch {
 	case !screen.terminal:
-		return []string{printable.Line(margin.Summary)}
+		return []string{wording.PrintableLine(margin.Summary)}
 	case slices.ContainsFunc(shown, func(f diagnosis.Finding) bool { return f.Code == diagnosis.NoSpare }):
 		return nil
 	case margin.Spare > 0:
 		return []string{fmt.Sprintf("The cluster can survive the loss of %s.", console.Plural(margin.Spare, "server"))}
 	}
-	return wrap(printable.Line(margin.Summary), screen.width)
+	return wrap(wording.PrintableLine(margin.Summary), screen.width)
 }
 
 // next returns a finding's next step. A person who looks at status is not told to run it.
@@ -113,13 +113,13 @@ func statusCells(servers []diagnosis.Server, leader *diagnosis.Server) [][]strin
 		if s.Number != 0 {
 			name = fmt.Sprintf("%d %s", s.Number, s.Address)
 		}
-		row := []string{printable.Line(name), printable.Line(string(s.Role))}
+		row := []string{wording.PrintableLine(name), wording.PrintableLine(string(s.Role))}
 		if s.Zxid == "" {
 			row = append(row, "-", "-", "-")
 		} else {
 			row = append(row, strconv.FormatInt(s.Epoch(), 10), s.Zxid, strconv.Itoa(s.Connections))
 		}
-		row = append(row, printable.Line(cmp.Or(s.Release(), "-")))
+		row = append(row, wording.PrintableLine(cmp.Or(s.Release(), "-")))
 		if f := leader.Follower(s.Number); f != nil && f.RoundTripMs > 0 { // earlier releases measure nothing
 			row = append(row, fmt.Sprintf("%.1fms", f.RoundTripMs), fmt.Sprintf("%dms", f.LagMs))
 			measured = true
@@ -186,7 +186,7 @@ func align(rows [][]string, gap int) (lines []string, width int) {
 func (screen statusScreen) findings(all []diagnosis.Finding) (lines []string) {
 	for i, f := range all {
 		if i == 0 || all[i-1].Code != f.Code {
-			heading := printable.Line(fmt.Sprintf("%s (%s): %s", f.Code, f.Severity, f.Code.Entry().Summary))
+			heading := wording.PrintableLine(fmt.Sprintf("%s (%s): %s", f.Code, f.Severity, f.Code.Entry().Summary))
 			lines = append(lines, "")
 			for _, line := range wrap(heading, screen.width) {
 				if f.Severity != diagnosis.Notice {
@@ -195,7 +195,7 @@ func (screen statusScreen) findings(all []diagnosis.Finding) (lines []string) {
 				lines = append(lines, line)
 			}
 		}
-		evidence := printable.Line("  " + f.Subject() + ": " + f.Evidence)
+		evidence := wording.PrintableLine("  " + f.Subject() + ": " + f.Evidence)
 		if screen.terminal {
 			lines = append(lines, wrap(evidence, screen.width)...)
 		} else {

@@ -15,9 +15,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -158,7 +158,7 @@ func (w *statusWatch) findChanges() (lines []string) {
 		if s.Number != 0 {
 			name = fmt.Sprintf("server %d", s.Number)
 		}
-		lines = append(lines, printable.Line(at+" "+name+": "+text))
+		lines = append(lines, wording.PrintableLine(at+" "+name+": "+text))
 	}
 	for _, s := range w.departed {
 		delete(w.positions, s.Address)
@@ -179,7 +179,7 @@ func (w *statusWatch) findChanges() (lines []string) {
 	}
 	if leader := w.describeLeader(); leader != w.leader {
 		w.leader = leader
-		lines = append(lines, printable.Line(at+" "+leader))
+		lines = append(lines, wording.PrintableLine(at+" "+leader))
 	}
 	return lines
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 const (
@@ -44,9 +44,9 @@ func (w *statusWatch) leadership(width int) []string {
 	if leader != nil && leader.Self != nil && leader.Self.Why != "" {
 		text += ": " + leader.Self.Why
 	}
-	lines := wrap(printable.Line(text), width)
+	lines := wrap(wording.PrintableLine(text), width)
 	if margin := leader.Margin(); margin != nil && len(margin.Servers) > 1 {
-		lines = append(lines, wrap(printable.Line(margin.Summary), width)...)
+		lines = append(lines, wrap(wording.PrintableLine(margin.Summary), width)...)
 	}
 	return lines
 }
@@ -63,7 +63,7 @@ func (screen statusScreen) roles(servers []diagnosis.Server, verdict diagnosis.V
 		} else if s.Role.Leads() && s.Number != 0 {
 			leader = strconv.Itoa(int(s.Number))
 		}
-		rows[i+1] = append(slices.Insert(rows[i+1], 2, leader), printable.Line(roleReason(s)))
+		rows[i+1] = append(slices.Insert(rows[i+1], 2, leader), wording.PrintableLine(roleReason(s)))
 	}
 	lines, _ := align(rows, 2)
 	for _, droppable := range []string{"RTT", "VERSION", "CONNS", "LAG", "LAST ZXID"} {
@@ -109,7 +109,7 @@ func (screen statusScreen) findingsWithin(all []diagnosis.Finding, height int) [
 				codes = append(codes, string(group[0].Code))
 			}
 			rest := fmt.Sprintf("Run 'zabkeeper status' for: %s", strings.Join(codes, ", "))
-			lines = append(lines, "", clip(printable.Line(rest), screen.width))
+			lines = append(lines, "", clip(wording.PrintableLine(rest), screen.width))
 		}
 		if len(lines) <= height {
 			return lines

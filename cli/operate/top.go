@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/operate/internal/topscreen"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
@@ -199,10 +199,10 @@ func (t *topCommand) printToken(ctx context.Context, target *cluster.Cluster) er
 	notes := "Paste this token into Top on the web page. It is valid for an hour.\n"
 	for _, s := range answer.Servers {
 		if s.Problem != "" {
-			notes += fmt.Sprintf("The page of server %d will not accept it: %s\n", s.Number, printable.Line(s.Problem))
+			notes += fmt.Sprintf("The page of server %d will not accept it: %s\n", s.Number, wording.PrintableLine(s.Problem))
 		}
 	}
 	_, _ = fmt.Fprint(t.env.Stderr, notes)
-	_, err = fmt.Fprintln(t.env.Stdout, printable.Line(answer.Token))
+	_, err = fmt.Fprintln(t.env.Stdout, wording.PrintableLine(answer.Token))
 	return err
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
@@ -27,7 +27,7 @@ func (t *topCommand) configure(c *cobra.Command, text func(*top.Answer) string) 
 		case err != nil:
 			return err
 		case t.format == console.Text:
-			_, err = fmt.Fprintln(t.env.Stdout, printable.Text(text(answer)))
+			_, err = fmt.Fprintln(t.env.Stdout, wording.Printable(text(answer)))
 		case answer.Owner != nil:
 			err = t.format.Write(t.env.Stdout, answer.Owner)
 		default:
@@ -35,7 +35,7 @@ func (t *topCommand) configure(c *cobra.Command, text func(*top.Answer) string) 
 		}
 		for _, s := range answer.Servers {
 			if s.Problem != "" && answer.Owner == nil {
-				err = errors.Join(err, fmt.Errorf("server %d has not confirmed its part: %s", s.Number, printable.Line(s.Problem)))
+				err = errors.Join(err, fmt.Errorf("server %d has not confirmed its part: %s", s.Number, wording.PrintableLine(s.Problem)))
 			}
 		}
 		return console.Failed(err)
@@ -102,7 +102,7 @@ Exit status: 0 if it is in force at all servers, 1 if not.`,
 		if t.request.Rate == 1 {
 			rate = "1 request"
 		}
-		return fmt.Sprintf("Slowed %s to %s a second for %v, at %s. It has %s now.", printable.Line(t.request.Target), rate,
+		return fmt.Sprintf("Slowed %s to %s a second for %v, at %s. It has %s now.", wording.PrintableLine(t.request.Target), rate,
 			duration, console.Plural(confirmed, "server"), console.Plural(answer.Count, "connection"))
 	})
 	c.Flags().Float64Var(&t.request.Rate, "rate", 10, "requests a second, at each server")
@@ -118,6 +118,6 @@ func newReleaseCommand(env *cluster.Environment) *cobra.Command {
 		Long:    "Stop slowing an address, a network or an identity. Name it as 'zabkeeper top' lists it.",
 		Example: "  zabkeeper top release 10.0.0.7",
 	}, func(answer *top.Answer) string {
-		return fmt.Sprintf("Released %s at %s.", printable.Line(t.request.Target), console.Plural(answer.Count, "server"))
+		return fmt.Sprintf("Released %s at %s.", wording.PrintableLine(t.request.Target), console.Plural(answer.Count, "server"))
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
@@ -44,14 +44,14 @@ func reportLines(r *top.Report) (lines []string) {
 	}
 	lines = serverLines(r.Servers)
 	add("SESSION\tCLIENT\tSERVER\t"+usageHeading+"\tIDENTITIES", r.Clients, func(r *top.Row) string {
-		return fmt.Sprintf("%s\t%s\t%d\t%s\t%s", r.Session, cmp.Or(printable.Line(r.Address), "unknown"), r.Server, usageCells(&r.Usage),
-			printable.Line(strings.Join(r.Identities, " ")))
+		return fmt.Sprintf("%s\t%s\t%d\t%s\t%s", r.Session, cmp.Or(wording.PrintableLine(r.Address), "unknown"), r.Server, usageCells(&r.Usage),
+			wording.PrintableLine(strings.Join(r.Identities, " ")))
 	})
 	add("ADDRESS\tSESSIONS\t"+usageHeading, r.Addresses, func(r *top.Row) string {
-		return printable.Line(r.Address) + "\t" + number(r.Sessions) + "\t" + usageCells(&r.Usage)
+		return wording.PrintableLine(r.Address) + "\t" + number(r.Sessions) + "\t" + usageCells(&r.Usage)
 	})
 	add("ZNODES\t"+usageHeading+"\tSUBTREE", r.Subtrees, func(r *top.Row) string {
-		return number(r.Znodes) + "\t" + usageCells(&r.Usage) + "\t" + printable.Line(r.Path)
+		return number(r.Znodes) + "\t" + usageCells(&r.Usage) + "\t" + wording.PrintableLine(r.Path)
 	})
 	if len(r.Slowed) == 0 {
 		return lines
@@ -59,7 +59,7 @@ func reportLines(r *top.Report) (lines []string) {
 	table := []string{"REQ/S\tTIME LEFT\tAT SERVERS\tSLOWED"}
 	for _, s := range r.Slowed {
 		table = append(table, fmt.Sprintf("%v\t%v\t%s\t%s", s.Rate, (time.Duration(s.LeftMs)*time.Millisecond).Round(time.Second),
-			strings.Trim(fmt.Sprint(s.Servers), "[]"), printable.Line(s.Target)))
+			strings.Trim(fmt.Sprint(s.Servers), "[]"), wording.PrintableLine(s.Target)))
 	}
 	return append(append(lines, ""), console.Table(table)...)
 }
@@ -77,7 +77,7 @@ func serverLines(servers []top.ServerState) []string {
 				note = fmt.Sprintf("slow: it answered after %d ms", s.TookMs)
 			}
 		}
-		table = append(table, fmt.Sprintf("%d\t%s\t%s\t%s", s.Number, cmp.Or(printable.Line(s.Role), "-"), cells, printable.Line(note)))
+		table = append(table, fmt.Sprintf("%d\t%s\t%s\t%s", s.Number, cmp.Or(wording.PrintableLine(s.Role), "-"), cells, wording.PrintableLine(note)))
 	}
 	return console.Table(table)
 }

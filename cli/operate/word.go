@@ -12,7 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // Words are ZooKeeper's four-letter words that print something.
@@ -49,7 +49,7 @@ setting four_letter_words, or 4lw.commands.whitelist in a zoo.cfg, does not allo
 					failed = append(failed, fmt.Errorf("%s: %w", server, err))
 					continue
 				}
-				if _, err := io.WriteString(env.Stdout, printable.Text(strings.TrimSuffix(answer, "\n"))+"\n"); err != nil {
+				if _, err := io.WriteString(env.Stdout, wording.Printable(strings.TrimSuffix(answer, "\n"))+"\n"); err != nil {
 					return console.Exit(console.StatusFailed, err)
 				}
 			}

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 func aclCommands() []*command {
@@ -36,7 +36,7 @@ func runGetACL(ctx context.Context, sh *shell, in *input) (result, error) {
 	var b strings.Builder
 	values := []map[string]string{}
 	for _, a := range acl {
-		fmt.Fprintf(&b, "'%s,'%s\n: %s\n", printable.Line(a.ID.Scheme), printable.Line(a.ID.ID), a.Perms)
+		fmt.Fprintf(&b, "'%s,'%s\n: %s\n", wording.PrintableLine(a.ID.Scheme), wording.PrintableLine(a.ID.ID), a.Perms)
 		values = append(values, map[string]string{"scheme": a.ID.Scheme, "id": a.ID.ID, "perms": a.Perms.String()})
 	}
 	return withStat(in, b.String(), map[string]any{"path": in.args[0], "acl": values}, stat), err

@@ -11,7 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 func newExportCommand(env *cluster.Environment) *cobra.Command {
@@ -43,7 +43,7 @@ copy a tree from one cluster to another:
 				return enc.Encode(n)
 			}, func(path string) {
 				denied++
-				_, _ = fmt.Fprintf(env.Stderr, "%s: permission denied\n", printable.Line(path))
+				_, _ = fmt.Fprintf(env.Stderr, "%s: permission denied\n", wording.PrintableLine(path))
 			})
 			if errors.Is(err, client.ErrNoNode) && nodes == 0 {
 				return console.Exit(console.StatusFailed, errors.New("the node to export does not exist"))

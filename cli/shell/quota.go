@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // Quotas are znodes, as in ZooKeeper: the limits of /a are at
@@ -124,7 +124,7 @@ func runListQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	quota, _, err := sh.client.Get(ctx, dir+quotaLimits)
 	if errors.Is(err, client.ErrNoNode) && sh.printsAsZooKeeper() { // ZooKeeper's shell does not fail here
-		_, _ = fmt.Fprintf(sh.Stderr, "quota for %s does not exist.\n", printable.Text(in.args[0]))
+		_, _ = fmt.Fprintf(sh.Stderr, "quota for %s does not exist.\n", wording.Printable(in.args[0]))
 		return result{}, nil
 	}
 	if err != nil {

@@ -21,8 +21,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // mode is where commands come from.
@@ -298,7 +298,7 @@ func (sh *shell) fail(label string, err error) error {
 	if odd := textfile.Oddity(label); odd != "" {
 		err = fmt.Errorf("%w; it has %s", err, odd)
 	}
-	_, _ = fmt.Fprintf(sh.Stderr, "%s\n", printable.Text(sh.errorLine(label, err)))
+	_, _ = fmt.Fprintf(sh.Stderr, "%s\n", wording.Printable(sh.errorLine(label, err)))
 	if sh.format != console.Text && !sh.bare {
 		_ = sh.format.Write(sh.out, map[string]any{"command": label, "ok": false, "error": err.Error()})
 	}
@@ -308,7 +308,7 @@ func (sh *shell) fail(label string, err error) error {
 // warn prints an error about one node of several. The command goes on.
 func (sh *shell) warn(path string, err error) {
 	sh.failed = true
-	_, _ = fmt.Fprintf(sh.Stderr, "%s: %s\n", printable.Text(path), client.Describe(err))
+	_, _ = fmt.Fprintf(sh.Stderr, "%s: %s\n", wording.Printable(path), client.Describe(err))
 }
 
 // screen serializes the output of commands and events. On a terminal it replaces control
@@ -331,7 +331,7 @@ func (s *screen) Write(p []byte) (int, error) {
 	if !s.terminal {
 		return s.w.Write(p)
 	}
-	_, err := io.WriteString(s.w, printable.Text(strings.ReplaceAll(string(p), "\r\n", "\n")))
+	_, err := io.WriteString(s.w, wording.Printable(strings.ReplaceAll(string(p), "\r\n", "\n")))
 	return len(p), err
 }
 

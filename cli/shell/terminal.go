@@ -17,7 +17,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // Keys that the terminal package passes on.
@@ -205,7 +205,7 @@ func (sh *shell) page(text string) bool {
 	signal.Notify(interrupts, os.Interrupt)
 	defer signal.Stop(interrupts)
 	c := exec.Command("sh", "-c", pager)
-	c.Stdin, c.Stdout, c.Stderr = strings.NewReader(printable.Text(text)), tty, sh.Stderr
+	c.Stdin, c.Stdout, c.Stderr = strings.NewReader(wording.Printable(text)), tty, sh.Stderr
 	c.Env = append(os.Environ(), "LESS="+cmp.Or(os.Getenv("LESS"), "FRX"))
 	return c.Run() == nil
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 const dataHelp = "If DATA is -, it is read from standard input, except in scripts."
@@ -149,7 +149,7 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 			"the node is deleted again now: an ephemeral node ends with its session, and this session was one command")
 	}
 	if err == nil && sh.printsAsZooKeeper() {
-		_, _ = fmt.Fprintln(sh.Stderr, "Created", printable.Text(path))
+		_, _ = fmt.Fprintln(sh.Stderr, "Created", wording.Printable(path))
 		return result{}, nil
 	}
 	return result{"Created " + path + "\n", map[string]any{"path": path}}, err

@@ -1,5 +1,6 @@
 // Package wording prepares text for people. It has the phrases that messages of commands and of servers share, and guesses the
-// intended word for a mistyped one.
+// intended word for a mistyped one. It also makes text safe to show: its author can neither control the reader's terminal nor add
+// lines that seem to come from somewhere else.
 package wording
 
 import (

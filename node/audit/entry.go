@@ -9,7 +9,7 @@ import (
 	"encoding/json"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 )
 
@@ -29,7 +29,7 @@ func text(e *clients.Audited) string {
 		{"access_rule", e.AccessRule},
 	} {
 		if f.value != "" {
-			b.WriteString(separator + f.name + "=" + printable.Line(f.value))
+			b.WriteString(separator + f.name + "=" + wording.PrintableLine(f.value))
 			separator = "\t"
 		}
 	}

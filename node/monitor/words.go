@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/memberlist"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/audit"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -329,7 +329,7 @@ func (m *Monitor) wordWatches(word string) string {
 	watches := m.dataWatches(order)
 	var b strings.Builder
 	for i, w := range watches {
-		head, item := printable.Line(w.path), fmt.Sprintf("0x%x", w.session)
+		head, item := wording.PrintableLine(w.path), fmt.Sprintf("0x%x", w.session)
 		same := i > 0 && watches[i-1].path == w.path
 		if word == "wchc" {
 			head, item, same = item, head, i > 0 && watches[i-1].session == w.session

@@ -8,7 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
@@ -41,7 +41,7 @@ func (s *Server) slow(q *peerRequest) *Answer {
 // logFor returns a logger that names a command's target and its operator.
 func (s *Server) logFor(q *peerRequest) *zerolog.Logger {
 	target, _ := ParseTarget(q.Target) // it was checked
-	log := s.logOperator(q).With().Str("target", printable.Line(target.String())).Logger()
+	log := s.logOperator(q).With().Str("target", wording.PrintableLine(target.String())).Logger()
 	return &log
 }
 
@@ -51,7 +51,7 @@ func (s *Server) logOperator(q *peerRequest) zerolog.Logger {
 		return s.Log
 	}
 	names := append([]string{q.Operator.Address}, firstIdentities(q.Operator.Identities)...)
-	return s.Log.With().Str("operator", printable.Line(strings.Join(names, " "))).Logger()
+	return s.Log.With().Str("operator", wording.PrintableLine(strings.Join(names, " "))).Logger()
 }
 
 func (s *Server) slowed() (list []Slowed) {

@@ -19,8 +19,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
-	"github.com/zabkeeper/zabkeeper/internal/printable"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 const (
@@ -67,7 +67,7 @@ type screen interface {
 // Visit enters a room under a name. On a terminal it is interactive. Otherwise it sends each line of
 // the input as a message, and returns after the last message has been shown.
 func Visit(ctx context.Context, streams console.Streams, room, name string, dial Dial) error {
-	if name == "" || len(name) > nameBytesMax || printable.Line(name) != name {
+	if name == "" || len(name) > nameBytesMax || wording.PrintableLine(name) != name {
 		return fmt.Errorf("%w: %q; it must be 1 to %d bytes of printable text", ErrName, name, nameBytesMax)
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
@@ -135,7 +135,7 @@ func (ch *chat) stateChanged(s client.StateChange) {
 }
 
 func (ch *chat) message(m recipes.Message) {
-	m.From, m.Text = printable.Line(m.From), printable.Line(m.Text)
+	m.From, m.Text = wording.PrintableLine(m.From), wording.PrintableLine(m.Text)
 	ch.screen.message(m)
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
@@ -147,7 +147,7 @@ func (ch *chat) message(m recipes.Message) {
 // reportPresence reports who has joined and who has left.
 func (ch *chat) reportPresence(names []string) {
 	for i := range names {
-		names[i] = printable.Line(names[i])
+		names[i] = wording.PrintableLine(names[i])
 	}
 	first := ch.present == nil
 	left := slices.Clone(ch.present) // two people may have the same name

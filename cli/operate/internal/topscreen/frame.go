@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
@@ -76,11 +76,11 @@ func (m *model) header(columns int) []line {
 	tabs = append(tabs, span{plain, spaces(columns - widthOf(tabs.String()) - len(clock.text))}, clock)
 	lines := []line{tabs}
 	if m.failure != nil {
-		text := printable.Line(fmt.Sprintf("These numbers are old: %v", m.failure))
+		text := wording.PrintableLine(fmt.Sprintf("These numbers are old: %v", m.failure))
 		lines = append(lines, wrap(red, truncate(text, 3*columns), columns)...)
 	}
 	if m.reportQuery.Path != "/" {
-		lines = append(lines, lineOf(accent, "Only the traffic below %s", printable.Line(m.reportQuery.Path)))
+		lines = append(lines, lineOf(accent, "Only the traffic below %s", wording.PrintableLine(m.reportQuery.Path)))
 	}
 	if m.help {
 		return append(lines, nil)
@@ -181,7 +181,7 @@ func (m *model) details(rows []listedRow) line {
 	if at < 0 {
 		return nil
 	}
-	return line{{accent, printable.Line(rows[at].table.details(rows[at].row))}}
+	return line{{accent, wording.PrintableLine(rows[at].table.details(rows[at].row))}}
 }
 
 func (m *model) keys() (l line) {

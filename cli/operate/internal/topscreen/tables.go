@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/printable"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
@@ -152,7 +152,7 @@ func (l layout) heading(t *table) line {
 
 // numbers returns a row up to its name.
 func (l layout) numbers(t *table, r *top.Row) string {
-	first := printable.Line(r.Session)
+	first := wording.PrintableLine(r.Session)
 	if t.first.value != nil {
 		first = t.first.text(r)
 	}
@@ -164,7 +164,7 @@ func (l layout) numbers(t *table, r *top.Row) string {
 }
 
 func (l layout) name(t *table, r *top.Row) string {
-	name := printable.Line(t.name(r, l.wholeNames))
+	name := wording.PrintableLine(t.name(r, l.wholeNames))
 	if hasLeft(r) {
 		return "(left) " + name
 	}
@@ -188,11 +188,11 @@ func serverLines(servers []top.ServerState, columns int) []line {
 	for _, s := range servers {
 		u := s.Usage
 		if u == nil {
-			text := fmt.Sprintf("%6d  %s; its clients' traffic is missing", s.Number, printable.Line(s.Problem))
+			text := fmt.Sprintf("%6d  %s; its clients' traffic is missing", s.Number, wording.PrintableLine(s.Problem))
 			lines = append(lines, wrap(red, text, columns)...)
 			continue
 		}
-		l := lineOf(plain, format, s.Number, printable.Line(s.Role), count(u.Sessions), count(u.Requests), size(u.Bytes), count(u.Watches))
+		l := lineOf(plain, format, s.Number, wording.PrintableLine(s.Role), count(u.Sessions), count(u.Requests), size(u.Bytes), count(u.Watches))
 		if s.Role == "looking" {
 			l[0].style = red
 		}
@@ -206,7 +206,7 @@ func serverLines(servers []top.ServerState, columns int) []line {
 
 func slowedLine(s top.Slowed) line {
 	left := (time.Duration(s.LeftMs) * time.Millisecond).Round(time.Second)
-	return lineOf(yellow, "Slowed to %v/s for %v at servers %s: %s", s.Rate, left, strings.Trim(fmt.Sprint(s.Servers), "[]"), printable.Line(s.Target))
+	return lineOf(yellow, "Slowed to %v/s for %v at servers %s: %s", s.Rate, left, strings.Trim(fmt.Sprint(s.Servers), "[]"), wording.PrintableLine(s.Target))
 }
 
 // Lines returns a whole report for a terminal of this width, without escape sequences. Long names get lines of their own.

@@ -1,6 +1,4 @@
-// Package printable makes text safe to show: its author can neither control the reader's terminal nor add lines
-// that seem to come from somewhere else.
-package printable
+package wording
 
 import (
 	"bytes"
@@ -10,8 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// Text replaces the characters with which the author of s could control a terminal. Line ends and tabs stay.
-func Text(s string) string {
+// Printable replaces the characters with which the author of s could control a terminal. Line ends and tabs stay.
+func Printable(s string) string {
 	return strings.Map(func(r rune) rune {
 		if isControl(r) {
 			return unicode.ReplacementChar
@@ -25,8 +23,8 @@ func isControl(r rune) bool {
 	return r != '\t' && r != '\n' && (unicode.IsControl(r) || r >= 0x61c && unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp))
 }
 
-// JSON escapes such characters in encoded JSON, which keeps its value.
-func JSON(encoded []byte) []byte {
+// PrintableJSON escapes such characters in encoded JSON, which keeps its value.
+func PrintableJSON(encoded []byte) []byte {
 	if !bytes.ContainsFunc(encoded, isControl) {
 		return encoded
 	}
@@ -43,5 +41,5 @@ func JSON(encoded []byte) []byte {
 
 var oneLine = strings.NewReplacer("\t", " ", "\n", string(unicode.ReplacementChar))
 
-// Line is like Text, but also replaces line ends and tabs, for names.
-func Line(s string) string { return oneLine.Replace(Text(s)) }
+// PrintableLine is like Printable, but also replaces line ends and tabs, for names.
+func PrintableLine(s string) string { return oneLine.Replace(Printable(s)) }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/errno"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/vouch"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -19,7 +19,7 @@ import (
 // DefaultDialer opens the connections of FourLetterWord, of Operate, and of clients without
 // Options.Dialer. It uses plain TCP, and the last known addresses of a name while the name service is slow or down.
 // A program may replace it at startup.
-var DefaultDialer = names.Dial
+var DefaultDialer = resolver.Dial
 
 // wordAnswerBytesMax bounds the answer to a four-letter word.
 const wordAnswerBytesMax = 64 << 20

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -118,7 +118,7 @@ const firstNumber = 200
 // Complete fills in l's dialer and timeout, and chooses its server number. No member has that number or the next one, because a
 // Fence needs both. Both are above the numbers of the voters, which only accept connections for elections from higher numbers.
 func Complete(l *learner.Learner, members []wire.EnsembleServer) {
-	l.Dialer, l.Timeout = names.Dial, leaderTimeout
+	l.Dialer, l.Timeout = resolver.Dial, leaderTimeout
 	l.Number = firstNumber
 	for _, m := range members {
 		if !m.Observer { // an interrupted migration leaves observers with higher numbers

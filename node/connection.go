@@ -16,7 +16,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/errno"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/clients"
@@ -266,7 +266,7 @@ func (c *connection) Forward(received []byte, servers []string) {
 // that the client has sent.
 func (c *connection) forwardTo(ctx context.Context, address string, client net.Conn, received []byte) bool {
 	began := time.Now()
-	server, err := names.DialWithin(ctx, c.forwardTimeouts.Next(address), address)
+	server, err := resolver.DialWithin(ctx, c.forwardTimeouts.Next(address), address)
 	c.forwardTimeouts.Note(address, time.Since(began), err)
 	if err != nil {
 		return false

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
@@ -173,7 +173,7 @@ func (n *Node) startTransport() error {
 		ServerListener: n.ports.server, LeaderListener: n.ports.leader, Dial: n.opt.DialPeer, Handler: n.engine,
 		Answer: n.top.Answer, Lack: n.engine.Lack, Log: n.log}
 	if o.Dial == nil {
-		o.Dial = names.Dial
+		o.Dial = resolver.Dial
 	}
 	if n.opt.Token != nil {
 		o.Proof = string(n.opt.Token.Proof(o.Incarnation))

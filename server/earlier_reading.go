@@ -9,7 +9,7 @@ import (
 	"regexp"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -64,14 +64,14 @@ func EarlierReading(zoocfg string) string {
 
 // loadZooCfg reads the settings. It tolerates what version 0.4.0 did not notice, if the server has never started without that.
 func (p *Plan) loadZooCfg() (err error) {
-	p.Config, p.Table, p.Warnings, err = p.Launch.LoadZooCfg(p.ZooCfg, names.ThisHost()...)
+	p.Config, p.Table, p.Warnings, err = p.Launch.LoadZooCfg(p.ZooCfg, resolver.ThisHost()...)
 	p.keptReading = p.Launch.Kept
 	if err == nil || EarlierReading(p.ZooCfg) != Reading04 {
 		return err
 	}
 	lenient := p.Launch
 	lenient.Lenient = true
-	c, t, warnings, lenientErr := lenient.LoadZooCfg(p.ZooCfg, names.ThisHost()...)
+	c, t, warnings, lenientErr := lenient.LoadZooCfg(p.ZooCfg, resolver.ThisHost()...)
 	if lenientErr != nil {
 		return err
 	}

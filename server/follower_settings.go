@@ -12,7 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -53,7 +53,7 @@ func hostOnThisMachine(self *remote.Self) string {
 func (f *Flags) UseKeysOf(zooCfg, toml string, servers []string, encrypted bool) (err error) {
 	var c *config.Config
 	if zooCfg != "" {
-		c, _, _, err = config.LoadZooCfg(zooCfg, names.ThisHost()...)
+		c, _, _, err = config.LoadZooCfg(zooCfg, resolver.ThisHost()...)
 	} else {
 		c, err = config.Load(toml)
 	}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/errno"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -264,7 +264,7 @@ func checkFollowable(ctx context.Context, contact *remote.Self) error {
 	case len(contact.Members) > 0:
 		return nil
 	}
-	conn, err := names.DialWithin(ctx, remote.AskTime, servers[0].ElectionAddress())
+	conn, err := resolver.DialWithin(ctx, remote.AskTime, servers[0].ElectionAddress())
 	if err != nil {
 		return fmt.Errorf("%s was started without a node table, so that only programs on its machine can follow it: "+
 			"run this command there, or start the server with a node table", contact.Address)
@@ -395,7 +395,7 @@ func (f Flags) chooseAddress(contact *remote.Self, own *config.Row) error {
 	servers := contact.Ensemble()
 	own.Host = f.Host
 	if own.Host == "" {
-		conn, err := names.DialWithin(context.Background(), remote.AskTime, contact.Address)
+		conn, err := resolver.DialWithin(context.Background(), remote.AskTime, contact.Address)
 		if err != nil {
 			return err
 		}

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
@@ -303,7 +303,7 @@ func (p *proxyPort) relay(c net.Conn, to *upstream) {
 	if p.tlsOnly {
 		address = cmp.Or(to.secureAddress, address)
 	}
-	server, err := names.DialWithin(to.ctx, forwardTimeout, address)
+	server, err := resolver.DialWithin(to.ctx, forwardTimeout, address)
 	if err == nil {
 		defer func() { _ = server.Close() }()
 		defer context.AfterFunc(to.ctx, func() { _ = server.Close() })()

@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
@@ -74,7 +74,7 @@ func isHostPrincipal(principal, ownHost, otherHost string) bool {
 
 // dialOther connects to another server. ownAddress is where this one listens for the same clients: a proxy must not connect to itself.
 func dialOther(ctx context.Context, address, ownAddress string) (net.Conn, error) {
-	conn, err := names.DialWithin(ctx, forwardTimeout, address)
+	conn, err := resolver.DialWithin(ctx, forwardTimeout, address)
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		err = op.Err // without the address
 	}

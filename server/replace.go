@@ -14,8 +14,8 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/collector"
 	"github.com/zabkeeper/zabkeeper/internal/errno"
-	"github.com/zabkeeper/zabkeeper/internal/memory"
 	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
@@ -242,7 +242,7 @@ func (p *Plan) rehearse() (*replace.Survey, error) {
 	if location, err := findLog(c); err == nil && location.create { // checkMachine reports the error
 		logs = c.DataLogDir
 	}
-	memory.TightenCollector() // ZooKeeper still needs its memory
+	collector.Tighten() // ZooKeeper still needs its memory
 	o := p.nodeOptions(zerolog.Nop())
 	r := p.replacement(&o)
 	return r.Rehearse(p.ensemble(&o).Members, logs)

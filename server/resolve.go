@@ -13,8 +13,8 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/names"
 	"github.com/zabkeeper/zabkeeper/internal/policy"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
@@ -173,8 +173,8 @@ func (f Flags) table(c *config.Config) (*config.Table, error) {
 		return nil, err
 	}
 	if f.ID == 0 && !c.Numbered {
-		if c.ID = t.NumberOf(names.ThisHost()); c.ID == 0 && c.StatefulSet != "" {
-			c.ID = addPod(t, c.StatefulSet, names.ThisHost())
+		if c.ID = t.NumberOf(resolver.ThisHost()); c.ID == 0 && c.StatefulSet != "" {
+			c.ID = addPod(t, c.StatefulSet, resolver.ThisHost())
 		}
 		if c.ID == 0 {
 			return nil, fmt.Errorf("%w: which server of %s is this? "+

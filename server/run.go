@@ -18,9 +18,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/collector"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
-	"github.com/zabkeeper/zabkeeper/internal/memory"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/audit"
@@ -86,7 +86,7 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 	for _, w := range p.Warnings {
 		log.Warn().Msg(w.String())
 	}
-	names.Report(func(host string, err error) { logLookups(log, host, err) })
+	resolver.Report(func(host string, err error) { logLookups(log, host, err) })
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
 	context.AfterFunc(ctx, func() { time.AfterFunc(duplicateSignalWindow, cancel) }) // then another signal ends the process at once
@@ -153,8 +153,8 @@ func start(ctx context.Context, resolved *Plan, log zerolog.Logger) error {
 	}
 	log.Info().Str("version", p.Version).Str("data", o.DataDir).Str("clients", o.ClientAddress).
 		Int("servers", len(o.Members)).Msg("starting")
-	memory.LimitCollector(machine.Memory().Bytes)
-	memory.TightenCollector()
+	collector.Limit(machine.Memory().Bytes)
+	collector.Tighten()
 	AwaitOwnName(ctx, listensOn(o.Own()), net.DefaultResolver.LookupHost, log)
 	ports := p.listen(&o)
 	defer ports.close()
@@ -225,7 +225,7 @@ func (p *Plan) startBackgroundTasks(n *node.Node, o *node.Options, ports *ports)
 		return err
 	}
 	go func() { <-n.Done(); ports.close() }()
-	go memory.PaceCollector(n.Done())
+	go collector.Pace(n.Done())
 	go reportToSystemd(n)
 	go reloadKeytab(o.Auth, n.Done(), log)
 	go warnOfExpiry(o.Certificates, n.Done(), log)

@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -20,7 +20,7 @@ var (
 	Mute        = remote.Mute
 	Close       = remote.Close
 	NotOperator = remote.NotOperator
-	ThisHost    = names.ThisHost
+	ThisHost    = resolver.ThisHost
 )
 
 // Asker returns what asks the cluster's servers questions that need no session.

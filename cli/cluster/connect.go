@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -16,7 +16,7 @@ const ConnectTime = 10 * time.Second
 
 // Connecting looks up the servers' names, and then returns a context that ends after ConnectTime.
 func (c *Cluster) Connecting(ctx context.Context) (context.Context, context.CancelFunc) {
-	names.Await(ctx, c.Servers...)
+	resolver.Await(ctx, c.Servers...)
 	return context.WithTimeout(ctx, ConnectTime)
 }
 

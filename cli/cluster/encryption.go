@@ -7,7 +7,7 @@ import (
 	"net"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -58,7 +58,7 @@ func (c *Cluster) WithoutTLS(ctx context.Context) *Cluster {
 func speaksTLS(ctx context.Context, server string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, AskTime)
 	defer cancel()
-	nc, err := names.Dial(ctx, "tcp", server)
+	nc, err := resolver.Dial(ctx, "tcp", server)
 	if err != nil {
 		return false, err
 	}

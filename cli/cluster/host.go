@@ -6,16 +6,16 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 )
 
 // onThisHost returns the servers that run on this machine.
 func onThisHost(ctx context.Context, servers []string) (local []string) {
 	own := ThisHost()
-	names.Await(ctx, servers...)
+	resolver.Await(ctx, servers...)
 	for _, s := range servers {
 		host, _, _ := net.SplitHostPort(s)
-		found, _ := names.Lookup(ctx, host) // a name without an address is not this machine's
+		found, _ := resolver.Lookup(ctx, host) // a name without an address is not this machine's
 		if slices.ContainsFunc(found, func(a netip.Addr) bool { return a.IsLoopback() || slices.Contains(own, a.String()) }) {
 			local = append(local, s)
 		}

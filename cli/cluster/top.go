@@ -9,7 +9,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
@@ -36,7 +36,7 @@ func (c *Cluster) Top(ctx context.Context, r top.Request) (*top.Answer, error) {
 }
 
 func (c *Cluster) askTop(ctx context.Context, server string, r top.Request, timeout time.Duration) (*top.Answer, error) {
-	names.Await(ctx, server)
+	resolver.Await(ctx, server)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	dial := c.Dialer

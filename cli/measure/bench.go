@@ -15,7 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/measure/load"
-	"github.com/zabkeeper/zabkeeper/internal/memory"
+	"github.com/zabkeeper/zabkeeper/internal/collector"
 )
 
 func newBenchCommand(env *cluster.Environment) *cobra.Command {
@@ -91,7 +91,7 @@ Exit status: 1 if servers refused or lost something, 3 if none could be reached.
 func runBench(ctx context.Context, env *cluster.Environment, o load.Options, format console.Format) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	memory.RelaxCollector()
+	collector.Relax()
 	done := func() {}
 	if line := console.NewProgressLine(env.Stderr); line != nil {
 		o.Progress, done = func(progress load.Progress) { line.Show(benchProgress(progress)) }, line.Clear

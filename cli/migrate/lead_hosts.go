@@ -10,7 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -78,7 +78,7 @@ func (l *ensembleOnly) isAllowed(from netip.Addr) bool {
 	local := cluster.IsHere(ctx, net.JoinHostPort(from.String(), "0")) // such a server may connect from any address of this machine
 	for _, s := range l.ensemble {
 		for _, at := range s.Addresses() {
-			known, _ := names.Lookup(ctx, at.Host)
+			known, _ := resolver.Lookup(ctx, at.Host)
 			if slices.Contains(known, from) || local && cluster.IsHere(ctx, net.JoinHostPort(at.Host, "0")) {
 				return true
 			}

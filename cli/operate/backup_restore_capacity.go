@@ -6,8 +6,8 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/internal/collector"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
-	"github.com/zabkeeper/zabkeeper/internal/memory"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -19,8 +19,8 @@ const (
 
 // spareMemory keeps this process close to the size of its tree, and within its own limit.
 func spareMemory() {
-	memory.TightenCollector()
-	memory.LimitCollector(machine.Memory().Bytes)
+	collector.Tighten()
+	collector.Limit(machine.Memory().Bytes)
 }
 
 // checkCapacity refuses a tree that is too large for a server, before the restore deletes anything. Servers accept a copy of any size, and

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/serve"
-	"github.com/zabkeeper/zabkeeper/internal/memory"
+	"github.com/zabkeeper/zabkeeper/internal/collector"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 )
 
 // load returns the newest state of the cluster, or of the data directory.
 func (m *backupMaker) load(ctx context.Context) (state backup.Loaded, err error) {
-	memory.TightenCollector() // the command may share a container's memory with a server
+	collector.Tighten() // the command may share a container's memory with a server
 	if m.dataDir != "" {
 		if state, err = backup.Load(m.dataDir, time.Time{}); err != nil {
 			return salvageIfComplete(m.env, m.dataDir, err)

@@ -10,7 +10,7 @@ import (
 	"net"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 )
 
 // recordHandshake is the first byte of a TLS connection. This program's other protocols never begin with it.
@@ -25,7 +25,7 @@ func (m *Manager) Dial(ctx context.Context, network, address string) (net.Conn, 
 	if err != nil {
 		return nil, err
 	}
-	nc, err := names.Dial(ctx, network, address)
+	nc, err := resolver.Dial(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}

@@ -54,7 +54,7 @@ var allowedImports = map[string][]string{
 	"node/storage/wal":            {"node/storage/vfs", "zab"},
 	"node/storage/snapshot":       {"node/storage/vfs", "zab"},
 	"node/storage/datadir":        {"node/storage/vfs", "zab"},
-	"client":                      {"internal/catchup", "internal/errno", "internal/names", "internal/sasl", "internal/vouch", "wire"},
+	"client":                      {"internal/catchup", "internal/errno", "internal/resolver", "internal/sasl", "internal/vouch", "wire"},
 	"client/recipes":              {"client", "wire"},
 	"client/subtree":              {"internal/parallel", "client", "wire"},
 }

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -52,7 +52,7 @@ const standInSuffix = "zabkeeper 1"
 func newElections(s *server) *elections {
 	created := &elections{server: s, open: make(map[zxid.ServerID]*electionConn), dialling: make(map[zxid.ServerID]bool)}
 	if created.dialer = s.ensemble.Network.Dial; created.dialer == nil {
-		created.dialer = names.Dial
+		created.dialer = resolver.Dial
 	}
 	return created
 }

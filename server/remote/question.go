@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 )
 
 // AskTime is how long a nearby server may take to accept a connection, and then to answer a question.
@@ -22,7 +22,7 @@ type Asker struct {
 // does not count against the timeout. Connecting may take that long, and so may the answer, plus a few of the round trips that
 // connecting has shown.
 func (a Asker) connect(ctx context.Context, address string) (context.Context, context.CancelFunc, client.Dialer) {
-	names.Await(ctx, address)
+	resolver.Await(ctx, address)
 	began := time.Now()
 	dialCtx, cancelDial := context.WithTimeout(ctx, a.Timeout)
 	defer cancelDial()

@@ -15,7 +15,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -190,7 +190,7 @@ func SameAddress(ctx context.Context, a, b string) bool {
 	if errA != nil || errB != nil || portA != portB {
 		return false
 	}
-	atA, _ := names.Lookup(ctx, hostA) // a name that is unknown here is another server's
-	atB, _ := names.Lookup(ctx, hostB)
+	atA, _ := resolver.Lookup(ctx, hostA) // a name that is unknown here is another server's
+	atB, _ := resolver.Lookup(ctx, hostB)
 	return slices.ContainsFunc(atA, func(ip netip.Addr) bool { return slices.Contains(atB, ip) })
 }

@@ -18,7 +18,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -146,7 +146,7 @@ func TestAuthorizedClientsAreAdmitted(t *testing.T) {
 		}
 	}
 	for path, want := range map[string]string{"/commands/ruok": `"error" : null`, "/api/cluster": `"mode"`} {
-		if got := fetch(t.Context(), names.Dial, http.MethodGet, admin+path, ""); !strings.Contains(got, want) {
+		if got := fetch(t.Context(), resolver.Dial, http.MethodGet, admin+path, ""); !strings.Contains(got, want) {
 			t.Errorf("%s without anything: %.200q", path, got)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -31,7 +31,7 @@ func Discover(ctx context.Context, addresses []string) ([]Server, uint64, error)
 // does not tell the version.
 func (o *Options) Discover(ctx context.Context, addresses []string) error {
 	var problems []error
-	names.Await(ctx, addresses...)
+	resolver.Await(ctx, addresses...)
 	for _, a := range addresses {
 		self, err := o.askSelf(ctx, a, discoverTimeout)
 		if err == nil && len(self.members) > 0 {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/errno"
-	"github.com/zabkeeper/zabkeeper/internal/names"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -188,7 +188,7 @@ func (b *Balancer) connect(nc net.Conn, h hello, tried map[*backend]bool) (*rela
 		timeout := b.timeout(s)
 		b.mu.Unlock()
 		tried[s] = true
-		server, err := names.DialWithin(b.ctx, timeout, s.address)
+		server, err := resolver.DialWithin(b.ctx, timeout, s.address)
 		b.mu.Lock()
 		s.dialing--
 		switch {

@@ -1,5 +1,5 @@
-// Package memory adjusts the garbage collector to what a process does: recover, serve, or be idle.
-package memory
+// Package collector adjusts the garbage collector to what a process does: recover, serve, or be idle.
+package collector
 
 import (
 	"math"
@@ -27,19 +27,19 @@ const (
 	loadAllocatedBytes = 16 << 20  // less than this does not count as load
 )
 
-// RelaxCollector makes garbage collections rare. That suits a load generator, which
+// Relax makes garbage collections rare. That suits a load generator, which
 // must not take CPU time from the servers it measures.
-func RelaxCollector() { setPercent(gcPercentMax) }
+func Relax() { setPercent(gcPercentMax) }
 
-// TightenCollector makes garbage collections frequent. That suits recovery: a server
+// Tighten makes garbage collections frequent. That suits recovery: a server
 // must not need much more memory when it starts than later. A collection takes little
 // time, because znodes have no pointers.
-func TightenCollector() { setPercent(gcPercentMin) }
+func Tighten() { setPercent(gcPercentMin) }
 
-// LimitCollector makes the collector work harder before the process outgrows memory, which is in bytes, or 0 if unknown. It
+// Limit makes the collector work harder before the process outgrows memory, which is in bytes, or 0 if unknown. It
 // leaves a margin for the program itself and the kernel's buffers. It keeps any limit that the operator has set, including
 // GOMEMLIMIT=off.
-func LimitCollector(memory int64) {
+func Limit(memory int64) {
 	if memory > 0 && os.Getenv("GOMEMLIMIT") == "" && debug.SetMemoryLimit(-1) == math.MaxInt64 {
 		debug.SetMemoryLimit(memory - min(max(memory/10, 48<<20), memory/4))
 	}
@@ -51,10 +51,10 @@ func setPercent(percent int) {
 	}
 }
 
-// PaceCollector adjusts the garbage collector to the size of the live heap, and
+// Pace adjusts the garbage collector to the size of the live heap, and
 // returns memory to the operating system when the server is idle, until stop is
 // closed. It does nothing if the operator has set GOGC.
-func PaceCollector(stop <-chan struct{}) {
+func Pace(stop <-chan struct{}) {
 	if os.Getenv(gcPercentEnvVar) != "" {
 		return
 	}

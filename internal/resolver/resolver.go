@@ -1,9 +1,9 @@
-// Package names connects to hosts by name, also while the name service is slow or down.
+// Package resolver connects to hosts by name, also while the name service is slow or down.
 //
 // Every use of a name starts a lookup in the background, unless one is running. A lookup outlives its caller's deadline, because
 // a resolver waits for seconds before it asks the next name server. Callers wait for it only if the name has never had an
 // address. Otherwise they wait for a moment, and then use the last good addresses. The whole process shares this cache.
-package names
+package resolver
 
 import (
 	"context"

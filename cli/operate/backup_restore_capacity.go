@@ -11,7 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// What a process needs besides its tree, as package memory paces the garbage collector.
+// What a process needs besides its tree, as package collector paces the garbage collector.
 const (
 	processBytes     = 24 << 20 // the program and its buffers
 	serverSlackBytes = 96 << 20 // how far a server lets its heap grow between collections, unless the tree is smaller

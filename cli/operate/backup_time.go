@@ -54,7 +54,7 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 }
 
 // chooseZone returns what a time without a zone means. People copy such times from messages, which are in UTC, but in
-// release d9e6512 they were local, and scripts may rely on that. An interpretation that lies in the future is ruled out. If
+// release 0.2.0 they were local, and scripts may rely on that. An interpretation that lies in the future is ruled out. If
 // both remain possible, the user has to say which: a restore of another moment would go unnoticed.
 func chooseZone(utc, local, latest time.Time) (time.Time, error) {
 	switch {

@@ -14,10 +14,11 @@ func TestSomeChangesOfLoginsWaitForARestart(t *testing.T) {
 		change func(*config.Config)
 		waits  bool
 	}{
-		"nothing changes":            {func(*config.Config) {}, false},
-		"certificates become logins": {func(c *config.Config) { c.X509.Enabled = true }, true},
-		"the JAAS file is gone":      {func(c *config.Config) { c.SASL.JAASFile, c.SASL.Users = "", nil }, true},
-		"the users have moved":       {func(c *config.Config) { c.SASL.JAASFile = "" }, false},
+		"nothing changes":              {func(*config.Config) {}, false},
+		"certificates become logins":   {func(c *config.Config) { c.X509.Enabled = true }, true},
+		"the JAAS file is gone":        {func(c *config.Config) { c.SASL.JAASFile, c.SASL.Users = "", nil }, true},
+		"the JAAS file is still named": {func(c *config.Config) { c.SASL.Users = nil }, false},
+		"the users have moved":         {func(c *config.Config) { c.SASL.JAASFile = "" }, false},
 	} {
 		var started config.Config
 		started.SASL.Enabled = true

@@ -51,9 +51,9 @@ func run(folders []string, files, tests *regexp.Regexp, perMutant time.Duration)
 		result := s.try(number, perMutant)
 		counts[result]++
 		if result != noticed {
-			fmt.Printf("%s: %s\n", result, description)
+			_, _ = fmt.Fprintf(os.Stdout, "%s: %s\n", result, description)
 		}
 	}
-	fmt.Printf("%d mutants: %v\n", len(mutants), counts)
+	_, _ = fmt.Fprintf(os.Stdout, "%d mutants: %v\n", len(mutants), counts)
 	return nil
 }

@@ -26,8 +26,10 @@ const (
 )
 
 // newValue returns 100 bytes that hardly compress.
-func newValue() []byte {
-	b := make([]byte, 100)
+func newValue() []byte { return randomValue(100) }
+
+func randomValue(n int) []byte {
+	b := make([]byte, n)
 	_, _ = rand.Read(b) // it never fails
 	return b
 }

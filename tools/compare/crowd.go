@@ -83,9 +83,19 @@ func (m *crowdClient) disconnect() {
 
 // call sends a request, and waits for its reply.
 func (m *crowdClient) call(op wire.OpCode, body frames.Record) error {
-	if _, err := m.conn.Write(frames.AppendRequest(nil, 1, op, body)); err != nil {
+	if err := m.send(op, body); err != nil {
 		return err
 	}
+	return m.awaitReply()
+}
+
+func (m *crowdClient) send(op wire.OpCode, body frames.Record) error {
+	_, err := m.conn.Write(frames.AppendRequest(nil, 1, op, body))
+	return err
+}
+
+// awaitReply reads the next reply, and skips the events before it.
+func (m *crowdClient) awaitReply() error {
 	for {
 		h, _, err := m.conn.Reply()
 		if err != nil {

@@ -10,7 +10,7 @@
 // act at the same moment). A peer is one of the four systems. The peers take turns, so that disturbances affect all of them.
 // Other measures start their own ensembles, for one peer after the other. If a measure fails on a peer, the failure is recorded
 // and the comparison continues. Measures that do not run again keep their results from latest.json, with their commit, if the
-// machine is the same.
+// machine is the same. With --keep they also stay if it is not, and the page names their machine.
 //
 // zabkeeper and ZooKeeper read the same zoo.cfg, and both sync a write on a majority before they acknowledge it.
 // ZooKeeper's warm-up is ten times as long as that of the others. It uses TLS or large values if the measures do.

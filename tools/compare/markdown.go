@@ -52,8 +52,14 @@ func writeSection(b *strings.Builder, s *section, results *report) {
 	b.WriteString(strings.Join(lines, "|\n") + "|\n")
 }
 
-// runsOf says how many runs a row has, and of which version.
-func runsOf(s *summary) string { return fmt.Sprintf("%d of %s", s.Runs, s.Version) }
+// runsOf says how many runs a row has, of which version, and whether they are from another machine.
+func runsOf(s *summary) string {
+	text := fmt.Sprintf("%d of %s", s.Runs, s.Version)
+	if s.Machine != "" {
+		text += " on an earlier machine"
+	}
+	return text
+}
 
 // usualRuns returns the runs that most rows have. The page states them once, and the tables name only the exceptions.
 func usualRuns(results *report) (usual string) {
@@ -150,13 +156,13 @@ measured:
 
 // writeCommit says when and how a commit was measured.
 func writeCommit(b *strings.Builder, commit string, runs []run) {
-	var version string
+	var version, earlierMachine string
 	day, seconds, others := "", 0.0, -1.0
 	for _, entry := range runs {
 		if entry.Commit != commit {
 			continue
 		}
-		version = entry.Version
+		version, earlierMachine = entry.Version, cmp.Or(earlierMachine, entry.Machine)
 		day, seconds = max(day, entry.At), max(seconds, entry.Seconds)
 		if m, _ := measureOf(entry.Measure); m.setup != nil { // other measures kill servers, whose CPU time is then unknown
 			others = max(others, entry.Others)
@@ -166,6 +172,9 @@ func writeCommit(b *strings.Builder, commit string, runs []run) {
 	fmt.Fprintf(b, "- %s at commit `%s`: %s, loads of up to %g s.", version, commit, day, seconds)
 	if others >= 0 {
 		fmt.Fprintf(b, " Other processes used at most %.0f %% of the machine.", 100*others)
+	}
+	if earlierMachine != "" {
+		fmt.Fprintf(b, " The earlier machine: %s.", earlierMachine)
 	}
 	b.WriteString("\n")
 }

@@ -77,6 +77,13 @@ func (r herd) childPath(i int) string {
 	return fmt.Sprintf("%s/service-configuration-%06d", r.path(), i)
 }
 
+func (r herd) childPaths() (paths []string) {
+	for i := range r.children {
+		paths = append(paths, r.childPath(i))
+	}
+	return paths
+}
+
 // create makes the znodes of the herd, unless an earlier round has done so.
 func (r herd) create(ctx context.Context, c *client.Client) error {
 	_, err := c.Create(ctx, r.path(), make([]byte, r.valueBytes), client.CreateOptions{})
@@ -97,11 +104,7 @@ func (r herd) actions(ctx context.Context) (prepare, act func(*crowdClient) erro
 		act = func(m *crowdClient) error { return m.call(r.read, request) }
 		return act, act
 	}
-	var paths []string
-	for i := range r.children {
-		paths = append(paths, r.childPath(i))
-	}
-	watches := &wire.SetWatches{RelativeZxid: math.MaxInt64, Data: wire.NewStrings(paths...)}
+	watches := &wire.SetWatches{RelativeZxid: math.MaxInt64, Data: wire.NewStrings(r.childPaths()...)}
 	prepare = func(m *crowdClient) error { return m.call(wire.OpSetWatches, watches) }
 	return prepare, func(m *crowdClient) error {
 		if err := m.connect(ctx); err != nil {

@@ -96,6 +96,9 @@ var measures = append([]measure{
 	{id: "five", title: "five servers against three", peers: zabkeeperOnly, take: onOwnEnsemble(takeFive)},
 	{id: "start-alone", title: "start of one server with 10,000,000 znodes", peers: zooKeepers, take: takeStartAlone},
 	{id: "start-after", title: "start of one server after snapshots and multis", peers: zooKeepers, take: takeStartAfter},
+	{id: "beside-replays", title: "a client beside 200 replays", setup: replaying, peers: zooKeepers, take: takeBesideReplays},
+	{id: "beside-slow", title: "a client beside slow readers", setup: replaying, peers: zooKeepers, take: takeBesideSlowReaders},
+	{id: "burst", title: "a burst after the near follower has stopped", peers: zooKeepers, take: takeBurst},
 }, crowdMeasures()...)
 
 // supports reports whether the measure can be taken on a peer.

@@ -23,6 +23,7 @@ type run struct {
 	Others  float64 `json:"others"`           // the highest share of the machine that other processes used
 	Values  values  `json:"values,omitempty"` // by row
 	Error   string  `json:"error,omitempty"`
+	Machine string  `json:"machine,omitempty"` // where it ran; empty for the machine of the report
 }
 
 // summary summarizes all runs for a row.
@@ -36,6 +37,7 @@ type summary struct {
 	Runs    int                   `json:"runs"` // of the peer with the fewest
 	Version string                `json:"version"`
 	Commit  string                `json:"commit"`
+	Machine string                `json:"machine,omitempty"` // as in run
 	// Ratio is zabkeeper's figure divided by ZooKeeper's: the median over the rounds, 0 if unknown
 	Ratio  float64           `json:"ratio,omitempty"`
 	Floor  float64           `json:"floor,omitempty"`  // the same to floor's figure
@@ -76,6 +78,7 @@ func summaryOf(r *tableRow, runs []run) (s summary, found bool) {
 		}
 		s.Version = entry.Version
 		s.Commit = entry.Commit
+		s.Machine = entry.Machine
 		if entry.Error != "" {
 			found = true
 			if s.Failed == nil {
@@ -146,6 +149,19 @@ func (p *report) mergeEarlier(earlier *report) {
 	slices.SortStableFunc(p.Runs, func(a, b run) int {
 		return slices.Index(measureIDs(), a.Measure) - slices.Index(measureIDs(), b.Measure)
 	})
+}
+
+// moveTo makes a report from another machine one of m, in which every run names the machine that it ran on.
+func (p *report) moveTo(m *machine) {
+	if p.Machine.comparableWith(m) {
+		return
+	}
+	for i := range p.Runs {
+		p.Runs[i].Machine = cmp.Or(p.Runs[i].Machine, p.Machine.String())
+	}
+	versions := p.Machine.Versions
+	p.Machine = *m
+	p.Machine.Versions = versions
 }
 
 // readReport reads a report. If the file does not exist, the report is empty.

@@ -159,6 +159,20 @@ func TestRunsOfMeasuresThatAreNotTakenAgainAreKept(t *testing.T) {
 	}
 }
 
+func TestKeptRunsNameTheirMachine(t *testing.T) {
+	earlier := sample()
+	first := earlier.Machine
+	now := &report{Machine: first, Runs: []run{{Measure: "get", Peer: zabkeeper, Version: "1.2.4", Commit: "new", Values: values{"get": 5}}}}
+	now.Machine.Cores++
+	earlier.moveTo(&now.Machine)
+	now.mergeEarlier(earlier)
+	now.summarize()
+	text := markdown(now, nil)
+	require.Contains(t, text, "its runs are 3 of 1.2.3 on an earlier machine.")
+	require.Contains(t, text, "The earlier machine: "+first.String())
+	require.Contains(t, text, "| get 50x10 | 5/s |  |  | 1 of 1.2.4 |\n")
+}
+
 // TestRowsAndMeasuresMatch checks the declarations of rows and measures.
 func TestRowsAndMeasuresMatch(t *testing.T) {
 	seen := map[string]bool{}

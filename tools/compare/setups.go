@@ -37,10 +37,13 @@ var (
 	// crowded does the same for crowds. small is one server with as little memory as a small container has.
 	crowded = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings}}
 	small   = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings, size: 1, memoryMiB: 512}}
+	// replaying is like small, but zabkeeper replays missed events. ZooKeeper ignores that setting.
+	replaying = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings + "replayWatchEvents=true\n", size: 1,
+		memoryMiB: 512}}
 )
 
 // setups lists all setups in the order in which they run.
-var setups = []*setup{plain, idling, distant, forLargeValues, encrypted, crowded, small}
+var setups = []*setup{plain, idling, distant, forLargeValues, encrypted, crowded, small, replaying}
 
 // prepare starts and warms up an ensemble of each of the peers, and returns the errors by peer.
 func (l *lab) prepare(ctx context.Context, s *setup, peers []string) map[string]error {

@@ -84,6 +84,11 @@ var sections = []section{
 		{id: "sessions-share", measure: "sessions", title: "set 50x10 with them, to without", unit: ratioUnit},
 	}},
 	{"Many clients at the same moment", "crowds", crowdRows()},
+	{"How long a healthy client waits", "bystanders", []tableRow{
+		{id: "beside-replays", measure: "beside-replays", title: "100 watches renewed beside 200 replays", unit: "ms", lowerIsBetter: true},
+		{id: "beside-slow", measure: "beside-slow", title: "longest set and get beside slow readers", unit: "ms", lowerIsBetter: true},
+		{id: "burst", measure: "burst", title: "first burst without the near follower", unit: "ms", lowerIsBetter: true},
+	}},
 	{"Start of one server after kill -9, by the number of znodes", "alone", startRows()},
 	{"How cost grows with the number of znodes", "growth", growthRows()},
 	{"Five servers, and catching up", "others", []tableRow{

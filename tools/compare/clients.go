@@ -53,11 +53,19 @@ func withClients(ctx context.Context, servers *ensemble, do func(*clients) error
 		}
 		c.sessions = append(c.sessions, session)
 	}
-	if _, err := c.sessions[0].Create(dialling, benchNode, nil, client.CreateOptions{}); err != nil &&
-		!errors.Is(err, client.ErrNodeExists) {
+	if err := createBenchNode(dialling, c.sessions[0]); err != nil {
 		return err
 	}
 	return do(c)
+}
+
+// createBenchNode creates benchNode, unless it exists.
+func createBenchNode(ctx context.Context, c *client.Client) error {
+	_, err := c.Create(ctx, benchNode, nil, client.CreateOptions{})
+	if errors.Is(err, client.ErrNodeExists) {
+		return nil
+	}
+	return err
 }
 
 var roles = []string{"leader", "follower"}

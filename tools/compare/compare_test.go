@@ -51,7 +51,7 @@ func TestOneRoundWithRealServers(t *testing.T) {
 		}
 	}
 	for _, id := range []string{"idle", "set-tls", "herd-caches-cpu", "herd-caches-wait", "herd-caches-memory", "beside-replays",
-		"beside-slow"} {
+		"beside-slow", "beside-slow-served"} {
 		if s, ok := p.row(id); !ok || s.Medians[zabkeeper] <= 0 {
 			t.Errorf("%s: there %v, %+v", id, ok, s)
 		}

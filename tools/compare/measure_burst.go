@@ -24,12 +24,15 @@ func takeBurst(ctx context.Context, l *lab, peer string, add func(values)) error
 		return err
 	}
 	defer links.Close()
-	return l.withWarm(ctx, peer, options{machines: links.Specs()}, func(c *clients) error {
+	return l.withEnsemble(ctx, peer, options{machines: links.Specs()}, func(e *ensemble) error {
+		if err := l.warm(ctx, e); err != nil {
+			return err
+		}
 		return l.inRounds(add, func() (values, error) {
-			if err := c.ensemble.start(ctx); err != nil { // the follower that the last round has stopped
+			if err := e.start(ctx); err != nil { // the follower that the last round has stopped
 				return nil, err
 			}
-			ms, err := c.burstWithoutNearFollower(ctx, links, &l.plan)
+			ms, err := burstWithoutNearFollower(ctx, e, links, &l.plan)
 			return values{"burst": ms}, err
 		})
 	})
@@ -37,14 +40,14 @@ func takeBurst(ctx context.Context, l *lab, peer string, add func(values)) error
 
 // burstWithoutNearFollower lets the leader get used to a near quorum, stops the near follower, and makes single writes for the
 // plan's duration. It returns the milliseconds of the burst that follows.
-func (c *clients) burstWithoutNearFollower(ctx context.Context, links *network.Namespaces, p *plan) (float64, error) {
+func burstWithoutNearFollower(ctx context.Context, e *ensemble, links *network.Namespaces, p *plan) (float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.duration+clientsTimeout)
 	defer cancel()
-	leader, err := c.ensemble.serverWithRole("leader")
+	leader, err := e.serverWithRole("leader")
 	if err != nil {
 		return 0, err
 	}
-	near, err := c.ensemble.serverWithRole("follower")
+	near, err := e.serverWithRole("follower")
 	if err != nil {
 		return 0, err
 	}
@@ -55,7 +58,16 @@ func (c *clients) burstWithoutNearFollower(ctx context.Context, links *network.N
 		}
 		return network.Link{Delay: farRoundTrip / 2}
 	})
-	session, inFlight := c.sessions[leader.ID-1], p.scaled(burstInFlight)
+	// withClients would also connect to the near follower, and wait for it when it closes its sessions.
+	session, err := client.Dial(ctx, client.Options{Servers: []string{leader.Client}, SessionTimeout: clientsTimeout})
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = session.Close(ctx) }() // otherwise it times out
+	if err := createBenchNode(ctx, session); err != nil {
+		return 0, err
+	}
+	inFlight := p.scaled(burstInFlight)
 	for range 2 {
 		if _, err := timeBurst(ctx, session, inFlight); err != nil {
 			return 0, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -158,8 +159,14 @@ func takeBesideSlowReaders(ctx context.Context, l *lab, peer string, add func(va
 		}
 		ask := func(m *crowdClient) error { return askForAll(m, paths) }
 		return withCrowd(ctx, c.ensemble, slowReaders, ask, func(readers crowd) error {
+			var served atomic.Int64
 			load := func(loading context.Context) error {
-				return readers.allAtOnce(func(m *crowdClient) error { return readSlowly(loading, m, len(paths)+2) })
+				return readers.allAtOnce(func(m *crowdClient) error {
+					if readSlowly(loading, m, len(paths)+2) == nil { // a server may disconnect a slow reader instead
+						served.Add(1)
+					}
+					return nil
+				})
 			}
 			var longest float64
 			err := besideLoad(ctx, l.plan.duration, load, func() (err error) {
@@ -167,7 +174,7 @@ func takeBesideSlowReaders(ctx context.Context, l *lab, peer string, add func(va
 				return err
 			})
 			if err == nil {
-				add(values{"beside-slow": longest})
+				add(values{"beside-slow": longest, "beside-slow-served": float64(served.Load())})
 			}
 			return err
 		})

@@ -87,6 +87,7 @@ var sections = []section{
 	{"How long a healthy client waits", "bystanders", []tableRow{
 		{id: "beside-replays", measure: "beside-replays", title: "100 watches renewed beside 200 replays", unit: "ms", lowerIsBetter: true},
 		{id: "beside-slow", measure: "beside-slow", title: "longest set and get beside slow readers", unit: "ms", lowerIsBetter: true},
+		{id: "beside-slow-served", measure: "beside-slow", title: "slow readers that stay connected, of 3"},
 		{id: "burst", measure: "burst", title: "first burst without the near follower", unit: "ms", lowerIsBetter: true},
 	}},
 	{"Start of one server after kill -9, by the number of znodes", "alone", startRows()},

@@ -94,7 +94,7 @@ func parse(ctx context.Context, args []string, out io.Writer) (plan, error) {
 	flags.Float64Var(&p.scale, "scale", 1, "factor for the size of crowds, floods and the starts of one server; needs --out")
 	flags.StringVar(&p.program, "program", "", "the zabkeeper to measure (default: build the repository's)")
 	flags.BoolVar(&p.page, "page", false, "measure nothing, and write the page again from latest.json and notes.toml")
-	flags.BoolVar(&p.keep, "keep", false, "keep the results of other measures even if they are from another machine, which the page then names")
+	flags.BoolVar(&p.keep, "keep", false, "keep other measures' results from another machine, which the page then names")
 	flags.StringVar(&p.out, "out", "", "directory for benchmarks.md and benchmarks/ (default: docs/reference of the repository)")
 	flags.StringVar(&p.data, "data", "", "directory for the servers' data (default: the system's temporary directory)")
 	if err := flags.Parse(args); err != nil {

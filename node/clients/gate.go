@@ -23,7 +23,7 @@ func (s *Service) Admit(need auth.Need, from *auth.Connection, remote string) *a
 // Govern returns an error unless a client with these credentials, as in an auth request, may use the admin commands
 // that concern the whole server. Operators may. So may the owner of the root znode, as in ZooKeeper. But anyone can
 // make up a login and take an open root, so the access lists of all other znodes must also give the owner the permissions in
-// the parameter everywhere. Call AdmitCommand first.
+// the parameter everywhere. With access rules in force, only operators may; AdmitCommand also reports that for rules on trial.
 func (s *Service) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
 	return s.gate.Govern(scheme, credentials, from, remote, everywhere)
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // Govern returns an error unless a client with these credentials is an operator, or owns the root znode and has these permissions
-// everywhere.
+// everywhere. With access rules in force, it must be an operator.
 func (g *Gate) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
 	ids, err := g.providers.Identify(scheme, credentials, from)
 	if err != nil {
@@ -23,7 +23,12 @@ func (g *Gate) Govern(scheme string, credentials []byte, from *auth.Connection, 
 	if refusal := g.admitToCommands(from, ids); refusal != nil {
 		return g.logRefusal(refusal, remote)
 	}
-	if g.admit(auth.Manage, from, ids) != nil && !g.ownsTree(ids, everywhere) {
+	switch {
+	case g.admit(auth.Manage, from, ids) == nil:
+		return nil
+	case g.Rules().Enforced(): // the ACLs no longer say who may see everything
+		return g.logRefusal(errOnlyOperators, remote)
+	case !g.ownsTree(ids, everywhere):
 		return g.logRefusal(auth.ErrNotOwner, remote)
 	}
 	return nil

@@ -138,9 +138,7 @@ func (r *Roster) checkOtherTable(h *Hello, claimed *parsedLine) error {
 	if h.empty() || h.TableText == "" || r.knowsTable(h.TableHash) {
 		return nil
 	}
-	self := r.find(r.opt.Self)
-	given := addressIn(h.TableText, r.opt.Self)
-	if slices.Contains(self.expected(), given) || given == self.announced.dialable && given != "" {
+	if given, ok := rowIn(h.TableText, r.opt.Self); ok && r.find(r.opt.Self).isNamedBy(&given) {
 		return nil
 	}
 	s := r.find(h.Server)
@@ -163,16 +161,31 @@ func (r *Roster) knowsTable(hash uint64) bool {
 	return hash == r.opt.TableHash
 }
 
-// addressIn returns the address of a server's server_port in the text of a node table; "" if it has none.
-func addressIn(table string, id zxid.ServerID) string {
+// isNamedBy reports whether a row of another server's node table stands for this server. The same host and client port show that
+// too, while the ports between the servers change: no server of a staging cluster can listen there.
+func (s *server) isNamedBy(given *wire.EnsembleServer) bool {
+	address := given.ElectionAddress()
+	if slices.Contains(s.expected(), address) || address == s.announced.dialable {
+		return true
+	}
+	return given.ClientPort != 0 && slices.ContainsFunc(s.configured, func(m row) bool {
+		return m.server.Host == given.Host && m.server.ClientPort == given.ClientPort
+	})
+}
+
+// rowIn returns a server's host, server_port and client_port in the text of a node table.
+func rowIn(table string, id zxid.ServerID) (at wire.EnsembleServer, ok bool) {
 	for line := range strings.Lines(table) {
 		words := strings.Fields(line)
 		if len(words) < 3 || words[0] != fmt.Sprint(id) {
 			continue
 		}
-		if port, err := strconv.ParseUint(words[2], 10, 16); err == nil {
-			return wire.EnsembleAddress{Host: words[1], ElectionPort: uint16(port)}.Election()
+		serverPort, err := strconv.ParseUint(words[2], 10, 16)
+		var clientPort uint64
+		if len(words) > 4 {
+			clientPort, _ = strconv.ParseUint(words[4], 10, 16) // "-" for none
 		}
+		return wire.EnsembleServer{Host: words[1], ElectionPort: uint16(serverPort), ClientPort: uint16(clientPort)}, err == nil
 	}
-	return ""
+	return at, false
 }

@@ -125,6 +125,21 @@ func TestCopyWithAnotherTableIsNoMovedServer(t *testing.T) {
 	}
 }
 
+// A table in a variable changes only with a restart, so this server knows nothing of the new ports.
+func TestNewPortsBetweenServersAreNoSignOfACopy(t *testing.T) {
+	for row, accepted := range map[string]bool{"1 a1 12 11 3": true, "1 a1 12 11 13": false, "1 a1 12 11 -": false, "1 b1 12 11 3": false} {
+		r, founded := runningRoster()
+		cfg := withHost(founded, "a2")
+		cfg.Member(1).Address = "a1:1:2;3"
+		r.Configure(cfg, []*zab.Configuration{cfg}, noneConnected)
+		h := runOf(cfg, "a2", 2)
+		h.Row = "server.2=a2:11:12"
+		h.TableHash, h.TableText = 77, row+"\n2 a2 12 11 3\n"
+		_, err := r.Greet(h)
+		require.Equal(t, accepted, err == nil, "%s: %v", row, err)
+	}
+}
+
 // The original has not been dialled yet, but it gives the member's address.
 func TestCopyDoesNotDisplaceARunThatHasOnlyCalled(t *testing.T) {
 	r, cfg := runningRoster()

@@ -472,3 +472,9 @@ func TestLaterVersionIsNoDamage(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowDiskIsSealedLater(t *testing.T) {
+	require.Equal(t, 10*time.Millisecond, sealDelay(time.Millisecond))
+	require.Equal(t, 800*time.Millisecond, sealDelay(200*time.Millisecond))
+	require.Equal(t, 2*time.Second, sealDelay(time.Minute))
+}

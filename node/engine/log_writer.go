@@ -15,8 +15,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// sealAfter is how long the log must be idle before it is sealed, which marks its records as durable.
-const sealAfter = 10 * time.Millisecond
+// sealDelay returns how long the log must be idle before it is sealed, which marks its records as durable. A write that arrives
+// during the seal's sync waits for two syncs, so a slow disk is sealed later.
+func sealDelay(lastSync time.Duration) time.Duration {
+	return min(max(4*lastSync, 10*time.Millisecond), 2*time.Second)
+}
 
 // diskFullRetry is how often a full disk is checked again, and exhaustionRetry how often disk work is repeated that failed
 // for lack of space, file descriptors or memory.
@@ -51,6 +54,7 @@ type logWriter struct {
 
 	// Only the worker uses these:
 	ops          []zab.PersistOp // taken from queue, and not complete yet
+	lastSync     time.Duration   // how long the latest operations took
 	sealAt       time.Duration   // when to seal the log; 0 while it is sealed
 	sealedUpTo   zxid.Zxid       // the newest record that the seal marks as decided
 	spaceCheckAt time.Duration   // when to check for disk space again; 0 unless the disk is full
@@ -59,7 +63,7 @@ type logWriter struct {
 
 func (w *logWriter) init(e *Engine) {
 	w.e = e
-	w.sealAt = e.host.Now() + sealAfter
+	w.sealAt = e.host.Now() + sealDelay(0)
 }
 
 func (w *logWriter) enqueue(ops []zab.PersistOp) {
@@ -133,7 +137,7 @@ func (w *logWriter) Step() worker.Next {
 func (w *logWriter) idle(now time.Duration) worker.Next {
 	w.trim()
 	if w.sealAt == 0 && w.sealedUpTo < zxid.Zxid(w.decided.Load()) {
-		w.sealAt = now + sealAfter
+		w.sealAt = now + sealDelay(w.lastSync)
 	}
 	return worker.Next{State: worker.Parked, At: earliest(w.sealAt, w.spaceCheckAt)}
 }
@@ -204,7 +208,8 @@ func (w *logWriter) execute() error {
 	if records > 0 {
 		w.e.syncTime.Observe(took, bytes)
 	}
-	w.sealAt = now + sealAfter
+	w.lastSync = took
+	w.sealAt = now + sealDelay(took)
 	w.e.wake(true)
 	w.trim() // with slow syncs, the worker may never be idle
 	w.reserveSegment()

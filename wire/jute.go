@@ -101,15 +101,16 @@ func (r *Reader) Bool() bool { return r.Byte() != 0 }
 
 // Buffer reads a buffer or string and returns a slice of the input, or nil if it is null or the reader failed.
 func (r *Reader) Buffer() []byte {
-	n := r.Int()
-	if n == -1 || r.bad {
+	if len(r.rest) < 4 {
+		r.Fail()
 		return nil
 	}
-	b := r.take(int(n))
-	if b == nil && !r.bad {
-		b = []byte{}
+	n := int32(binary.BigEndian.Uint32(r.rest))
+	r.rest = r.rest[4:]
+	if n == -1 {
+		return nil
 	}
-	return b
+	return r.take(int(n))
 }
 
 // Strings is a vector of strings in its encoded form. It is checked when it is decoded.

@@ -1,5 +1,10 @@
 package wire
 
+import (
+	"encoding/binary"
+	"slices"
+)
+
 // StatBytes is the size of an encoded Stat.
 const StatBytes = 68
 
@@ -13,19 +18,23 @@ type Stat struct {
 	Pzxid                       int64
 }
 
-// Append appends the 68 bytes of s.
+// Append appends s.
 func (s *Stat) Append(dst []byte) []byte {
-	dst = AppendLong(dst, s.Czxid)
-	dst = AppendLong(dst, s.Mzxid)
-	dst = AppendLong(dst, s.Ctime)
-	dst = AppendLong(dst, s.Mtime)
-	dst = AppendInt(dst, s.Version)
-	dst = AppendInt(dst, s.Cversion)
-	dst = AppendInt(dst, s.Aversion)
-	dst = AppendLong(dst, s.EphemeralOwner)
-	dst = AppendInt(dst, s.DataLength)
-	dst = AppendInt(dst, s.NumChildren)
-	return AppendLong(dst, s.Pzxid)
+	start := len(dst)
+	dst = slices.Grow(dst, StatBytes)[:start+StatBytes]
+	b := (*[StatBytes]byte)(dst[start:])
+	binary.BigEndian.PutUint64(b[0:], uint64(s.Czxid))
+	binary.BigEndian.PutUint64(b[8:], uint64(s.Mzxid))
+	binary.BigEndian.PutUint64(b[16:], uint64(s.Ctime))
+	binary.BigEndian.PutUint64(b[24:], uint64(s.Mtime))
+	binary.BigEndian.PutUint32(b[32:], uint32(s.Version))
+	binary.BigEndian.PutUint32(b[36:], uint32(s.Cversion))
+	binary.BigEndian.PutUint32(b[40:], uint32(s.Aversion))
+	binary.BigEndian.PutUint64(b[44:], uint64(s.EphemeralOwner))
+	binary.BigEndian.PutUint32(b[52:], uint32(s.DataLength))
+	binary.BigEndian.PutUint32(b[56:], uint32(s.NumChildren))
+	binary.BigEndian.PutUint64(b[60:], uint64(s.Pzxid))
+	return dst
 }
 
 // Decode reads s.

@@ -7,6 +7,7 @@ import "github.com/zabkeeper/zabkeeper/wire"
 // Deprecated: Use TryRead, which keeps the answer.
 func (t *Tree) ReadFits(op wire.OpCode, body []byte, who *Reader, bytesMax int) bool {
 	unchanged := *who
-	_, res, needs := t.TryRead(op, body, &unchanged, nil, bytesMax)
+	var res ReadResult
+	_, needs := t.TryRead(op, body, &unchanged, nil, bytesMax, &res)
 	return needs == 0 && !res.TooMuch
 }

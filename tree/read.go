@@ -98,10 +98,10 @@ const trialBytesPerUnit = 8
 
 // TryRead is Read with a lower budget. It gives up as soon as the answer is longer than bytesMax, or more costly than such an answer
 // usually is. It then appends nothing, and needs is above bytesMax: the length of the answer, as far as that is known. Otherwise needs is 0.
-func (t *Tree) TryRead(op wire.OpCode, body []byte, who *Reader, dst []byte, bytesMax int) (_ []byte, res ReadResult, needs int) {
+func (t *Tree) TryRead(op wire.OpCode, body []byte, who *Reader, dst []byte, bytesMax int, res *ReadResult) (_ []byte, needs int) {
 	if bytesMax >= who.BytesMax() {
-		dst, res = t.Read(op, body, who, dst)
-		return dst, res, 0
+		dst, *res = t.Read(op, body, who, dst)
+		return dst, 0
 	}
 	q := query{Reader: who, start: len(dst), bytesMax: bytesMax, costMax: min(bytesMax/trialBytesPerUnit, ReadCostMax)}
 	dst, code := t.read(op, body, &q, dst)
@@ -109,7 +109,8 @@ func (t *Tree) TryRead(op wire.OpCode, body []byte, who *Reader, dst []byte, byt
 		dst = dst[:q.start]
 		needs = max(q.needs, q.cost*trialBytesPerUnit, bytesMax+1)
 	}
-	return dst, ReadResult{Err: code, Watch: q.watch, Path: q.path, Cost: q.cost}, needs
+	*res = ReadResult{Err: code, Watch: q.watch, Path: q.path, Cost: q.cost}
+	return dst, needs
 }
 
 func (t *Tree) read(op wire.OpCode, body []byte, q *query, dst []byte) ([]byte, wire.ErrorCode) {

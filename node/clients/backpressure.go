@@ -10,9 +10,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// A server under load refuses no request. It stops reading from the connection, so that further requests wait in the client. Each
-// such pause has one reason, and package flow has the table of reasons. This file has the only ways into a pause and out of it, and
-// the order in which a request is checked against the limits:
+// A server under load refuses no request, unless a setting asks for that. It stops reading from the connection, so that further requests
+// wait in the client. Each such pause has one reason, and package flow has the table of reasons. This file has the only ways into a pause
+// and out of it, and the order in which a request is checked against the limits:
 //
 //	Question                                 Asked by         Reasons                                       Owner of the limit
 //	is there memory to receive it?           frameMustWait    FrameMemory                                   input, with a budget
@@ -28,7 +28,7 @@ import (
 //	may its reply be encoded now?            read (read.go)   ReplyTurn                                     output, with a budget
 //
 // The other reasons concern the beginning of a connection (handshake.go) and its end (closing.go). A step asks again after every
-// pause, so a needless wake-up is harmless.
+// pause, so a needless wake-up is harmless. A read that is queued behind a write waits for its turn without a pause; see answerDeferred.
 
 // queueBytesMax limits the bytes of a client's queued requests.
 const queueBytesMax = 4 << 20
@@ -194,6 +194,10 @@ func (c *Conn) backlog() flow.Backlog {
 // requestMustWait returns why a complete request cannot begin yet. mu is held.
 func (c *Conn) requestMustWait(request []byte) flow.Reason {
 	switch pipeline.OpOf(request).Class() {
+	case wire.ClassRead:
+		if c.pace.IgnoresReads() {
+			return flow.None
+		}
 	case wire.ClassWrite:
 		if c.window.Full() {
 			return flow.WriteWindow

@@ -98,7 +98,8 @@ type Conn struct {
 	frame         input.LongFrame
 	queue         pipeline.Queue
 	queueTurns    budget.Turns // for the first request in the queue
-	waitsForIndex bool         // it is among Service.syncs
+	replyClaim    replyClaim
+	waitsForIndex bool // it is among Service.syncs
 	stepState
 
 	// What makes them wait:

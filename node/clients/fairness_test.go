@@ -104,3 +104,70 @@ func TestRenewalFarBeyondTheLimitAddsNothing(t *testing.T) {
 	require.True(t, client.writeClosed)
 	require.Zero(t, srv.service.state.Current().Watches.Count())
 }
+
+// besideSlowReaders returns a healthy client of a server whose memory for replies is held by slow readers of znodes of this size.
+func besideSlowReaders(t *testing.T, size int) (*server, *peer) {
+	srv := newServer(t, func(o *Options) { o.UnreadBytesMax = 32 << 20 })
+	healthy := srv.connected()
+	for i := 0; ; i++ {
+		path := fmt.Sprint("/", i)
+		healthy.call(wire.OpCreate, create(path, size))
+		if srv.slowReader(path).conn.Paused() == flow.ReplyTurn {
+			return srv, healthy
+		}
+	}
+}
+
+func TestClientThatCatchesUpPassesSlowReaders(t *testing.T) {
+	srv, c := besideSlowReaders(t, 900_000)
+	c.call(wire.OpCreate, create("/short", 1000))
+	c.undelivered = 1 << 20
+	for i := range 10 {
+		c.write(int32(i+1), wire.OpGetData, get("/short"))
+	}
+	srv.settle()
+	require.Equal(t, flow.ReplyTurn, c.conn.Paused())
+
+	c.undelivered = 0
+	srv.service.Sweep(time.Second)
+	srv.settle()
+	require.Len(t, c.replies(), 10)
+}
+
+func TestSentRepliesDoNotCountAgainstTheNext(t *testing.T) {
+	srv, c := besideSlowReaders(t, 220_000)
+	for i := range 3 {
+		c.call(wire.OpCreate, create(fmt.Sprint("/medium", i), 100_000))
+	}
+	for i := range 3 {
+		c.write(int32(i+1), wire.OpGetData, get(fmt.Sprint("/medium", i)))
+	}
+	srv.settle()
+	require.Len(t, c.replies(), 3)
+}
+
+func TestStalledWatcherIsNotClosedForTheRepliesOfOthers(t *testing.T) {
+	srv := newServer(t, func(o *Options) { o.UnreadBytesMax = 32 << 20 })
+	writer, watcher := srv.connected(), srv.connected()
+	path := "/" + strings.Repeat("x", 1000)
+	writer.call(wire.OpCreate, create(path, 0))
+	watcher.call(wire.OpAddWatch, (&wire.PathModeRequest{Path: []byte(path)}).Append(nil))
+	watcher.sendSpace = 0
+	for range 200 {
+		writer.call(wire.OpSetData, set(path))
+	}
+	var slow []*peer
+	for i := range 30 {
+		writer.call(wire.OpCreate, create(fmt.Sprint("/", i), 900_000))
+		slow = append(slow, srv.slowReader(fmt.Sprint("/", i)))
+	}
+	for range 7 {
+		srv.now += time.Second
+		for _, s := range slow {
+			s.undelivered++
+		}
+		srv.service.relieveReplies(srv.now)
+	}
+	require.True(t, srv.service.unread.Replies().Exhausted())
+	require.False(t, watcher.closed)
+}

@@ -120,7 +120,7 @@ func TestPipelinesThatAreNotReadMakeRoom(t *testing.T) {
 	srv.settle()
 	wantPause(t, reader, flow.ReplyTurn)
 	for range 10 { // the frozen clients that are ahead in the line take the memory first
-		srv.service.closeStalledReaders(srv.now)
+		srv.service.relieveReplies(srv.now)
 		srv.now += stalledAfter
 		srv.settle()
 	}

@@ -38,8 +38,8 @@ func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, turns *budget.
 	}
 	c.who.Guard()
 	if needs := c.tryRead(&q, short); needs > 0 {
-		needs, fits := c.readLong(&q, needs, allowed)
-		if !fits {
+		needs, ready := c.readLong(&q, needs, allowed)
+		if !ready {
 			q.reply.Withdraw()
 			c.awaitReplyTurn(turns, needs)
 			return false
@@ -92,26 +92,43 @@ func (c *Conn) allowance(turns *budget.Turns) int {
 	return limits.longReply
 }
 
-// awaitReplyTurn asks for a turn in which a reply takes this much memory. What the client has yet to read counts too, so that
-// clients that keep up pass those that do not.
-func (c *Conn) awaitReplyTurn(turns *budget.Turns, bytes int) {
-	if bytes > 0 {
-		bytes += c.out.ReplyBytes() + c.delivery.InSocket()
-	}
-	turns.Await(c.s.unread.Replies(), bytes)
+// replyClaim is the claim of a read that waits for memory.
+type replyClaim struct {
+	claim *budget.Claim // nil if no read waits
+	bytes int           // of the reply alone
 }
 
+// awaitReplyTurn asks for a turn in which a reply takes this much memory; 0 for a shared reply. What the client has yet to read counts
+// too, so that clients that keep up pass those that do not.
+func (c *Conn) awaitReplyTurn(turns *budget.Turns, bytes int) {
+	if bytes == 0 {
+		turns.Await(c.s.unread.Replies(), 0)
+		return
+	}
+	c.replyClaim = replyClaim{turns.Await(c.s.unread.Replies(), bytes+c.unreadBytes()), bytes}
+}
+
+// shrinkReplyClaim lets a client that has caught up pass those that have not. The socket gives no sign of that, so each sweep calls it
+// too. mu is held.
+func (c *Conn) shrinkReplyClaim() {
+	if r := &c.replyClaim; r.claim != nil && !r.claim.Shrink(r.bytes+c.unreadBytes()) {
+		r.claim = nil
+	}
+}
+
+func (c *Conn) unreadBytes() int { return c.out.ReplyBytes() + c.delivery.InSocket() }
+
 // tryRead appends the body of the reply, or returns how long that is if it exceeds bytesMax.
-func (c *Conn) tryRead(q *query, bytesMax int) (needs int) {
-	var b []byte
-	b, q.result, needs = c.s.state.Current().Tree.TryRead(q.op, q.body, c.who.Reader(), q.reply.Buffer(), bytesMax)
+func (c *Conn) tryRead(q *query, bytesMax int) int {
+	b, needs := c.s.state.Current().Tree.TryRead(q.op, q.body, c.who.Reader(), q.reply.Buffer(), bytesMax, &q.result)
 	q.reply.Set(b)
 	c.cost += q.result.Cost
 	return needs
 }
 
-// readLong finds or encodes a reply that is known to need this many bytes. If that is not allowed, it returns the memory to claim.
-func (c *Conn) readLong(q *query, needs, allowed int) (claim int, fits bool) {
+// readLong finds or encodes a reply that is known to need this many bytes. If that must wait for a turn, it returns the memory
+// to claim, which is 0 for a shared reply.
+func (c *Conn) readLong(q *query, needs, allowed int) (claim int, ready bool) {
 	key := c.cacheKey(q)
 	if key != nil {
 		if shared := c.s.replies.Find(key); shared != nil && c.dialect.Accepts(len(shared.Body)) {
@@ -158,7 +175,7 @@ func (c *Conn) finishRead(r *pipeline.Request, q *query) (size int, answered boo
 			return 0, false
 		}
 		q.reply.Fail(res.Err) // exists still sets a watch on a missing znode
-	} else if refused := c.dialect.LimitReadReply(r, q.reply); refused {
+	} else if c.dialect.HasReplyLimit() && c.dialect.LimitReadReply(r, q.reply) {
 		return q.reply.End(), true
 	} else if len(res.Path) > 0 {
 		if string(res.Path) == dialect.ConfigPath {

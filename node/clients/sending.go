@@ -157,6 +157,7 @@ func (c *Conn) sendNext() (accepted bool) {
 func (c *Conn) onRepliesSent() {
 	c.flow.NoteSent(c.queue.Len() > 0)
 	c.noteProgress()
+	c.shrinkReplyClaim()
 	if c.flow.Deferred() && !c.queueTurns.Waiting() {
 		c.s.senders.replies.Add(c)
 	}

@@ -26,23 +26,19 @@ func (s *Service) closeStalledSenders(now time.Duration) {
 	}
 }
 
-// closeStalledReaders closes the connections whose unread output keeps the reads of others waiting, if their clients read nothing.
-func (s *Service) closeStalledReaders(now time.Duration) {
+// relieveReplies helps the reads that wait for memory. It lets clients pass that have caught up, and closes the connections of those
+// that hold replies and read nothing.
+func (s *Service) relieveReplies(now time.Duration) {
 	replies := s.unread.Replies()
 	if !replies.Contended() {
 		return
 	}
 	for _, c := range s.directory.All() {
-		memory := c.out.Memory()
-		if memory == 0 {
-			continue
-		}
-		if !replies.Exhausted() {
-			return
-		}
 		c.mu.Lock()
-		if c.out.Stalled(c.delivery.InSocket(), now) >= stalledAfter {
-			c.who.Refuse(clientlog.StalledReader, clientlog.Details{Size: memory})
+		c.shrinkReplyClaim()
+		holdsReplies := c.out.Memory() > 0 && c.out.ReplyBytes() > 0
+		if holdsReplies && replies.Exhausted() && c.out.Stalled(c.delivery.InSocket(), now) >= stalledAfter {
+			c.who.Refuse(clientlog.StalledReader, clientlog.Details{Size: c.out.Memory()})
 			c.abortLocked()
 		}
 		c.mu.Unlock()

@@ -20,7 +20,7 @@ func (s *Service) Sweep(every time.Duration) (activeSessions []uint64) {
 		s.expireLocally(session)
 	}
 	s.closeStalledSenders(now)
-	s.closeStalledReaders(now)
+	s.relieveReplies(now)
 	s.replies.Age()
 	s.countDroppedEvents()
 	s.shedTLSBuffers()

@@ -65,14 +65,26 @@ func (b *Budget) Claim(bytes int, wake func()) *Claim {
 	b.change(func() {
 		b.claims++
 		c.number = b.claims
-		c.place = c.lane().PushBack(c)
-		b.waiting++
+		c.joinQueue()
 	})
 	return c
 }
 
 // Granted reports whether the work may begin.
 func (c *Claim) Granted() bool { return c.granted.Load() }
+
+// Shrink lowers the size of a waiting claim if that at least halves it. The claim keeps its age. Shrink reports whether it still waits.
+func (c *Claim) Shrink(bytes int) (waits bool) {
+	c.budget.change(func() {
+		waits = c.place != nil
+		if waits && int64(bytes) <= c.bytes/2 {
+			c.leaveQueue()
+			c.bytes = int64(bytes)
+			c.joinQueue()
+		}
+	})
+	return waits && !c.Granted()
+}
 
 // Release ends a claim, whether or not it was granted. Call it once.
 func (c *Claim) Release() {
@@ -182,6 +194,21 @@ func (b *Budget) first(lane int) *Claim {
 
 func (c *Claim) lane() *list.List {
 	return &c.budget.lanes[min(bits.Len64(uint64(c.bytes)), laneCount-1)]
+}
+
+// joinQueue puts a claim behind the older ones of its lane.
+func (c *Claim) joinQueue() {
+	lane := c.lane()
+	older := lane.Back()
+	for older != nil && older.Value.(*Claim).number > c.number {
+		older = older.Prev()
+	}
+	if older == nil {
+		c.place = lane.PushFront(c)
+	} else {
+		c.place = lane.InsertAfter(c, older)
+	}
+	c.budget.waiting++
 }
 
 func (c *Claim) leaveQueue() {

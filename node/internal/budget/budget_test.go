@@ -119,3 +119,16 @@ func TestAllowance(t *testing.T) {
 	require.Equal(t, Reserve, turns.Spend(200))
 	require.Zero(t, turns.Allowance(quantum), "after the claimed bytes of the reserve")
 }
+
+func TestShrunkClaimKeepsItsAge(t *testing.T) {
+	b := New(Limits{MainBytes: 1000})
+	holder, older, younger := claim(b, 1000), claim(b, 4000), claim(b, 600)
+	require.True(t, older.Shrink(600))
+	holder.Release()
+	require.True(t, older.Granted())
+	require.False(t, younger.Granted())
+	require.False(t, older.Shrink(1), "it no longer waits")
+	older.Release()
+	younger.Release()
+	require.True(t, b.Idle())
+}

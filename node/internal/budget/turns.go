@@ -33,14 +33,14 @@ func (t *Turns) takeGranted() {
 // Has reports whether this step has a turn of b.
 func (t *Turns) Has(b *Budget) bool { return t.current != nil && t.current.budget == b }
 
-// Await asks for a turn of b in a later step, unless the worker is in that queue already.
-func (t *Turns) Await(b *Budget, bytes int) {
+// Await asks for a turn of b in a later step, unless the worker is in that queue already. It returns the claim, for Shrink.
+func (t *Turns) Await(b *Budget, bytes int) *Claim {
 	t.asked = true
-	if t.next != nil && t.next.budget == b {
-		return
+	if t.next == nil || t.next.budget != b {
+		release(&t.next)
+		t.next = b.Claim(bytes, t.wake)
 	}
-	release(&t.next)
-	t.next = b.Claim(bytes, t.wake)
+	return t.next
 }
 
 // Waiting reports whether the worker has asked for a turn, and will be woken for it.

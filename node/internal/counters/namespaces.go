@@ -102,11 +102,19 @@ func NewWriteTally(n *Namespaces) Tally {
 
 // Add counts a request for this many bytes of data.
 func (t *Tally) Add(path []byte, size int) {
-	if name := namespaceOf(path); string(name) != t.name {
-		t.Flush()
-		t.name = string(name)
+	if !t.isAbove(path) {
+		if name := namespaceOf(path); string(name) != t.name {
+			t.Flush()
+			t.name = string(name)
+		}
 	}
 	t.sum.Add(len(path) + size)
+}
+
+// isAbove reports whether path is below the namespace of the latest requests, without searching it.
+func (t *Tally) isAbove(path []byte) bool {
+	end := 1 + len(t.name)
+	return end < len(path) && path[end] == '/' && string(path[1:end]) == t.name
 }
 
 // Flush passes the sum to the Namespaces.

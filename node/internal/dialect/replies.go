@@ -31,6 +31,9 @@ func (c *Client) replyLimit() int {
 	return c.settings.ReplyBytesMax
 }
 
+// HasReplyLimit reports whether LimitReadReply can refuse anything.
+func (c *Client) HasReplyLimit() bool { return c.replyLimit() > 0 }
+
 // Accepts reports whether a body of this length is within the client's limits.
 func (c *Client) Accepts(bodyBytes int) bool {
 	if limit := c.replyLimit(); limit > 0 && wire.ReplyHeaderBytes+bodyBytes > limit {
@@ -93,6 +96,12 @@ func hasSeveralReads(multiRead []byte) bool {
 // NoteReply warns of a reply that is, or will soon be, too long for a client with the same limit as the server. A multiRead
 // is long because of its client's batch, not because of one znode.
 func (c *Client) NoteReply(op wire.OpCode, path []byte, size int) {
+	if size > c.settings.FrameBytesMax/2 { // small enough to be inlined
+		c.noteLongReply(op, path, size)
+	}
+}
+
+func (c *Client) noteLongReply(op wire.OpCode, path []byte, size int) {
 	if !c.nearsFrameLimit(size) || op == wire.OpMultiRead || c.reader.Native {
 		return
 	}

@@ -72,6 +72,11 @@ func (p *Pace) DelaysRequest(request []byte, long bool, timeoutMs int32) bool {
 	return p.waitsForTurn(op == wire.OpPing || op == wire.OpCloseSession, confirms, timeoutMs)
 }
 
+// IgnoresReads reports whether DelaysRequest need not see a plain read, because nobody is slowed and a read changes nothing here.
+func (p *Pace) IgnoresReads() bool {
+	return p.table.list.Load() == nil && p.chosenFrom == nil && p.restoring == 0
+}
+
 // DelaysLongFrame is DelaysRequest for a request that has yet to claim its memory. It waits now, because later it would
 // keep that memory from clients that are not slowed.
 func (p *Pace) DelaysLongFrame(timeoutMs int32) bool { return p.waitsForTurn(false, false, timeoutMs) }

@@ -42,9 +42,14 @@ for load in "set 50 10 20" "set 50 100 2" "set 200 1 20" "create 200 10 4" "get 
   now=$(per_request "$work/now" $load)
   change=$(awk "BEGIN { printf \"%+.1f\", ($now / $before - 1) * 100 }")
   printf '%-14s %9d %9d %6s%%  %s\n' "$name" "$before" "$now" "$change" "$(cat "$work/output")"
-  allowed=$(awk -v name="$name" '$1 == name && NF > 2 { print $2 }' $folder/reasons.txt)
-  if ((now * 100 > before * (100 + ${allowed:-2}))); then
-    echo "$name needs more than ${allowed:-2} % more instructions. Remove that work, or give the reason in $folder/reasons.txt." >&2
+  allowed=
+  [ $# -gt 0 ] || allowed=$(awk -v name="$name" '$1 == name && NF > 2 { print $2 }' $folder/reasons.txt)
+  if ! [[ ${allowed:=2} =~ ^-?(0|[1-9][0-9]*)$ ]]; then
+    echo "$folder/reasons.txt: $name needs one line with a whole number, not '$allowed'" >&2
+    exit 2
+  fi
+  if ((now * 100 > before * (100 + allowed))); then
+    echo "$name is above its limit of $allowed %. Remove that work, or give the reason in $folder/reasons.txt." >&2
     status=1
   fi
 done

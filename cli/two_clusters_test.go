@@ -62,6 +62,28 @@ func TestDiffConnectsClustersWithAndWithoutTLS(t *testing.T) {
 	require.Zero(t, status, "the encryption of one command has reached the next: %s", stderr)
 }
 
+func TestFunctionsWithoutAClusterEncryptAfterFind(t *testing.T) {
+	address, ca := newServerWithTLS(t)
+	t.Setenv("ZABKEEPER_CA", ca)
+	flags := new(cluster.Flags)
+	_, err := flags.Find(address)
+	require.NoError(t, err)
+
+	_, err = cluster.AskSelf(t.Context(), address)
+	require.ErrorIs(t, err, client.ErrNotZabkeeper) // the fake server has answered
+	answer, err := cluster.Word(t.Context(), address, "srvr", time.Minute)
+	require.NoError(t, err)
+	require.Contains(t, answer, "srvr is not executed")
+	old, err := cluster.Old(t.Context(), address)
+	require.NoError(t, err)
+	require.NotNil(t, old.Dialer)
+
+	_, plain := newServer(t)
+	require.True(t, flags.DropInheritedTLS())
+	_, err = cluster.Word(t.Context(), plain, "srvr", time.Minute)
+	require.NoError(t, err)
+}
+
 func TestLoginNeedsTheTLSThatWasAskedFor(t *testing.T) {
 	_, ca := newServerWithTLS(t)
 	_, plain := newServer(t)

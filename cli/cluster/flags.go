@@ -263,6 +263,7 @@ func (f *Flags) DropInheritedTLS() bool {
 		return false
 	}
 	f.dialer = nil
+	foundDialer.Store(nil)
 	f.plain = true
 	return true
 }
@@ -321,6 +322,7 @@ func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
 	certs, err := certificates.New(o)
 	if err == nil {
 		f.dialer = certs.Dial
+		foundDialer.Store(new(f.dialer))
 	}
 	return err
 }

@@ -30,3 +30,13 @@ func TestHelpFitsATerminal(t *testing.T) {
 	}
 	check(newRootCommand(&cluster.Environment{Cluster: &cluster.Flags{}}))
 }
+
+func TestAdviceOnDashesIsOnlyForTheUnknownFlag(t *testing.T) {
+	for flag, args := range map[string][]string{
+		"--bogus": {"lock", "--bogus", "/lock", "java", "-server"},
+		"-z":      {"lock", "-z", "/lock", "--", "java", "-server"},
+	} {
+		_, _, stderr := run("", args...)
+		require.Contains(t, stderr, "unknown flag "+flag)
+	}
+}

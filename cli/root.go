@@ -67,7 +67,8 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		var unknown *pflag.NotExistError
 		if equivalent := shell.Recursive(args); equivalent != "" && strings.HasPrefix(err.Error(), "unknown flag") {
 			err = fmt.Errorf("%w; did you mean 'zabkeeper %s'?", err, equivalent)
-		} else if name := withOneDash(args, ran.Flags()); name != "" && strings.HasPrefix(err.Error(), "unknown ") {
+		} else if name := withOneDash(args, ran.Flags()); name != "" && strings.HasPrefix(err.Error(), "unknown ") &&
+			!strings.HasPrefix(err.Error(), "unknown flag --") {
 			err = fmt.Errorf("unknown flag -%s; did you mean --%[1]s?", name)
 		} else if errors.As(err, &unknown) { // cobra reports flags before the command like this
 			err = fmt.Errorf("%w; put the flags of a command after its name", console.FlagMistake(err, ran.Flags()))
@@ -87,6 +88,9 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 // withOneDash returns the name of the first flag that has one dash instead of two, as in Java's programs; "" for none.
 func withOneDash(args []string, flags *pflag.FlagSet) string {
 	for _, arg := range args {
+		if arg == "--" { // what follows belongs to another program
+			break
+		}
 		name, _, _ := strings.Cut(arg, "=")
 		if name, dashed := strings.CutPrefix(name, "-"); dashed && len(name) > 1 && flags.Lookup(name) != nil {
 			return name

@@ -40,3 +40,9 @@ func TestAdviceOnDashesIsOnlyForTheUnknownFlag(t *testing.T) {
 		require.Contains(t, stderr, "unknown flag "+flag)
 	}
 }
+
+func TestLoginWithoutASchemeNamesBothSchemes(t *testing.T) {
+	_, address := newServer(t)
+	_, _, stderr := run("", "ls", "--server", address, "--auth", "anna:secret", "/")
+	require.Contains(t, stderr, "digest:USER:PASSWORD or sasl:USER:PASSWORD")
+}

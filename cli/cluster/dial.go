@@ -155,7 +155,8 @@ func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, e
 		if err := zk.AddAuth(ctx, c.scheme, []byte(c.credentials)); err != nil {
 			_ = zk.Close(ctx) // the login's error is more useful
 			if c.scheme != "digest" {
-				err = fmt.Errorf("%w; the servers may not know the scheme %s, for a password write digest:USER:PASSWORD", err, c.scheme)
+				err = fmt.Errorf("%w; the servers may not know the scheme %s; for a password, write digest:USER:PASSWORD or sasl:USER:PASSWORD",
+					err, c.scheme)
 			}
 			return nil, console.Exit(console.StatusFailed, fmt.Errorf("log in with --auth: %w", err))
 		}

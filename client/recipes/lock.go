@@ -67,7 +67,8 @@ func (l *Lock) Acquire(ctx context.Context) (*Held, error) {
 // stopped through ctx is never wrapped.
 //
 // As its last step, work may delete the lock's path, or a subtree with it, through the lock's client.
-// That ends the lock, but if work then returns nil, so does Do.
+// That ends the lock, but if work then returns nil, so does Do. Make that call with
+// context.WithoutCancel of work's context, because the deletion can cancel the latter before its reply arrives.
 func (l *Lock) Do(ctx context.Context, work func(ctx context.Context, token int64) error) error {
 	return l.whileHeld(ctx, func(working context.Context, held *Held) error {
 		cleanedUp, stop := l.watchCleanup(held)

@@ -94,7 +94,7 @@ func TestDoMayDeleteItsOwnSubtree(t *testing.T) {
 						require.NoError(w, err)
 						<-ctx.Done()
 					}
-					_, err := c.DeleteAll(w.Context(), "/order", batch)
+					_, err := c.DeleteAll(context.WithoutCancel(ctx), "/order", batch)
 					<-ctx.Done()
 					return err
 				})

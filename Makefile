@@ -38,7 +38,7 @@ search: DURATION ?= 2h
 search: PARALLEL ?= 0
 search: SEED ?= $(shell date +%s)
 
-.PHONY: help build install files packages release manifests try test test-all check layout lint exports vulncheck site fuzz cost bench bench-compare search mutants faults cycles failover workloads procedures migrations applications states upstream run stop clients clean
+.PHONY: help build install files packages release manifests containers kubernetes try test test-all check layout lint exports vulncheck site fuzz cost bench bench-compare search mutants faults cycles failover workloads procedures migrations applications states upstream run stop clients clean
 
 DAILY := build try stop check test test-all
 DESCRIBE := awk -F ':.*\#\# ' '/^[a-z][a-z -]*:.*\#\# / {printf "  %-14s %s\n", $$1, $$2}'
@@ -96,6 +96,10 @@ release: $(TOOLS)/goreleaser ## build everything that a release publishes in bin
 
 manifests: ## generate plain Kubernetes manifests from the chart, and check both
 	cd tools/manifests && go vet ./... && go test -count=1 ./... -update
+
+containers kubernetes: ## as root, run the manual's commands on podman, or on a Kubernetes of one node (needs Debian 12, micromamba, control groups v1)
+	./systemtest/install.sh
+	./systemtest/runtimes/run.sh $@ $(FLAGS)
 
 try: build ## start three servers, use them, kill the leader, and leave the cluster running
 	./test_scripts/try.sh

@@ -61,18 +61,28 @@ jobs:
         uses: actions/upload-artifact@v4
         with: {name: 'logs-${{ matrix.part }}', path: bin/ci}
 
-  image:
+  # This job has not run yet. The same tests have passed on the runtimes of systemtest/runtimes/lab.sh.
+  runtimes:
     runs-on: ubuntu-latest
-    timeout-minutes: 15
+    timeout-minutes: 45
+    env:
+      TEST_ENGINE: unix:///var/run/docker.sock
+      TEST_CLUSTER: zabkeeper
     steps:
       - uses: actions/checkout@v5
-      - run: docker build -f packaging/container/Dockerfile -t zabkeeper .
-      - name: Start a container, and use it
+        with: {fetch-depth: 0} # one test begins with the last release
+      - uses: actions/setup-go@v6
+        with: {go-version-file: go.mod}
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends python3-kazoo libzookeeper-java libcurator-recipes-java
+      - run: systemtest/runtimes/run.sh containers
+      - uses: helm/kind-action@v1
+        with: {cluster_name: zabkeeper}
+      - name: Reach kind's services and pods
         run: |
-          docker run --detach --name server zabkeeper
-          timeout 60 sh -c 'until docker exec server zabkeeper container status; do sleep 1; done'
-          docker exec server zabkeeper create /greeting hello
-          test "$(docker exec server zabkeeper get /greeting)" = hello
+          node=$(docker inspect --format '{{.NetworkSettings.Networks.kind.IPAddress}}' zabkeeper-control-plane)
+          sudo ip route add 10.96.0.0/16 via "$node"
+          sudo ip route add 10.244.0.0/16 via "$node"
+      - run: systemtest/runtimes/run.sh kubernetes
 
   vulncheck:
     runs-on: ubuntu-latest

@@ -1,19 +1,20 @@
 package manifests
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -27,24 +28,23 @@ import (
 
 const (
 	// podsMax is how many servers there can be.
-	podsMax = 5
-	// The addresses after those of the servers are for a pod that moves, and for a job.
+	podsMax = 3
+	// spareAddress is for a pod that moves.
 	spareAddress = podsMax
-	jobAddress   = podsMax + 1
+	// serviceLag is how long the service keeps sending new connections to a pod that has been told to end.
+	serviceLag = 2 * time.Second
 )
 
-// fakeKubernetes acts as the parts of Kubernetes that the chart needs: the StatefulSet's controller, the kubelet, host names, and the
-// API for the number of replicas. Only the test's goroutine may call its methods, except addressOf.
+// fakeKubernetes acts as the parts of Kubernetes that the chart needs: the StatefulSet's controller, the kubelet, host names, the
+// service, and the API for the number of replicas. Only the test's goroutine may call its methods, except dialService.
 type fakeKubernetes struct {
 	release
 	t         *testing.T
 	namespace string
-	values    []string
-	secrets   map[string]map[string]string
 
 	dir            string
 	namespaces     *network.Namespaces
-	pods           [podsMax]atomic.Pointer[pod] // nil if there is none
+	pods           [podsMax]atomic.Pointer[pod] // nil before the first one
 	addressIndexes [podsMax]int                 // the index of the address that each pod gets; a new one costs the 5 s for which Go caches the hosts file
 	podsCreated    int                          // how many pods were created; numbers their directories
 
@@ -59,12 +59,44 @@ type pod struct {
 	template    corev1.PodTemplateSpec
 	address     string
 	cachesNames bool // it does not learn new addresses
+
+	ready      atomic.Bool
+	terminated atomic.Pointer[time.Time]
+}
+
+// terminate tells the pod to end, once.
+func (p *pod) terminate() {
+	if p.terminated.CompareAndSwap(nil, new(time.Now())) {
+		p.Signal(syscall.SIGTERM)
+	}
+}
+
+// inService reports whether the service sends new connections to the pod.
+func (p *pod) inService() bool {
+	terminated := p.terminated.Load()
+	return p.ready.Load() && (terminated == nil || time.Since(*terminated) < serviceLag)
+}
+
+// dialService connects to any pod of the service. The address of a pod that is gone refuses nobody.
+func (k *fakeKubernetes) dialService(ctx context.Context, _, _ string) (net.Conn, error) {
+	for _, i := range rand.Perm(podsMax) {
+		p := k.pod(i)
+		if p == nil || !p.inService() {
+			continue
+		}
+		if p.Ended() {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(p.address, "2181"))
+	}
+	return nil, syscall.ECONNREFUSED
 }
 
 func newFakeKubernetes(t *testing.T, namespace string) *fakeKubernetes {
 	t.Helper()
-	k := &fakeKubernetes{t: t, namespace: namespace, secrets: map[string]map[string]string{}, dir: t.TempDir(),
-		namespaces: network.NewNamespaces(t, jobAddress+1, false), addressIndexes: [podsMax]int{0, 1, 2, 3, 4}}
+	k := &fakeKubernetes{t: t, namespace: namespace, dir: t.TempDir(),
+		namespaces: network.NewNamespaces(t, spareAddress+1, false), addressIndexes: [podsMax]int{0, 1, 2}}
 	k.startAPI()
 	return k
 }
@@ -104,32 +136,12 @@ func (k *fakeKubernetes) startAPI() {
 	k.t.Cleanup(k.api.Close)
 }
 
-// apply changes the objects as 'helm upgrade --reuse-values' does, and leaves the pods running.
-func (k *fakeKubernetes) apply(values ...string) {
-	k.t.Helper()
-	k.values = append(k.values, values...)
-	k.release = read(k.t, renderIn(k.t, k.namespace, k.values...))
-	k.refresh()
-}
-
-// upgrade is apply, and what the controller does after that.
+// upgrade changes the objects as 'helm upgrade' does, and then the number of pods.
 func (k *fakeKubernetes) upgrade(values ...string) {
 	k.t.Helper()
-	k.apply(values...)
+	k.release = read(k.t, renderIn(k.t, k.namespace, values...))
+	k.refresh()
 	k.scale(int(*k.set.Spec.Replicas))
-	k.rollOut()
-}
-
-// rollOut replaces the outdated pods, one at a time from the last.
-func (k *fakeKubernetes) rollOut() {
-	k.t.Helper()
-	for i := int(k.replicas.Load()) - 1; i >= 0; i-- {
-		if !reflect.DeepEqual(k.pod(i).template, k.set.Spec.Template) {
-			k.delete(i)
-			k.create(i)
-			k.awaitReady(i)
-		}
-	}
 }
 
 // scale does what 'kubectl scale' causes, and waits until every pod is a voter.
@@ -139,11 +151,9 @@ func (k *fakeKubernetes) scale(replicas int) {
 	for i := was; i < replicas; i++ {
 		k.create(i)
 	}
-	var ended sync.WaitGroup
 	for i := replicas; i < was; i++ {
-		ended.Go(func() { k.pod(i).End(k.grace()) })
+		k.pod(i).terminate()
 	}
-	ended.Wait()
 	for i := replicas; i < was; i++ {
 		k.delete(i)
 	}
@@ -166,14 +176,6 @@ func (k *fakeKubernetes) hostOf(i int) string {
 	return fmt.Sprintf("zabkeeper-%d.zabkeeper-servers.%s.svc.cluster.local", i, k.namespace)
 }
 
-// addressOf returns the address of a pod, or "" if there is none.
-func (k *fakeKubernetes) addressOf(i int) string {
-	if p := k.pod(i); p != nil {
-		return p.address
-	}
-	return ""
-}
-
 // exec is 'kubectl exec zabkeeper-N -- zabkeeper'.
 func (k *fakeKubernetes) exec(i int, args ...string) (string, error) {
 	out, err := k.pod(i).Command(append([]string{"/usr/bin/zabkeeper"}, args...)...).CombinedOutput()
@@ -193,21 +195,24 @@ func (k *fakeKubernetes) create(i int) {
 	if _, err := os.Stat(k.claimOf(i)); err == nil {
 		require.NoError(k.t, errors.Join(os.Remove(filepath.Join(p.Root, "data")), os.Rename(k.claimOf(i), filepath.Join(p.Root, "data"))))
 	}
+	p.Start(p.commandLine()...)
 	k.pods[i].Store(p)
 	k.refresh()
-	p.Start(p.commandLine()...)
 }
 
 // delete ends a server's pod, and keeps its volume.
 func (k *fakeKubernetes) delete(i int) {
 	k.t.Helper()
 	p := k.pod(i)
-	p.End(k.grace())
+	p.terminate()
+	processes.Within(k.t, k.grace(), "the pod ends", p.Ended)
+	if p.inService() {
+		k.t.Errorf("pod %d is gone while the service still sends clients to it, who would wait there until their sessions had expired", i)
+	}
 	if log := p.LogTail(); strings.Contains(log, "the pod's time is up") {
 		k.t.Errorf("pod %d has waited in vain:\n%s", i, log)
 	}
 	require.NoError(k.t, os.Rename(filepath.Join(p.Root, "data"), k.claimOf(i)))
-	k.pods[i].Store(nil)
 }
 
 // newPod prepares a pod with empty volumes.
@@ -233,11 +238,11 @@ func (p *pod) commandLine() []string {
 	return slices.Concat(main.Command, main.Args)
 }
 
-// refresh gives all pods the current ConfigMap, secrets and addresses.
+// refresh gives all pods the current ConfigMap and addresses.
 func (k *fakeKubernetes) refresh() {
 	k.t.Helper()
 	for i := range podsMax {
-		if p := k.pod(i); p != nil {
+		if p := k.pod(i); p != nil && !p.Ended() {
 			k.projectFiles(p)
 		}
 	}
@@ -252,10 +257,8 @@ func (k *fakeKubernetes) projectFiles(p *pod) {
 			require.NoError(k.t, os.Rename(filepath.Join(p.Root, "next"), filepath.Join(p.Root, name)))
 		}
 	}
-	for _, m := range p.template.Spec.Containers[0].VolumeMounts {
-		for name, text := range k.filesOf(p, m.Name) {
-			replace(filepath.Join(m.MountPath, name), text)
-		}
+	for name, text := range k.settings.Data {
+		replace("etc/zabkeeper/"+name, text)
 	}
 	hosts := "127.0.0.1 localhost\n"
 	for i, addressIndex := range k.addressIndexes {
@@ -264,18 +267,6 @@ func (k *fakeKubernetes) projectFiles(p *pod) {
 	if !p.cachesNames {
 		replace("etc/hosts", hosts)
 	}
-}
-
-func (k *fakeKubernetes) filesOf(p *pod, volume string) map[string]string {
-	for _, v := range p.template.Spec.Volumes {
-		switch {
-		case v.Name == volume && v.ConfigMap != nil:
-			return k.settings.Data
-		case v.Name == volume && v.Secret != nil:
-			return k.secrets[v.Secret.SecretName]
-		}
-	}
-	return nil
 }
 
 func (k *fakeKubernetes) awaitReady(i int) {
@@ -292,6 +283,7 @@ func (k *fakeKubernetes) awaitReady(i int) {
 			return err == nil && resp.StatusCode == http.StatusOK
 		}))
 	}
+	p.ready.Store(true)
 }
 
 // prober keeps no connections, because an address passes from one pod to the next.

@@ -1,0 +1,3 @@
+# Today's image with the program of the last release.
+FROM zabkeeper
+COPY zabkeeper /usr/bin/zabkeeper

@@ -1,0 +1,22 @@
+package manifests
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestRestoreAfterFailedUpgrade: if Helm refuses the new values, the job still has those of the last restore, such as --replace.
+func TestRestoreAfterFailedUpgrade(t *testing.T) {
+	page, err := os.ReadFile("../../docs/operate/kubernetes-backups.md")
+	require.NoError(t, err)
+	commands := regexp.MustCompile("(?m)^helm upgrade [^`]*cronjob/zabkeeper-restore[^`]*").Find(page)
+	require.NotEmpty(t, commands)
+	const programs = `helm() { return 1; }; kubectl() { echo "kubectl $*" >&2; }; `
+	out, err := exec.CommandContext(t.Context(), "sh", "-c", programs+string(commands)).CombinedOutput()
+	require.Empty(t, string(out))
+	require.Error(t, err)
+}

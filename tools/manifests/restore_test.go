@@ -20,3 +20,11 @@ func TestRestoreAfterFailedUpgrade(t *testing.T) {
 	require.Empty(t, string(out))
 	require.Error(t, err)
 }
+
+// TestRestoreFromOtherBackups: a release that makes no backups can restore those of another.
+func TestRestoreFromOtherBackups(t *testing.T) {
+	require.Empty(t, read(t, render(t)).restore.Name)
+	r := read(t, render(t, "restore.from=s3://backups/a"))
+	require.NotEmpty(t, r.restore.Name)
+	require.Contains(t, r.restore.Spec.JobTemplate.Spec.Template.Spec.Containers[0].Args, "s3://backups/a")
+}

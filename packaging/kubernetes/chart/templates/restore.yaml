@@ -1,6 +1,6 @@
 {{- with .Values.backup }}
-{{- if or .destination .claim }}
 {{- $restore := $.Values.restore | default dict }}
+{{- if or .destination .claim $restore.from }}
 {{- $args := concat (list "backup" "restore") ($restore.flags | default list) }}
 {{- if include "zabkeeper.tlsSecret" $ }}
 {{- $args = append $args "--tls-dir=/etc/zabkeeper-tls" }}

@@ -67,10 +67,10 @@ type server struct {
 	resumedAt   int64
 	pausedSteps []func() // steps that continue when the pause ends
 	stalls      stalls
-	deviations  deviation.Set                 // the rare situations that it was in at its last step
-	leadsSince  int64                         // the last time at which it did not serve as leader
-	progressOf  map[zab.Incarnation]zxid.Zxid // the highest zxid that each voter's heartbeats have reported
-	drainResult *drainResult                  // nil unless it drains
+	deviations  deviation.Set                        // the rare situations that it was in at its last step
+	leadsSince  int64                                // the last time at which it did not serve as leader
+	progressOf  map[zab.Incarnation]reportedProgress // of each voter
+	drainResult *drainResult                         // nil unless it drains
 	disk        *disk.Disk
 	state       *state.Shared
 	engine      *engine.Engine
@@ -161,7 +161,7 @@ func (s *server) start() {
 	s.answered = nil
 	s.stalls, s.drainResult, s.leadsSince = stalls{}, nil, s.w.sched.now
 	s.deviations = 0
-	s.progressOf = make(map[zab.Incarnation]zxid.Zxid)
+	s.progressOf = make(map[zab.Incarnation]reportedProgress)
 	s.w.trace("server %d starts: applied %s last %s accepted %d replayed %d", s.id, rec.Applied,
 		rec.Last, rec.Accepted, found.Replayed)
 	if !s.isCopy {

@@ -65,6 +65,8 @@ var differences = []Difference{
 
 	{v3, Page, "docs/monitoring.md", "curl .*Authorization: digest admin:secret",
 		"Any made-up password could take or restore a snapshot, or disconnect clients."},
+	{[]string{"0.5.0", "0.6.0"}, Page, "docs/troubleshooting.md", "^no_spare|^the.*cluster:.*Writes",
+		"On a terminal, status says only once that one more failure would stop writes. Its output to a program is the same."},
 
 	{[]string{"0.3.0", "0.4.0", "0.5.0"}, Other, "a suspended lock, a lock beside a semaphore, and Lock.Do after a loss", "",
 		"The first keeps its lock, the second waits, and the third returns an error. There were two holders, and no program was told."},

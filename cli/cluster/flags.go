@@ -100,8 +100,8 @@ type Flags struct {
 	server, name, auth string
 	tls                bool
 	ca, cert, key      string
-	dialer             client.Dialer // of the cluster that Find has returned last
-	plain              bool          // see DropInheritedTLS
+	dialer             *client.Dialer // of the cluster that Find has returned last; a pointer keeps Flags comparable
+	plain              bool           // see DropInheritedTLS
 	notice             autodetectNotice
 }
 
@@ -216,7 +216,9 @@ func (f *Flags) secure(c *Cluster, p profile, defaultTLS *certificates.Options) 
 	if err := f.encrypt(p, defaultTLS); err != nil {
 		return err
 	}
-	c.Dialer = f.dialer
+	if f.dialer != nil {
+		c.Dialer = *f.dialer
+	}
 	return nil
 }
 
@@ -321,8 +323,8 @@ func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
 	}
 	certs, err := certificates.New(o)
 	if err == nil {
-		f.dialer = certs.Dial
-		foundDialer.Store(new(f.dialer))
+		f.dialer = new(client.Dialer(certs.Dial))
+		foundDialer.Store(f.dialer)
 	}
 	return err
 }

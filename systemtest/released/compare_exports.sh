@@ -19,6 +19,11 @@ git archive "$commit" | tar -x -C "$work"
 # section HEADING prints the changes below one of apidiff's two headings.
 section() { awk -v heading="$1" '!/^- / { inside = ($0 == heading); next } inside { print substr($0, 3) }' "$work/changes"; }
 
+# No program can import a command, so the project's own tools may go.
+for tool in $(go list -C "$work" -f '{{if eq .Name "main"}}{{.ImportPath}}{{end}}' ./tools/...); do
+  sed -i "\#^- package $tool: removed\$#d" "$work/changes"
+done
+
 status=0
 # complain TEXT LINES fails the check if there are lines.
 complain() {

@@ -323,7 +323,7 @@ func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
 	}
 	certs, err := certificates.New(o)
 	if err == nil {
-		f.dialer = new(client.Dialer(certs.Dial))
+		f.dialer = new(certs.Dial)
 		foundDialer.Store(f.dialer)
 	}
 	return err

@@ -23,7 +23,7 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 		c.closeWhenSent() // queue and log disagree; the client must reconnect and check
 		return
 	}
-	if res.Err == dialect.NoAnswer {
+	if res.Err == dialect.ErrNoAnswer {
 		c.closeWhenSent() // the write stays in the queue, so later ones are not answered either
 		return
 	}

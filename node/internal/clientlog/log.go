@@ -130,7 +130,7 @@ func (l *Log) Flush() {
 	notices, omitted := l.notices.take(now)
 	l.mu.Unlock()
 	for _, write := range append(refusals, notices...) {
-		write(l.logger.Warn())
+		write(l.logger.Warn()) //nolint:zerologlint // write sends the message
 	}
 	if omitted {
 		l.logger.Warn().Int("limit", linesMax).Msg("access rules or old passwords have concerned more clients in a minute than the log names")

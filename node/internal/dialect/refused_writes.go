@@ -9,9 +9,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// NoAnswer is a result that makes the server close the connection instead of answering. Libraries retry after that, and their
+// ErrNoAnswer is a result that makes the server close the connection instead of answering. Libraries retry after that, and their
 // recipes start again, but they take every error as final.
-const NoAnswer = wire.ErrConnectionLoss
+const ErrNoAnswer = wire.ErrConnectionLoss
 
 // MemoryLimitCode returns the error for a request that a memory limit refuses.
 func (c *Client) MemoryLimitCode() wire.ErrorCode {
@@ -64,7 +64,7 @@ func (c *Client) explainLeader(why tree.Refusal, res *tree.Result) {
 		res.Err = c.MemoryLimitCode()
 	case tree.RefusedReserve:
 		c.who.Refuse(clientlog.ReserveUsedUp, clientlog.Details{})
-		res.Err = NoAnswer
+		res.Err = ErrNoAnswer
 	case tree.RefusedWrap:
 		c.who.Refuse(clientlog.VersionWraps, clientlog.Details{})
 	case tree.RefusedTooLong:

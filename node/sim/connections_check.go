@@ -12,6 +12,7 @@ type droppedConn struct {
 	session int64
 	moved   zxid.Zxid // when the session moved to another connection; 0 if it has not
 	overdue bool      // the server should already have closed it at the previous check
+	lastOut int64     // of sock, at the previous check
 }
 
 // sessionMoved records that a client has resumed its session on a new connection, as of at least
@@ -37,7 +38,9 @@ func (ch *checker) checkConnections() {
 		s, wasOverdue := dropped.sock.s, dropped.overdue
 		dropped.overdue = dropped.moved != 0 && s.state.Applied() >= dropped.moved && len(dropped.sock.unsent) == 0 &&
 			!s.isStalled(eventLoop, "sender") && !dropped.sock.task.stalled()
-		if dropped.overdue && wasOverdue {
+		stillSends := dropped.sock.lastOut != dropped.lastOut // a replay leaves a buffer at a time
+		dropped.lastOut = dropped.sock.lastOut
+		if dropped.overdue && wasOverdue && !stillSends {
 			ch.w.fail("server %d has applied %s but keeps a connection that session %x left before %s "+
 				"(one-connection-per-session)", s.id, s.state.Applied(), uint64(dropped.session), dropped.moved)
 		}

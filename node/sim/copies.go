@@ -105,6 +105,7 @@ func (w *World) copyAt(id zxid.ServerID) *server {
 func (w *World) copyActsFor(id zxid.ServerID) bool { return w.servers[id-1].passesForMoved }
 
 // errGuestCopy keeps the copy of a guest out of the run. It has no vote, and no address at which its original could be found.
+// The same goes for the copy of an empty directory, which is to the members what an empty server of another cluster is.
 var errGuestCopy = errors.New("the copy of a guest is not simulated")
 
 // checkAccepted checks that s may accept the hello of another machine.
@@ -112,7 +113,8 @@ func (s *server) checkAccepted(other *server) error {
 	if s.isCopy || !other.isCopy || s.w.copyActsFor(other.id) {
 		return nil
 	}
-	if s.outsider == 0 && s.hasMemberWithAddress(other.id) {
+	empty := other.disk.Identity().ClusterID == [16]byte{}
+	if s.outsider == 0 && !empty && s.hasMemberWithAddress(other.id) {
 		s.w.fail("server %d accepts a copy of server %d (copies-harm-no-original)", s.id, other.id)
 	}
 	delete(s.transport.connected, other.id) // the copy has displaced its original, which connects again

@@ -74,10 +74,10 @@ func (c *Conn) answerable(r *pipeline.Request) bool {
 func (c *Conn) advance() {
 	c.flow.Defer(false)
 	c.resetCost()
-	if c.stage < draining {
+	if c.stage < flushing {
 		c.encodeNext() // the first request may be a write that has waited for a stalled reader
 	}
-	for c.queue.Len() > 0 && c.stage < draining {
+	for c.queue.Len() > 0 && c.stage < flushing {
 		r := c.queue.First()
 		if !c.answerable(r) {
 			break
@@ -87,7 +87,7 @@ func (c *Conn) advance() {
 			break
 		}
 		if answered := c.execute(r, &c.queueTurns); !answered {
-			c.flow.Defer(c.stage < draining)
+			c.flow.Defer(c.stage < flushing)
 			break // the read stays in the queue, so later writes are not answered either
 		}
 		c.s.large.Release(&r.Large)

@@ -104,7 +104,7 @@ func (c *Conn) sessionMustWait() bool {
 		c.pace.Restore()
 		return false
 	}
-	if c.attempt.Submitted() || c.terms.established || c.stage >= draining {
+	if c.attempt.Submitted() || c.terms.established || c.stage >= flushing {
 		return false
 	}
 	slowed := c.pace.DelaysNewSession(wanted.TimeoutMs)

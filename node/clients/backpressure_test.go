@@ -40,7 +40,7 @@ func (srv *server) slowReader(path string) *peer {
 // isShared reports whether the client would get a shared reply.
 func (p *peer) isShared(op wire.OpCode, path string) bool {
 	key := p.conn.cacheKey(&query{op: op, body: get(path), result: tree.ReadResult{Path: []byte(path)}})
-	return p.srv.service.replies.Find(key) != nil
+	return p.srv.service.replyCache.Find(key) != nil
 }
 
 func wantPause(t *testing.T, client *peer, want flow.Reason) {
@@ -75,7 +75,7 @@ func TestManyReadersShareOneReply(t *testing.T) {
 	}
 	srv.sweep()
 	srv.sweep()
-	if srv.service.replies.Len() > 0 {
+	if srv.service.replyCache.Len() > 0 {
 		t.Error("the reply is kept although no one reads it")
 	}
 }

@@ -20,7 +20,7 @@ func (c *Conn) closeGracefully() {
 
 // closeWhenSent closes the connection as soon as all output is sent. mu is held.
 func (c *Conn) closeWhenSent() {
-	c.stage = max(c.stage, draining)
+	c.stage = max(c.stage, flushing)
 	if c.out.Len() == 0 && !c.sending {
 		c.closeSendingSide()
 	}

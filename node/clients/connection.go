@@ -47,7 +47,7 @@ type stage uint8
 const (
 	open     stage = iota
 	leaving        // the client closes its session, or the server drains; later requests are ignored
-	draining       // it closes once all output is sent
+	flushing       // it closes once all output is sent
 	closed         // the sending side is closed, or the whole socket
 )
 
@@ -164,7 +164,7 @@ func (s *stepState) replyTime(host worker.Host) time.Duration {
 // Buffer returns the buffer for the next bytes from the client. The caller then calls Received.
 func (c *Conn) Buffer() []byte {
 	s := c.s
-	mayWait := s.frames.Admitted.Contended() || s.writes.OverLimit() || s.unread.Replies().Contended() && s.crowded()
+	mayWait := s.frames.Admitted.Contended() || s.writes.OverLimit() || s.unread.Budget().Contended() && s.crowded()
 	return c.in.Space(mayWait)
 }
 
@@ -275,7 +275,7 @@ func (c *Conn) answerWord() worker.State {
 	}
 	c.mu.Lock()
 	c.out.Write([]byte(answer))
-	c.stage = max(c.stage, draining)
+	c.stage = max(c.stage, flushing)
 	c.mu.Unlock()
 	return c.endInput()
 }
@@ -284,7 +284,7 @@ func (c *Conn) answerWord() worker.State {
 func (c *Conn) moreOfLongFrame() worker.State {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stage >= draining {
+	if c.stage >= flushing {
 		return c.endInput()
 	}
 	if reason := c.frameMustWait(); reason != flow.None {

@@ -25,7 +25,7 @@ func TestEveryLongReplyNeedsATurn(t *testing.T) {
 		wire.OpGetChildren: get("/large"),
 		wire.OpMultiRead:   wire.AppendMultiEnd(append(wire.AppendMultiOp(nil, wire.OpGetData), get("/large")...)),
 	} {
-		other := srv.service.unread.Replies().Claim(0, func() {})
+		other := srv.service.unread.Budget().Claim(0, func() {})
 		received := client.conn.Info().Received
 		client.write(1, op, body)
 		srv.settle()
@@ -168,6 +168,6 @@ func TestStalledWatcherIsNotClosedForTheRepliesOfOthers(t *testing.T) {
 		}
 		srv.service.relieveReplies(srv.now)
 	}
-	require.True(t, srv.service.unread.Replies().Exhausted())
+	require.True(t, srv.service.unread.Budget().Exhausted())
 	require.False(t, watcher.closed)
 }

@@ -28,7 +28,7 @@ func (s *Service) reconnectRefusedClients() {
 	for _, c := range s.directory.All() {
 		c.mu.Lock()
 		switch {
-		case c.stage >= draining:
+		case c.stage >= flushing:
 		case c.reconnect.IsDue(&parts):
 			c.who.Refuse(clientlog.MemoryFreeAgain, clientlog.Details{})
 			c.closeWhenSent()
@@ -50,7 +50,7 @@ func (s *Service) applyReloadedPolicy() {
 	s.log.ForgetNotices()
 	for _, c := range s.directory.All() {
 		c.mu.Lock()
-		if c.stage < draining {
+		if c.stage < flushing {
 			c.who.ReportPassword()
 			if c.who.RefusedByOtherRules(current.Rules) {
 				c.who.Refuse(clientlog.RulesChanged, clientlog.Details{})

@@ -47,7 +47,7 @@ func (c *Conn) Forwarded(answered bool) {
 	c.phase = connecting
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stage >= draining {
+	if c.stage >= flushing {
 		c.phase = ending
 	}
 }

@@ -44,7 +44,7 @@ func (srv *server) wantNothingCounted() {
 	srv.t.Helper()
 	s := srv.service
 	for name, b := range map[string]*budget.Budget{"frames": s.frames.Admitted, "unauthenticated frames": s.frames.Unauthenticated,
-		"replies": s.unread.Replies(), "renewals": s.renewals, "drops": s.drops} {
+		"replies": s.unread.Budget(), "renewals": s.renewals, "drops": s.drops} {
 		assert.True(srv.t, b.Idle(), "the budget for %s is idle", name)
 	}
 	assert.Zero(srv.t, s.queues.Bytes(), "bytes in queues")

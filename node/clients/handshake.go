@@ -58,7 +58,7 @@ func (c *Conn) awaitLeader() worker.State {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case c.stage >= draining:
+	case c.stage >= flushing:
 		return c.endInput()
 	case c.s.state.Mode() != state.Closed:
 		return worker.Again
@@ -91,7 +91,7 @@ func (c *Conn) attach() worker.State {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stage >= draining {
+	if c.stage >= flushing {
 		return c.endInput()
 	}
 	if again := c.attempt.Repeat(); again {
@@ -143,7 +143,7 @@ func (c *Conn) onStaleAttach() {
 // onSessionResult handles the result of requestSession or of an upgrade. The state is locked, and mu is held.
 func (c *Conn) onSessionResult(res *tree.Result) {
 	switch {
-	case c.stage >= draining:
+	case c.stage >= flushing:
 	case c.terms.established: // it is an upgrade, which the client does not see
 		if res.Failed() {
 			c.closeWhenSent() // the write that needed the upgrade fails, too

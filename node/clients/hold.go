@@ -43,7 +43,7 @@ func (s *Service) LimitHold(isolated time.Duration, alone bool) {
 func (c *Conn) limitHold(now, isolated time.Duration, alone bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stage >= draining {
+	if c.stage >= flushing {
 		return
 	}
 	if !c.terms.established {
@@ -84,7 +84,7 @@ func (c *Conn) confirmAwaited(txn *tree.Transaction) bool {
 	if txn.Op == tree.OpAttachSession && (c.attempt.MayHaveGivenUp(c.s.host.Now()) || c.delivery.HungUp()) {
 		c.abortLocked() // it would take the session away from the client's new connection
 	}
-	return c.stage < draining
+	return c.stage < flushing
 }
 
 // Abandon implements replica.Waiters. A local session ends, because nothing could keep the write from being applied
@@ -99,7 +99,7 @@ func (s *Service) Abandon(txn *tree.Transaction) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stage < draining {
+	if c.stage < flushing {
 		s.Counters.HoldClosed.Add(1)
 		c.closeWhenSent()
 	}

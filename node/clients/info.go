@@ -67,7 +67,7 @@ func (c *Conn) Client() tree.Client {
 func (c *Conn) Session() (id uint64, remote string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stage < draining {
+	if c.stage < flushing {
 		id = c.session.Load()
 	}
 	return id, c.who.Remote()

@@ -28,7 +28,7 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 		}
 		s.disconnectAll(gracefully)
 	}
-	s.replies.Clear() // the state may have been replaced
+	s.replyCache.Clear() // the state may have been replaced
 	s.serving.Become(next)
 	for _, c := range s.directory.All() {
 		c.retryConnect()
@@ -46,7 +46,7 @@ func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 	for _, c := range s.directory.All() {
 		c.lease.ClearReports() // they may be lost with the link, and a later grant must not confirm them
 		c.mu.Lock()
-		if c.terms.established && c.stage < draining {
+		if c.terms.established && c.stage < flushing {
 			sessions++
 		}
 		switch {

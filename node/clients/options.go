@@ -52,12 +52,15 @@ type Options struct {
 	Settings tree.Settings
 	Auth     *auth.Providers
 
-	StepBytes     int // output that a client must read before it gets more replies; 0 for DefaultStepBytes
+	// StepBytes is how many bytes of replies may wait for one client, over any number of steps. From there on, its requests wait until
+	// it reads. Events do not count. 0 for DefaultStepBytes.
+	StepBytes     int
 	LocalSessions LocalSessions
 
 	// LongBytes is the length from which a reply is long, and the narrowest window for a connection's writes; 0 for 32 KiB.
 	LongBytes int
-	// CostlySteps is how many connections may work on long replies at the same time; 0 for no limit, also for many watches.
+	// CostlySteps is the number of turns for long replies: how many connections may encode one at the same time. Changes of many
+	// watches have a single turn of their own. 0 lifts both limits.
 	CostlySteps int
 
 	Reconfig   bool

@@ -50,7 +50,7 @@ func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, turns *budget.
 	if !answered {
 		return false
 	}
-	if turns.Has(c.s.unread.Replies()) {
+	if turns.Has(c.s.unread.Budget()) {
 		c.out.ChargeTo(turns.Spend(size), size)
 	}
 	c.finishReply(r, size)
@@ -77,16 +77,16 @@ func (q *query) unwrap() bool {
 
 // allowance returns how long the next reply may be; 0 if even a short one needs a turn.
 func (c *Conn) allowance(turns *budget.Turns) int {
-	limits, replies := &c.s.thresholds, c.s.unread.Replies()
+	limits, memory := &c.s.thresholds, c.s.unread.Budget()
 	if c.queue.Writes() > 0 {
 		return math.MaxInt
 	}
-	if turns.Has(replies) {
+	if turns.Has(memory) {
 		if bytes := turns.Allowance(limits.longReply); bytes > 0 {
 			return bytes
 		}
 	}
-	if c.out.ReplyBytes() >= limits.freeReplies && (c.s.crowded() || replies.HalfFull()) {
+	if c.out.ReplyBytes() >= limits.freeReplies && (c.s.crowded() || memory.HalfFull()) {
 		return 0
 	}
 	return limits.longReply
@@ -102,10 +102,10 @@ type replyClaim struct {
 // too, so that clients that keep up pass those that do not.
 func (c *Conn) awaitReplyTurn(turns *budget.Turns, bytes int) {
 	if bytes == 0 {
-		turns.Await(c.s.unread.Replies(), 0)
+		turns.Await(c.s.unread.Budget(), 0)
 		return
 	}
-	c.replyClaim = replyClaim{turns.Await(c.s.unread.Replies(), bytes+c.unreadBytes()), bytes}
+	c.replyClaim = replyClaim{turns.Await(c.s.unread.Budget(), bytes+c.unreadBytes()), bytes}
 }
 
 // shrinkReplyClaim lets a client that has caught up pass those that have not. The socket gives no sign of that, so each sweep calls it
@@ -131,7 +131,7 @@ func (c *Conn) tryRead(q *query, bytesMax int) int {
 func (c *Conn) readLong(q *query, needs, allowed int) (claim int, ready bool) {
 	key := c.cacheKey(q)
 	if key != nil {
-		if shared := c.s.replies.Find(key); shared != nil && c.dialect.Accepts(len(shared.Body)) {
+		if shared := c.s.replyCache.Find(key); shared != nil && c.dialect.Accepts(len(shared.Body)) {
 			q.shared = shared
 			return 0, allowed > c.s.thresholds.longReply
 		}
@@ -143,7 +143,7 @@ func (c *Conn) readLong(q *query, needs, allowed int) (claim int, ready bool) {
 		return min(needs, c.who.Reader().BytesMax()), false
 	}
 	if key != nil && q.result.Err == wire.OK {
-		c.s.replies.Note(key, q.reply.Body())
+		c.s.replyCache.Note(key, q.reply.Body())
 	}
 	return 0, true
 }

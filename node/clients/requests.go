@@ -82,7 +82,7 @@ func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
 	defer c.mu.Unlock()
 	c.delivery.NoteInput(c.in.At())
 	tokenValid := c.checkLoopToken()
-	if c.stage >= draining {
+	if c.stage >= flushing {
 		return true, false // let it end
 	}
 	if reason := c.serverMustWait(payload, tokenValid); reason != flow.None {
@@ -109,7 +109,7 @@ func readsState(payload []byte) bool {
 func (c *Conn) requests() worker.State {
 	c.dialect.NoteLibrary()
 	for n := 0; n < stepRequestsMax && c.cost < stepCostMax; n++ {
-		if c.stage >= draining {
+		if c.stage >= flushing {
 			return c.endInput()
 		}
 		if reason := c.backlogBlocks(); reason != flow.None {
@@ -239,7 +239,7 @@ func (c *Conn) connectionRequest(r *pipeline.Request, body []byte) {
 func (c *Conn) answerOrEnqueue(r *pipeline.Request) (handled bool) {
 	if c.answersAtOnce() {
 		answered := c.execute(r, &c.stepTurns)
-		return answered || c.stage >= draining
+		return answered || c.stage >= flushing
 	}
 	r.Body = slices.Clone(r.Body)
 	r.Large, c.large = c.large, 0

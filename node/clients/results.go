@@ -88,7 +88,7 @@ func (s *Service) noteResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
 // Written implements replica.Sink.
 func (s *Service) Written(txn *tree.Transaction, res *tree.Result) {
 	if txn.Op == tree.OpMirror { // a copy sets Stats as it likes
-		s.replies.Clear()
+		s.replyCache.Clear()
 	}
 	if txn.Op != tree.OpMulti {
 		s.batch.writtenBytes.Add(res.Target, res.DataBytes)
@@ -222,7 +222,7 @@ func (s *Service) Flush(busy bool) {
 			c.send()
 		}
 	default:
-		s.senders.replies.Add(s.batch.dirty...)
+		s.senders.answers.Add(s.batch.dirty...)
 	}
 	clear(s.batch.dirty)
 	s.batch.dirty = s.batch.dirty[:0]

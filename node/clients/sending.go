@@ -13,21 +13,21 @@ const outBytesMax = 64 << 20
 // senders serve connections whose own goroutines wait for input. Each kind of work has its own, so that the reply to a write never
 // waits behind long replies or a replay.
 type senders struct {
-	replies *sender.Sender[*Conn] // sends the event loop's replies, and answers the requests that were queued behind them
+	answers *sender.Sender[*Conn] // sends the event loop's replies, and answers the requests that were queued behind them
 	turns   *sender.Sender[*Conn] // answers queued reads in their turns
 	events  *sender.Sender[*Conn] // encodes long series of events, a buffer at a time
 }
 
 func startSenders(host worker.Host) senders {
 	return senders{
-		replies: sender.Start(host, (*Conn).answerDeferred),
+		answers: sender.Start(host, (*Conn).answerDeferred),
 		turns:   sender.Start(host, (*Conn).answerDeferred),
 		events:  sender.Start(host, (*Conn).send),
 	}
 }
 
 func (s *senders) close() {
-	s.replies.Close()
+	s.answers.Close()
 	s.turns.Close()
 	s.events.Close()
 }
@@ -45,7 +45,7 @@ func (c *Conn) answerDeferred() {
 		c.mu.Lock()
 		c.checkLeaseOfQueue()
 		c.queueTurns.Begin()
-		if c.stage < draining {
+		if c.stage < flushing {
 			c.advance()
 		}
 		c.queueTurns.End()
@@ -105,7 +105,7 @@ func (c *Conn) Sent(err error) {
 func (c *Conn) sendAll() {
 	encoded := false // whether this call has encoded events
 	for {
-		if c.out.ReplyBytes() == 0 && c.stage < draining {
+		if c.out.ReplyBytes() == 0 && c.stage < flushing {
 			c.onRepliesSent()
 		}
 		if c.out.Len() == 0 {
@@ -125,7 +125,7 @@ func (c *Conn) sendAll() {
 	}
 	c.out.Count()
 	c.sending = false
-	if c.stage >= draining && c.out.Len() == 0 {
+	if c.stage >= flushing && c.out.Len() == 0 {
 		c.closeSendingSide()
 	}
 }
@@ -159,6 +159,6 @@ func (c *Conn) onRepliesSent() {
 	c.noteProgress()
 	c.shrinkReplyClaim()
 	if c.flow.Deferred() && !c.queueTurns.Waiting() {
-		c.s.senders.replies.Add(c)
+		c.s.senders.answers.Add(c)
 	}
 }

@@ -83,11 +83,11 @@ type Service struct {
 	reconnects usage.Reconnects
 
 	// Output:
-	replies *replycache.Cache
-	events  *events.Hub
-	senders senders
-	shedder shedder
-	syncs   syncs
+	replyCache *replycache.Cache
+	events     *events.Hub
+	senders    senders
+	shedder    shedder
+	syncs      syncs
 
 	// For operators:
 	log     *clientlog.Log
@@ -131,7 +131,7 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 		MemberList: o.MemberList, Log: s.log}
 
 	s.initLimits()
-	s.replies = replycache.New(o.UnreadBytesMax)
+	s.replyCache = replycache.New(o.UnreadBytesMax)
 	s.events = events.NewHub(shared, s.log, o.ReplayEvents, s.thresholds.replayStep)
 	s.senders = startSenders(host)
 	s.shedder.s = s

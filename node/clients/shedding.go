@@ -90,11 +90,11 @@ func (s *Service) shedTLSBuffers() {
 			continue
 		}
 		c.mu.Lock()
-		if c.stage < draining && c.queue.Len() == 0 && !c.flow.Paused().Rule().Alive {
+		if c.stage < flushing && c.queue.Len() == 0 && !c.flow.Paused().Rule().Alive {
 			c.who.Refuse(clientlog.TLSBuffersFreed, clientlog.Details{Limit: limit})
 			c.closeWhenSent()
 		}
-		if c.stage >= draining {
+		if c.stage >= flushing {
 			excess -= usage.TLSRecordBytes
 		}
 		c.mu.Unlock()

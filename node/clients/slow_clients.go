@@ -29,15 +29,15 @@ func (s *Service) closeStalledSenders(now time.Duration) {
 // relieveReplies helps the reads that wait for memory. It lets clients pass that have caught up, and closes the connections of those
 // that hold replies and read nothing.
 func (s *Service) relieveReplies(now time.Duration) {
-	replies := s.unread.Replies()
-	if !replies.Contended() {
+	memory := s.unread.Budget()
+	if !memory.Contended() {
 		return
 	}
 	for _, c := range s.directory.All() {
 		c.mu.Lock()
 		c.shrinkReplyClaim()
 		holdsReplies := c.out.Memory() > 0 && c.out.ReplyBytes() > 0
-		if holdsReplies && replies.Exhausted() && c.out.Stalled(c.delivery.InSocket(), now) >= stalledAfter {
+		if holdsReplies && memory.Exhausted() && c.out.Stalled(c.delivery.InSocket(), now) >= stalledAfter {
 			c.who.Refuse(clientlog.StalledReader, clientlog.Details{Size: c.out.Memory()})
 			c.abortLocked()
 		}

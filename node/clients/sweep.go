@@ -21,7 +21,7 @@ func (s *Service) Sweep(every time.Duration) (activeSessions []uint64) {
 	}
 	s.closeStalledSenders(now)
 	s.relieveReplies(now)
-	s.replies.Age()
+	s.replyCache.Age()
 	s.countDroppedEvents()
 	s.shedTLSBuffers()
 	s.expiries.Summarize(&s.opt.Log, now)
@@ -113,7 +113,7 @@ func (c *Conn) takeActivity() bool {
 	defer c.mu.Unlock()
 	c.stats.Report()
 	repliesWait := c.out.ReplyBytes() > 0 && c.out.Len() >= c.s.opt.StepBytes
-	return active || c.flow.Alive(c.stage >= draining, repliesWait) && !c.delivery.HungUp()
+	return active || c.flow.Alive(c.stage >= flushing, repliesWait) && !c.delivery.HungUp()
 }
 
 // Expired logs an expiry. The event loop calls it without a lock.

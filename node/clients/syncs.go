@@ -40,7 +40,7 @@ func (s *Service) ReadIndexReached(round uint64) {
 	for _, c := range s.syncs.take() {
 		c.mu.Lock()
 		c.waitsForIndex = false
-		if c.stage < draining {
+		if c.stage < flushing {
 			c.advance()
 			if c.queue.Syncs() > 0 {
 				s.syncs.add(c)

@@ -72,7 +72,7 @@ func (e eventsTo) WatchEvent(_ tree.WatcherID, ev *tree.Event) {
 // mayStillReply reports whether a reply can follow the present output. Until then, the client must get its events, because the zxid
 // of that reply would hide them from setWatches (rule events-before-zxids). mu is held.
 func (c *Conn) mayStillReply() bool {
-	if c.stage == draining {
+	if c.stage == flushing {
 		return c.queue.Writes() > 0
 	}
 	return c.stage != closed

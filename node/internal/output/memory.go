@@ -11,19 +11,19 @@ import (
 type Memory struct {
 	limit    int64
 	total    atomic.Int64
-	replies  *budget.Budget
+	budget   *budget.Budget
 	overflow func()
 }
 
 // NewMemory returns the memory for this many bytes; 0 for no limit. Replies may take five eighths of it. turns is as in
 // budget.Limits.Claims. overflow is called, with any lock held, when the output grows beyond the limit.
 func NewMemory(limit int64, turns func() int, overflow func()) *Memory {
-	replies := budget.New(budget.Limits{MainBytes: limit / 2, ReserveBytes: limit / 8, Claims: turns})
-	return &Memory{limit: limit, replies: replies, overflow: overflow}
+	limits := budget.Limits{MainBytes: limit / 2, ReserveBytes: limit / 8, Claims: turns}
+	return &Memory{limit: limit, budget: budget.New(limits), overflow: overflow}
 }
 
-// Replies returns the budget in which long replies take turns.
-func (m *Memory) Replies() *budget.Budget { return m.replies }
+// Budget returns the budget in which long replies take turns.
+func (m *Memory) Budget() *budget.Budget { return m.budget }
 
 // Bytes returns the unread output.
 func (m *Memory) Bytes() int64 { return m.total.Load() }
@@ -61,7 +61,7 @@ func (s *Shared) Held() bool { return s.holders.Load() > 0 }
 func (m *Memory) addShared(s *Shared, sign int64) {
 	m.add(sign * s.bytes)
 	if s.isReply {
-		m.replies.Charge(budget.Main, sign*s.bytes)
+		m.budget.Charge(budget.Main, sign*s.bytes)
 	}
 }
 

@@ -298,7 +298,7 @@ func (o *Output) Count() {
 
 func (o *Output) charge(bytes int64) {
 	if bytes != o.charged {
-		o.memory.replies.Charge(o.pool, bytes-o.charged)
+		o.memory.budget.Charge(o.pool, bytes-o.charged)
 		o.charged = bytes
 	}
 }

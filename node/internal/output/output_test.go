@@ -63,7 +63,7 @@ func TestBytesLeaveInOrder(t *testing.T) {
 	want = wire.EndFrame(wire.ReplyHeader{Xid: 3, Err: wire.ErrNoAuth}.Append(wire.BeginFrame(want)), len(want))
 	require.Equal(t, want, drain(o))
 	require.Zero(t, m.Bytes())
-	require.True(t, m.Replies().Idle() && !o.HasSources())
+	require.True(t, m.Budget().Idle() && !o.HasSources())
 }
 
 func TestEventsCountButMakeNoReplyWait(t *testing.T) {
@@ -77,18 +77,18 @@ func TestEventsCountButMakeNoReplyWait(t *testing.T) {
 		o.Count()
 	}
 	require.True(t, m.Overflows() && overflows > 0)
-	require.True(t, m.Replies().Idle())
+	require.True(t, m.Budget().Idle())
 }
 
 func TestOneConnectionCannotTakeTheBudget(t *testing.T) {
 	m := NewMemory(testLimit, nil, nil)
 	o := newOutput(m)
 	addReply(o, testLimit/4*3)
-	require.False(t, m.Replies().HalfFull())
+	require.False(t, m.Budget().HalfFull())
 	require.GreaterOrEqual(t, o.Memory(), int64(testLimit/4*3))
 	o.Drop()
 	require.Zero(t, m.Bytes())
-	require.True(t, m.Replies().Idle())
+	require.True(t, m.Budget().Idle())
 }
 
 func TestSmallBuffersCountOnlyAfterATurn(t *testing.T) {
@@ -99,11 +99,11 @@ func TestSmallBuffersCountOnlyAfterATurn(t *testing.T) {
 	o.ChargeTo(budget.Reserve, 10_000)
 	o.Count()
 	require.GreaterOrEqual(t, m.Bytes(), int64(10_000))
-	require.False(t, m.Replies().Idle())
+	require.False(t, m.Budget().Idle())
 	drain(o)
 	addReply(o, 10_000)
 	require.Zero(t, m.Bytes())
-	require.True(t, m.Replies().Idle())
+	require.True(t, m.Budget().Idle())
 }
 
 // If many clients get the same events but do not read them, enlarging their buffers would take long.

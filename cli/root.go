@@ -47,7 +47,7 @@ var mutatingCommands = []string{"import", "backup restore", "migrate", "follow",
 func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	output := console.NewOutput(stdout)
 	env := &cluster.Environment{
-		Streams: console.Streams{Stdin: stdin, Stdout: output, Stderr: stderr}, Cluster: &cluster.Flags{}}
+		Streams: console.Streams{Stdin: stdin, Stdout: output, Stderr: stderr}, Cluster: &cluster.Flags{Isolated: true}}
 	root := newRootCommand(env)
 	root.SetArgs(shell.Arguments(root, shell.ZooKeeperFlags(args)))
 	ran, err := root.ExecuteContextC(context.Background())

@@ -62,7 +62,9 @@ func TestDiffConnectsClustersWithAndWithoutTLS(t *testing.T) {
 	require.Zero(t, status, "the encryption of one command has reached the next: %s", stderr)
 }
 
-func TestFunctionsWithoutAClusterEncryptAfterFind(t *testing.T) {
+func TestWholeProgramEncryptsAfterFind(t *testing.T) {
+	before := client.DefaultDialer
+	t.Cleanup(func() { client.DefaultDialer = before })
 	address, ca := newServerWithTLS(t)
 	t.Setenv("ZABKEEPER_CA", ca)
 	flags := new(cluster.Flags)
@@ -74,9 +76,9 @@ func TestFunctionsWithoutAClusterEncryptAfterFind(t *testing.T) {
 	answer, err := cluster.Word(t.Context(), address, "srvr", time.Minute)
 	require.NoError(t, err)
 	require.Contains(t, answer, "srvr is not executed")
-	old, err := cluster.Old(t.Context(), address)
+	zk, err := client.Dial(t.Context(), client.Options{Servers: []string{address}})
 	require.NoError(t, err)
-	require.NotNil(t, old.Dialer)
+	cluster.Close(zk)
 
 	_, plain := newServer(t)
 	require.True(t, flags.DropInheritedTLS())
@@ -89,7 +91,7 @@ func TestLoginNeedsTheTLSThatWasAskedFor(t *testing.T) {
 	_, plain := newServer(t)
 	t.Setenv("ZABKEEPER_CA", ca)
 	t.Setenv("ZABKEEPER_AUTH", "digest:anna:secret")
-	c, err := new(cluster.Flags).Find(plain)
+	c, err := (&cluster.Flags{Isolated: true}).Find(plain)
 	require.NoError(t, err)
 	require.False(t, c.WithoutTLS(t.Context()).LogsIn())
 

@@ -49,7 +49,7 @@ func hostOnThisMachine(self *remote.Self) string {
 
 // UseKeysOf makes a Follower use the same encryption as the server whose settings are in zooCfg or toml, one of which is
 // empty. If the servers accept only TLS, and connections are not encrypted yet, the Follower's client connections also
-// use that server's keys.
+// use that server's keys; see also Flags.Isolated.
 func (f *Flags) UseKeysOf(zooCfg, toml string, servers []string, encrypted bool) (err error) {
 	var c *config.Config
 	if zooCfg != "" {
@@ -71,5 +71,6 @@ func (f *Flags) UseKeysOf(zooCfg, toml string, servers []string, encrypted bool)
 		return fmt.Errorf("TLS for clients: %w", err)
 	}
 	f.ownKeys = certs.Dial
+	f.shareDialer(certs.Dial)
 	return nil
 }

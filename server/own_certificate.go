@@ -37,11 +37,19 @@ func (f Flags) withOwnCertificate(ctx context.Context, c *config.Config, cluster
 			continue
 		}
 		if self.Clients.TLS || len(self.Clients.Logins) > 0 {
+			f.shareDialer(dial)
 			return encrypted, nil
 		}
 		return cluster, nil
 	}
 	return cluster, err
+}
+
+// shareDialer makes dial that of the whole process, unless the flags are Isolated.
+func (f Flags) shareDialer(dial client.Dialer) {
+	if !f.Isolated {
+		client.DefaultDialer = dial
+	}
 }
 
 // encryptedCluster is a cluster that is reached with a server's certificate.

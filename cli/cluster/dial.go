@@ -30,7 +30,7 @@ const refusalGrace = 500 * time.Millisecond
 type Cluster struct {
 	Servers []string // host:port
 	Chroot  string
-	// Dialer encrypts the connections to this cluster; nil for plain ones.
+	// Dialer encrypts the connections to this cluster; nil for client.DefaultDialer.
 	Dialer client.Dialer
 	// Patient makes Dial keep trying until its context ends, even if every server refuses connections.
 	Patient bool

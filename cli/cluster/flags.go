@@ -23,6 +23,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 )
 
 // Help returns the text of 'zabkeeper help clusters', which explains how to name a cluster.
@@ -96,6 +97,9 @@ You can also put these flags before the command:
 // Flags are the flags of commands that are clients. All commands of a command line share one value.
 type Flags struct {
 	Defaults Defaults
+	// Isolated confines the encryption to the clusters that Find returns. Without it, Find also assigns client.DefaultDialer, so that
+	// all later connections of the process are encrypted. Our own commands set it.
+	Isolated bool
 
 	server, name, auth string
 	tls                bool
@@ -265,7 +269,7 @@ func (f *Flags) DropInheritedTLS() bool {
 		return false
 	}
 	f.dialer = nil
-	foundDialer.Store(nil)
+	f.shareDialer(resolver.Dial)
 	f.plain = true
 	return true
 }
@@ -324,7 +328,7 @@ func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
 	certs, err := certificates.New(o)
 	if err == nil {
 		f.dialer = new(certs.Dial)
-		foundDialer.Store(f.dialer)
+		f.shareDialer(certs.Dial)
 	}
 	return err
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -90,7 +91,7 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 			"give clients the servers' own addresses, or use a load balancer that passes TCP connections on"))
 	}
 	// The variables may be meant for another cluster, and every server that can take clients also answers without TLS.
-	if f.nodes != "" && env.Cluster.InheritsTLS() {
+	if f.nodes != "" && env.Cluster.DropInheritedTLS() {
 		o.Dialer = nil
 	}
 	out := serve.NewLogQueue(env.Stdout)
@@ -151,7 +152,7 @@ func serversRequireTLS(ctx context.Context, o *balancer.Options) bool {
 	if !anyAnswered(encrypted.Servers(ctx, servers)) {
 		return false
 	}
-	plain := remote.Asker{Timeout: remote.AskTime}
+	plain := remote.Asker{Dial: resolver.Dial, Timeout: remote.AskTime}
 	return !anyAnswered(plain.Servers(ctx, servers))
 }
 

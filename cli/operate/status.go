@@ -16,6 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
@@ -136,11 +137,11 @@ func (s *statusSource) servers(ctx context.Context, named []diagnosis.Server) []
 	if anyAnswered(asked) || !s.mayBePlain {
 		return asked
 	}
-	plain := remote.Asker{Timeout: s.timeout}.Servers(ctx, named)
+	plain := remote.Asker{Dial: resolver.Dial, Timeout: s.timeout}.Servers(ctx, named)
 	if !anyAnswered(plain) {
 		return asked
 	}
-	s.cluster = &cluster.Cluster{Servers: s.cluster.Servers}
+	s.cluster = &cluster.Cluster{Servers: s.cluster.Servers, Dialer: resolver.Dial}
 	s.mayBePlain = false
 	return plain
 }

@@ -25,7 +25,8 @@ type Flags server.Flags
 // complete adds what a server needs to know of this program.
 func (f Flags) complete() server.Flags {
 	f.Version, f.Built = console.Version, console.Built()
-	connection := new(cluster.Flags)
+	f.Isolated = true
+	connection := &cluster.Flags{Isolated: true}
 	f.Find = func(addresses string) (remote.Cluster, error) { return connection.Find(addresses) }
 	f.Encrypted = connection.Encrypted
 	return server.Flags(f)
@@ -35,11 +36,13 @@ func (f Flags) complete() server.Flags {
 func (f Flags) Follow(ctx context.Context, env *cluster.Environment, from *cluster.Cluster, data string) (*Follower, error) {
 	follower := f.complete()
 	follower.Encrypted = env.Cluster.Encrypted
+	follower.Isolated = env.Cluster.Isolated
 	return follower.Follow(ctx, from, data, env.Stderr)
 }
 
 // UseKeysOf makes a follower encrypt like the server with these settings, one of which is empty.
 func (f *Flags) UseKeysOf(zooCfg, toml string, env *cluster.Environment, target *cluster.Cluster) error {
+	f.Isolated = env.Cluster.Isolated
 	return (*server.Flags)(f).UseKeysOf(zooCfg, toml, target.Servers, env.Cluster.Encrypted())
 }
 

@@ -50,12 +50,12 @@ func (a Asker) Operate(ctx context.Context, address, command string) (string, er
 	return a.Word(ctx, address, "oper "+command+"\n")
 }
 
-// Word sends a four-letter word to a server, without TLS. Distant servers get more time than timeout.
+// Word sends a four-letter word to a server, with client.DefaultDialer. Distant servers get more time than timeout.
 func Word(ctx context.Context, address, word string, timeout time.Duration) (string, error) {
 	return Asker{Timeout: timeout}.Word(ctx, address, word)
 }
 
-// AskSelf asks the server at address about itself, without TLS.
+// AskSelf asks the server at address about itself, with client.DefaultDialer.
 func AskSelf(ctx context.Context, address string) (*Self, error) {
 	return AskSelfWithin(ctx, address, AskTime)
 }

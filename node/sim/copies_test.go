@@ -118,3 +118,24 @@ func TestMovedServerServesAtOnce(t *testing.T) {
 	}
 	w.await(t, "the members follow the table", func() bool { return sameMembers(w.newestMembers().Members, edited) })
 }
+
+// The leader is the next to move, so the new table has an address for it that it does not know yet.
+func TestSeveralServersMoveInOneChange(t *testing.T) {
+	t.Parallel()
+	w := threeServers(7)
+	first := w.aFollower()
+	leader := w.servers[slices.IndexFunc(w.servers, func(s *server) bool { return s.core().IsLeader() })]
+	edited := slices.Clone(first.table)
+	for _, s := range []*server{first, leader} {
+		row := s.row()
+		row.Host += "-new"
+		edited.row(s.id).Address = row.String()
+	}
+	for _, s := range []*server{first, leader} {
+		row := s.row()
+		w.lostAddress = row.ElectionAddress()
+		w.restartWith(s, edited, w.randomStream(84))
+		w.await(t, "all servers serve", w.allServe)
+	}
+	w.await(t, "the members follow the table", func() bool { return sameMembers(w.newestMembers().Members, edited) })
+}

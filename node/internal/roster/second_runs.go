@@ -11,7 +11,7 @@ import (
 )
 
 // A copy of a data directory that runs on another machine says the same about itself as a server that has moved there. Two
-// things give it away: the original still runs, or its node table has other addresses for the other servers too (rule
+// things give it away: the original still runs, or its node table has other addresses for all other servers too (rule
 // copies-harm-no-original, decision 65).
 
 // secondRun is a run that has called while another run of its data directory was connected.
@@ -132,13 +132,13 @@ func (d *directory) forgetSecondRun(run uint64) {
 	d.secondRuns = slices.DeleteFunc(d.secondRuns, func(second secondRun) bool { return second.number == run })
 }
 
-// checkOtherTable refuses a server that this one does not expect where it is, and that does not expect this one where it is
-// either. A server that has moved still has the others' addresses in its node table; a copy in a staging cluster does not.
+// checkOtherTable refuses a server that this one does not expect where it is, and that expects no other member where that is
+// either. A server that has moved still has the addresses of those that stay; a copy in a staging cluster has none.
 func (r *Roster) checkOtherTable(h *Hello, claimed *parsedLine) error {
 	if h.empty() || h.TableText == "" || r.knowsTable(h.TableHash) {
 		return nil
 	}
-	if given, ok := rowIn(h.TableText, r.opt.Self); ok && r.find(r.opt.Self).isNamedBy(&given) {
+	if r.listsAnotherMember(h) {
 		return nil
 	}
 	s := r.find(h.Server)
@@ -146,9 +146,22 @@ func (r *Roster) checkOtherTable(h *Hello, claimed *parsedLine) error {
 	if inFile && !s.hasMemberAddress(h.InFile) || s.isAt("", h.Run) {
 		return nil
 	}
-	return fmt.Errorf("server %d has not answered at %s, and its node table does not have the address of server %d, so it seems to be "+
-		"a copy; %s; if several servers move, first edit the node table on all machines",
-		h.Server, s.expected()[0], r.opt.Self, stagingAdvice)
+	return fmt.Errorf("server %d has not answered at %s, and its node table has no address of another member, so it seems to be "+
+		"a copy; %s; if all servers move, edit the node table on the old machines too, or move one server in a later change",
+		h.Server, s.expected()[0], stagingAdvice)
+}
+
+// listsAnotherMember reports whether the node table of a hello has this server, or another member than its sender, where that is.
+func (r *Roster) listsAnotherMember(h *Hello) bool {
+	if given, ok := rowIn(h.TableText, r.opt.Self); ok && r.find(r.opt.Self).isNamedBy(&given) {
+		return true
+	}
+	for id, s := range r.servers {
+		if given, ok := rowIn(h.TableText, id); ok && id != h.Server && s.hasMemberAddress(given.ElectionAddress()) {
+			return true
+		}
+	}
+	return false
 }
 
 // knowsTable reports whether a node table is this server's own, or one that the members have followed.

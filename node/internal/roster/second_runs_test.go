@@ -107,6 +107,8 @@ func TestCopyWithAnotherTableIsNoMovedServer(t *testing.T) {
 		"its table lacks this server":              {host: "staging2", table: "2 staging2 2 1 3\n"},
 		"it answers at its own address":            {host: "staging2", table: staging, answersAt: "staging2:2"},
 		"only its own address differs":             {host: "staging2", table: oneMoved, accepted: true},
+		"this server moves too, but a third stays": {host: "staging2", table: staging + "3 a3 2 1 3\n", accepted: true},
+		"only its own row is that of a member":     {host: "staging2", table: "1 staging1 2 1 3\n2 a2 2 1 3\n"},
 		"it has no table":                          {host: "staging2", accepted: true},
 		"this server's file has its address":       {host: "staging2", table: staging, inFile: "staging2:2", accepted: true},
 		"the addresses have merely been named":     {host: "staging2", table: staging, answersAt: "a2:2", accepted: true},

@@ -24,11 +24,15 @@ func sequenceOf(name string) (number int64, ok bool) {
 	return int64(n), err == nil
 }
 
-// hasNumberFrom reports whether an import would take one of the names for sequential, with a number of at least counter.
-func hasNumberFrom(names []string, counter int64) bool {
+// stepsUnnoticed is how far an import may count beyond the original counter. Below that, an export leaves out Node.Counter, so that
+// versions before 0.7.0 can read it.
+const stepsUnnoticed = 1000
+
+// hasNumberFarAbove reports whether an import would take one of the names for sequential, and count far beyond counter for it.
+func hasNumberFarAbove(names []string, counter int64) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		number, ok := sequenceOf(name)
-		return ok && number >= counter && number < timestampMin
+		return ok && number >= counter+stepsUnnoticed && number < timestampMin
 	})
 }
 

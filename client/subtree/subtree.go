@@ -24,8 +24,8 @@ type Node struct {
 	Text  *string  `json:"text,omitempty"`  // the data, if it is text
 	Bytes []byte   `json:"bytes,omitempty"` // the data in base64, if it is not
 	ACL   []string `json:"acl,omitempty"`   // scheme:id:perms; empty means world:anyone:cdrwa
-	// Counter is the number that the next sequential child would get. It is only set if a child's name ends with this number or a
-	// higher one, and so cannot be sequential: versions before 0.7.0 refuse a line with this field.
+	// Counter is the number that the next sequential child would get. It is only set if a child's name ends with a far higher
+	// number, and so cannot be sequential: versions before 0.7.0 refuse a line with this field.
 	Counter *int64 `json:"counter,omitempty"`
 }
 
@@ -108,11 +108,11 @@ func read(ctx context.Context, zk *client.Client, root, path string) (*Node, []s
 		return n, nil, nil
 	}
 	names, _, err := zk.ListAll(ctx, full)
-	if err != nil || !hasNumberFrom(names, counterOf(&stat)) {
+	if err != nil || !hasNumberFarAbove(names, counterOf(&stat)) {
 		return n, names, err
 	}
 	stat, found, err := zk.Exists(ctx, full) // sequential children may have been created since the first read
-	if counter := counterOf(&stat); found && hasNumberFrom(names, counter) {
+	if counter := counterOf(&stat); found && hasNumberFarAbove(names, counter) {
 		n.Counter = &counter
 	}
 	return n, names, err

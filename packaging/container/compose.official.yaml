@@ -1,12 +1,10 @@
 # A typical cluster of the official ZooKeeper image, in which only the image was replaced.
+# Its volumes have no names, so 'docker compose down' loses the data. For a new cluster, add '-f compose.volumes.yaml'.
 services:
   zoo1:
     image: zabkeeper
     restart: always
     hostname: zoo1
-    volumes:
-      - data1:/data
-      - log1:/datalog
     ports:
       - 2181:2181
     environment:
@@ -17,9 +15,6 @@ services:
     image: zabkeeper
     restart: always
     hostname: zoo2
-    volumes:
-      - data2:/data
-      - log2:/datalog
     ports:
       - 2182:2181
     environment:
@@ -30,13 +25,8 @@ services:
     image: zabkeeper
     restart: always
     hostname: zoo3
-    volumes:
-      - data3:/data
-      - log3:/datalog
     ports:
       - 2183:2181
     environment:
       ZOO_MY_ID: 3
       ZOO_SERVERS: server.1=zoo1:2888:3888;2181 server.2=zoo2:2888:3888;2181 server.3=zoo3:2888:3888;2181
-
-volumes: {data1: {}, log1: {}, data2: {}, log2: {}, data3: {}, log3: {}}

@@ -88,6 +88,9 @@ func TestContainersOfCompose(t *testing.T) {
 		t.Run(image, func(t *testing.T) {
 			e := newEngine(t)
 			compose := program + " --progress quiet -p zabkeeper-test-" + image + " -f packaging/container/compose." + image + ".yaml "
+			if image == "official" {
+				compose += "-f packaging/container/compose.volumes.yaml "
+			}
 			t.Cleanup(func() { e.run(compose + "down --volumes -t 10") })
 			e.run(compose + "up -d --pull never")
 			servers := strings.Fields(e.run(compose + "ps --format '{{.Name}}'"))

@@ -57,8 +57,9 @@ type Config struct {
 	WatchesBytesMax  int64 `toml:"watches_bytes_max" range:"0,1<<50"`
 	SessionsBytesMax int64 `toml:"sessions_bytes_max" range:"0,1<<50"`
 
-	WatchHistoryBytes int64 `toml:"watch_history_bytes" range:"0,1<<30"`
-	ReplayWatchEvents bool  `toml:"replay_watch_events"`
+	WatchHistoryBytes  int64 `toml:"watch_history_bytes" range:"0,1<<30"`
+	ReplayWatchEvents  bool  `toml:"replay_watch_events"`
+	ResultHistoryBytes int64 `toml:"result_history_bytes" range:"0,1<<30"`
 
 	SnapshotCount int   `toml:"snapshot_count" range:"2,1<<31"`
 	SnapshotBytes int64 `toml:"snapshot_bytes" range:"1<<20,1<<40"`

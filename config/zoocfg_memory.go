@@ -6,7 +6,7 @@ import (
 )
 
 // memoryKeys have the same names in a zoo.cfg as in TOML, because logs and alerts name them.
-var memoryKeys = []string{"tree_bytes_max", "watches_bytes_max", "sessions_bytes_max", "watch_history_bytes"}
+var memoryKeys = []string{"tree_bytes_max", "watches_bytes_max", "sessions_bytes_max", "watch_history_bytes", "result_history_bytes"}
 
 func zooMemory() (keys []zooKey) {
 	for _, name := range memoryKeys {

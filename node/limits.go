@@ -16,7 +16,7 @@ const (
 	unreadBytesMin = 32 << 20
 	// writeBytesMin is the lowest default of WriteBytesMax.
 	writeBytesMin = 1 << 20
-	// The history of watch events may take 1/historyShare of the memory. It comes out of the margin.
+	// The histories of watch events and of results may each take 1/historyShare of the memory. They come out of the margin.
 	historyShare = 16
 )
 
@@ -42,17 +42,22 @@ func (n *Node) limitMemory(memory machine.MemoryLimit) {
 			"if it has less, " + advice)
 	}
 	o := &n.opt.Limits
-	if limit := memory.Bytes / historyShare; o.HistoryBytes > limit {
-		n.log.Info().Int64("bytes", limit).Int64("watch_history_bytes", o.HistoryBytes).
-			Msg("the history of watch events is smaller than its setting, because it may take only a sixteenth of the memory")
-		o.HistoryBytes = limit
-	}
+	n.limitHistory(&o.HistoryBytes, "watch events", "watch_history_bytes", memory)
+	n.limitHistory(&o.ResultHistoryBytes, "results", "result_history_bytes", memory)
 	alone := len(n.opt.Members) <= 1 && n.opt.Joining.ID == 0
 	setDefaultLimits(o, memory, alone)
 	n.log.Info().Int64("memory_mb", memory.Bytes>>20).Str("source", memory.Source).
 		Int64("tree_mb", o.TreeBytesMax>>20).Int64("watches_mb", o.WatchesBytesMax>>20).
 		Int64("sessions_mb", o.SessionsBytesMax>>20).Int64("unread_mb", o.UnreadBytesMax>>20).
 		Msg("the memory of this machine or container (GOMEMLIMIT) decides the default limits")
+}
+
+func (n *Node) limitHistory(bytes *int64, of, setting string, memory machine.MemoryLimit) {
+	if limit := memory.Bytes / historyShare; *bytes > limit {
+		n.log.Info().Int64("bytes", limit).Int64(setting, *bytes).
+			Msg("the history of " + of + " is smaller than its setting, because it may take only a sixteenth of the memory")
+		*bytes = limit
+	}
 }
 
 // setDefaultLimits sets the limits that the operator has not set (decision 44). A follower holds two trees while it installs a snapshot,

@@ -64,7 +64,7 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 			ReadBytesMax: c.ReadBytesMax, ClientsPerHost: c.MaxClientConnections, ClientsMax: c.MaxConnections,
 			RequestsPerClient: c.MaxRequestsPerConnection, OutstandingMax: c.GlobalOutstandingLimit,
 			TreeBytesMax: c.TreeBytesMax, WatchesBytesMax: c.WatchesBytesMax, SessionsBytesMax: c.SessionsBytesMax,
-			HistoryBytes: c.WatchHistoryBytes, ReplayEvents: c.ReplayWatchEvents,
+			HistoryBytes: c.WatchHistoryBytes, ResultHistoryBytes: c.ResultHistoryBytes, ReplayEvents: c.ReplayWatchEvents,
 			Throttle: clients.Throttle(c.Throttle), ConnectionThrottle: clients.ConnectionThrottle(c.ConnectionThrottle)},
 		Reaping: replica.Reaping{Interval: clock.Millis(c.ReapInterval / time.Millisecond), PerMinute: c.ReapMax,
 			NeverUsedMs: c.NeverUsedInterval.Milliseconds()},

@@ -28,6 +28,7 @@ type MissedEvents struct {
 	chunk    int
 	at       int
 
+	data, child           map[string]bool // one-shot watches that may have fired; see ContinueWatches
 	persistent, recursive map[string]bool
 	recursiveLengths      []int // of the paths, ascending
 
@@ -73,28 +74,41 @@ func (t *Tree) MissedEvents(req *wire.SetWatches, a Absence) *MissedEvents {
 	if !t.replaysSince(a.Since) {
 		return nil
 	}
-	m := &MissedEvents{}
-	m.chunks, m.first = t.history.chunksOf(t.rangeOf(a))
-	if len(m.chunks) == 0 {
-		return nil
-	}
-	m.at = m.first
-	m.bytes = cursorBytes + 8*cap(m.chunks)
-	if a.Exists {
+	m := t.newCursor(req, a)
+	if a.Exists && len(m.chunks) > 0 {
 		m.vanished = m.setOf(req.Exist, func(path []byte) bool { return t.mayHaveVanished(path, a.Since) })
 	}
-	m.persistent = m.setOf(req.Persistent, nil)
-	m.recursive = m.setOf(req.Recursive, nil)
 	if m.Done() {
 		return nil
 	}
+	t.protectChunks(m)
+	return m
+}
+
+// newCursor returns a cursor for the persistent and recursive watches of req.
+func (t *Tree) newCursor(req *wire.SetWatches, a Absence) *MissedEvents {
+	m := &MissedEvents{}
+	m.chunks, m.first = t.history.chunksOf(t.rangeOf(a))
+	m.at = m.first
+	m.bytes = cursorBytes + 8*cap(m.chunks)
+	if len(m.chunks) == 0 {
+		return m
+	}
+	m.persistent = m.setOf(req.Persistent, nil)
+	m.recursive = m.setOf(req.Recursive, nil)
 	for path := range req.Recursive.All {
 		m.recursiveLengths = append(m.recursiveLengths, len(path))
 	}
 	slices.Sort(m.recursiveLengths)
 	m.recursiveLengths = slices.Compact(m.recursiveLengths)
-	t.history.cursorsReadUpTo = t.history.open.number
 	return m
+}
+
+// protectChunks keeps the history from reusing the memory that a cursor has yet to read.
+func (t *Tree) protectChunks(m *MissedEvents) {
+	if !m.Done() {
+		t.history.cursorsReadUpTo = t.history.open.number
+	}
 }
 
 // setOf copies the paths that are wanted, or all if that is nil.
@@ -135,7 +149,8 @@ func (m *MissedEvents) Dropped(t *Tree) iter.Seq2[uint32, int64] {
 
 // Done reports whether the cursor has passed all events.
 func (m *MissedEvents) Done() bool {
-	return len(m.vanished) == 0 && (m.chunk == len(m.chunks) || len(m.persistent)+len(m.recursive) == 0)
+	watches := len(m.data) + len(m.child) + len(m.persistent) + len(m.recursive)
+	return len(m.vanished) == 0 && (m.chunk == len(m.chunks) || watches == 0)
 }
 
 // Step passes the next events to send, until they have about bytesMax bytes or the budget of a step is used up. An event is only
@@ -187,15 +202,28 @@ func (m *MissedEvents) stepVanished(send func(*Event)) {
 func (m *MissedEvents) stepWatched(send func(*Event)) {
 	chunk, e, path := m.next()
 	kind := wire.EventType(e.kind)
-	if m.persistent[path] || m.watchedFromAbove(path) {
+	fired := takeOneShot(m.data, path)
+	if kind == wire.EventNodeDeleted && takeOneShot(m.child, path) {
+		fired = true
+	}
+	if fired || m.persistent[path] || m.watchedFromAbove(path) {
 		send(m.eventOf(kind, path, int64(e.zxid), chunk.acls[e.acl], e.settings))
 	}
-	if kind == wire.EventNodeDataChanged || len(m.persistent) == 0 {
+	if kind == wire.EventNodeDataChanged || len(m.child)+len(m.persistent) == 0 {
 		return
 	}
-	if parent := wire.Parent(path); m.persistent[parent] {
+	if parent := wire.Parent(path); takeOneShot(m.child, parent) || m.persistent[parent] {
 		send(m.eventOf(wire.EventNodeChildrenChanged, parent, int64(e.zxid), chunk.acls[e.parentACL], e.settings))
 	}
+}
+
+// takeOneShot removes a watch, and reports whether there was one.
+func takeOneShot(watches map[string]bool, path string) bool {
+	had := watches[path]
+	if had {
+		delete(watches, path)
+	}
+	return had
 }
 
 // watchedFromAbove reports whether there is a recursive watch on path or on one of its ancestors.

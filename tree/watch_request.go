@@ -89,10 +89,15 @@ func (t *Tree) setWatches(w *WatchRegistry, id WatcherID, req *wire.SetWatches, 
 		}
 	}
 	renew(req.Child, WatchChild, wire.EventNodeChildrenChanged, (*znode).pzxid)
+	w.addPersistent(id, req)
+}
+
+// addPersistent registers the persistent and the recursive watches of a renewal.
+func (r *WatchRegistry) addPersistent(id WatcherID, req *wire.SetWatches) {
 	for path := range req.Persistent.All {
-		w.AddPersistent(id, wire.WatchPersistent, path)
+		r.AddPersistent(id, wire.WatchPersistent, path)
 	}
 	for path := range req.Recursive.All {
-		w.AddPersistent(id, wire.WatchRecursive, path)
+		r.AddPersistent(id, wire.WatchRecursive, path)
 	}
 }

@@ -29,6 +29,7 @@ type ServerStatus struct {
 	Margin     *Margin     `json:"margin,omitempty"` // only on a leader that serves, since 0.4.0
 
 	TreeBytesMax int64 `json:"tree_bytes_max,omitempty"` // since 0.5.0; 0 for no limit
+	KeepsResults bool  `json:"keeps_results,omitempty"`  // it can continue the connections of other servers
 }
 
 // ClientRules are what a server demands of its clients. Servers before 0.4.0 do not report them.

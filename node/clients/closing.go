@@ -18,8 +18,17 @@ func (c *Conn) closeGracefully() {
 	c.mu.Unlock()
 }
 
-// closeWhenSent closes the connection as soon as all output is sent. mu is held.
+// closeWhenSent closes the connection as soon as all output is sent. The client learns of it, even behind a balancer that carries
+// connections. mu is held.
 func (c *Conn) closeWhenSent() {
+	if c.carried != nil && c.stage < flushing && c.carried.Stay() {
+		c.sendSoon()
+	}
+	c.handOver()
+}
+
+// handOver is closeWhenSent for a reason that concerns only this server, so a balancer may continue the connection elsewhere. mu is held.
+func (c *Conn) handOver() {
 	c.stage = max(c.stage, flushing)
 	if c.out.Len() == 0 && !c.sending {
 		c.closeSendingSide()

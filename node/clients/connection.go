@@ -11,6 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/dialect"
 	"github.com/zabkeeper/zabkeeper/node/internal/events"
 	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/handover"
 	"github.com/zabkeeper/zabkeeper/node/internal/handshake"
 	"github.com/zabkeeper/zabkeeper/node/internal/identity"
 	"github.com/zabkeeper/zabkeeper/node/internal/input"
@@ -93,6 +94,7 @@ type Conn struct {
 	who     identity.Client
 	dialect dialect.Client
 	terms   sessionTerms
+	carried *handover.Conn // nil unless a balancer has offered to carry it to other servers
 
 	// Its requests:
 	frame         input.LongFrame

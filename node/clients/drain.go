@@ -73,7 +73,11 @@ func (c *Conn) stepDrain() (done bool) {
 	c.stage = max(c.stage, leaving)
 	awaitsSession := !c.terms.established && c.attempt.Begun()
 	if c.queue.Len() == 0 && !awaitsSession {
-		c.closeWhenSent()
+		// The other servers may have started after its last reply.
+		if c.carried != nil && c.stage < flushing && c.carried.TellPosition(c.s.state.Applied()) {
+			c.sendSoon()
+		}
+		c.handOver()
 	}
 	return false
 }

@@ -37,6 +37,7 @@ func (c *Conn) connect() worker.State {
 		return c.forward()
 	case handshake.Accept:
 	}
+	c.noteOffer(r.Rest())
 	c.in.Skip(c.in.Need())
 	c.who.Introduce(req.Operator, mode)
 	c.deadline.Store(0)
@@ -85,6 +86,9 @@ func (c *Conn) attach() worker.State {
 		// that was frozen finds such requests when it wakes up.
 		if c.attempt.Wanted().ID != 0 && c.delivery.HungUp() {
 			c.abort()
+			return c.endInput()
+		}
+		if refused := c.refuseContinuation(); refused {
 			return c.endInput()
 		}
 		c.requestSession()
@@ -160,6 +164,9 @@ func (c *Conn) onSessionResult(res *tree.Result) {
 // answerConnect sends the client its session. An empty one means that the session has expired, and closes the connection. mu is held.
 func (c *Conn) answerConnect(s *tree.Session) {
 	frame := c.attempt.Answer(s, s.ID != 0 && c.who.ReadOnly())
+	if c.carried != nil && s.ID != 0 && !c.terms.local {
+		frame = c.carried.Accept(frame)
+	}
 	c.out.Write(frame)
 	c.stats.Connect(len(frame), c.s.host.Now())
 	if s.ID == 0 {

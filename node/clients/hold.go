@@ -101,6 +101,6 @@ func (s *Service) Abandon(txn *tree.Transaction) {
 	defer c.mu.Unlock()
 	if c.stage < flushing {
 		s.Counters.HoldClosed.Add(1)
-		c.closeWhenSent()
+		c.handOver()
 	}
 }

@@ -52,7 +52,7 @@ func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 		switch {
 		case c.isForwarded.Load(): // it ends with the other cluster
 		case gracefully:
-			c.closeWhenSent()
+			c.handOver()
 		case c.isClient.Load(): // a four-letter word may ask why the service ended, so let it finish
 			c.abortLocked()
 		}

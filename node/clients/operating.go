@@ -22,7 +22,9 @@ func (s *Service) Shed(percentage int) int {
 	all := s.Connections()
 	all = all[:(len(all)*percentage+99)/100]
 	for _, c := range all {
-		c.closeGracefully()
+		c.mu.Lock()
+		c.handOver()
+		c.mu.Unlock()
 	}
 	return len(all)
 }

@@ -37,6 +37,8 @@ type Limits struct {
 
 	// HistoryBytes is the memory for the recent watch events; 0 for no history.
 	HistoryBytes int64
+	// ResultHistoryBytes is the memory for the replies to recent writes, with which a balancer can carry connections; 0 for none.
+	ResultHistoryBytes int64
 	// ReplayEvents sends missed events to clients that do not ask for them.
 	ReplayEvents bool
 

@@ -25,6 +25,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/output"
 	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
 	"github.com/zabkeeper/zabkeeper/node/internal/replycache"
+	"github.com/zabkeeper/zabkeeper/node/internal/results"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/internal/slowdown"
 	"github.com/zabkeeper/zabkeeper/node/internal/stats"
@@ -130,6 +131,7 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 	s.dialects = dialect.Settings{FrameBytesMax: o.FrameBytesMax, ReplyBytesMax: o.ReplyBytesMax, ServerZero: o.ServerZero,
 		MemberList: o.MemberList, Log: s.log}
 
+	shared.Current().Results = results.New(o.ResultHistoryBytes, shared.Current().Zxid)
 	s.initLimits()
 	s.replyCache = replycache.New(o.UnreadBytesMax)
 	s.events = events.NewHub(shared, s.log, o.ReplayEvents, s.thresholds.replayStep)

@@ -92,7 +92,7 @@ func (s *Service) shedTLSBuffers() {
 		c.mu.Lock()
 		if c.stage < flushing && c.queue.Len() == 0 && !c.flow.Paused().Rule().Alive {
 			c.who.Refuse(clientlog.TLSBuffersFreed, clientlog.Details{Limit: limit})
-			c.closeWhenSent()
+			c.handOver()
 		}
 		if c.stage >= flushing {
 			excess -= usage.TLSRecordBytes

@@ -56,7 +56,7 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 		if c.lease.Exists() {
 			anyLease = true
 		}
-		active := c.takeActivity()
+		active := c.takeActivity(now)
 		if !active || id == 0 {
 			continue
 		}
@@ -104,14 +104,16 @@ func (c *Conn) timedOut(now time.Duration) bool {
 	return !c.delivery.MustLinger(now)
 }
 
-// takeActivity reports whether the client was active since the last call, or waits for this server. It also reports its reads.
+// takeActivity reports whether the client was active since the last call, or waits for this server. It also reports its reads,
+// and its position.
 //
 // A paused connection does not read up to the end of its stream, so the system must tell whether the client is still there.
-func (c *Conn) takeActivity() bool {
+func (c *Conn) takeActivity(now time.Duration) bool {
 	active := c.active.Swap(false)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stats.Report()
+	c.refreshPosition(now)
 	repliesWait := c.out.ReplyBytes() > 0 && c.out.Len() >= c.s.opt.StepBytes
 	return active || c.flow.Alive(c.stage >= flushing, repliesWait) && !c.delivery.HungUp()
 }

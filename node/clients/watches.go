@@ -19,6 +19,12 @@ func (c *Conn) watchRequest(r *pipeline.Request, header wire.ReplyHeader) (answe
 		c.closeWhenSent()
 		return false
 	}
+	if renews && c.carried != nil {
+		if c.carried.Behind() {
+			return c.catchUp(r, header)
+		}
+		c.carried.TellPosition(zxid.Zxid(header.Zxid)) // the reply may have an older zxid than the watches
+	}
 	var scratch [64]byte
 	body, code := c.watcher.Request(r.Op, r.Body, eventsTo{c}, scratch[:0])
 	header.Err = code
@@ -34,6 +40,16 @@ func (c *Conn) watchRequest(r *pipeline.Request, header wire.ReplyHeader) (answe
 	}
 	c.countReply(r, zxid.Zxid(header.Zxid), reply.End(), c.s.host.Now())
 	c.checkOutput()
+	return true
+}
+
+// catchUp answers the renewal with which a balancer continues the connection of another server, or closes the connection instead.
+func (c *Conn) catchUp(r *pipeline.Request, header wire.ReplyHeader) (answered bool) {
+	if complete := c.carried.CatchUp(r.Body); !complete {
+		c.closeWhenSent()
+		return false
+	}
+	c.finishReply(r, c.out.Begin(header).End())
 	return true
 }
 

@@ -76,6 +76,8 @@ func (e *Engine) install(link zab.LinkID, seq uint64) {
 	e.state.Lock()
 	arrived.Watches = e.state.Current().Watches
 	arrived.ZooKeeper = e.state.Current().ZooKeeper
+	arrived.Results = e.state.Current().Results
+	arrived.Results.Forget(arrived.Zxid)
 	_, historyBytes := e.state.Current().Tree.KeptEventBytes()
 	arrived.Tree.KeepEvents(historyBytes)
 	e.replica.Core().Persisted(seq)

@@ -15,7 +15,7 @@ import (
 )
 
 // countMemory adds the memory of each part of the state, its limit, and how often that has refused a client. It also
-// adds the history of watch events, and how often that was too short.
+// adds the histories of watch events and results, and how often the first was too short.
 func (m *Monitor) countMemory(list *measurements) {
 	if m.standIn != nil {
 		return
@@ -26,6 +26,7 @@ func (m *Monitor) countMemory(list *measurements) {
 		list.add("growth_refused", usage.Part.String(), m.clientCounters().GrowthRefused[usage.Part].Load(), counter)
 	}
 	list.gauge("watch_history_bytes", m.clients.HistoryBytes())
+	list.gauge("result_history_bytes", m.clients.ResultBytes())
 	list.counter("watch_replays", m.clientCounters().Replays.Load())
 	list.refusals(counters.ReplaysShort, m.clientCounters())
 }

@@ -134,6 +134,7 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 		Version: m.opt.Version, Clients: m.clientRules(), Why: m.engine.Why(), Trouble: m.engine.Trouble(), WritesWait: m.engine.WritesWait(),
 		LagMs: int64(core.Lag())}
 	d.TreeBytesMax = r.TreeBytesMax()
+	d.KeepsResults = r.State().Results != nil
 	if own.Row != "" {
 		d.Row = own.Line()
 	}

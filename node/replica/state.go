@@ -6,6 +6,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
+	"github.com/zabkeeper/zabkeeper/node/internal/results"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
@@ -27,6 +28,8 @@ type State struct {
 
 	// Watches is notified while transactions are applied; nil for no watches.
 	Watches *tree.WatchRegistry
+	// Results remembers the replies to writes; nil for none.
+	Results *results.History
 	// ZooKeeper is told what each record has done, as a ZooKeeper's log has it; may be nil.
 	ZooKeeper func(after *State, entry []byte)
 
@@ -74,6 +77,9 @@ func (s *State) apply(r *record.Record, sink tree.EventSink) (*tree.Transaction,
 		}
 		s.Tree.Apply(r.Zxid, &s.txn, s.Watches, sink, &s.res)
 		s.clients.note(s.Tree, &s.txn, &s.res)
+		if s.Results != nil {
+			s.Results.Note(r.Zxid, &s.txn, &s.res)
+		}
 		s.multiSteps += int64(len(s.res.Multi))
 		return &s.txn, &s.res
 	case record.Epoch, record.Config:

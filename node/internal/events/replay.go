@@ -102,18 +102,23 @@ func (f *Feed) noteShortHistory(t *tree.Tree) {
 // cursor is an output.Source that searches the history.
 type cursor struct {
 	*tree.MissedEvents
-	feed   *Feed
-	pinned int // how many parts it keeps alive, although the history has dropped them
+	feed     *Feed
+	receipts []byte // frames that go between the events; see Continue
+	pinned   int    // how many parts it keeps alive, although the history has dropped them
 }
 
 func (c *cursor) Next(b []byte) ([]byte, bool) {
 	count := 0
 	c.Step(c.feed.hub.replayStep, func(ev *tree.Event) {
 		if c.feed.who.MaySee(ev) {
+			b = c.appendReceiptsBefore(b, ev.Zxid)
 			b = append(b, ev.Frame()...)
 			count++
 		}
 	})
+	if c.Done() {
+		b = append(b, c.receipts...)
+	}
 	c.feed.stats.Events(count, len(b))
 	return b, c.Done()
 }

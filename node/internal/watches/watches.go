@@ -94,6 +94,17 @@ func (w *Watcher) Request(op wire.OpCode, body []byte, sink tree.EventSink, dst 
 	return dst, code
 }
 
+// Continue sets the watches that another connection of the session had, and returns the events that they have got since.
+func (w *Watcher) Continue(req *wire.SetWatches) *tree.MissedEvents {
+	shared := w.limit.state
+	shared.Watches.Lock()
+	defer shared.Watches.Unlock()
+	current := shared.Current()
+	missed := current.Tree.ContinueWatches(current.Watches, w.id, req)
+	w.count(current.Watches)
+	return missed
+}
+
 // count must be called when the watches change. They are locked.
 func (w *Watcher) count(registry *tree.WatchRegistry) {
 	_, own := registry.Of(w.id)

@@ -1,0 +1,38 @@
+package events
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// CanContinue reports whether a replay can give a session all events after z. The state is locked.
+func (f *Feed) CanContinue(session uint64, z zxid.Zxid) bool {
+	t := f.hub.state.Current().Tree
+	began, exists := t.SessionBeginning(session)
+	return exists && began <= z && f.eventsSuffice(z) && t.HasEvents(tree.Absence{Since: z})
+}
+
+// Continue adds a replay to the output, with a copy of the receipts. Each follows the events of its transaction, as a reply does.
+func (f *Feed) Continue(missed *tree.MissedEvents, receipts [][]byte) {
+	c := &cursor{MissedEvents: missed, feed: f, receipts: slices.Concat(receipts...)}
+	f.out.AddSource(c, missed.Bytes()+len(c.receipts), nil)
+}
+
+// appendReceiptsBefore moves the receipts of the transactions before z to dst.
+func (c *cursor) appendReceiptsBefore(dst []byte, z int64) []byte {
+	for len(c.receipts) > 0 {
+		frame := c.receipts[:wire.FrameHeaderBytes+binary.BigEndian.Uint32(c.receipts)]
+		var header wire.ReplyHeader
+		r := wire.NewReader(frame[wire.FrameHeaderBytes:])
+		if header.Decode(&r); header.Zxid >= z {
+			break
+		}
+		dst = append(dst, frame...)
+		c.receipts = c.receipts[len(frame):]
+	}
+	return dst
+}

@@ -1,0 +1,154 @@
+// Package handover is a server's side of package carry. It lets a balancer take a connection away, and continues one that the
+// balancer brings.
+//
+// Contract.
+//
+//   - A connection is continued exactly, or not at all. No third connection may have had its session in between, because that one's
+//     client may rely on the earlier writes being dead.
+//   - The caller guards a Conn with the lock of its output, and sends what the methods add to that. Unless a method says otherwise, the
+//     caller has also locked the state.
+package handover
+
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/carry"
+	"github.com/zabkeeper/zabkeeper/node/internal/events"
+	"github.com/zabkeeper/zabkeeper/node/internal/identity"
+	"github.com/zabkeeper/zabkeeper/node/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/internal/watches"
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Parts are the parts of a connection that a Conn works with.
+type Parts struct {
+	State   *state.Shared
+	Who     *identity.Client
+	Out     *output.Output
+	Feed    *events.Feed
+	Watcher *watches.Watcher
+}
+
+// Conn is a connection that a balancer has offered to carry.
+type Conn struct {
+	parts    Parts
+	from     carry.Place // where the client is; empty for a new one, and once it has caught up
+	accepted bool        // the balancer knows that this server takes part
+
+	told   zxid.Zxid // the latest position that the balancer was told
+	toldAt time.Duration
+}
+
+// New returns the Conn for the bytes after a connect request; nil if they offer nothing. It needs no lock.
+func New(rest []byte, parts Parts) *Conn {
+	from, offered := carry.Decode(rest)
+	if !offered {
+		return nil
+	}
+	return &Conn{parts: parts, from: from}
+}
+
+// Behind reports whether the connection continues another one, and has not caught up yet.
+func (c *Conn) Behind() bool { return c.from != carry.Place{} }
+
+// MayAttach reports whether it is worth taking the session from its connection.
+func (c *Conn) MayAttach(wanted tree.Session) bool {
+	if !c.Behind() {
+		return true
+	}
+	current := c.parts.State.Current()
+	if s, exists := current.Tree.Session(wanted.ID); !exists || s.Password != wanted.Password {
+		return false
+	}
+	latest, _ := current.Results.Attached(wanted.ID)
+	_, complete := c.receipts(wanted.ID, latest)
+	return complete
+}
+
+// receipts returns the receipts that the client lacks, if the connection can be continued. previous is the transaction that gave the
+// session to the last connection before this one.
+func (c *Conn) receipts(session uint64, previous zxid.Zxid) (frames [][]byte, complete bool) {
+	position := zxid.Zxid(c.from.Position)
+	if previous > zxid.Zxid(c.from.Attached) || !c.parts.Feed.CanContinue(session, position) {
+		return nil, false
+	}
+	return c.parts.State.Current().Results.Receipts(session, position)
+}
+
+// Accept extends the frame that gives the client a global session, if this server takes part.
+func (c *Conn) Accept(frame []byte) []byte {
+	current := c.parts.State.Current()
+	if current.Results == nil || c.parts.Who.Guard() != nil { // no other server could tell what access rules have withheld here
+		return frame
+	}
+	c.accepted = true
+	here := carry.Place{Position: int64(current.Zxid), Attached: int64(current.Zxid)}
+	return wire.EndFrame(here.Append(frame), 0)
+}
+
+// CatchUp sets the watches in the body of a setWatches2, and sends what the client lacks. It reports whether it could.
+func (c *Conn) CatchUp(body []byte) (complete bool) {
+	var req wire.SetWatches
+	r := wire.NewReader(body)
+	req.DecodePersistent(&r)
+	if !r.OK() || !req.Whole() || req.RelativeZxid != c.from.Position {
+		return false
+	}
+	// Another connection may have got the session after MayAttach, but before this one.
+	session := c.parts.Who.Session()
+	_, before := c.parts.State.Current().Results.Attached(session)
+	receipts, complete := c.receipts(session, before)
+	if !complete || c.exceedsReplyLimit(receipts) {
+		return false
+	}
+	c.parts.Feed.Continue(c.parts.Watcher.Continue(&req), receipts)
+	c.from = carry.Place{}
+	return true
+}
+
+// exceedsReplyLimit reports whether the client's previous server would have sent an error instead of one of these replies.
+func (c *Conn) exceedsReplyLimit(receipts [][]byte) bool {
+	limit := c.parts.Who.Reader().ReplyBytesMax
+	for _, frame := range receipts {
+		if limit > 0 && len(frame)-wire.FrameHeaderBytes-carry.FingerprintBytes > limit {
+			return true
+		}
+	}
+	return false
+}
+
+// The position of a quiet connection must stay within what other servers remember, although they may be busy, or have just started.
+const (
+	positionLagMax = 10_000 // transactions
+	positionAgeMax = 2 * time.Second
+)
+
+// Refresh tells the balancer the position if that is due. The event loop calls it between two batches, and needs no lock on the state.
+func (c *Conn) Refresh(now time.Duration) (told bool) {
+	if now-c.toldAt < positionAgeMax && c.parts.State.Applied() < c.told+positionLagMax {
+		return false
+	}
+	c.toldAt = now
+	return c.TellPosition(c.parts.State.Applied())
+}
+
+// TellPosition tells the balancer that the output has all that the client gets for the transactions up to z.
+func (c *Conn) TellPosition(z zxid.Zxid) (told bool) {
+	if !c.accepted || c.Behind() || z <= c.told {
+		return false
+	}
+	c.told = z
+	c.parts.Out.AddEvents(carry.AppendNotice(nil, carry.XidPosition, int64(z)))
+	return true
+}
+
+// Stay tells the balancer that the end of the connection is meant for the client. It needs no lock on the state.
+func (c *Conn) Stay() (told bool) {
+	if c.accepted {
+		c.parts.Out.AddEvents(carry.AppendNotice(nil, carry.XidStay, 0))
+	}
+	return c.accepted
+}

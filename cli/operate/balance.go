@@ -28,7 +28,7 @@ import (
 type balanceFlags struct {
 	nodes, listen, status, level string
 	expect, clientsMax           int
-	proxy                        bool
+	proxy, keep, encrypt, remote bool
 }
 
 func newBalanceCommand(env *cluster.Environment) *cobra.Command {
@@ -43,8 +43,15 @@ sessions.
 
 The servers come from the node table. Without one, the address of any server is enough:
 balance learns the others from it, and follows changes of the membership. It accepts
-clients once the expected number of servers is up. It relays only clients without TLS,
-so the servers must accept those; --ca and --cert encrypt only its health checks.
+clients once the expected number of servers is up.
+
+With --keep-connections, clients do not notice when their server stops or crashes: balance
+continues their connections on another one. Run it beside the application, and set
+result_history_bytes on the servers.
+
+Clients connect without TLS. With --encrypt, balance connects them to the servers with TLS,
+and they all get the identity of --cert. Without it, --ca and --cert are only for the
+health checks.
 
 With --status, an HTTP server shows who leads and how many clients each server has. It
 also has metrics for Prometheus, and drains servers:
@@ -53,7 +60,8 @@ also has metrics for Prometheus, and drains servers:
   curl -X POST ADDRESS/servers/2/drain     move the clients of server 2 to other servers
   curl -X POST ADDRESS/servers/2/undrain   let server 2 have clients again`,
 		Example: `  zabkeeper balance --nodes nodes.txt --listen :2181 --status 127.0.0.1:8181
-  zabkeeper balance --server 10.0.0.1:2181,10.0.0.2:2181 --listen :2180`,
+  zabkeeper balance --server 10.0.0.1:2181,10.0.0.2:2181 --listen :2180
+  zabkeeper balance --server n1:2181 --keep-connections --encrypt --ca ca.pem --cert app.pem`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return balance(cmd.Context(), env, f) },
 	}
@@ -64,11 +72,15 @@ also has metrics for Prometheus, and drains servers:
 	cmd.Flags().IntVar(&f.clientsMax, "clients-max", 10_000, "maximum number of connections")
 	cmd.Flags().BoolVar(&f.proxy, "proxy-protocol", false,
 		"tell zabkeeper's servers the address of each client; their setting 'proxies' must include this machine")
+	cmd.Flags().BoolVar(&f.keep, "keep-connections", false, "move clients to another server without disconnecting them")
+	cmd.Flags().BoolVar(&f.encrypt, "encrypt", false, "connect clients to the servers with TLS; --listen must be a loopback address")
+	cmd.Flags().BoolVar(&f.remote, "allow-remote-clients", false, "with --encrypt, allow any address in --listen")
 	cmd.Flags().StringVar(&f.level, "log-level", "info", "trace, debug, info, warn or error")
 	console.Complete(cmd, "log-level", "trace", "debug", "info", "warn", "error")
 	env.Cluster.AddTo(cmd)
 	cmd.MarkFlagsMutuallyExclusive("nodes", "server")
 	cmd.MarkFlagsMutuallyExclusive("nodes", "cluster")
+	cmd.MarkFlagsMutuallyExclusive("encrypt", "proxy-protocol")
 	return cmd
 }
 
@@ -76,8 +88,12 @@ also has metrics for Prometheus, and drains servers:
 func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if _, err := net.ResolveTCPAddr("tcp", f.listen); err != nil { // the port opens only when the servers are up
+	listen, err := net.ResolveTCPAddr("tcp", f.listen)
+	if err != nil { // the port opens only when the servers are up
 		return fmt.Errorf("--listen %s: give HOST:PORT or :PORT: %w", f.listen, err)
+	}
+	if err := f.checkListen(listen); err != nil {
+		return console.Exit(console.StatusUsage, err)
 	}
 	o, err := balancerOptions(ctx, env, f)
 	if errors.Is(err, balancer.ErrDiscovery) {
@@ -86,9 +102,13 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	if err != nil {
 		return console.Exit(console.StatusUsage, err)
 	}
-	if o.Dialer != nil && serversRequireTLS(ctx, &o) {
-		return console.Exit(console.StatusUsage, errors.New("the servers require TLS, and balance relays only clients without it; "+
-			"give clients the servers' own addresses, or use a load balancer that passes TCP connections on"))
+	// Certificates that the command has only found are usually those of an administrator.
+	if f.encrypt && (o.Dialer == nil || env.Cluster.InheritsTLS()) {
+		return console.Exit(console.StatusUsage, errors.New("--encrypt needs --ca, --cert, --tls, or a --cluster that uses TLS"))
+	}
+	if !f.encrypt && o.Dialer != nil && serversRequireTLS(ctx, &o) {
+		return console.Exit(console.StatusUsage, errors.New("the servers require TLS; add --encrypt, "+
+			"which gives every client of this balancer the identity of its certificate"))
 	}
 	// The variables may be meant for another cluster, and every server that can take clients also answers without TLS.
 	if f.nodes != "" && env.Cluster.DropInheritedTLS() {
@@ -141,6 +161,18 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	}
 }
 
+// checkListen keeps other machines from using the balancer's certificate, and from sending clear text, unless that is wanted.
+func (f *balanceFlags) checkListen(address *net.TCPAddr) error {
+	if f.remote && !f.encrypt {
+		return errors.New("--allow-remote-clients has no effect without --encrypt; remove it")
+	}
+	if f.encrypt && !f.remote && !address.IP.IsLoopback() {
+		return fmt.Errorf("with --encrypt, whoever reaches %s would get the identity of the certificate, over a connection without TLS; "+
+			"listen on 127.0.0.1, or add --allow-remote-clients", f.listen)
+	}
+	return nil
+}
+
 // serversRequireTLS reports whether servers answer with TLS, but none does without. Encrypted health checks would then pass, although no
 // client can be relayed.
 func serversRequireTLS(ctx context.Context, o *balancer.Options) bool {
@@ -157,7 +189,7 @@ func serversRequireTLS(ctx context.Context, o *balancer.Options) bool {
 }
 
 func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFlags) (balancer.Options, error) {
-	o := balancer.Options{Expected: f.expect, ClientsMax: f.clientsMax, ProxyProtocol: f.proxy}
+	o := balancer.Options{Expected: f.expect, ClientsMax: f.clientsMax, ProxyProtocol: f.proxy, KeepConnections: f.keep, Encrypt: f.encrypt}
 	if f.nodes == "" {
 		c, err := env.Cluster.Find("")
 		if err != nil {

@@ -31,6 +31,9 @@ var allowedImports = map[string][]string{
 	"election":                    {"zab/zxid", "zab/quorum"},
 	"internal/refusal":            {},
 	"internal/catchup":            {"wire"},
+	"internal/carry":              {"wire"},
+	"internal/ledger":             {"internal/carry", "wire"},
+	"node/internal/results":       {"internal/carry", "tree", "wire", "zab/zxid"},
 	"internal/memberlist":         {"wire"},
 	"internal/role":               {},
 	"wire":                        {},
@@ -39,7 +42,7 @@ var allowedImports = map[string][]string{
 	"internal/access":             {"wire"},
 	"cli/operate/balancer/routes": {},
 	"node/internal/roster":        {"zab", "tree", "wire"},
-	"node/replica":                {"node/internal/roster", "zab", "election", "tree", "wire"},
+	"node/replica":                {"node/internal/results", "node/internal/roster", "zab", "election", "tree", "wire"},
 	"node/worker":                 {},
 	"migration/standin":           {"zab", "wire/zookeeper"},
 	"node/latency":                {},
@@ -60,7 +63,7 @@ var allowedImports = map[string][]string{
 }
 
 // pure packages hold no clock, goroutine, lock, I/O, logger or global random.
-var pure = []string{"internal/access", "internal/memberlist", "internal/deviation", "internal/leaderport", "zab", "zab/zxid", "zab/record", "zab/quorum", "zab/internal/nodetable", "election", "tree", "wire", "wire/zookeeper", "node/internal/flow", "node/internal/roster", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
+var pure = []string{"internal/access", "internal/carry", "internal/ledger", "node/internal/results", "internal/memberlist", "internal/deviation", "internal/leaderport", "zab", "zab/zxid", "zab/record", "zab/quorum", "zab/internal/nodetable", "election", "tree", "wire", "wire/zookeeper", "node/internal/flow", "node/internal/roster", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
 
 // stepped packages run in the simulator as they are: what goroutines do is cut into steps,
 // and bytes, time and randomness come from outside (package worker).

@@ -12,19 +12,21 @@ type backend struct {
 	address string
 	removed chan struct{} // closed when the server has left the cluster
 
-	healthy     bool
-	refused     bool // it answers with a different number
-	draining    bool
-	role        string
-	isZooKeeper bool // it does not understand the mark wire.Routed
-	zxid        int64
-	problem     string        // why it is not healthy
-	misses      int           // unanswered probes in a row
-	answerTime  time.Duration // of the last probe that it answered
-	conns       map[*relay]struct{}
-	dialing     int    // connections being opened
-	routed      uint64 // connections since the router started
-	failures    uint64 // how often it became unhealthy
+	healthy      bool
+	awaitsLeader bool // it is not healthy, but only because it says that it does not serve clients
+	keepsResults bool // it can continue the connections of other servers
+	refused      bool // it answers with a different number
+	draining     bool
+	role         string
+	isZooKeeper  bool // it does not understand the mark wire.Routed
+	zxid         int64
+	problem      string        // why it is not healthy
+	misses       int           // unanswered probes in a row
+	answerTime   time.Duration // of the last probe that it answered
+	conns        map[*relay]struct{}
+	dialing      int    // connections being opened
+	routed       uint64 // connections since the router started
+	failures     uint64 // how often it became unhealthy
 }
 
 func (b *Balancer) newBackend(s Server) *backend {

@@ -52,7 +52,12 @@ type Options struct {
 	ProxyProtocol bool
 	// Dialer opens the connections of probes; nil is client.DefaultDialer.
 	Dialer client.Dialer
-	Log    zerolog.Logger
+	// Encrypt makes Dialer open the clients' connections to the servers, too. They all get the identity of its certificate. It
+	// excludes ProxyProtocol.
+	Encrypt bool
+	// KeepConnections moves clients to another server without disconnecting them, if the servers keep results.
+	KeepConnections bool
+	Log             zerolog.Logger
 }
 
 // Balancer routes client connections. New creates it, and Serve runs it.
@@ -64,6 +69,7 @@ type Balancer struct {
 	goroutines sync.WaitGroup // probes and connections
 	slots      chan struct{}  // a semaphore: one token for each client connection
 	started    time.Time
+	ledgers    ledgerMemory
 
 	mu       sync.Mutex
 	backends []*backend    // by number
@@ -72,6 +78,7 @@ type Balancer struct {
 	sessions routes.Sessions
 	serving  bool
 	refused  uint64 // connections that could not be routed
+	counts   moveCounts
 }
 
 // New checks o and starts to probe the servers.
@@ -85,6 +92,9 @@ func New(o Options) (*Balancer, error) {
 	if o.Expected < 0 || o.Expected > len(o.Servers) {
 		return nil, fmt.Errorf("%w: expected %d healthy servers, but only %d are listed", ErrOptions, o.Expected,
 			len(o.Servers))
+	}
+	if o.Encrypt && (o.Dialer == nil || o.ProxyProtocol) {
+		return nil, fmt.Errorf("%w: Encrypt needs a Dialer, and excludes ProxyProtocol", ErrOptions)
 	}
 	o.ProbeInterval = cmp.Or(o.ProbeInterval, 500*time.Millisecond)
 	o.ProbeTimeout = cmp.Or(o.ProbeTimeout, time.Second)

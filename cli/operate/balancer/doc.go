@@ -17,6 +17,9 @@
 // Draining a server is gentle too: it gets no new clients, and the router closes
 // each connection while it is idle.
 //
+// With Options.KeepConnections, each connection has a ledger, which decides whether it can continue on another server (package
+// ledger). The router then closes only the connection to the server, and the client notices nothing.
+//
 // Servers recognize operators by their address, but all clients behind a router have the
 // router's address. So the router refuses operators' commands, and marks its connections
 // for all servers that are not known to be ZooKeepers. Only top is passed on, over a marked

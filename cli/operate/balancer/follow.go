@@ -57,9 +57,10 @@ func (o *Options) Discover(ctx context.Context, addresses []string) error {
 
 // selfAnswer is what a server says about itself and its cluster.
 type selfAnswer struct {
-	number  uint32
-	version uint64
-	members []Server
+	number       uint32
+	version      uint64
+	members      []Server
+	keepsResults bool
 }
 
 func (o *Options) askSelf(ctx context.Context, address string, timeout time.Duration) (selfAnswer, error) {
@@ -72,7 +73,7 @@ func (o *Options) askSelf(ctx context.Context, address string, timeout time.Dura
 		return selfAnswer{}, err
 	}
 	version, _ := strconv.ParseUint(answer.Config, 16, 64) // 0 if there is no configuration yet
-	return selfAnswer{answer.Number, version, serversIn(strings.Join(answer.Members, "\n"))}, nil
+	return selfAnswer{answer.Number, version, serversIn(strings.Join(answer.Members, "\n")), answer.KeepsResults}, nil
 }
 
 // serversIn returns the servers of a configuration that have a client address, sorted by

@@ -48,7 +48,7 @@ func FuzzServerAnswers(f *testing.F) {
 func TestHelloHasTheSession(t *testing.T) {
 	request := wire.ConnectRequest{SessionID: 77, Password: make([]byte, 16)}
 	h, err := readHello(bytes.NewReader(wire.EndFrame(request.Append(wire.BeginFrame(nil)), 0)))
-	if err != nil || h.session != 77 || h.isWord {
+	if err != nil || h.request.SessionID != 77 || h.isWord {
 		t.Errorf("got %+v, %v, want session 77", h, err)
 	}
 }

@@ -28,9 +28,10 @@ type health struct {
 	took time.Duration // to connect and answer
 	err  error
 
-	isZooKeeper bool
-	version     uint64 // of the server's configuration
-	members     []Server
+	isZooKeeper  bool
+	keepsResults bool
+	version      uint64 // of the server's configuration
+	members      []Server
 }
 
 // probeLoop probes a server until it leaves the cluster or the balancer is closed.
@@ -57,10 +58,10 @@ func (b *Balancer) timeout(s *backend) time.Duration {
 }
 
 // probe asks a server for its role. If the server was not healthy before, or the balancer
-// follows the membership, it also asks for the server's number.
+// follows the membership or waits for the server to keep results, it also asks for the server's number.
 func (b *Balancer) probe(s *backend) health {
 	b.mu.Lock()
-	wasHealthy, isZooKeeper, timeout := s.healthy, s.isZooKeeper, b.timeout(s)
+	wasHealthy, isZooKeeper, keepsResults, timeout := s.healthy, s.isZooKeeper, s.keepsResults, b.timeout(s)
 	b.mu.Unlock()
 	ctx, began := b.ctx, time.Now()
 	answer, err := b.o.sendWord(ctx, s.address, "srvr", timeout)
@@ -82,7 +83,8 @@ func (b *Balancer) probe(s *backend) health {
 		line, _, _ := strings.Cut(answer, "\n")
 		return health{err: fmt.Errorf("%w: %.80q", errNotServing, line)}
 	}
-	if wasHealthy && !b.o.Follow {
+	if wasHealthy && !b.o.Follow && (keepsResults || !b.o.KeepConnections) {
+		h.keepsResults = keepsResults
 		h.isZooKeeper = h.isZooKeeper || srvrRefused && isZooKeeper
 		return h
 	}
@@ -91,6 +93,7 @@ func (b *Balancer) probe(s *backend) health {
 	if err == nil {
 		id = strconv.FormatUint(uint64(self.number), 10)
 		h.version, h.members = self.version, self.members
+		h.keepsResults = self.keepsResults
 	} else {
 		// Only ZooKeeper hangs up on this word.
 		h.isZooKeeper = h.isZooKeeper || errors.Is(err, errNoAnswer) || errno.Is(err, syscall.ECONNRESET)
@@ -166,6 +169,11 @@ func (b *Balancer) update(s *backend, h health) {
 		b.follow(&h)
 		s.misses, s.zxid, s.problem, s.refused = 0, h.zxid, "", false
 		s.isZooKeeper, s.answerTime = h.isZooKeeper, h.took
+		if b.o.KeepConnections && !h.keepsResults && (s.keepsResults || !s.healthy) {
+			b.log.Warn().Uint32("server", s.id).Str("address", s.address).Msg("server remembers no results, so its clients are " +
+				"disconnected when it stops; set result_history_bytes on all servers, which needs zabkeeper 0.7.0")
+		}
+		s.keepsResults = h.keepsResults
 		if s.role != h.role || !s.healthy {
 			b.log.Info().Uint32("server", s.id).Str("address", s.address).Str("role", h.role).Msg("server is up")
 			s.role, s.healthy = h.role, true
@@ -194,7 +202,8 @@ func (b *Balancer) markDown(s *backend, why error) {
 		s.failures++
 	}
 	s.healthy, s.role, s.problem = false, "", why.Error()
-	if !errors.Is(why, errNotServing) {
+	s.awaitsLeader = errors.Is(why, errNotServing)
+	if !s.awaitsLeader {
 		s.closeConnections()
 	}
 	b.notifyChange()

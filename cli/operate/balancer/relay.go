@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/errno"
+	"github.com/zabkeeper/zabkeeper/internal/ledger"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -33,14 +34,20 @@ var errHello = errors.New("not a connect request")
 type relay struct {
 	client, server net.Conn
 	marked         bool         // the connection to the server begins with wire.Routed
+	carried        bool         // the client outlasts this connection to a server; Balancer.mu guards it
 	session        int64        // 0 until the server has accepted it
 	lastActive     atomic.Int64 // when the last bytes were relayed, in ns since 1970
 	once           sync.Once
 }
 
+// close ends the connection to the server, and that of the client unless it can move. The caller holds Balancer.mu.
 func (r *relay) close() {
 	r.once.Do(func() {
-		_ = r.client.Close()
+		if r.carried {
+			_ = r.client.SetWriteDeadline(time.Now().Add(lingerTime)) // one that does not read cannot move
+		} else {
+			_ = r.client.Close()
+		}
 		_ = r.server.Close()
 	})
 }
@@ -48,7 +55,7 @@ func (r *relay) close() {
 // hello is the first thing a client sends: a connect request or a four-letter word.
 type hello struct {
 	bytes   []byte
-	session int64
+	request wire.ConnectRequest
 	isWord  bool
 }
 
@@ -90,18 +97,34 @@ func (b *Balancer) relay(r *relay, s *backend, h hello) (rejected bool) {
 		b.refuseOperator(r.client)
 		return false
 	}
+	offered := b.o.KeepConnections && r.marked && !h.isWord
+	if offered {
+		h.bytes = ledger.Offer(h.request)
+	}
 	if r.marked {
 		h.bytes = append(b.preamble(r.client), h.bytes...)
 	}
 	if _, err := r.server.Write(h.bytes); err != nil {
 		return false
 	}
+	_ = r.client.SetReadDeadline(time.Time{})
 	if !h.isWord {
-		if err := b.forwardConnectReply(r, s); err != nil {
+		answer, err := b.readConnectReply(r, s)
+		if err != nil {
 			return errors.Is(err, io.EOF)
 		}
+		var l *ledger.Ledger
+		if offered {
+			l, answer = b.openLedger(r, h.request, answer)
+		}
+		if _, err := r.client.Write(answer); err != nil {
+			return false
+		}
+		if l != nil {
+			b.carry(r, s, l)
+			return false
+		}
 	}
-	_ = r.client.SetReadDeadline(time.Time{})
 	socket.Relay(r.client, r.server, func() { r.lastActive.Store(time.Now().UnixNano()) })
 	return false
 }
@@ -153,7 +176,7 @@ func readHello(nc io.Reader) (hello, error) {
 	if request.Decode(&r); !r.OK() {
 		return hello{}, fmt.Errorf("%w: %d bytes", errHello, len(frame))
 	}
-	return hello{bytes: frame, session: request.SessionID}, nil
+	return hello{bytes: frame, request: request}, nil
 }
 
 // readFirst reads the first frame of either side, with its length, or a four-letter word.
@@ -180,7 +203,7 @@ func (b *Balancer) connect(nc net.Conn, h hello, tried map[*backend]bool) (*rela
 		r := &relay{client: nc}
 		r.lastActive.Store(time.Now().UnixNano())
 		b.mu.Lock()
-		s := b.choose(h.session, tried)
+		s := b.choose(h.request.SessionID, tried)
 		if s == nil {
 			b.mu.Unlock()
 			return nil, nil
@@ -188,7 +211,7 @@ func (b *Balancer) connect(nc net.Conn, h hello, tried map[*backend]bool) (*rela
 		timeout := b.timeout(s)
 		b.mu.Unlock()
 		tried[s] = true
-		server, err := resolver.DialWithin(b.ctx, timeout, s.address)
+		server, err := b.dial(b.ctx, timeout, s.address)
 		b.mu.Lock()
 		s.dialing--
 		switch {
@@ -209,31 +232,55 @@ func (b *Balancer) connect(nc net.Conn, h hello, tried map[*backend]bool) (*rela
 	}
 }
 
-// forwardConnectReply forwards the answer to the connect request and records the session.
-func (b *Balancer) forwardConnectReply(r *relay, s *backend) error {
+// dial opens a connection to a server for a client.
+func (b *Balancer) dial(ctx context.Context, timeout time.Duration, address string) (net.Conn, error) {
+	if !b.o.Encrypt {
+		return resolver.DialWithin(ctx, timeout, address)
+	}
+	ctx, cancel := context.WithTimeout(ctx, max(timeout, b.o.HandshakeTimeout)) // many handshakes at once take longer than a probe
+	defer cancel()
+	return b.o.Dialer(ctx, "tcp", address)
+}
+
+// readConnectReply reads the answer to the connect request and records the session.
+func (b *Balancer) readConnectReply(r *relay, s *backend) ([]byte, error) {
 	if err := r.server.SetReadDeadline(time.Now().Add(b.o.HandshakeTimeout)); err != nil {
-		return err
+		return nil, err
 	}
 	frame, err := readFirst(r.server)
 	if err != nil {
-		return fmt.Errorf("server %d: %w", s.id, err)
+		return nil, fmt.Errorf("server %d: %w", s.id, err)
 	}
-	if err := r.server.SetReadDeadline(time.Time{}); err != nil {
-		return err
-	}
+	b.noteSession(r, s, frame)
+	return frame, r.server.SetReadDeadline(time.Time{})
+}
+
+// noteSession records the session in the answer to a connect request.
+func (b *Balancer) noteSession(r *relay, s *backend, frame []byte) {
 	var answer wire.ConnectResponse
 	reader := wire.NewReader(frame[wire.FrameHeaderBytes:])
 	answer.Decode(&reader)
 	if reader.OK() && answer.SessionID != 0 {
-		r.session = answer.SessionID
 		b.mu.Lock()
+		defer b.mu.Unlock()
+		r.session = answer.SessionID
 		b.sessions.Opened(r.session, s.id, int64(answer.TimeoutMs), b.nowMs())
-		b.mu.Unlock()
 	}
-	_, err = r.client.Write(frame)
-	return err
 }
 
+// openLedger is ledger.Open for a relay.
+func (b *Balancer) openLedger(r *relay, request wire.ConnectRequest, answer []byte) (_ *ledger.Ledger, forClient []byte) {
+	l, forClient := ledger.Open(request, answer, &b.ledgers, b.nowMs())
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r.carried = l != nil
+	if l == nil && r.session != 0 {
+		b.counts.notKept++
+	}
+	return l, forClient
+}
+
+// release closes the connection to a server, and stops counting it. It may be called twice.
 func (b *Balancer) release(r *relay, s *backend) {
 	_ = r.server.Close()
 	b.mu.Lock()
@@ -241,5 +288,6 @@ func (b *Balancer) release(r *relay, s *backend) {
 	delete(s.conns, r)
 	if r.session != 0 {
 		b.sessions.Closed(r.session, b.nowMs())
+		r.session = 0
 	}
 }

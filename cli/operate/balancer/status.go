@@ -34,6 +34,9 @@ func (b *Balancer) Status() Status {
 	for _, s := range b.backends {
 		row := ServerStatus{ID: s.id, Address: s.address, State: s.state(), Role: s.role, Zxid: s.zxid,
 			Clients: len(s.conns), Routed: s.routed, Failures: s.failures, Problem: s.problem}
+		if b.o.KeepConnections && s.healthy && !s.keepsResults {
+			row.Problem = "it remembers no results, so its clients cannot move; set result_history_bytes"
+		}
 		st.Clients += row.Clients
 		if s.healthy {
 			st.Healthy++

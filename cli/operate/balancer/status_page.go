@@ -15,9 +15,14 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/zabkeeper/zabkeeper/internal/ledger"
 )
 
-const drainTimeout = 30 * time.Second
+const (
+	drainTimeout = 30 * time.Second
+	metricPrefix = "zabkeeper_balancer_"
+)
 
 // Handler returns the operators' HTTP interface:
 //
@@ -134,7 +139,7 @@ func (b *Balancer) Describe(descriptions chan<- *prometheus.Desc) {
 func (b *Balancer) Collect(metrics chan<- prometheus.Metric) {
 	st := b.Status()
 	add := func(kind prometheus.ValueType, name, help string, value uint64, server ...string) {
-		d := prometheus.NewDesc("zabkeeper_balancer_"+name, help, []string{"server", "address"}[:len(server)], nil)
+		d := prometheus.NewDesc(metricPrefix+name, help, []string{"server", "address"}[:len(server)], nil)
 		metrics <- prometheus.MustNewConstMetric(d, kind, float64(value), server...)
 	}
 	boolToInt := func(is bool) uint64 {
@@ -156,5 +161,25 @@ func (b *Balancer) Collect(metrics chan<- prometheus.Metric) {
 		add(gauge, "server_clients", "Connections to the server.", uint64(s.Clients), id, s.Address)
 		add(counter, "server_routed_total", "Connections routed to the server.", s.Routed, id, s.Address)
 		add(counter, "server_failures_total", "How often the server went down.", s.Failures, id, s.Address)
+	}
+	if b.o.KeepConnections {
+		b.collectMoves(metrics)
+	}
+}
+
+func (b *Balancer) collectMoves(metrics chan<- prometheus.Metric) {
+	b.mu.Lock()
+	counts := b.counts
+	b.mu.Unlock()
+	add := func(kind prometheus.ValueType, name, help string, value uint64, labels prometheus.Labels) {
+		metrics <- prometheus.MustNewConstMetric(prometheus.NewDesc(metricPrefix+name, help, nil, labels), kind, float64(value))
+	}
+	const gauge, counter = prometheus.GaugeValue, prometheus.CounterValue
+	add(counter, "moves_total", "Connections that have continued on a server, unnoticed by their clients.", counts.moves, nil)
+	add(counter, "not_kept_total", "Connections that could not move from the start.", counts.notKept, nil)
+	add(gauge, "ledger_bytes", "Memory for the watches, logins and long frames of connections.", uint64(b.ledgers.bytes.Load()), nil)
+	for why := ledger.SessionClosed + 1; why < ledger.Reasons; why++ {
+		add(counter, "disconnects_total", "Clients that were disconnected instead of moved.", counts.disconnects[why],
+			prometheus.Labels{"reason": why.Name()})
 	}
 }

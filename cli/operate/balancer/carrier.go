@@ -1,0 +1,160 @@
+package balancer
+
+import (
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/ledger"
+)
+
+const (
+	// requestBufferBytes is the size of the buffer for a client's bytes.
+	requestBufferBytes = 8 << 10
+	// lingerTime is how long one side may take over its last bytes after the other has ended.
+	lingerTime = 10 * time.Second
+)
+
+// carrier relays the bytes of one client through its ledger, to one server after another.
+type carrier struct {
+	b      *Balancer
+	client net.Conn
+
+	sending sync.Mutex // held while the ledger's unsent bytes are in use; taken before mu
+
+	mu       sync.Mutex
+	progress sync.Cond // the ledger has got answers, or the connection has ended
+	ledger   *ledger.Ledger
+	relay    *relay // to the latest server
+	ended    bool
+}
+
+// carry serves a client that has got its session, until its connection ends.
+func (b *Balancer) carry(r *relay, s *backend, l *ledger.Ledger) {
+	c := &carrier{b: b, client: r.client, ledger: l, relay: r}
+	c.progress.L = &c.mu
+	b.goroutines.Go(c.relayRequests)
+	defer c.end()
+	for {
+		why, err := c.relayAnswers(r, s)
+		b.release(r, s)
+		if why == ledger.None && err == nil {
+			r, s, why = c.move(s)
+		}
+		if why != ledger.None {
+			b.noteDisconnect(c.client, why)
+		}
+		if why != ledger.None || err != nil || r == nil {
+			return
+		}
+	}
+}
+
+func (c *carrier) end() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ended = true
+	c.ledger.Close()
+	c.progress.Signal()
+}
+
+// relayRequests runs until the client has hung up. It still gets its last answers, but it does not move any more.
+func (c *carrier) relayRequests() {
+	buf := make([]byte, requestBufferBytes)
+	var rest []byte
+	var err error
+	for err == nil {
+		var n int
+		n, err = c.client.Read(buf[len(rest):])
+		rest = buf[:copy(buf, c.forward(buf[:len(rest)+n]))]
+	}
+	c.mu.Lock()
+	c.ended = true
+	server := c.relay.server
+	c.mu.Unlock()
+	if half, ok := server.(interface{ CloseWrite() error }); ok && errors.Is(err, io.EOF) {
+		_ = server.SetDeadline(time.Now().Add(lingerTime))
+		_ = half.CloseWrite()
+	} else {
+		_ = server.Close()
+	}
+}
+
+// forward passes requests on, and returns the beginning of one that is too short for the ledger.
+func (c *carrier) forward(requests []byte) (rest []byte) {
+	for len(requests) > 0 {
+		now := time.Now()
+		c.sending.Lock()
+		c.mu.Lock()
+		n, waits := c.ledger.FromClient(requests, now.Sub(c.b.started).Milliseconds())
+		requests = requests[n:]
+		if c.ended {
+			c.mu.Unlock()
+			c.sending.Unlock()
+			return nil
+		}
+		if waits && n == 0 {
+			c.sending.Unlock()
+			c.progress.Wait()
+			c.mu.Unlock()
+			continue
+		}
+		r, unsent := c.relay, c.ledger.Unsent()
+		c.mu.Unlock()
+		r.send(unsent, now)
+		c.sending.Unlock()
+		if !waits {
+			break
+		}
+	}
+	return requests
+}
+
+// sendAgain sends what a move has left unsent. It needs a goroutine of its own, because the server may not read until its answers are read.
+func (c *carrier) sendAgain() {
+	c.sending.Lock()
+	defer c.sending.Unlock()
+	c.mu.Lock()
+	r, unsent := c.relay, c.ledger.Unsent()
+	c.mu.Unlock()
+	r.send(unsent, time.Now())
+}
+
+// send writes to the server. If that fails, the reading side notices it, too.
+func (r *relay) send(b []byte, now time.Time) {
+	if len(b) > 0 {
+		r.lastActive.Store(now.UnixNano())
+		_, _ = r.server.Write(b)
+	}
+}
+
+// relayAnswers runs until the connection to the server ends. It returns a reason or an error if the client's connection must end, too.
+func (c *carrier) relayAnswers(r *relay, s *backend) (ledger.Reason, error) {
+	for {
+		c.mu.Lock()
+		space := c.ledger.Space()
+		c.mu.Unlock()
+		n, lost := r.server.Read(space)
+
+		c.mu.Lock()
+		wasMoving := c.ledger.Moving()
+		answers, why := c.ledger.FromServer(n)
+		moved := wasMoving && !c.ledger.Moving() && why == ledger.None
+		c.mu.Unlock()
+		c.progress.Signal()
+		if moved {
+			c.b.noteMove(c.client, s)
+			c.b.goroutines.Go(c.sendAgain)
+		}
+		if len(answers) > 0 {
+			if _, err := c.client.Write(answers); err != nil {
+				return ledger.None, err
+			}
+		}
+		if why != ledger.None || lost != nil {
+			return why, nil
+		}
+	}
+}

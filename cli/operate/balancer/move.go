@@ -1,0 +1,190 @@
+package balancer
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/errno"
+	"github.com/zabkeeper/zabkeeper/internal/ledger"
+)
+
+// The pause after all servers were tried doubles from the first to the second.
+const (
+	movePauseMin = 10 * time.Millisecond
+	movePauseMax = 160 * time.Millisecond
+)
+
+// move finds another server for a client that has lost its own. It returns neither a relay nor a reason if the client has hung up, or
+// the balancer is closing.
+func (c *carrier) move(lost *backend) (*relay, *backend, ledger.Reason) {
+	b := c.b
+	_ = c.client.SetWriteDeadline(time.Time{}) // see relay.close
+	c.mu.Lock()
+	nowMs := b.nowMs()
+	untilMs, why := c.ledger.Lose(nowMs)
+	c.mu.Unlock()
+	if c.abandoned() {
+		return nil, nil, ledger.None
+	}
+	if why != ledger.None {
+		return nil, nil, why
+	}
+	ctx, cancel := context.WithTimeout(b.ctx, time.Duration(untilMs-nowMs)*time.Millisecond)
+	defer cancel()
+	refused := map[*backend]bool{}
+	for pause := movePauseMin; ctx.Err() == nil; pause = min(2*pause, movePauseMax) {
+		tried := map[*backend]bool{}
+		for s := b.chooseForMove(lost, tried, refused); s != nil; s = b.chooseForMove(lost, tried, refused) {
+			tried[s] = true
+			r, answered := c.moveTo(ctx, s)
+			if r != nil {
+				return r, s, ledger.None
+			}
+			if answered {
+				refused[s] = true
+			}
+			if c.abandoned() {
+				return nil, nil, ledger.None
+			}
+		}
+		if len(tried) == 0 && len(refused) > 0 {
+			break
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+	}
+	if len(refused) > 0 {
+		return nil, nil, ledger.Refused
+	}
+	return nil, nil, ledger.NoServer
+}
+
+func (c *carrier) abandoned() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.ended || c.b.ctx.Err() != nil
+}
+
+// chooseForMove is like choose, but returns only servers that keep results. It also returns those that had no leader at their last probe,
+// because the election may have ended since.
+func (b *Balancer) chooseForMove(lost *backend, tried, refused map[*backend]bool) *backend {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	candidates := slices.DeleteFunc(slices.Clone(b.backends), func(s *backend) bool {
+		return tried[s] || refused[s] || !s.keepsResults || s.draining || !s.healthy && !s.awaitsLeader
+	})
+	if len(candidates) == 0 {
+		return nil
+	}
+	doubt := func(s *backend) int {
+		switch {
+		case s == lost:
+			return 2
+		case !s.healthy:
+			return 1
+		}
+		return 0
+	}
+	s := slices.MinFunc(candidates, func(x, y *backend) int {
+		return cmp.Or(doubt(x)-doubt(y), len(x.conns)+x.dialing-len(y.conns)-y.dialing)
+	})
+	s.dialing++
+	return s
+}
+
+// moveTo asks a server for the session. It returns nil if that has failed, and reports whether the server has answered.
+func (c *carrier) moveTo(ctx context.Context, s *backend) (_ *relay, answered bool) {
+	b := c.b
+	r := b.connectForMove(ctx, c.client, s)
+	if r == nil {
+		return nil, false
+	}
+	c.mu.Lock()
+	hello := append(b.preamble(c.client), c.ledger.Hello()...)
+	c.mu.Unlock()
+	deadline, _ := ctx.Deadline()
+	_ = r.server.SetDeadline(deadline)
+	r.send(hello, time.Now())
+	frame, err := readFirst(r.server)
+	_ = r.server.SetDeadline(time.Time{})
+
+	c.mu.Lock()
+	accepted := err == nil && !c.ended && c.ledger.Greet(frame)
+	if accepted {
+		c.relay = r
+	}
+	c.mu.Unlock()
+	if !accepted {
+		b.release(r, s)
+		return nil, err == nil
+	}
+	b.noteSession(r, s, frame)
+	b.goroutines.Go(c.sendAgain)
+	return r, true
+}
+
+// connectForMove opens a connection to a server from chooseForMove, or returns nil.
+func (b *Balancer) connectForMove(ctx context.Context, nc net.Conn, s *backend) *relay {
+	b.mu.Lock()
+	timeout := b.timeout(s)
+	b.mu.Unlock()
+	server, err := b.dial(ctx, timeout, s.address)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	s.dialing--
+	if errno.Is(err, syscall.ECONNREFUSED) {
+		b.markDown(s, err)
+	}
+	if err != nil {
+		return nil
+	}
+	if b.ctx.Err() != nil {
+		_ = server.Close()
+		return nil
+	}
+	r := &relay{client: nc, server: server, marked: true, carried: true}
+	r.lastActive.Store(time.Now().UnixNano())
+	s.conns[r] = struct{}{}
+	return r
+}
+
+// moveCounts says what has become of the connections that were to be kept. Balancer.mu guards it.
+type moveCounts struct {
+	moves       uint64
+	disconnects [ledger.Reasons]uint64
+	notKept     uint64 // connections in which the server has not taken part
+}
+
+func (b *Balancer) noteMove(nc net.Conn, to *backend) {
+	b.mu.Lock()
+	b.counts.moves++
+	b.mu.Unlock()
+	b.log.Debug().Str("client", nc.RemoteAddr().String()).Uint32("server", to.id).Msg("client moved")
+}
+
+func (b *Balancer) noteDisconnect(nc net.Conn, why ledger.Reason) {
+	if why == ledger.SessionClosed {
+		return
+	}
+	b.mu.Lock()
+	b.counts.disconnects[why]++
+	b.mu.Unlock()
+	b.log.Warn().Str("client", nc.RemoteAddr().String()).Stringer("why", why).Msg("client disconnected instead of moved")
+}
+
+// ledgersBytesMax limits the memory of all ledgers together.
+const ledgersBytesMax = 256 << 20
+
+// ledgerMemory implements ledger.Memory.
+type ledgerMemory struct{ bytes atomic.Int64 }
+
+func (m *ledgerMemory) Add(bytes int) (fits bool) {
+	return m.bytes.Add(int64(bytes)) <= ledgersBytesMax
+}

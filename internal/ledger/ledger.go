@@ -1,0 +1,95 @@
+// Package ledger follows the frames of a client's connection, and knows what another server needs to continue it (package carry). It
+// makes all decisions of a balancer about one connection, and uses neither a clock nor sockets.
+//
+// Contract.
+//
+//   - The client gets frames that an unbroken connection could have given it, or else the connection must end. No answer is guessed.
+//   - An operation that the ledger does not know prevents a move. So whoever adds state to a server's connection must either teach the
+//     ledger about it, or use a new operation.
+//   - The ledger neither answers nor sends a ping, so the timers of both sides stay true. It hides the loss of a server so briefly that
+//     the client is still disconnected before its session can expire.
+//   - The caller guards a Ledger with a lock. Each direction may have its own goroutine.
+package ledger
+
+import (
+	"github.com/zabkeeper/zabkeeper/internal/carry"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Ledger is the state of one connection.
+type Ledger struct {
+	session  wire.ConnectRequest // continues the session
+	attached int64               // see carry.Place
+	memory   account
+
+	progress progress
+	requests requests
+	input    input
+	watches  watches
+	setup    setup
+	renewing bool // the client has got some events of the oldest request, a setWatches
+
+	heardMs int64 // when the client last sent something
+	move    move
+
+	stays   Reason // why the connection can no longer move; None if it can
+	passing bool   // for that reason, the ledger has forgotten its state, and only passes bytes on
+}
+
+// Offer returns the connect request for a client that has just connected.
+func Offer(request wire.ConnectRequest) []byte { return hello(request, carry.Place{}) }
+
+func hello(request wire.ConnectRequest, from carry.Place) []byte {
+	request.HasReadOnly = true
+	return wire.EndFrame(from.Append(request.Append(wire.BeginFrame(nil))), 0)
+}
+
+// Open takes the server's answer to Offer, and returns the answer for the client. The ledger is nil if the server does not take part; the
+// connection then needs none.
+func Open(request wire.ConnectRequest, frame []byte, memory Memory, nowMs int64) (_ *Ledger, forClient []byte) {
+	answer, place, accepted := decodeAnswer(frame)
+	answer.HasReadOnly = request.HasReadOnly
+	forClient = wire.EndFrame(answer.Append(wire.BeginFrame(nil)), 0)
+	if !accepted {
+		return nil, forClient
+	}
+	l := &Ledger{attached: place.Attached, memory: account{shared: memory}, heardMs: nowMs}
+	l.session = wire.ConnectRequest{TimeoutMs: answer.TimeoutMs, SessionID: answer.SessionID, Password: answer.Password[:]}
+	l.progress.position = place.Position
+	return l, forClient
+}
+
+func decodeAnswer(frame []byte) (answer wire.ConnectResponse, place carry.Place, accepted bool) {
+	r := wire.NewReader(frame[wire.FrameHeaderBytes:])
+	answer.Decode(&r)
+	place, accepted = carry.Decode(r.Rest())
+	return answer, place, accepted && r.OK()
+}
+
+// Close gives back the ledger's memory.
+func (l *Ledger) Close() { l.memory.close() }
+
+// stay prevents further moves.
+func (l *Ledger) stay(why Reason) {
+	if l.stays == None {
+		l.stays = why
+	}
+	l.forgetIfStaying()
+}
+
+// forgetIfStaying drops what only a move needs, unless one is under way.
+func (l *Ledger) forgetIfStaying() {
+	if l.stays == None || l.passing || l.Moving() {
+		return
+	}
+	l.passing = true
+	l.watches = watches{}
+	l.setup = setup{}
+	l.requests.dropSent()
+	l.count()
+}
+
+// count updates the shared memory, and reports whether that is within its limit.
+func (l *Ledger) count() (fits bool) {
+	return l.memory.set(l.requests.memory() + l.input.memory() + l.watches.memory() + l.setup.bytes)
+}

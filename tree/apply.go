@@ -254,7 +254,7 @@ func (t *Tree) setData(c *change, req *Step, res *OpResult) wire.ErrorCode {
 	c.cost += (len(req.Data) + n.dataBytes()) >> 10
 	c.recordUndo(t, undo{kind: undoSetData, node: n, data: n.data(), revision: r})
 	t.changeData(c, n, req.Path, req.Data, r.version+1)
-	res.Stat = n.stat()
+	n.putStat(&res.Stat)
 	return wire.OK
 }
 

@@ -98,10 +98,17 @@ func (ids Identities) append(dst []byte) []byte {
 	return append(dst, ids.raw...)
 }
 
+// loneIPv4Bytes is the length of the most frequent list, that of a client without a login: the count, the scheme's code, the length
+// of the address, and the address.
+const loneIPv4Bytes = 3 + 4
+
 // splitIdentities splits an encoded list from the rest of b.
 func splitIdentities(b []byte) (ids Identities, rest []byte, ok bool) {
 	if len(b) == 0 {
 		return Identities{}, nil, false
+	}
+	if len(b) >= loneIPv4Bytes && b[0] == 1 && b[1] == codeIP && b[2] == 4 {
+		return Identities{raw: b[:loneIPv4Bytes]}, b[loneIPv4Bytes:], true
 	}
 	rest = b[1:]
 	for range b[0] {

@@ -204,7 +204,8 @@ func (t *Tree) readWatched(op wire.OpCode, req *wire.PathWatchRequest, q *query,
 	case wire.OpGetChildren2:
 		dst = appendChildren(dst, n, q)
 	}
-	stat := n.stat()
+	var stat wire.Stat
+	n.putStat(&stat)
 	return stat.Append(dst), wire.OK
 }
 

@@ -173,16 +173,30 @@ func (n *znode) subtree() (count, bytes int64) {
 	return count, bytes
 }
 
-func (n *znode) stat() wire.Stat {
+func (n *znode) stat() (s wire.Stat) {
+	n.putStat(&s)
+	return s
+}
+
+// putStat is stat without the copy, for the most frequent requests.
+func (n *znode) putStat(s *wire.Stat) {
 	r := n.revision()
-	var owner int64
-	if n.kind == kindEphemeral {
-		owner = int64(n.owner())
+	s.Czxid, s.Ctime = int64(n.czxid), n.ctime
+	s.Mzxid, s.Mtime, s.Version = int64(r.mzxid), r.mtime, r.version
+	s.DataLength = int32(n.dataBytes())
+	extra := n.extra()
+	if extra == nil {
+		s.Pzxid = s.Czxid
+		s.Cversion, s.Aversion, s.NumChildren, s.EphemeralOwner = 0, 0, 0, 0
+		return
 	}
-	return wire.Stat{
-		Czxid: int64(n.czxid), Mzxid: int64(r.mzxid), Ctime: n.ctime, Mtime: r.mtime,
-		Version: r.version, Cversion: int32(2*n.created() - int64(n.childCount())), Aversion: n.aversion(),
-		DataLength: int32(n.dataBytes()), NumChildren: int32(n.childCount()), Pzxid: int64(n.pzxid()), EphemeralOwner: owner,
+	s.Pzxid = int64(extra.pzxid)
+	s.NumChildren = int32(n.childCount())
+	s.Cversion = int32(2*extra.created) - s.NumChildren
+	s.Aversion = extra.aversion
+	s.EphemeralOwner = 0
+	if n.kind == kindEphemeral {
+		s.EphemeralOwner = int64(extra.owner)
 	}
 }
 
@@ -190,7 +204,8 @@ func (n *znode) stat() wire.Stat {
 type pathHash struct{ stat, data uint64 }
 
 func hashPath(path []byte) pathHash {
-	return pathHash{hashBytes(seedPath, path), hashBytes(seedData, path)}
+	stat, data := hashTwice(seedPath, seedData, path)
+	return pathHash{stat, data}
 }
 
 // pathHash remembers the last node, because a change to one needs up to four terms.
@@ -213,11 +228,15 @@ func (t *Tree) statTerm(n *znode) uint64 { return t.statTermAt(n, t.pathHash(n))
 
 func (t *Tree) statTermAt(n *znode, path *pathHash) uint64 {
 	r := n.revision()
+	pzxid, created, owner, aversion := n.czxid, int64(0), uint64(0), int32(0)
+	if extra := n.extra(); extra != nil {
+		pzxid, created, owner, aversion = extra.pzxid, extra.created, extra.owner, extra.aversion
+	}
 	h := mix(mix(path.stat, uint64(n.czxid)), uint64(r.mzxid))
-	h = mix(mix(h, uint64(n.pzxid())), uint64(n.ctime))
-	h = mix(mix(h, uint64(r.mtime)), uint64(n.created()))
-	h = mix(mix(h, uint64(n.kind)), n.owner())
-	h = mix(h, uint64(uint32(r.version))|uint64(uint32(n.aversion()))<<32)
+	h = mix(mix(h, uint64(pzxid)), uint64(n.ctime))
+	h = mix(mix(h, uint64(r.mtime)), uint64(created))
+	h = mix(mix(h, uint64(n.kind)), owner)
+	h = mix(h, uint64(uint32(r.version))|uint64(uint32(aversion))<<32)
 	return mix(h, t.acls.byID[n.acl].hash)
 }
 

@@ -105,12 +105,17 @@ func (r *Reader) Buffer() []byte {
 		r.Fail()
 		return nil
 	}
-	n := int32(binary.BigEndian.Uint32(r.rest))
-	r.rest = r.rest[4:]
-	if n == -1 {
-		return nil
+	n := int(int32(binary.BigEndian.Uint32(r.rest)))
+	rest := r.rest[4:]
+	if n >= 0 && n <= len(rest) {
+		r.rest = rest[n:]
+		return rest[:n:n]
 	}
-	return r.take(int(n))
+	r.rest = rest
+	if n != -1 {
+		r.Fail()
+	}
+	return nil
 }
 
 // Strings is a vector of strings in its encoded form. It is checked when it is decoded.

@@ -36,7 +36,7 @@ func (c *Core) Congested() bool { return c.unsynced >= c.opt.WindowBytes || c.ba
 
 // Propose orders one transaction and returns its zxid; fill appends its bytes.
 func (c *Core) Propose(fill func(dst []byte) []byte) zxid.Zxid {
-	invariant.Hold(c.CanPropose(), "zab: server %d proposes while it does not serve", c.opt.Self)
+	invariant.Hold(c.CanPropose(), "zab: a server proposes while it does not serve")
 	c.propose(c.last+1, record.Transaction, fill)
 	return c.last
 }

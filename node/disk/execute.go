@@ -106,10 +106,8 @@ func (d *Disk) append(ops []zab.PersistOp, i int) (int, error) {
 		d.batch = append(d.batch, ops[i+1].Records...)
 		bytes += rawBytes(ops[i+1].Records)
 	}
-	for _, r := range d.batch {
-		if err := CheckFormat(r); err != nil {
-			return i, err
-		}
+	if err := checkFormats(d.batch); err != nil {
+		return i, err
 	}
 	d.log.NoteCommitted(ops[i].Committed)
 	write := d.log.Append

@@ -381,6 +381,21 @@ func CheckFormat(r record.Record) error {
 	return nil
 }
 
+// checkFormats is CheckFormat for a batch. Its records are seldom in this processor's cache, and a loop without calls lets the
+// processor load many of them at once.
+func checkFormats(batch []record.Record) error {
+	for i := range batch {
+		raw := batch[i].Raw
+		if len(raw) == record.HeaderSize || raw[record.HeaderSize] <= formats.TransactionVersion {
+			continue
+		}
+		if err := CheckFormat(batch[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Identity returns the identity of the data directory.
 func (d *Disk) Identity() datadir.Identity { return d.dir.Identity() }
 

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/zabkeeper/zabkeeper/internal/reuse"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -24,6 +25,9 @@ type event struct {
 type inbox struct {
 	mu sync.Mutex
 	stepInput
+
+	// deferring is set while new transactions need not wake the event loop. It changes only while mu is held.
+	deferring atomic.Bool
 }
 
 // stepInput is the input of one step.
@@ -73,6 +77,9 @@ func (e *Engine) Submit(framed []byte) {
 	inbox := &e.inbox
 	inbox.mu.Lock()
 	inbox.submits = append(inbox.submits, framed...)
+	if len(inbox.submits) >= deferredBytesMax {
+		inbox.deferring.Store(false)
+	}
 	inbox.mu.Unlock()
 }
 
@@ -87,7 +94,12 @@ func (e *Engine) ReadIndex() uint64 {
 }
 
 // Wake implements clients.Loop.
-func (e *Engine) Wake(now bool) { e.wake(now) }
+func (e *Engine) Wake(now bool) {
+	if now && e.inbox.deferring.Load() {
+		return
+	}
+	e.wake(now)
+}
 
 // Do runs f in the event loop's next step. f may use the replica.
 func (e *Engine) Do(f func(r *replica.Replica)) { e.Post(func() { f(e.replica) }) }

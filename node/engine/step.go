@@ -33,7 +33,8 @@ func (e *Engine) Step() worker.Next {
 		o.RoundEnded()
 	}
 	e.tickDue = e.nextTick()
-	if more {
+	overdue := e.updateDeferral()
+	if more || overdue {
 		return worker.Next{State: worker.Again}
 	}
 	return worker.Next{State: worker.Parked, At: e.tickDue}

@@ -83,6 +83,9 @@ func (srv *server) apply(n int) {
 		st.Zxid = srv.zxid
 		st.Spans = record.ExtendSpans(st.Spans, srv.zxid)
 		st.Tree.Apply(srv.zxid, &txn, st.Watches, srv.service, &srv.result)
+		if st.Results != nil {
+			st.Results.Note(srv.zxid, &txn, &srv.result)
+		}
 		srv.service.Reply(txn.Request, srv.zxid, &txn, &srv.result)
 		if !srv.result.Failed() {
 			switch txn.Op {

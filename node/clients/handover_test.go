@@ -1,0 +1,134 @@
+package clients
+
+import (
+	"encoding/binary"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/internal/carry"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+func newServerWithResults(t *testing.T) *server {
+	return newServerWithHistory(t, 1<<20, func(o *Options) { o.ResultHistoryBytes = 1 << 20 })
+}
+
+// offer sends a balancer's connect request.
+func (p *peer) offer(session wire.ConnectResponse, from carry.Place) {
+	req := wire.ConnectRequest{TimeoutMs: 10_000, SessionID: session.SessionID, Password: session.Password[:], HasReadOnly: true}
+	p.in = wire.EndFrame(from.Append(req.Append(wire.BeginFrame(nil))), 0)
+}
+
+// readPlace reads the answer to offer. The place is empty if the server does not take part.
+func (p *peer) readPlace() (session wire.ConnectResponse, place carry.Place) {
+	n := wire.FrameHeaderBytes + binary.BigEndian.Uint32(p.out)
+	r := wire.NewReader(p.out[wire.FrameHeaderBytes:n])
+	p.out = p.out[n:]
+	session.Decode(&r)
+	place, _ = carry.Decode(r.Rest())
+	return session, place
+}
+
+func (srv *server) carry(session wire.ConnectResponse, from carry.Place) (*peer, wire.ConnectResponse, carry.Place) {
+	p := srv.dial()
+	p.offer(session, from)
+	srv.settle()
+	session, place := p.readPlace()
+	return p, session, place
+}
+
+func (p *peer) catchUp(from carry.Place) []string {
+	p.write(wire.XidSetWatches, wire.OpSetWatches2, renewalOfRoot(from.Position))
+	p.srv.settle()
+	return p.replies()
+}
+
+func TestContinuedConnectionGetsEventsAndReceiptsInOrder(t *testing.T) {
+	srv := newServerWithResults(t)
+	old, session, from := srv.carry(wire.ConnectResponse{}, carry.Place{})
+	old.write(1, wire.OpCreate, create("/a", 0))
+	old.write(2, wire.OpCreate, create("/a", 0))
+	old.write(3, wire.OpSetData, set("/a"))
+	srv.settle()
+
+	next, _, _ := srv.carry(session, from)
+	require.Equal(t, []string{"event", "-20:0", "-20:-110", "event", "-20:0", "-8:0"}, next.catchUp(from))
+}
+
+func TestSessionIsNotTakenFromAThirdConnection(t *testing.T) {
+	srv := newServerWithResults(t)
+	_, session, from := srv.carry(wire.ConnectResponse{}, carry.Place{})
+	third := srv.dial()
+	third.connect(session)
+
+	_, answer, _ := srv.carry(session, from)
+	require.Zero(t, answer.SessionID)
+	require.False(t, third.writeClosed)
+}
+
+func TestThirdConnectionThatAttachesFirstPreventsTheCatchUp(t *testing.T) {
+	srv := newServerWithResults(t)
+	_, session, from := srv.carry(wire.ConnectResponse{}, carry.Place{})
+	third, next := srv.dial(), srv.dial()
+	third.offer(session, carry.Place{})
+	next.offer(session, from)
+	for third.step() || next.step() { // both attaches are submitted before either is applied
+	}
+	srv.settle()
+	next.readPlace()
+
+	require.Equal(t, []string{"-22:0"}, next.catchUp(from))
+	require.True(t, next.writeClosed)
+}
+
+func TestPlaceBeforeTheSessionIsRefused(t *testing.T) {
+	srv := newServerWithResults(t)
+	srv.connected().causeEvents(3)
+	_, session, from := srv.carry(wire.ConnectResponse{}, carry.Place{})
+	from.Position -= 2
+
+	_, answer, _ := srv.carry(session, from)
+	require.Zero(t, answer.SessionID)
+}
+
+func TestServerWithoutResultsTakesNoPart(t *testing.T) {
+	srv := newServerWithHistory(t, 1<<20)
+	p, session, place := srv.carry(wire.ConnectResponse{}, carry.Place{})
+	require.NotZero(t, session.SessionID)
+	require.Zero(t, place)
+
+	_, answer, _ := srv.carry(session, carry.Place{Position: session.SessionID, Attached: session.SessionID})
+	require.Zero(t, answer.SessionID)
+
+	srv.now += 3 * time.Second
+	srv.service.Sweep(time.Second)
+	p.conn.closeGracefully()
+	srv.settle()
+	require.Empty(t, p.replies())
+}
+
+func TestNoticesForTheBalancer(t *testing.T) {
+	for name, test := range map[string]struct {
+		act    func(*server, *peer)
+		frames []string
+		closes bool
+	}{
+		"a quiet connection": {func(srv *server, _ *peer) {
+			srv.now += 3 * time.Second
+			srv.service.Sweep(time.Second)
+		}, []string{"-21:0"}, false},
+		"a drain":             {func(srv *server, _ *peer) { srv.service.TurnAway()() }, []string{"-21:0"}, true},
+		"shedding":            {func(srv *server, _ *peer) { srv.service.Shed(100) }, nil, true},
+		"a deliberate ending": {func(_ *server, p *peer) { p.conn.closeGracefully() }, []string{"-22:0"}, true},
+	} {
+		srv := newServerWithResults(t)
+		p, _, _ := srv.carry(wire.ConnectResponse{}, carry.Place{})
+		srv.connected().causeEvents(1)
+		test.act(srv, p)
+		srv.settle()
+		require.Equal(t, test.frames, p.replies(), name)
+		require.Equal(t, test.closes, p.writeClosed, name)
+	}
+}

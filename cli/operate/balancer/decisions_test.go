@@ -141,6 +141,36 @@ func TestDrainClosesIdleConnectionsFirst(t *testing.T) {
 	}
 }
 
+func TestDrainWaitsForAMoveToGetItsSession(t *testing.T) {
+	b := newIdleBalancer(Server{ID: 1})
+	moving, _ := addConnection(t, b.backends[0])
+	moving.carried = true
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.ErrorIs(t, b.Drain(ended, 1), context.Canceled)
+	require.NoError(t, moving.server.SetDeadline(time.Time{}), "the connection to the server is closed")
+}
+
+func TestOrderOfServersForAMove(t *testing.T) {
+	b := newIdleBalancer(Server{ID: 1}, Server{ID: 2}, Server{ID: 3}, Server{ID: 4}, Server{ID: 5}, Server{ID: 6})
+	for _, s := range b.backends {
+		s.healthy, s.keepsResults = true, true
+	}
+	lost := b.backends[0]
+	b.markDown(b.backends[1], errNotServing)
+	b.markDown(b.backends[2], errTimeout)
+	b.backends[3].keepsResults = false
+	addConnection(t, b.backends[4])
+
+	var order []uint32
+	tried := map[*backend]bool{}
+	for s := b.chooseForMove(lost, tried, nil); s != nil; s = b.chooseForMove(lost, tried, nil) {
+		tried[s] = true
+		order = append(order, s.id)
+	}
+	require.Equal(t, []uint32{6, 5, 2, 1}, order)
+}
+
 // TestTheNewerLeaderCounts: an old leader that was partitioned may not know yet that it was replaced.
 func TestTheNewerLeaderCounts(t *testing.T) {
 	b := newIdleBalancer(Server{ID: 1}, Server{ID: 2}, Server{ID: 3})

@@ -15,8 +15,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )

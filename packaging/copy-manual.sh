@@ -12,7 +12,7 @@ rm -rf "$copy/docs" "$copy/packaging" # an earlier version may have had other fi
 mkdir -p "$copy/config" "$copy/packaging"
 cp -R README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md docs "$copy"
 cp config/sample.toml "$copy/config"
-cp -R packaging/container packaging/kubernetes packaging/monitoring "$copy/packaging"
+cp -R packaging/container packaging/kubernetes packaging/monitoring packaging/sidecar "$copy/packaging"
 
 source='cli|client|election|embedded|examples|internal|migration|node|server|systemtest|test_scripts|tools|tree|wire|zab'
 find "$copy" -name '*.md' | while IFS= read -r page; do

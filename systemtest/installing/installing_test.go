@@ -43,6 +43,7 @@ stat -c '%U %G %a' /etc/zabkeeper/server.toml
 getent passwd zabkeeper | cut -d: -f6,7
 setpriv --reuid zabkeeper --regid zabkeeper --clear-groups zabkeeper config check --config /etc/zabkeeper/server.toml
 systemd-analyze verify /usr/lib/systemd/system/zabkeeper.service /usr/lib/systemd/system/zabkeeper-zookeeper.service
+systemd-analyze verify /usr/share/doc/zabkeeper/packaging/sidecar/zabkeeper-sidecar.service
 man --warnings zabkeeper-serve | head -n 4 | tail -n 1
 echo '# mine' >>/etc/zabkeeper/server.toml
 mkdir -p /var/lib/zabkeeper/log

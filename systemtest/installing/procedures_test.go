@@ -42,7 +42,7 @@ var routineProcedures = []string{"scripts", "add a row", "join", "replace a join
 	"replace a machine", "move", "secrets", "revoke tokens"}
 
 func TestEveryProcedureIsFollowed(t *testing.T) {
-	followed := append([]string{"any moment", "new cluster"}, routineProcedures...)
+	followed := append([]string{"sidecar", "any moment", "new cluster"}, routineProcedures...)
 	for _, trouble := range troubleshootingCases {
 		if trouble.procedure != "" {
 			followed = append(followed, trouble.procedure)
@@ -71,6 +71,19 @@ const refusesUntrustedClients = `
 ! env -u ZABKEEPER_CERT zabkeeper get /app --timeout 1s &&
 ! zabkeeper node invite --cert tls/client.pem &&
 zabkeeper get /app --cert tls/client.pem
+`
+
+// watchBehindSidecar starts a client without a certificate, and waits until it is connected.
+const watchBehindSidecar = `
+env -u ZABKEEPER_CA -u ZABKEEPER_CERT zabkeeper watch --initial /app --server 127.0.0.1:2181 >watched 2>&1 &
+watcher=$!
+until grep workers watched; do sleep 0.1; done
+`
+
+// sidecarHasHiddenRestarts fails unless the sidecar has moved that client without a disconnect. It ends both.
+const sidecarHasHiddenRestarts = `
+curl -s 127.0.0.1:8180/metrics >metrics && grep 'moves_total [1-9]' metrics && ! grep -E '(disconnects|not_kept)_total\S* [1-9]' metrics &&
+kill $watcher && systemctl stop zabkeeper-sidecar
 `
 
 const stopWriting = `: >finished; wait $writer; test -s acknowledged`
@@ -103,7 +116,6 @@ func TestSecuredCluster(t *testing.T) {
 	r.read(section(t, tutorial, "The first backup"))
 	must(refusesUntrustedClients)
 	must(writeInBackground)
-	r.read(section(t, tutorial, "The first upgrade"))
 	follow := func(name string) {
 		t.Helper()
 		r.page = "procedure " + name
@@ -114,6 +126,11 @@ func TestSecuredCluster(t *testing.T) {
 			}
 		}
 	}
+	follow("sidecar")
+	must(watchBehindSidecar)
+	r.page = firstCluster
+	r.read(section(t, tutorial, "The first upgrade"))
+	must(sidecarHasHiddenRestarts)
 	for _, name := range routineProcedures {
 		follow(name)
 	}

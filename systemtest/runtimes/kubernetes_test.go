@@ -43,8 +43,8 @@ func TestKubernetesUpdates(t *testing.T) {
 	checkCurator()
 }
 
-// startClients starts a program of testdata, and waits until it writes. check ends it, and reports its verdict.
-func (r *release) startClients(command ...string) (check func()) {
+// startClients starts a program of testdata, and waits until it writes. check ends it, reports its verdict, and returns its figures.
+func (r *release) startClients(command ...string) (check func() string) {
 	r.t.Helper()
 	cmd := exec.CommandContext(r.t.Context(), command[0], command[1:]...)
 	var errorOutput strings.Builder
@@ -53,12 +53,13 @@ func (r *release) startClients(command ...string) (check func()) {
 	if _, err := fmt.Fscanln(out, new(string)); err != nil {
 		r.t.Fatalf("%s has not started: %v\n%s", command[0], cmd.Wait(), &errorOutput)
 	}
-	return func() {
+	return func() string {
 		require.NoError(r.t, in.Close())
 		report, err := io.ReadAll(out)
 		require.NoError(r.t, err)
 		r.step(string(report))
 		assert.NoError(r.t, cmd.Wait(), &errorOutput)
+		return string(report)
 	}
 }
 

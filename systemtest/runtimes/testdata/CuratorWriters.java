@@ -2,13 +2,17 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
+import org.apache.curator.framework.state.ConnectionState;
 import org.apache.curator.retry.RetryUntilElapsed;
 import org.apache.zookeeper.CreateMode;
 
 /** With the arguments SERVERS COUNT, writes with that many clients until its input ends. Fails if one has lost its session or a write. */
 public class CuratorWriters extends Thread {
+  static final int SESSION_TIMEOUT_MS = Integer.getInteger("sessionTimeoutMs", 10_000);
+  static final AtomicInteger suspensions = new AtomicInteger();
   static volatile boolean ended;
 
   final CuratorFramework client;
@@ -18,7 +22,10 @@ public class CuratorWriters extends Thread {
   long longestPauseNanos;
 
   CuratorWriters(String servers) throws Exception {
-    client = CuratorFrameworkFactory.newClient(servers, 10_000, 15_000, new RetryUntilElapsed(60_000, 100));
+    client = CuratorFrameworkFactory.newClient(servers, SESSION_TIMEOUT_MS, 15_000, new RetryUntilElapsed(60_000, 100));
+    client.getConnectionStateListenable().addListener((c, state) -> {
+      if (state == ConnectionState.SUSPENDED) suspensions.incrementAndGet();
+    });
     client.start();
     parent = client.create().withMode(CreateMode.PERSISTENT_SEQUENTIAL).forPath("/curator-");
     session = currentSession();
@@ -66,7 +73,8 @@ public class CuratorWriters extends Thread {
       if (w.currentSession() != w.session) lostSessions++;
       longestPauseNanos = Math.max(longestPauseNanos, w.longestPauseNanos);
     }
-    System.out.printf("Curator: %d writes, %d lost, %d sessions lost, longest pause %.1f s", writes, lostWrites, lostSessions, longestPauseNanos / 1e9);
+    System.out.printf("Curator: %d writes, %d lost, %d sessions lost, %d suspensions, longest pause %.1f s",
+        writes, lostWrites, lostSessions, suspensions.get(), longestPauseNanos / 1e9);
     System.exit(writes > 0 && lostWrites + lostSessions == 0 ? 0 : 1);
   }
 }

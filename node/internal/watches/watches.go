@@ -114,8 +114,8 @@ func (w *Watcher) count(registry *tree.WatchRegistry) {
 	}
 }
 
-// renewalBytesFree is the memory up to which the watches of a request are added without a check. They may take much less than
-// estimated, if other clients watch the same paths. Java clients stay below it with each of their requests.
+// renewalBytesFree is the memory up to which the watches of a request are added without a check. Java clients stay below it with each
+// of their requests.
 const renewalBytesFree = 4 << 20
 
 // RefusesRenewal reports whether a setWatches would add so many watches that its client would be disconnected for them anyway. One
@@ -137,7 +137,7 @@ func (w *Watcher) RefusesRenewal(op wire.OpCode, body []byte) bool {
 	shared.Watches.Lock()
 	used := shared.Current().Watches.Bytes()
 	shared.Watches.Unlock()
-	if !w.limit.Overflows(used + bytes) {
+	if !w.limit.Overflows(max(used, bytes)) { // not their sum, because other clients may watch the same paths
 		return false
 	}
 	w.who.Refuse(clientlog.RenewalTooLarge, clientlog.Details{Size: bytes, Limit: w.limit.bytesMax})

@@ -30,3 +30,20 @@ func TestOnlyWatchesOnMissingZnodesAreRefused(t *testing.T) {
 	w.DropAll()
 	require.Zero(t, s.State.Current().Watches.Count())
 }
+
+func TestRenewalIsNotChargedAgainForSharedPaths(t *testing.T) {
+	s := identitytest.NewServer(t, auth.Options{})
+	limit := NewLimit(s.State, 5<<20, func() { t.Error("the watches overflow") })
+	var paths []string
+	for i := range 40_000 {
+		paths = append(paths, fmt.Sprint("/", i))
+	}
+	body := (&wire.SetWatches{Exist: wire.NewStrings(paths...)}).Append(nil)
+	for id := range tree.WatcherID(2) {
+		w := NewWatcher(limit, id+1, s.Client())
+		require.False(t, w.RefusesRenewal(wire.OpSetWatches, body))
+		_, code := w.Request(wire.OpSetWatches, body, nil, nil)
+		require.Equal(t, wire.OK, code)
+	}
+	require.Equal(t, 2*len(paths), s.State.Current().Watches.Count())
+}

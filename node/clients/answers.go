@@ -31,7 +31,7 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 	c.queue.Pop()
 	c.s.large.Release(&r.Large)
 	c.s.writes.Leave(1, r.InFlight)
-	c.window.Complete(int(r.BodyBytes), c.s.batch.time(c.s.host))
+	c.window.Complete(int(r.BodyBytes), c.s.batch.time(c.s.host), z)
 	code := res.Err
 	if r.Forbidden != nil { // on trial
 		c.who.Resolve(r.Forbidden, code == wire.ErrNodeExists)
@@ -174,7 +174,7 @@ func appendSync(request []byte, reply output.Reply) {
 // finishReply counts a complete reply of this many bytes to a request that was no transaction.
 func (c *Conn) finishReply(r *pipeline.Request, size int) {
 	c.cost += 1 + size>>10 // copying a KiB takes about as long as visiting a znode
-	c.queue.NoteReply(size)
+	c.queue.NoteReply(r, size)
 	took := c.countReply(r, c.s.state.Current().Zxid, size, c.replyTime(c.s.host))
 	c.stats.ReadTook(took)
 	c.checkOutput()

@@ -71,7 +71,7 @@ func (c *Conn) encode(r *pipeline.Request, body []byte) {
 	r.BodyBytes = int32(len(body))
 	timed := c.window.Add(len(body))
 	if timed {
-		c.window.Time(c.s.host.Now())
+		c.window.Time(c.s.host.Now(), c.s.state.Applied())
 	}
 	op, _ := tree.OpFor(r.Op)
 	txn := tree.Transaction{Op: op, Origin: c.s.opt.Server, Request: tree.RequestNumber(c.id, r.Sequence), Body: body}

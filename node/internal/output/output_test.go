@@ -114,3 +114,14 @@ func TestEventsDoNotEnlargeALongBuffer(t *testing.T) {
 		require.LessOrEqual(t, len(o.buf), BufferBytesMax)
 	}
 }
+
+func TestMemoryOfLongRepliesIsFreedOneByOne(t *testing.T) {
+	m := NewMemory(testLimit, nil, func() {})
+	o := newOutput(m)
+	for range 4 {
+		addReply(o, 1<<20)
+	}
+	require.True(t, o.Accepted(len(o.Next())))
+	o.Count()
+	require.InDelta(t, 3<<20, m.Bytes(), 1<<19)
+}

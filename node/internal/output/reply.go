@@ -15,8 +15,15 @@ type Reply struct {
 
 const headersBytes = wire.FrameHeaderBytes + wire.ReplyHeaderBytes
 
+// appendBytesMax is the length from which a buffer gets no further reply. Each would copy all of it again, and none of its memory would
+// be free until the client has read the last.
+const appendBytesMax = 512 << 10
+
 // Begin begins a reply.
 func (o *Output) Begin(header wire.ReplyHeader) Reply {
+	if len(o.buf) >= appendBytesMax {
+		o.closeBuffer()
+	}
 	o.open()
 	start := len(o.buf)
 	o.buf = header.Append(wire.BeginFrame(o.buf))

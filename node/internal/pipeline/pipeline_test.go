@@ -3,6 +3,7 @@ package pipeline
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -29,9 +30,11 @@ func TestWhenALaterWriteMayBeSubmitted(t *testing.T) {
 		"gw":                                0,
 		"wyw":                               1,
 		"wlllllw":                           1,
-		"w" + strings.Repeat("g", 65) + "w": 1,
+		"w" + strings.Repeat("g", 60) + "w": 2,
+		"w" + strings.Repeat("g", 70) + "w": 1,
 	} {
 		q := NewQueue()
+		q.NoteReply(new(requests['g']), 100)
 		for _, letter := range letters {
 			q.Push(new(requests[letter]))
 		}
@@ -39,5 +42,26 @@ func TestWhenALaterWriteMayBeSubmitted(t *testing.T) {
 			r.Submitted = true
 		}
 		require.Equal(t, want, q.Writes(), letters)
+	}
+}
+
+func TestOnlyARecentValuePredictsTheLengthOfOthers(t *testing.T) {
+	for name, test := range map[string]struct {
+		earlier Request
+		want    bool
+	}{
+		"a recent value": {Request{Op: wire.OpGetData, At: time.Minute}, true},
+		"an old value":   {Request{Op: wire.OpGetData}, false},
+		"a recent ping":  {Request{Op: wire.OpPing, At: time.Minute}, false},
+	} {
+		q := NewQueue()
+		q.NoteReply(&test.earlier, 100)
+		q.PushSubmitted(&Request{Kind: AfterCommit, Submitted: true, At: time.Minute})
+		for range 45 {
+			q.Push(&Request{Op: wire.OpGetData, At: time.Minute})
+		}
+		q.Push(&Request{Kind: AfterCommit, At: time.Minute})
+		require.NotNil(t, q.NextWrite())
+		require.Equal(t, test.want, q.MaySubmit(), name)
 	}
 }

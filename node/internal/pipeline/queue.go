@@ -1,6 +1,11 @@
 package pipeline
 
-import "unsafe"
+import (
+	"time"
+	"unsafe"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
 
 // Queue holds a connection's unanswered requests.
 //
@@ -18,6 +23,7 @@ type Queue struct {
 	writes int
 	syncs  int
 	reads  int
+	values int // reads of a znode's data
 	lists  int // reads whose replies can grow with the tree
 
 	// Totals of the queue:
@@ -26,6 +32,9 @@ type Queue struct {
 
 	sequence   uint64 // of the last transaction
 	replyBytes int    // about the longest of the recent replies
+
+	// valuesKnownUntil is the time from which replyBytes says nothing about values, because the client has not read one lately.
+	valuesKnownUntil time.Duration
 }
 
 // firstReplyBytes is the expected size of a client's first replies.
@@ -111,7 +120,9 @@ func (q *Queue) count(r *Request, n int) {
 		q.syncs += n
 	case AfterEarlier:
 		q.reads += n
-		if r.isList() {
+		if r.Op == wire.OpGetData {
+			q.values += n
+		} else if r.isList() {
 			q.lists += n
 		}
 	}
@@ -147,14 +158,23 @@ func (q *Queue) Pop() {
 // queueItemsKept is how many unused items a queue may keep.
 const queueItemsKept = 256
 
-// NoteReply notes the length of a reply. A maximum that slowly decays predicts those between two writes.
-func (q *Queue) NoteReply(bytes int) { q.replyBytes = max(bytes, q.replyBytes-q.replyBytes/64) }
+// NoteReply notes the length of the reply to r. A maximum that slowly decays predicts those between two writes.
+func (q *Queue) NoteReply(r *Request, bytes int) {
+	q.replyBytes = max(bytes, q.replyBytes-q.replyBytes/64)
+	if r.Op == wire.OpGetData {
+		q.valuesKnownUntil = r.At + predictionLifetime
+	}
+}
 
-// Limits for the requests between two submitted writes: their number, the number of lists, and the expected bytes of all replies.
+// predictionLifetime lets a steady pipeline keep its prediction, while a burst after a pause waits for one write to get a new one.
+const predictionLifetime = time.Second
+
+// Limits for the requests between two submitted writes: their number, the number of those whose replies may have any length, and the
+// expected bytes of all replies.
 const (
-	betweenReadsMax = 1024
-	betweenListsMax = 4
-	betweenBytesMax = 1 << 20
+	betweenReadsMax   = 1024
+	betweenUnknownMax = 4
+	betweenBytesMax   = 1 << 20
 )
 
 // MaySubmit reports whether the order of the requests allows the next write to be submitted now.
@@ -169,5 +189,9 @@ func (q *Queue) MaySubmit() bool {
 	if q.syncs > 0 {
 		return false // its answer may come after the write is applied
 	}
-	return q.reads <= betweenReadsMax && q.lists <= betweenListsMax && q.reads*q.replyBytes <= betweenBytesMax
+	unknown := q.lists
+	if first.At >= q.valuesKnownUntil {
+		unknown += q.values
+	}
+	return q.reads <= betweenReadsMax && unknown <= betweenUnknownMax && q.reads*q.replyBytes <= betweenBytesMax
 }

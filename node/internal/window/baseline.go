@@ -10,14 +10,26 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Baseline is how long a write of this server's clients takes on an idle cluster. The event loop sets it.
-type Baseline struct{ nanos atomic.Int64 }
+// Baseline is how long a write of this server's clients takes on an idle cluster. Only the event loop changes it.
+//
+// It is the longer of two times. The estimate from heartbeats stays current during a flood, but misses any delay that only records
+// have. A lone write, which had no other before it in the whole cluster, misses nothing, but a flood leaves none.
+type Baseline struct {
+	estimate atomic.Int64
+	lone     atomic.Int64 // the quicker of the last two lone writes, so that one slow sync does not count
+	lastLone time.Duration
+}
 
 // Get returns the time.
-func (b *Baseline) Get() time.Duration { return time.Duration(b.nanos.Load()) }
+func (b *Baseline) Get() time.Duration { return time.Duration(max(b.estimate.Load(), b.lone.Load())) }
 
-// Set changes it.
-func (b *Baseline) Set(took time.Duration) { b.nanos.Store(int64(took)) }
+// Set changes the estimate; see Distances.WriteTime.
+func (b *Baseline) Set(estimate time.Duration) { b.estimate.Store(int64(estimate)) }
+
+func (b *Baseline) observeLoneWrite(took time.Duration) {
+	b.lone.Store(int64(min(took, b.lastLone)))
+	b.lastLone = took
+}
 
 // SyncTime is how long a server needs to sync a short batch. Only one goroutine calls Observe.
 type SyncTime struct{ nanos atomic.Int64 }

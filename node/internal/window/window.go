@@ -6,15 +6,19 @@
 // Contract.
 //
 //   - One write of any size always fits.
-//   - The time on an idle cluster comes from heartbeats and short syncs, and never from writes. So windows cannot move their own target.
-//   - The caller guards a Window with a lock. Baseline and SyncTime need none.
+//   - The time on an idle cluster never comes from a write that has waited for another. So windows cannot move their own target.
+//   - The caller guards a Window with a lock, and only the event loop calls Complete. Baseline and SyncTime need no lock.
 package window
 
-import "time"
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
 
 const (
 	// delayMax is what writers may add to twice the time on an idle cluster. Large batches need tens of milliseconds.
-	delayMax = 75 * time.Millisecond
+	delayMax = 30 * time.Millisecond
 
 	// writeOverhead is the number of bytes that a write counts in addition to its body.
 	writeOverhead = 32
@@ -35,6 +39,7 @@ type Window struct {
 type sample struct {
 	position int           // among the writes in flight, from 1; 0 for none
 	at       time.Duration // when it was submitted
+	applied  zxid.Zxid     // what the server had applied at that time
 	bytes    int           // the bytes in flight at that time
 }
 
@@ -55,26 +60,32 @@ func (w *Window) Add(bodyBytes int) (timed bool) {
 	return w.sample.position == 0 || w.Full() && w.sample.bytes < w.size
 }
 
-// Time begins to time the latest write.
-func (w *Window) Time(now time.Duration) {
+// Time begins to time the latest write. applied is the last record that the server has applied.
+func (w *Window) Time(now time.Duration, applied zxid.Zxid) {
 	if w.size == 0 {
 		// The first size grows with the distance, because a burst would otherwise need many round trips to open the window.
 		w.size = int(min(int64(w.sizeMin)*(4+2*w.baseline.Get().Milliseconds()), bytesMax))
 	}
-	w.sample = sample{position: w.writes, at: now, bytes: w.bytes}
+	w.sample = sample{position: w.writes, at: now, applied: applied, bytes: w.bytes}
 }
 
-// Complete counts the oldest write as answered, and adjusts the window if that was timed.
-func (w *Window) Complete(bodyBytes int, now time.Duration) {
+// Complete counts the oldest write as applied in record z, and adjusts the window if that was timed.
+func (w *Window) Complete(bodyBytes int, now time.Duration, z zxid.Zxid) {
 	w.bytes -= bodyBytes + writeOverhead
 	w.writes--
 	if w.sample.position == 0 {
 		return
 	}
 	w.sample.position--
-	if w.sample.position == 0 {
-		w.adjust(now - w.sample.at)
+	if w.sample.position > 0 {
+		return
 	}
+	took := now - w.sample.at
+	alone := z == w.sample.applied+1 && w.writes == 0
+	if alone && bodyBytes < w.sizeMin {
+		w.baseline.observeLoneWrite(took)
+	}
+	w.adjust(took)
 }
 
 func (w *Window) adjust(took time.Duration) {
@@ -86,9 +97,8 @@ func (w *Window) adjust(took time.Duration) {
 		wantedSize := int(int64(used) * int64(target) / int64(took) * 3 / 4)
 		w.size = max(min(w.size, max(wantedSize, w.size/8)), w.sizeMin)
 	case took > target || used < w.size: // this connection is not the cause, or needs no more
-	case took <= target/4*3:
-		w.size = min(2*used, bytesMax)
 	default:
-		w.size = min(used+used/8, bytesMax)
+		// Grow only as far as the target, because the other windows grow at the same time.
+		w.size = int(min(int64(used)*int64(target)/int64(max(took, target/2)), bytesMax))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 const testWriteBytes = 968 // counts as 1,000
@@ -19,6 +20,7 @@ type pipeline struct {
 	latency  time.Duration // the time of a write on an idle cluster
 	cost     time.Duration // of applying one
 	inFlight []write
+	applied  zxid.Zxid
 }
 
 type write struct {
@@ -56,7 +58,7 @@ func (p *pipeline) run(length time.Duration) (wait time.Duration, busy float64) 
 			for w := &p.windows[i]; !w.Full(); {
 				p.inFlight = append(p.inFlight, write{p.nextDue(), w})
 				if w.Add(testWriteBytes) {
-					w.Time(p.now)
+					w.Time(p.now, p.applied)
 				}
 			}
 		}
@@ -64,7 +66,8 @@ func (p *pipeline) run(length time.Duration) (wait time.Duration, busy float64) 
 		first := p.inFlight[0]
 		p.inFlight = p.inFlight[1:]
 		p.now = first.due
-		first.window.Complete(testWriteBytes, p.now)
+		p.applied++
+		first.window.Complete(testWriteBytes, p.now, p.applied)
 	}
 	return wait, float64(time.Duration(done)*p.cost) / float64(length)
 }
@@ -74,10 +77,10 @@ func TestWindowsBoundTheWaitAndKeepTheClusterBusy(t *testing.T) {
 		writers           int
 		distance, waitMax time.Duration
 	}{
-		{1, time.Millisecond, 120 * time.Millisecond},
-		{15, time.Millisecond, 120 * time.Millisecond},
-		{1, 50 * time.Millisecond, 270 * time.Millisecond},
-		{15, 50 * time.Millisecond, 270 * time.Millisecond},
+		{1, time.Millisecond, 55 * time.Millisecond},
+		{15, time.Millisecond, 55 * time.Millisecond},
+		{1, 50 * time.Millisecond, 170 * time.Millisecond},
+		{15, 50 * time.Millisecond, 170 * time.Millisecond},
 	} {
 		p := newPipeline(test.writers, test.distance)
 		p.run(15 * time.Second)
@@ -98,11 +101,38 @@ func TestWindowStaysOpenWhenTheQuorumMovesAway(t *testing.T) {
 	}
 }
 
+// writeAlone makes a single write, behind this many records of others.
+func (p *pipeline) writeAlone(took time.Duration, behind zxid.Zxid) {
+	w := New(&p.baseline, 32<<10)
+	w.Add(testWriteBytes)
+	w.Time(p.now, p.applied)
+	p.now += took
+	p.applied += behind + 1
+	w.Complete(testWriteBytes, p.now, p.applied)
+}
+
+func TestWindowOpensAtADistanceThatHeartbeatsMiss(t *testing.T) {
+	p := newPipeline(1, time.Millisecond)
+	p.latency = 150 * time.Millisecond
+	p.writeAlone(p.latency, 0)
+	p.writeAlone(p.latency, 0)
+	_, busy := p.run(2 * time.Second)
+	require.Greater(t, busy, 0.9)
+}
+
+func TestNeitherAQueueNorOneSlowWriteRaisesTheBaseline(t *testing.T) {
+	p := newPipeline(0, time.Millisecond)
+	p.writeAlone(time.Second, 0)
+	p.writeAlone(time.Second, 1)
+	p.writeAlone(time.Second, 1)
+	require.Equal(t, time.Millisecond, p.baseline.Get())
+}
+
 func TestOneWriteOfAnySizeFits(t *testing.T) {
 	w := New(new(Baseline), 1000)
 	require.False(t, w.Full(), "an empty window")
 	w.Add(1 << 20)
-	w.Time(0)
+	w.Time(0, 0)
 	require.True(t, w.Full(), "a window with one long write")
 }
 

@@ -59,6 +59,10 @@ type checker struct {
 	sentToOld     map[request]bool   // the requests that a leader of an old release got
 	abandoned     map[request]bool   // by origin and connection: those whose clients had left before the server read from them
 
+	sidecarOf         map[request]*sidecar // by origin and connection
+	sidecarsOfSession map[uint64][]*sidecar
+	moves             int // that sidecars have completed
+
 	mustHideFailover bool // while set, clients must not notice a change of leader
 	snapshotSentAt   int64
 	barrierBreaks    int // how many of the next barriers are interrupted; see breakBarriers
@@ -76,7 +80,8 @@ func newChecker(w *World) *checker {
 		archive: make(map[zab.Incarnation]entries), lastCommitted: make(map[zxid.Epoch]entry),
 		lastApplied: make(map[zxid.Epoch]zxid.Zxid), expiries: make(map[zxid.Zxid]uint64), proposals: make(map[zxid.Zxid]request),
 		reportedAt: make(map[uint64]int64), expiredAt: make(map[uint64]int64), needsNoAnswer: make(map[zxid.Zxid]bool),
-		sentToOld: make(map[request]bool), abandoned: make(map[request]bool)}
+		sentToOld: make(map[request]bool), abandoned: make(map[request]bool),
+		sidecarOf: make(map[request]*sidecar), sidecarsOfSession: make(map[uint64][]*sidecar)}
 }
 
 // checkPersistOps checks the operations that a server passes to its log writer.
@@ -386,7 +391,7 @@ func (ch *checker) archiveLog(s *server) {
 	if id := s.identity(); id != [16]byte{} {
 		ch.archive[id] = slices.Clone(s.history.durable)
 	}
-	s.history = ledger{}
+	s.history = diskHistory{}
 }
 
 func (ch *checker) checkInstalled(s *server) {

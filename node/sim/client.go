@@ -21,14 +21,17 @@ type client struct {
 	candidates   []*server // if it has no home: it connects to those of these servers that serve; nil for any server
 	waitsForever bool      // it has no timer
 	reading      *reading  // nil for that of the run
+	hasSidecar   bool
+	cutOffUntil  int64
 
 	timeoutMs             int32
 	session               int64
 	password              [wire.PasswordBytes]byte
-	conn                  *socket // nil while disconnected
-	attempt               int     // number of connections so far
-	hasSession            bool    // the session is established
-	input                 []byte  // the beginning of a frame that has not arrived completely
+	conn                  *socket  // nil while disconnected
+	sidecar               *sidecar // nil unless one relays this connection
+	attempt               int      // number of connections so far
+	hasSession            bool     // the session is established
+	input                 []byte   // the beginning of a frame that has not arrived completely
 	xid                   int32
 	calls                 []call // in flight, in order
 	lastCall              int64  // when the last request was sent
@@ -73,6 +76,7 @@ type call struct {
 	kind   string
 	value  int
 	write  bool
+	body   []byte
 	sentAt int64     // when it was sent, in µs
 	newest zxid.Zxid // the newest write that any client had an answer to when this was sent
 	answer func(*call, wire.ReplyHeader, *wire.Reader)
@@ -90,8 +94,8 @@ func (c *client) act() {
 	switch {
 	case c.conn == nil:
 		c.connect()
-	case len(c.calls) > 0 && c.w.sched.now-max(c.calls[0].sentAt, c.w.faultFreeSince) > c.replyTimeoutUs():
-		if c.conn.s.mustAnswer() {
+	case len(c.calls) > 0 && c.w.sched.now-c.waitsSince() > c.replyTimeoutUs():
+		if c.conn.s.mustAnswer() && !c.sidecar.searches() {
 			c.w.fail("client %d has waited for server %d to answer a %s since %.3f s, although nothing is broken", c.n,
 				c.conn.s.id, c.calls[0].kind, float64(c.calls[0].sentAt)/1e6)
 		}
@@ -107,6 +111,15 @@ func (c *client) act() {
 			}
 		}
 	}
+}
+
+// waitsSince returns since when the client's present server owes it the oldest answer.
+func (c *client) waitsSince() int64 {
+	since := max(c.calls[0].sentAt, c.w.faultFreeSince)
+	if c.sidecar != nil {
+		return max(since, c.sidecar.movedAt)
+	}
+	return since
 }
 
 // pauseUsMax returns the longest time between two actions. A client that must find a working server does not idle.
@@ -158,7 +171,7 @@ func (c *client) connect() {
 	if c.candidates != nil {
 		s = c.candidates[c.w.clientRand.IntN(len(c.candidates))]
 	}
-	if !s.up || c.candidates != nil && !s.serving() { // the system accepts connections even for a process that is paused
+	if !s.up || c.isCutOff() || c.candidates != nil && !s.serving() { // the system accepts connections even for a process that is paused
 		return
 	}
 	c.attempt++
@@ -169,7 +182,11 @@ func (c *client) connect() {
 	c.conn, c.hasSession, c.input, c.exchanges = sock, false, nil, nil
 	req := wire.ConnectRequest{LastZxidSeen: int64(c.lastZxid), TimeoutMs: c.timeoutMs, SessionID: c.session,
 		Password: c.password[:], HasReadOnly: true, ReadOnly: c.address == operatorAddress}
-	sock.write(wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0))
+	if c.hasSidecar {
+		c.offer(req)
+	} else {
+		sock.write(wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0))
+	}
 	c.calls = []call{{kind: "connect", sentAt: c.w.sched.now}}
 }
 
@@ -179,10 +196,10 @@ func (c *client) onDisconnect(sock *socket) {
 	if c.conn != sock {
 		return
 	}
-	unexpected := c.hasSession && !sock.clientGone && !c.closing
-	excused := sock.leaseEnded || c.waitsForBrokenOldLeader()
-	if unexpected && !excused && sock.s.mustNotDisconnect() {
-		c.w.fail("client %d lost its connection to server %d, although nothing is broken", c.n, sock.s.id)
+	c.checkDisconnect(sock)
+	if c.sidecar != nil {
+		c.sidecar.end()
+		c.sidecar = nil
 	}
 	if c.hasSession && !c.closing {
 		c.unexpectedDisconnects++
@@ -192,6 +209,15 @@ func (c *client) onDisconnect(sock *socket) {
 	}
 	c.conn, c.hasSession, c.calls = nil, false, nil
 	c.forgetConnection()
+}
+
+// checkDisconnect checks that a server has a reason to close the connection.
+func (c *client) checkDisconnect(sock *socket) {
+	unexpected := c.hasSession && !sock.clientGone && !c.closing
+	excused := sock.leaseEnded || c.waitsForBrokenOldLeader()
+	if unexpected && !excused && sock.s.mustNotDisconnect() {
+		c.w.fail("client %d lost its connection to server %d, although nothing is broken", c.n, sock.s.id)
+	}
 }
 
 // leaseMayEnd reports whether the limits in docs/develop/sessions.md allow the server to close this connection now. Two
@@ -287,9 +313,18 @@ func (c *client) send(req *call, op wire.OpCode, body []byte) {
 	}
 	req.sentAt, req.newest, c.lastCall = c.w.sched.now, c.w.check.newestWrite, c.w.sched.now
 	req.write = op.Class() == wire.ClassWrite || op.Class() == wire.ClassReconfig
+	req.body = body
 	c.calls = append(c.calls, *req)
 	b := wire.RequestHeader{Xid: req.xid, Op: op}.Append(wire.BeginFrame(nil))
-	c.conn.write(wire.EndFrame(append(b, body...), 0))
+	c.write(wire.EndFrame(append(b, body...), 0))
+}
+
+func (c *client) write(b []byte) {
+	if c.sidecar != nil {
+		c.sidecar.fromClient(b)
+	} else {
+		c.conn.write(b)
+	}
 }
 
 // onReply handles a reply or a watch event.
@@ -321,6 +356,10 @@ func (c *client) onReply(r *wire.Reader) {
 			c.w.check.committed.zxid)
 	}
 	c.checkEventsThrough(z, &req)
+	if c.sidecar != nil {
+		body := *r
+		c.sidecar.checkReply(&req, h, body.Rest())
+	}
 	if l, isListener := c.user.(*listener); isListener {
 		l.replied(z, &req)
 	}

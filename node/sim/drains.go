@@ -74,7 +74,7 @@ func (s *server) noteWarning(_ *zerolog.Event, _ zerolog.Level, message string) 
 
 // noteClosed records that a client sees the end of its connection. d is nil if the server did not drain.
 func (d *drainResult) noteClosed(sock *socket) {
-	if d != nil && sock.c.hasSession {
+	if d != nil && sock.c.hasSession && sock.c.conn == sock {
 		d.drainedConns[sock.conn.ID()] = drainedConn{sock.c.n, sock.c.lastZxid}
 	}
 }

@@ -88,24 +88,26 @@ var faults = []struct {
 	{lostFiles, (*World).loseFiles},
 	{turningPoint, (*World).crashAtRareWrites},
 	{copiedDisks, (*World).startStaging},
+	{cutOffSidecars, (*World).cutOffSidecar},
 }
 
 // These faults happen in some seeds only, and are not chosen with the others.
 const (
-	editsTables   = "tables"
-	outsiders     = "strangers"
-	drains        = "drain"
-	stalledWorker = "stalled worker"
-	stalledLoop   = "stalled loop"
-	heldUpLink    = "held-up link"
-	secondMachine = "second machine"
-	lostFiles     = "lost files"
-	turningPoint  = "turning point"
-	copiedDisks   = "copied disks"
+	editsTables    = "tables"
+	outsiders      = "strangers"
+	drains         = "drain"
+	stalledWorker  = "stalled worker"
+	stalledLoop    = "stalled loop"
+	heldUpLink     = "held-up link"
+	secondMachine  = "second machine"
+	lostFiles      = "lost files"
+	turningPoint   = "turning point"
+	copiedDisks    = "copied disks"
+	cutOffSidecars = "cut-off sidecar"
 )
 
 var plannedSeparately = []string{editsTables, outsiders, drains, stalledWorker, stalledLoop, heldUpLink, secondMachine, lostFiles, turningPoint,
-	copiedDisks}
+	copiedDisks, cutOffSidecars}
 
 // atLeader calls do with a server that leads, if there is one.
 func (w *World) atLeader(do func(s *server)) {

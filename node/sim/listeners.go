@@ -94,7 +94,8 @@ func (w *World) startListeners() {
 	for _, exactlyOnce := range []bool{false, true} {
 		c := w.newConnectingClient(len(w.clients)+len(w.others), clientAddress)
 		c.timeoutMs = listenerTimeoutMs
-		c.user = &listener{c: c, exactlyOnce: exactlyOnce, ids: tree.NewIdentities([]tree.Identity{{Scheme: "ip", ID: clientAddress}})}
+		c.user = &listener{c: c, exactlyOnce: exactlyOnce, ids: tree.NewIdentities([]tree.Identity{{Scheme: "ip", ID: clientAddress}}),
+			historyWasShort: func() bool { return false }}
 		w.others = append(w.others, c)
 	}
 }
@@ -152,9 +153,8 @@ func (l *listener) addWatch(s *stream) {
 // renew sends a packet for each watch, or one for all if exactlyOnce is set.
 func (l *listener) renew() {
 	server := l.c.conn.s
-	short := &server.clients.Counters.ReplaysShort
-	before := short.Load()
-	l.historyWasShort = func() bool { return short.Load() > before }
+	l.historyWasShort = func() bool { return false }
+	l.noteServer(server)
 	l.appliedBefore = server.state.Applied()
 	l.since = l.c.lastZxid
 	if l.exactlyOnce {
@@ -171,6 +171,13 @@ func (l *listener) renew() {
 			packet = nil
 		}
 	}
+}
+
+// noteServer notes a server that may get the renewals of this connection.
+func (l *listener) noteServer(s *server) {
+	short, wasShort := &s.clients.Counters.ReplaysShort, l.historyWasShort
+	before := short.Load()
+	l.historyWasShort = func() bool { return short.Load() > before || wasShort() }
 }
 
 func (l *listener) sendRenewal(streams []*stream) {

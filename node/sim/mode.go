@@ -86,6 +86,7 @@ type parameters struct {
 	longBytes                        int   // replies of this length are shared, and windows can be this narrow; 0 for the usual one
 	unreadBytesMax                   int64 // 0 for no limit
 	replays                          replays
+	sidecars                         sidecars
 	throttle                         clients.Throttle
 
 	timing

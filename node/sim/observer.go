@@ -104,9 +104,10 @@ func (h recordingClients) EndLeases(interval time.Duration) {
 	h.s.w.check.checkLeases(h.s)
 }
 
-func (h recordingClients) SessionMoved(session uint64, owner zxid.ServerID, request uint64) {
+func (h recordingClients) SessionMoved(session uint64, owner zxid.ServerID, number uint64) {
+	h.s.w.check.noteAttach(h.s, session, request{owner, tree.RequestConnection(number)})
 	h.s.w.check.reportedAt[session] = h.s.w.sched.now
-	h.Service.SessionMoved(session, owner, request)
+	h.Service.SessionMoved(session, owner, number)
 }
 
 func (h recordingClients) Reply(request uint64, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
@@ -118,6 +119,7 @@ func (h recordingClients) Reply(request uint64, z zxid.Zxid, txn *tree.Transacti
 
 func (h recordingClients) Written(txn *tree.Transaction, res *tree.Result) {
 	h.s.w.changes.note(h.s.state.Current().Zxid, txn)
+	h.s.w.check.noteWrite(h.s, txn, res)
 	h.Service.Written(txn, res)
 }
 

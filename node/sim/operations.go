@@ -244,7 +244,7 @@ func (c *client) sendOversizedRequest() {
 	c.readOwn(true)
 	c.readLarge()
 	c.setOwn()
-	c.conn.write(wire.AppendInt(nil, 1<<30))
+	c.write(wire.AppendInt(nil, 1<<30))
 	c.closing = true
 }
 
@@ -405,8 +405,12 @@ func (c *client) useLock() {
 				c.checkWriteOrder(q, h)
 				c.lock = lock{path: string(r.Buffer()), token: zxid.Zxid(h.Zxid)}
 			}})
+	case c.lock.held && c.isCutOff(): // it goes on with its work
 	case c.lock.held:
 		c.lock.busy = true
+		if c.isCarried() {
+			c.sidecar.holdsLock = false
+		}
 		body := (&wire.PathVersionRequest{Path: []byte(c.lock.path), Version: -1}).Append(nil)
 		c.send(&call{kind: "release", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 			c.expect(wire.ErrNoNode)(q, h, r)
@@ -430,6 +434,7 @@ func (c *client) checkLockHolder(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		return
 	}
 	c.lock.held = true
+	c.checkOnlyHolder()
 	at, ch := zxid.Zxid(h.Zxid), c.w.check
 	if at >= ch.claimed.seen && c.lock.token < ch.claimed.token {
 		c.w.fail("client %d holds the lock with token %s at %s, but the higher token %s held it at %s", c.n,

@@ -46,8 +46,10 @@ func (ch *checker) checkClosedBeforeExpiry(z zxid.Zxid) {
 		if c == nil || c.stopped || !c.hasSession || uint64(c.session) != session {
 			continue
 		}
-		if s := c.conn.s; !c.conn.ended && !c.conn.excusedByStall(ch.w.sched.now) && !s.isStalled(eventLoop) &&
-			ch.w.sched.now-s.resumedAt > 100_000+3*ch.w.slowness[s.id-1] {
+		if c.isCarried() {
+			c.sidecar.checkExpiry()
+		}
+		if s := c.conn.s; !c.sidecar.searches() && !c.conn.ended && !c.conn.isStalled() {
 			ch.w.fail("session %x has expired, but client %d is still connected to server %d (leave-before-expiry)", session, c.n, s.id)
 		}
 	}

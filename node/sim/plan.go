@@ -72,6 +72,11 @@ func (w *World) plan() []Fault {
 			out = append(out, Fault{At: at, Kind: copiedDisks, Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
 		}
 	}
+	if r := w.randomStream(65); w.params.sidecars.resultBytes > 0 && r.IntN(2) == 0 {
+		for at := 1_000_000 + r.Int64N(4_000_000); at < w.params.faultyUs; at += r.Int64N(12_000_000) {
+			out = append(out, Fault{At: at, Kind: cutOffSidecars, Seed: r.Uint64()})
+		}
+	}
 	return out
 }
 

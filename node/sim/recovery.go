@@ -47,6 +47,7 @@ func (w *World) finish() {
 	} else {
 		probe := w.startProbe(healthy)
 		w.requireAnswers(healthy, probe)
+		w.requireHiddenRestart(w.randomStream(66))
 		w.requireCleanDrain(w.randomStream(42))
 		w.runTrial(probe, w.randomStream(53))
 	}

@@ -52,7 +52,7 @@ type server struct {
 	unusable    bool // it has refused to start because of the damage
 	gone        bool // it stays down for good
 	broken      bool // it has a fault that never ends
-	history     ledger
+	history     diskHistory
 	power       powerCut
 	failSyncs   bool
 	syncFailed  bool     // a sync has failed since the start, which the server may report later
@@ -194,7 +194,8 @@ func (s *server) clientOptions() clients.Options {
 		Settings: tree.SettingExtendedTypes,
 		Limits: clients.Limits{MinSessionMs: minSessionMs, MaxSessionMs: 60_000, HandshakeTimeout: 2 * time.Second,
 			FrameBytesMax: wire.FrameBytesMax, OutstandingMax: s.w.params.outstanding, RequestsPerClient: s.w.params.requests,
-			Throttle: s.w.params.throttle, ReplayEvents: s.w.params.replays.byDefault, UnreadBytesMax: s.w.params.unreadBytesMax},
+			Throttle: s.w.params.throttle, ReplayEvents: s.w.params.replays.byDefault, UnreadBytesMax: s.w.params.unreadBytesMax,
+			ResultHistoryBytes: s.resultBytes()},
 		StepBytes:     s.w.params.stepBytes,
 		LongBytes:     s.w.params.longBytes,
 		CostlySteps:   1,

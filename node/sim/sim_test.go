@@ -57,10 +57,11 @@ func TestSeeds(t *testing.T) {
 				sum.Established += r.Established
 				sum.Crashes += r.Crashes
 				sum.Installed += r.Installed
+				sum.moves += r.moves
 				sum.pauses.add(&r.pauses)
 			}
-			t.Logf("%.0f simulated seconds, %d answered operations, %d leaders, %d crashes, %d snapshots received",
-				sum.Seconds, sum.Writes, sum.Established, sum.Crashes, sum.Installed)
+			t.Logf("%.0f simulated seconds, %d answered operations, %d leaders, %d crashes, %d snapshots received, %d moves",
+				sum.Seconds, sum.Writes, sum.Established, sum.Crashes, sum.Installed, sum.moves)
 			if sum.Writes == 0 || sum.Established == 0 || sum.Crashes == 0 {
 				t.Error("the runs had no writes, no leaders or no crashes")
 			}

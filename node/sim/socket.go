@@ -12,13 +12,14 @@ import (
 )
 
 // socket is both ends of a client's connection. The server uses it as a clients.Socket. The client
-// sends with write, and gets calls of client.onBytes.
+// sends with write, and gets calls of reader.onBytes.
 type socket struct {
-	c    *client
-	s    *server
-	conn *clients.Conn
-	task *task
-	r    *rand.Rand
+	c      *client
+	reader reader
+	s      *server
+	conn   *clients.Conn
+	task   *task
+	r      *rand.Rand
 
 	// From client to server.
 	toServer    []byte // arrived but not read yet
@@ -46,13 +47,20 @@ type socket struct {
 	stallEnds      int64 // when the last stall of its worker for this connection ends; 0 if there was none
 	repliesDelayed bool  // the network has held up its answers
 	leaseEnded     bool  // it closed the connection when the lease allowed that
+	endedStalled   bool  // it was stalled until the connection ended
+}
+
+// reader is what reads from a socket: its client, or the client's sidecar.
+type reader interface {
+	onBytes(*socket, []byte)
+	onDisconnect(*socket)
 }
 
 var errHungUp = errors.New("the client hung up")
 
 // dial connects a client to a server. It returns nil if the server refuses.
 func (c *client) dial(s *server) *socket {
-	sock := &socket{c: c, s: s, r: c.w.clientRand, receiveSpace: c.readingSpeed().bufferBytes, duringDrain: s.drainResult != nil}
+	sock := &socket{c: c, reader: c, s: s, r: c.w.clientRand, receiveSpace: c.readingSpeed().bufferBytes, duringDrain: s.drainResult != nil}
 	sock.conn = s.clients.Open(sock, auth.Connection{Address: c.address}, c.address+":1")
 	if sock.conn == nil {
 		return nil
@@ -155,7 +163,7 @@ func (sock *socket) deliver(b []byte) {
 	sock.atClient(func() {
 		sock.undelivered -= len(sent)
 		if !sock.clientGone && !sock.reset {
-			sock.c.onBytes(sock, sent)
+			sock.reader.onBytes(sock, sent)
 		}
 		sock.c.w.sched.after(int64(sock.r.IntN(1+sock.c.readingSpeed().us)), func() { sock.freeReceiveBuffer(len(sent)) })
 	})
@@ -233,11 +241,12 @@ func (sock *socket) end() {
 	}
 	sock.ended = true
 	sock.leaseEnded = sock.leaseMayEnd()
+	sock.endedStalled = sock.isStalled()
 	drainResult := sock.s.drainResult
 	sock.atClient(func() {
 		if !sock.clientGone {
 			drainResult.noteClosed(sock)
-			sock.c.onDisconnect(sock)
+			sock.reader.onDisconnect(sock)
 		}
 	})
 }

@@ -42,7 +42,7 @@ type World struct {
 	proofs     map[proofKey][]byte
 
 	// One random stream for each purpose, so that a change in one does not shift the others.
-	netRand, diskRand, operatorRand, clientRand, stepRand *rand.Rand
+	netRand, diskRand, operatorRand, clientRand, stepRand, sidecarRand *rand.Rand
 
 	reconfiguresUntil int64  // a request for other members may be on its way to the logs until then
 	lostAddress       string // the server_port of a machine that was replaced, where nothing answers any more
@@ -79,6 +79,7 @@ type Result struct {
 	Reach       deviation.Tally // how often leaders were in each rare situation of the protocol
 
 	pauses pauses
+	moves  int
 }
 
 // randomStream returns the random generator with this number for the run's seed.
@@ -92,6 +93,7 @@ func newWorld(seed uint64, o Options) *World {
 	}
 	w.netRand, w.diskRand, w.operatorRand, w.clientRand, w.stepRand = w.randomStream(1), w.randomStream(2), w.randomStream(6),
 		w.randomStream(4), w.randomStream(9)
+	w.sidecarRand = w.randomStream(64)
 	w.params = w.randomParameters(o)
 	return w
 }
@@ -103,9 +105,13 @@ func Run(seed uint64, o Options) Result {
 	w.params.throttle = w.randomThrottle()
 	w.params.longBytes = []int{0, 48}[w.randomStream(62).IntN(2)]
 	w.params.replays = w.randomReplays()
+	w.chooseSidecars()
 	w.build()
 	if w.params.replays.historyBytes > 0 {
 		w.startListeners()
+	}
+	if w.params.sidecars.resultBytes > 0 {
+		w.startSidecars()
 	}
 	if w.mode == Lasting {
 		w.beginLasting()
@@ -119,7 +125,7 @@ func Run(seed uint64, o Options) Result {
 		Seconds: float64(w.sched.now) / 1e6,
 		Events:  w.events, Writes: w.check.answers, Established: w.check.established, Crashes: w.crashed,
 		Installed: w.check.snapshots,
-		Clients:   len(w.clients), Faults: w.faults, Reach: w.check.reach, pauses: w.pauses}
+		Clients:   len(w.clients), Faults: w.faults, Reach: w.check.reach, pauses: w.pauses, moves: w.check.moves}
 	if w.err != nil {
 		res.FailedAt = res.Seconds
 	}

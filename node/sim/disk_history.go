@@ -46,9 +46,9 @@ func (e entries) through(z zxid.Zxid) entries {
 	return e[:sort.Search(len(e), func(i int) bool { return e[i].zxid > z })]
 }
 
-// ledger records what a server's disk must hold, because the log writer reported it as durable, and
+// diskHistory records what a server's disk must hold, because the log writer reported it as durable, and
 // what is still being written.
-type ledger struct {
+type diskHistory struct {
 	written  entries // everything passed to the log writer
 	durable  entries // what the log writer has reported as durable
 	accepted zxid.Epoch
@@ -60,7 +60,7 @@ type ledger struct {
 }
 
 // queued records an operation that was passed to the log writer.
-func (l *ledger) queued(op *zab.PersistOp, installed entry) {
+func (l *diskHistory) queued(op *zab.PersistOp, installed entry) {
 	l.queue = append(l.queue, *op)
 	l.written = applyOp(l.written, op, installed)
 	if op.Kind == zab.PersistTruncate || op.Kind == zab.PersistInstall {
@@ -69,7 +69,7 @@ func (l *ledger) queued(op *zab.PersistOp, installed entry) {
 	l.noteConfigurations(op.Records)
 }
 
-func (l *ledger) noteConfigurations(recs []record.Record) {
+func (l *diskHistory) noteConfigurations(recs []record.Record) {
 	for _, r := range recs {
 		if hasMembers(r) {
 			l.configurations = append(l.configurations, r.Zxid)
@@ -99,7 +99,7 @@ func applyOp(e entries, op *zab.PersistOp, installed entry) entries {
 }
 
 // durableThrough records that the operations up to seq were reported as durable.
-func (l *ledger) durableThrough(seq uint64) {
+func (l *diskHistory) durableThrough(seq uint64) {
 	for len(l.queue) > 0 && l.queue[0].Seq <= seq {
 		op := &l.queue[0]
 		installed, _ := l.written.at(op.Zxid)
@@ -116,7 +116,7 @@ func (l *ledger) durableThrough(seq uint64) {
 
 // truncationPoint returns the last record that is certain to survive the unfinished operations: a truncation or an installed
 // snapshot may have taken effect although it was not reported. found is false if none of them removes records.
-func (l *ledger) truncationPoint() (lowest zxid.Zxid, found bool) {
+func (l *diskHistory) truncationPoint() (lowest zxid.Zxid, found bool) {
 	for i := range l.queue {
 		op := &l.queue[i]
 		if (op.Kind == zab.PersistTruncate || op.Kind == zab.PersistInstall) && (!found || op.Zxid < lowest) {
@@ -126,9 +126,9 @@ func (l *ledger) truncationPoint() (lowest zxid.Zxid, found bool) {
 	return lowest, found
 }
 
-// restarted resets the ledger to what a server found on its disk when it started: the applied state
+// restarted resets the history to what a server found on its disk when it started: the applied state
 // and the tail of the log.
-func (l *ledger) restarted(applied entry, rec *zab.Recovered) {
+func (l *diskHistory) restarted(applied entry, rec *zab.Recovered) {
 	kept := l.written.through(applied.zxid)
 	if !kept.holds(applied) {
 		kept = kept[:0]

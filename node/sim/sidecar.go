@@ -1,0 +1,310 @@
+package sim
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/ledger"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// sidecar relays one connection of a client through a real ledger, as the balancer does with --keep-connections. It runs on the
+// client's machine, so bytes between the two take no time. Meanwhile client.conn is the latest socket that has got the session.
+type sidecar struct {
+	c       *client
+	request wire.ConnectRequest
+	ledger  *ledger.Ledger // nil until the server has answered, and if that takes no part
+	sock    *socket        // to the server that has the session, or is asked for it; nil between two
+	search  *search        // nil unless it looks for another server
+	ended   bool
+
+	answer  []byte // the beginning of the answer to a connect request
+	waiting []byte // the client's bytes that the ledger has not taken yet
+	movedAt int64  // when a server last accepted a move
+
+	breaksIn int // its connection breaks after so many more bytes of the server
+	carriedHistory
+}
+
+// search is an attempt to find another server.
+type search struct {
+	tried   []*server // in this round
+	refused []*server
+}
+
+// searchPauseUs is the pause after all servers were tried.
+const searchPauseUs = 40_000
+
+// sidecarMemoryBytes is more than the ledger of a simulated client needs.
+const sidecarMemoryBytes = 1 << 20
+
+// ledgerMemory implements ledger.Memory.
+type ledgerMemory struct{ bytes int }
+
+func (m *ledgerMemory) Add(bytes int) (fits bool) {
+	m.bytes += bytes
+	return m.bytes <= sidecarMemoryBytes
+}
+
+// offer begins a connection of a client that has a sidecar.
+func (c *client) offer(request wire.ConnectRequest) {
+	sc := &sidecar{c: c, request: request, breaksIn: c.w.bytesUntilBreak()}
+	c.sidecar = sc
+	sc.use(c.conn, ledger.Offer(request))
+}
+
+func (sc *sidecar) use(sock *socket, hello []byte) {
+	sock.reader = sc
+	sc.sock = sock
+	sc.answer = nil
+	sc.c.w.check.sidecarOf[request{sock.s.id, sock.conn.ID()}] = sc
+	sock.write(hello)
+}
+
+func (sc *sidecar) nowMs() int64 { return sc.c.w.sched.now / 1000 }
+
+// hasClient is false once the client has left, even if the sidecar does not know.
+func (sc *sidecar) hasClient() bool { return sc.c.sidecar == sc }
+
+// searches reports whether there is a sidecar, and it has no server.
+func (sc *sidecar) searches() bool { return sc != nil && sc.search != nil }
+
+// fromClient takes the client's bytes.
+func (sc *sidecar) fromClient(b []byte) {
+	sc.waiting = append(sc.waiting, b...)
+	sc.forward()
+}
+
+// forward sends all that the ledger allows now.
+func (sc *sidecar) forward() {
+	if len(sc.waiting) > 0 {
+		n, _ := sc.ledger.FromClient(sc.waiting, sc.nowMs())
+		sc.waiting = sc.waiting[n:]
+	}
+	unsent := slices.Clone(sc.ledger.Unsent())
+	if len(unsent) == 0 || sc.sock == nil {
+		return
+	}
+	n, breaks := sc.requestBytesUntilBreak(len(unsent))
+	sc.sock.write(unsent[:n])
+	if breaks {
+		sc.breakConnection()
+	}
+}
+
+// onBytes handles bytes from the server.
+func (sc *sidecar) onBytes(sock *socket, b []byte) {
+	if sc.ledger == nil || sc.search != nil {
+		sc.answer = append(sc.answer, b...)
+		if len(sc.answer) < wire.FrameHeaderBytes {
+			return
+		}
+		n := wire.FrameHeaderBytes + int(binary.BigEndian.Uint32(sc.answer))
+		if len(sc.answer) < n {
+			return
+		}
+		frame := sc.answer[:n]
+		b = sc.answer[n:]
+		if sc.ledger == nil {
+			sc.open(frame, b)
+		} else {
+			sc.greet(frame)
+		}
+	}
+	if sc.sock != sock || sock.clientGone {
+		return
+	}
+	n, breaks := sc.answerBytesUntilBreak(len(b))
+	sc.relayAnswers(b[:n])
+	if breaks {
+		sc.breakConnection()
+	}
+}
+
+// open handles the answer to the client's connect request. If the server takes no part, the client gets the socket for itself.
+func (sc *sidecar) open(frame, rest []byte) {
+	c := sc.c
+	l, answer := ledger.Open(sc.request, frame, &ledgerMemory{}, sc.nowMs())
+	if l == nil {
+		sc.sock.reader = c
+		sc.sock = nil
+		c.sidecar = nil
+		c.onBytes(c.conn, append(answer, rest...))
+		return
+	}
+	sc.ledger = l
+	c.onBytes(c.conn, answer)
+	sc.probe(0)
+	sc.provoke()
+}
+
+func (sc *sidecar) relayAnswers(b []byte) {
+	for len(b) > 0 && !sc.ended {
+		wasMoving := sc.ledger.Moving()
+		n := copy(sc.ledger.Space(), b)
+		b = b[n:]
+		answers, why := sc.ledger.FromServer(n)
+		if wasMoving && !sc.ledger.Moving() && why == ledger.None {
+			sc.checkMove()
+		}
+		if sc.hasClient() {
+			sc.c.onBytes(sc.c.conn, answers)
+		}
+		if why != ledger.None {
+			sc.giveUp(why)
+		}
+	}
+	if !sc.ended {
+		sc.forward()
+	}
+}
+
+// probesMissedMax is how many probes, one a second, a server must miss until the sidecar leaves it.
+const probesMissedMax = 3
+
+// probe leaves a server that hangs.
+func (sc *sidecar) probe(missed int) {
+	sc.c.w.sched.after(1_000_000, func() {
+		switch {
+		case sc.ended:
+		case sc.sock == nil || !sc.sock.s.paused():
+			sc.probe(0)
+		case missed+1 < probesMissedMax:
+			sc.probe(missed + 1)
+		default:
+			sc.sock.hangUp()
+			sc.onDisconnect(sc.sock)
+			sc.probe(0)
+		}
+	})
+}
+
+// onDisconnect handles the end of the connection to a server.
+func (sc *sidecar) onDisconnect(sock *socket) {
+	c := sc.c
+	switch {
+	case sc.sock != sock:
+		return
+	case sc.ledger == nil:
+		c.onDisconnect(sock)
+		return
+	case sc.search != nil:
+		sc.release()
+		sc.askNextServer()
+		return
+	}
+	if sc.hasClient() {
+		c.checkDisconnect(sock)
+		c.w.check.droppedConns = append(c.w.check.droppedConns, droppedConn{sock: sock, session: c.session})
+	}
+	sc.lostLate = sock.endsLate()
+	sc.release()
+	sc.move()
+}
+
+// release closes the connection to the server.
+func (sc *sidecar) release() {
+	if sc.sock != nil {
+		sc.sock.hangUp()
+		sc.sock = nil
+	}
+}
+
+// move looks for another server, for as long as the ledger allows.
+func (sc *sidecar) move() {
+	w := sc.c.w
+	untilMs, why := sc.ledger.Lose(sc.nowMs())
+	if why != ledger.None {
+		sc.giveUp(why)
+		return
+	}
+	w.trace("the sidecar of client %d looks for another server", sc.c.n)
+	s := &search{}
+	sc.search = s
+	w.sched.after(untilMs*1000-w.sched.now, func() {
+		if sc.search == s {
+			sc.giveUp(ledger.NoServer)
+		}
+	})
+	sc.askNextServer()
+}
+
+func (sc *sidecar) askNextServer() {
+	w, s := sc.c.w, sc.search
+	for _, i := range w.sidecarRand.Perm(len(w.servers)) {
+		to := w.servers[i]
+		if slices.Contains(s.tried, to) || slices.Contains(s.refused, to) || !sc.mayAsk(to) {
+			continue
+		}
+		s.tried = append(s.tried, to)
+		if sock := sc.c.dial(to); sock != nil {
+			sc.use(sock, sc.ledger.Hello())
+			return
+		}
+	}
+	if len(s.tried) == 0 && len(s.refused) > 0 {
+		sc.giveUp(ledger.Refused)
+		return
+	}
+	s.tried = nil
+	w.sched.after(searchPauseUs, func() {
+		if sc.search == s {
+			sc.askNextServer()
+		}
+	})
+}
+
+// mayAsk reports whether the sidecar tries a server. While faults happen, its probes may be out of date.
+func (sc *sidecar) mayAsk(s *server) bool {
+	if !s.up || sc.c.isCutOff() {
+		return false
+	}
+	return sc.c.w.faulty || sc.hasClient() && s.resultBytes() > 0 && s.drainResult == nil && !s.paused()
+}
+
+// greet handles a server's answer to the request to continue the connection.
+func (sc *sidecar) greet(frame []byte) {
+	c, sock := sc.c, sc.sock
+	if !sc.ledger.Greet(frame) {
+		sc.search.refused = append(sc.search.refused, sock.s)
+		sc.release()
+		sc.askNextServer()
+		return
+	}
+	c.w.trace("the sidecar of client %d moves to server %d", c.n, sock.s.id)
+	sc.search = nil
+	sc.movedAt = c.w.sched.now
+	if sc.hasClient() {
+		c.conn = sock
+		c.w.check.sessionMoved(c, c.w.check.committed.zxid)
+		if l, isListener := c.user.(*listener); isListener {
+			l.noteServer(sock.s)
+		}
+	}
+	sc.forward()
+}
+
+// giveUp disconnects the client.
+func (sc *sidecar) giveUp(why ledger.Reason) {
+	if sc.ended {
+		return
+	}
+	c := sc.c
+	c.w.trace("the sidecar of client %d gives up: %s", c.n, why.Name())
+	sc.release()
+	if sc.hasClient() {
+		sc.checkGivingUp(why)
+		c.onDisconnect(c.conn)
+	}
+	sc.end()
+}
+
+// end ends the sidecar's work. A server that it was asking learns of that.
+func (sc *sidecar) end() {
+	if sc.search != nil {
+		sc.release()
+	}
+	sc.ended = true
+	sc.sock = nil
+	sc.search = nil
+}

@@ -1,0 +1,210 @@
+package sim
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/ledger"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// A client behind a sidecar checks its replies and events as any other does, and to it all servers are one connection. This file compares
+// that connection with what the servers have done for it (rule moves-are-invisible).
+
+// carriedHistory is what the checker knows about a sidecar's connection.
+type carriedHistory struct {
+	attached   zxid.Zxid // gave it the session first
+	replaced   zxid.Zxid // then gave the session to another connection; 0 if none has
+	regained   zxid.Zxid // gave it back after that; 0 if none has
+	lastWrite  zxid.Zxid
+	unanswered []carriedWrite // the writes that were carried out, in order
+
+	holdsLock bool // the client has seen on this connection that it holds the lock, and has not begun to release it
+	lostLate  bool // see socket.endsLate
+	outlives  bool // its session has expired, and its server has an excuse for not having closed the connection
+	mustLast  bool // a single fault must not end it
+}
+
+// carriedWrite is a successful write.
+type carriedWrite struct {
+	zxid    zxid.Zxid
+	request []byte
+	reply   []byte
+}
+
+// isCarried reports whether the client's connection has a ledger.
+func (c *client) isCarried() bool { return c.sidecar != nil && c.sidecar.ledger != nil }
+
+// noteAttach notes that a server has applied a transaction that gives a session to a connection.
+func (ch *checker) noteAttach(s *server, session uint64, connection request) {
+	if s.outsider != 0 {
+		return
+	}
+	z, owner := s.state.Current().Zxid, ch.sidecarOf[connection]
+	for _, sc := range ch.sidecarsOfSession[session] {
+		if sc != owner && sc.replaced == 0 && z > sc.attached {
+			sc.replaced = z
+		}
+	}
+	switch {
+	case owner == nil:
+	case owner.attached == 0:
+		owner.attached = z
+		ch.sidecarsOfSession[session] = append(ch.sidecarsOfSession[session], owner)
+	case owner.replaced != 0 && z > owner.replaced && owner.sock != nil && owner.sock.conn.ID() == connection.number:
+		owner.regained = z
+	}
+}
+
+// checkMove checks a move that is complete. The client of another connection may rely on this one's writes being dead.
+func (sc *sidecar) checkMove() {
+	sc.c.w.check.moves++
+	if sc.regained != 0 {
+		sc.c.w.fail("a sidecar of client %d continues its connection from %s, although another one has got the session in %s "+
+			"(moves-are-invisible)", sc.c.n, sc.regained, sc.replaced)
+	}
+}
+
+// noteWrite notes a successful write that a server has applied.
+func (ch *checker) noteWrite(s *server, txn *tree.Transaction, res *tree.Result) {
+	z, sc := s.state.Current().Zxid, ch.sidecarOf[request{txn.Origin, tree.RequestConnection(txn.Request)}]
+	if sc == nil || s.outsider != 0 || z <= sc.lastWrite {
+		return
+	}
+	sc.lastWrite = z
+	if sc.hasClient() { // the operations of simulated clients have the numbers of their transactions
+		sc.unanswered = append(sc.unanswered, carriedWrite{z, slices.Clone(txn.Body), res.AppendReply(nil, wire.OpCode(txn.Op))})
+	}
+}
+
+// checkReply checks that each write that was carried out gets its own reply, and that no earlier reply shows it. So none is carried out
+// twice, and no read sees a later write.
+func (sc *sidecar) checkReply(q *call, h wire.ReplyHeader, body []byte) {
+	c, z := sc.c, zxid.Zxid(h.Zxid)
+	if len(sc.unanswered) == 0 || sc.unanswered[0].zxid > z {
+		return
+	}
+	write := sc.unanswered[0]
+	sc.unanswered = sc.unanswered[1:]
+	switch {
+	case write.zxid != z || !bytes.Equal(write.request, q.body):
+		c.w.fail("client %d gets the reply to a %s as of %s, but has none to its write in %s (moves-are-invisible)", c.n, q.kind, z, write.zxid)
+	case h.Err != wire.OK || !bytes.Equal(write.reply, body):
+		c.w.fail("client %d gets a reply to its %s in %s that is not the true one (moves-are-invisible)", c.n, q.kind, z)
+	}
+}
+
+// isStalled reports whether the server cannot close the connection now, or could not until a moment ago.
+func (sock *socket) isStalled() bool {
+	s, now := sock.s, sock.c.w.sched.now
+	return sock.excusedByStall(now) || s.isStalled(eventLoop) || now-s.resumedAt <= 100_000+3*s.w.slowness[s.id-1]
+}
+
+// endsLate reports whether a sidecar that loses this connection now may have less time left than its ledger counts on.
+func (sock *socket) endsLate() bool {
+	if sock.ended {
+		return sock.endedStalled || sock.repliesDelayed
+	}
+	return sock.isStalled() || sock.repliesDelayed
+}
+
+// checkExpiry checks that a sidecar does not hide the loss of its server until the session expires.
+func (sc *sidecar) checkExpiry() {
+	c := sc.c
+	if sc.searches() && !sc.lostLate {
+		c.w.fail("session %x has expired, but client %d is still connected to its sidecar (leave-before-expiry)", uint64(c.session), c.n)
+	}
+	sc.outlives = true
+}
+
+// checkOnlyHolder checks a client that has just seen itself as the holder of the lock. No earlier holder behind a sidecar may still believe that.
+func (c *client) checkOnlyHolder() {
+	for _, o := range c.w.clients {
+		if o.isCarried() && o.sidecar.holdsLock && !o.sidecar.outlives && !o.closing && o.lock.held && o.lock.token < c.lock.token {
+			c.w.fail("clients %d and %d both hold the lock (leave-before-expiry)", o.n, c.n)
+		}
+	}
+	if c.isCarried() && !c.lock.busy {
+		c.sidecar.holdsLock = true
+	}
+}
+
+// checkGivingUp checks why a sidecar disconnects its client.
+func (sc *sidecar) checkGivingUp(why ledger.Reason) {
+	c := sc.c
+	switch {
+	case !sc.mustLast, c.closing:
+	case why == ledger.OutOfStep && c.w.params.throttle.RefuseWait > 0: // a write that the throttle refuses has no receipt
+	default:
+		c.w.fail("client %d is disconnected after a single fault, because %s (moves-are-invisible)", c.n, why)
+	}
+}
+
+// requireHiddenRestart gives one server of a healthy cluster a fault. The clients that have sidecars and long sessions must get all their
+// answers, on the same connections.
+func (w *World) requireHiddenRestart(r *rand.Rand) {
+	p := &w.params
+	if w.err != nil || w.mode == Liveness || p.oldServers != 0 || p.sidecars.resultBytes < ampleResultBytes || p.replays.historyBytes < ampleHistoryBytes {
+		return
+	}
+	patient := slices.DeleteFunc(slices.Concat(w.clients, w.others), func(c *client) bool {
+		renews := slices.ContainsFunc(c.calls, func(q call) bool { return q.kind == renewal })
+		return !c.isCarried() || c.timeoutMs < patientTimeoutMs || c.closing || renews
+	})
+	if len(patient) == 0 {
+		return
+	}
+	victim := patient[0].conn.s
+	takesOver := func(s *server) bool { return s != victim && s.serving() && s.mustKeepClients() && s.resultBytes() > 0 }
+	if !slices.ContainsFunc(w.servers, takesOver) || !w.quorumWithout(map[*server]bool{victim: true}) {
+		return
+	}
+	var sidecars []*sidecar
+	for _, c := range patient {
+		c.sidecar.mustLast = true
+		sidecars = append(sidecars, c.sidecar)
+		for range 5 {
+			c.user.next()
+		}
+	}
+	w.run(r.Int64N(3_000))
+	began := w.sched.now
+	w.takeAway(victim, r)
+	w.run(failoverUsMax + 500_000)
+	for _, sc := range sidecars {
+		sc.mustLast = false
+		if c := sc.c; sc.hasClient() && len(c.calls) > 0 && c.calls[0].sentAt <= began {
+			w.fail("client %d still waits for the answer to a %s after a single fault (moves-are-invisible)", c.n, c.calls[0].kind)
+		}
+	}
+	victim.broken = false
+	w.healedAt = w.sched.now
+	if w.err == nil {
+		w.awaitServing(w.servers, r)
+	}
+}
+
+// takeAway ends a server as SIGKILL or SIGTERM does, perhaps after it has hung until all sidecars have noticed.
+func (w *World) takeAway(s *server, r *rand.Rand) {
+	kind := r.IntN(4)
+	w.trace("server %d is taken away, kind %d", s.id, kind)
+	s.broken = true
+	switch kind {
+	case 0:
+		drained := false
+		s.engine.Drain(func(bool) { drained = true })
+		for !drained && w.err == nil {
+			w.run(10_000)
+		}
+	case 1:
+		const hungUs = (probesMissedMax + 1) * 1_000_000
+		s.pause(w.sched.now + hungUs)
+		w.run(hungUs - 100_000)
+	}
+	s.stop()
+	s.fs.Kill()
+	w.network.crashed(s)
+}

@@ -1,0 +1,196 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// sidecars are the settings of a run for clients with sidecars. The zero value is a run without them.
+type sidecars struct {
+	resultBytes int64
+	forgetful   int // the number of a server that keeps no results; 0 for none
+	breakBytes  int // a connection breaks after at most so many bytes of its server
+}
+
+const (
+	// Histories of these sizes last for the whole of a move.
+	ampleResultBytes  = 64_000
+	ampleHistoryBytes = 100_000
+
+	// sidecarDriftMax is the error of clocks for which a move leaves room. A slow server disconnects at up to 4/5 + 1/32 of the timeout,
+	// the sidecar hides that for 1/8, and a fast leader must not have expired the session by then.
+	sidecarDriftMax = 0.02
+	// patientTimeoutMs is a session timeout for which a move outlasts an election.
+	patientTimeoutMs = 18_000
+)
+
+// chooseSidecars gives sidecars to a third of the random runs that could have them.
+func (w *World) chooseSidecars() {
+	p, r := &w.params, w.sidecarRand
+	if p.migrates || w.mode == Lasting || r.IntN(3) > 0 {
+		return
+	}
+	p.sidecars = sidecars{resultBytes: ampleResultBytes, breakBytes: []int{1_000, 5_000, 50_000}[r.IntN(3)]}
+	p.replays = replays{historyBytes: ampleHistoryBytes, byDefault: r.IntN(2) == 0}
+	switch r.IntN(8) {
+	case 0:
+		p.sidecars.resultBytes = 600
+	case 1:
+		p.replays.historyBytes = 3_000
+	case 2:
+		p.sidecars.forgetful = 1 + r.IntN(p.servers)
+	}
+	p.localSessions = p.localSessions && r.IntN(4) == 0 // those cannot move
+	p.driftMax = min(p.driftMax, sidecarDriftMax)
+}
+
+// resultBytes returns the server's setting result_history_bytes.
+func (s *server) resultBytes() int64 {
+	if s.historyBytes() == 0 || int(s.id) == s.w.params.sidecars.forgetful {
+		return 0
+	}
+	return s.w.params.sidecars.resultBytes
+}
+
+// startSidecars gives sidecars to most clients, before those connect.
+func (w *World) startSidecars() {
+	for _, c := range slices.Concat(w.clients, w.others) {
+		c.hasSidecar = c.n == 0 || w.sidecarRand.IntN(4) > 0
+	}
+	w.clients[0].timeoutMs = patientTimeoutMs
+}
+
+func (w *World) bytesUntilBreak() int { return 1 + w.sidecarRand.IntN(w.params.sidecars.breakBytes) }
+
+// answerBytesUntilBreak decides how many of the server's next bytes arrive, and whether the connection breaks after them.
+func (sc *sidecar) answerBytesUntilBreak(length int) (n int, breaks bool) {
+	w := sc.c.w
+	switch {
+	case !w.faulty:
+		return length, false
+	case sc.breaksIn > length:
+		sc.breaksIn -= length
+		return length, false
+	}
+	n = sc.breaksIn
+	if w.sidecarRand.IntN(4) == 0 {
+		n = length // usually the end of a frame
+	}
+	sc.breaksIn = w.bytesUntilBreak()
+	return n, true
+}
+
+// requestBytesUntilBreak is the same for the bytes to the server.
+func (sc *sidecar) requestBytesUntilBreak(length int) (n int, breaks bool) {
+	w := sc.c.w
+	if !w.faulty || w.sidecarRand.IntN(w.params.sidecars.breakBytes/10) > 0 {
+		return length, false
+	}
+	return min(length, w.sidecarRand.IntN(2*length)), true
+}
+
+// breakConnection ends the connection to the server, which may never learn of that. The sidecar does a moment later.
+func (sc *sidecar) breakConnection() {
+	w, sock := sc.c.w, sc.sock
+	if sock == nil || sock.clientGone {
+		return
+	}
+	w.trace("the sidecar of client %d loses its connection to server %d", sc.c.n, sock.s.id)
+	if w.sidecarRand.IntN(2) == 0 {
+		sock.hangUp()
+	}
+	sock.clientGone = true
+	w.sched.after(w.sidecarRand.Int64N(5_000), func() { sc.onDisconnect(sock) })
+}
+
+// provoke brings about, again and again, what random breaks would hardly ever meet.
+func (sc *sidecar) provoke() {
+	c, r := sc.c, sc.c.w.sidecarRand
+	c.w.sched.after(r.Int64N(3_000_000), func() {
+		if !c.w.faulty || !sc.hasClient() || c.user != user(c) {
+			return
+		}
+		sc.provoke()
+		if c.closing || c.createdPaths < len(c.paths()) || c.isCutOff() || sc.ledger.Moving() {
+			return
+		}
+		switch r.IntN(4) {
+		case 0:
+			sc.breakAfterRefusedWrite()
+		case 1:
+			sc.abandon()
+		case 2:
+			c.readOwn(false)
+			c.setOwn()
+			sc.breakConnection()
+		}
+	})
+}
+
+// breakAfterRefusedWrite loses the replies to two writes. The server refuses the first without a transaction, so only the second has a
+// receipt.
+func (sc *sidecar) breakAfterRefusedWrite() {
+	c := sc.c
+	c.create("no-slash", wire.FlagPersistent, &call{kind: "malformed create", answer: func(q *call, h wire.ReplyHeader, _ *wire.Reader) {
+		if h.Err == wire.OK {
+			c.w.fail("client %d: a %s has succeeded (moves-are-invisible)", c.n, q.kind)
+		}
+	}})
+	c.setOwn()
+	sc.breakConnection()
+}
+
+// abandon lets the client give up, with a write that only its sidecar has got. That does not learn of it, and tries to move just when the
+// client connects again through another one.
+func (sc *sidecar) abandon() {
+	c, sock := sc.c, sc.sock
+	if sock.clientGone {
+		return
+	}
+	c.w.trace("client %d leaves its sidecar behind", c.n)
+	sock.clientGone = true
+	c.setOwn()
+	c.sidecar = nil
+	c.onDisconnect(sock)
+	const raceUs = 2_000
+	c.w.sched.after(c.w.sidecarRand.Int64N(raceUs), func() { sc.onDisconnect(sock) })
+	c.w.sched.after(c.w.sidecarRand.Int64N(raceUs), func() {
+		if c.conn == nil {
+			c.connect()
+		}
+	})
+}
+
+// isCutOff reports whether the client's machine can open no connection.
+func (c *client) isCutOff() bool { return c.w.faulty && c.w.sched.now < c.cutOffUntil }
+
+// cutOffSidecar cuts a client and its server off from all others, for longer than the session lasts. It prefers the holder of the lock.
+func (w *World) cutOffSidecar(_ *server, r *rand.Rand) {
+	var c *client
+	for _, i := range r.Perm(len(w.clients)) {
+		o := w.clients[i]
+		if o.isCarried() && o.timeoutMs < patientTimeoutMs && (c == nil || o.sidecar.holdsLock) {
+			c = o
+		}
+	}
+	if c == nil {
+		return
+	}
+	s, us := c.conn.s, int64(c.timeoutMs)*1500
+	w.trace("client %d and server %d are cut off", c.n, s.id)
+	c.cutOffUntil = w.sched.now + us
+	if r.IntN(2) == 0 { // pings get through, so the server answers until the lease ends
+		for _, o := range w.servers {
+			w.network.queued[direction{s.id, o.id}] = c.cutOffUntil
+		}
+		return
+	}
+	w.network.cutOff(s, true, true, electionPort, leaderPort)
+	w.sched.after(us, func() {
+		if w.faulty {
+			w.network.reconnect(s)
+		}
+	})
+}

@@ -115,7 +115,9 @@ func (c *Conn) takeActivity(now time.Duration) bool {
 	c.stats.Report()
 	c.refreshPosition(now)
 	repliesWait := c.out.ReplyBytes() > 0 && c.out.Len() >= c.s.opt.StepBytes
-	return active || c.flow.Alive(c.stage >= flushing, repliesWait) && !c.delivery.HungUp()
+	// A balancer that carries the connection holds back a write until earlier reads are answered, and all pings behind it.
+	pingsMayWait := c.carried != nil && c.queue.Len() > 0
+	return active || c.flow.Alive(c.stage >= flushing, repliesWait || pingsMayWait) && !c.delivery.HungUp()
 }
 
 // Expired logs an expiry. The event loop calls it without a lock.

@@ -194,7 +194,9 @@ func (sc *sidecar) onDisconnect(sock *socket) {
 		return
 	}
 	if sc.hasClient() {
-		c.checkDisconnect(sock)
+		if mayHaveForgotten := sc.ledger.Moving() && !c.w.remembersEnough(); !mayHaveForgotten {
+			c.checkDisconnect(sock)
+		}
 		c.w.check.droppedConns = append(c.w.check.droppedConns, droppedConn{sock: sock, session: c.session})
 	}
 	sc.lostLate = sock.endsLate()

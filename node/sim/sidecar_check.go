@@ -146,8 +146,7 @@ func (sc *sidecar) checkGivingUp(why ledger.Reason) {
 // requireHiddenRestart gives one server of a healthy cluster a fault. The clients that have sidecars and long sessions must get all their
 // answers, on the same connections.
 func (w *World) requireHiddenRestart(r *rand.Rand) {
-	p := &w.params
-	if w.err != nil || w.mode == Liveness || p.oldServers != 0 || p.sidecars.resultBytes < ampleResultBytes || p.replays.historyBytes < ampleHistoryBytes {
+	if w.err != nil || w.mode == Liveness || w.params.oldServers != 0 || !w.remembersEnough() {
 		return
 	}
 	patient := slices.DeleteFunc(slices.Concat(w.clients, w.others), func(c *client) bool {

@@ -46,6 +46,10 @@ func (w *World) chooseSidecars() {
 	p.driftMax = min(p.driftMax, sidecarDriftMax)
 }
 
+func (w *World) remembersEnough() bool {
+	return w.params.sidecars.resultBytes == ampleResultBytes && w.params.replays.historyBytes == ampleHistoryBytes
+}
+
 // resultBytes returns the server's setting result_history_bytes.
 func (s *server) resultBytes() int64 {
 	if s.historyBytes() == 0 || int(s.id) == s.w.params.sidecars.forgetful {

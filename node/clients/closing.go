@@ -21,7 +21,7 @@ func (c *Conn) closeGracefully() {
 // closeWhenSent closes the connection as soon as all output is sent. The client learns of it, even behind a balancer that carries
 // connections. mu is held.
 func (c *Conn) closeWhenSent() {
-	if c.carried != nil && c.stage < flushing && c.carried.Stay() {
+	if c.carried != nil && c.stage != closed && c.carried.Stay() {
 		c.sendSoon()
 	}
 	c.handOver()

@@ -132,3 +132,22 @@ func TestNoticesForTheBalancer(t *testing.T) {
 		require.Equal(t, test.closes, p.writeClosed, name)
 	}
 }
+
+func TestWriteWithoutAReplyPreventsAMove(t *testing.T) {
+	srv := newServerWithResults(t)
+	p, _, _ := srv.carry(wire.ConnectResponse{}, carry.Place{})
+	p.sendSpace = 0
+	p.write(1, wire.OpGetData, get("/"))
+	srv.settle()
+	p.write(2, wire.OpCreate, create("/a", 0))
+	p.write(3, wire.OpCreate, []byte("malformed"))
+	p.write(4, wire.OpCreate, create("/b", 0))
+	for p.step() {
+	}
+	srv.service.Shed(100)
+	srv.settle()
+	p.allowOutput(1 << 20)
+	srv.settle()
+
+	require.Equal(t, []string{"1:0", "2:0", "-22:0"}, p.replies())
+}

@@ -37,6 +37,7 @@ type Conn struct {
 	parts    Parts
 	from     carry.Place // where the client is; empty for a new one, and once it has caught up
 	accepted bool        // the balancer knows that this server takes part
+	stays    bool        // it was told not to move the connection
 
 	told   zxid.Zxid // the latest position that the balancer was told
 	toldAt time.Duration
@@ -145,10 +146,13 @@ func (c *Conn) TellPosition(z zxid.Zxid) (told bool) {
 	return true
 }
 
-// Stay tells the balancer that the end of the connection is meant for the client. It needs no lock on the state.
+// Stay tells the balancer that the end of the connection is meant for the client. It must follow every write that was carried out, but
+// gets no reply, because later events would move the position past it. It needs no lock on the state.
 func (c *Conn) Stay() (told bool) {
-	if c.accepted {
-		c.parts.Out.AddEvents(carry.AppendNotice(nil, carry.XidStay, 0))
+	if !c.accepted || c.stays {
+		return false
 	}
-	return c.accepted
+	c.stays = true
+	c.parts.Out.AddEvents(carry.AppendNotice(nil, carry.XidStay, 0))
+	return true
 }

@@ -21,6 +21,7 @@ func (l *Ledger) Space() []byte {
 func (l *Ledger) FromServer(n int) (forClient []byte, end Reason) {
 	in := &l.input
 	in.received(n)
+	l.stalled = false
 	forClient = in.buf[:0] // what the client gets is never longer than what has arrived, so it can stay in the buffer
 	for end == None {
 		var used int

@@ -29,6 +29,7 @@ type Ledger struct {
 	setup    setup
 	renewing bool // the client has got some events of the oldest request, a setWatches
 
+	stalled bool  // see NoteStall
 	heardMs int64 // when the client last sent something
 	move    move
 

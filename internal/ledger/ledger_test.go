@@ -59,6 +59,18 @@ func TestWriteWaitsForEarlierReads(t *testing.T) {
 	c.send(write(3, "b"))
 }
 
+func TestNothingWaitsForAClientThatDoesNotRead(t *testing.T) {
+	c := open(t)
+	long := write(2, strings.Repeat("x", requestsBytesMax))
+	c.send(watchingRead(1, wire.OpGetData, "/a"))
+	c.NoteStall()
+	c.send(long, long)
+
+	c.moveOn() // the read must not be repeated after the write
+	_, end := c.receive(receipt(101, string(long[requestHeadBytes:]), ""))
+	require.Equal(t, OutOfStep, end)
+}
+
 func TestRequestsMayArriveInAnyPieces(t *testing.T) {
 	all := slices.Concat(write(1, "first"), write(2, strings.Repeat("x", 50)), watchingRead(3, wire.OpExists, "/a"))
 	for cut := range all {

@@ -57,16 +57,20 @@ func (l *Ledger) beginRequest(head []byte, held int) (begun bool) {
 		l.stay(SASL)
 	case !ok, length < wire.RequestHeaderBytes, !known(op):
 		l.stay(Operation)
-	case held > requestsBytesMax:
+	case held > requestsBytesMax && !l.stalled:
 		return false
 	case op.Class() != wire.ClassWrite:
 		q.reads++
-	case q.reads > 0: // if they had to be repeated on another server, they would see this later write
+	case q.reads > 0 && !l.stalled: // another server could not repeat them after this write, so a move would fail
 		return false
 	}
 	q.missing = wire.FrameHeaderBytes + length
 	return true
 }
+
+// NoteStall notes that the client has stopped reading. Some clients, such as kazoo, read nothing until they have sent all their requests.
+// So no request waits for answers until the client reads again.
+func (l *Ledger) NoteStall() { l.stalled = true }
 
 // Unsent returns the bytes that the caller must send to the server now. They are valid until the next call of FromClient.
 func (l *Ledger) Unsent() []byte {

@@ -13,6 +13,8 @@ import (
 const (
 	// requestBufferBytes is the size of the buffer for a client's bytes.
 	requestBufferBytes = 8 << 10
+	// stallTime is how long a client may take over some answers before it counts as not reading.
+	stallTime = 100 * time.Millisecond
 	// lingerTime is how long one side may take over its last bytes after the other has ended.
 	lingerTime = 10 * time.Second
 )
@@ -28,6 +30,7 @@ type carrier struct {
 	progress sync.Cond // the ledger has got answers, or the connection has ended
 	ledger   *ledger.Ledger
 	relay    *relay // to the latest server
+	delivery uint64 // numbers the answers that are being written to the client; 0 if there are none
 	ended    bool
 }
 
@@ -97,7 +100,7 @@ func (c *carrier) forward(requests []byte) (rest []byte) {
 		}
 		if waits && n == 0 {
 			c.sending.Unlock()
-			c.progress.Wait()
+			c.awaitAnswers()
 			c.mu.Unlock()
 			continue
 		}
@@ -110,6 +113,21 @@ func (c *carrier) forward(requests []byte) (rest []byte) {
 		}
 	}
 	return requests
+}
+
+// awaitAnswers waits until the ledger may take more requests. mu is held.
+func (c *carrier) awaitAnswers() {
+	delivery := c.delivery
+	timer := time.AfterFunc(stallTime, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if delivery != 0 && delivery == c.delivery {
+			c.ledger.NoteStall()
+		}
+		c.progress.Signal()
+	})
+	c.progress.Wait()
+	timer.Stop()
 }
 
 // sendAgain sends what a move has left unsent. It needs a goroutine of its own, because the server may not read until its answers are read.
@@ -132,8 +150,10 @@ func (r *relay) send(b []byte, now time.Time) {
 
 // relayAnswers runs until the connection to the server ends. It returns a reason or an error if the client's connection must end, too.
 func (c *carrier) relayAnswers(r *relay, s *backend) (ledger.Reason, error) {
-	for {
+	_ = c.client.SetWriteDeadline(time.Time{}) // of an earlier relay; see relay.close
+	for delivery := uint64(1); ; delivery++ {
 		c.mu.Lock()
+		c.delivery = 0
 		space := c.ledger.Space()
 		c.mu.Unlock()
 		n, lost := r.server.Read(space)
@@ -141,6 +161,7 @@ func (c *carrier) relayAnswers(r *relay, s *backend) (ledger.Reason, error) {
 		c.mu.Lock()
 		wasMoving := c.ledger.Moving()
 		answers, why := c.ledger.FromServer(n)
+		c.delivery = delivery
 		moved := wasMoving && !c.ledger.Moving() && why == ledger.None
 		c.mu.Unlock()
 		c.progress.Signal()

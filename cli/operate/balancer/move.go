@@ -23,7 +23,6 @@ const (
 // the balancer is closing.
 func (c *carrier) move(lost *backend) (*relay, *backend, ledger.Reason) {
 	b := c.b
-	_ = c.client.SetWriteDeadline(time.Time{}) // see relay.close
 	c.mu.Lock()
 	nowMs := b.nowMs()
 	untilMs, why := c.ledger.Lose(nowMs)

@@ -2,6 +2,7 @@ package runtimes
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"testing"
 
@@ -21,6 +22,7 @@ func TestKubernetesSidecar(t *testing.T) {
 	r.run(fromManual(t, "balance.md", "kubectl create secret"))
 	image := r.run("kubectl get pod zabkeeper-0 -o jsonpath={.spec.containers[0].image}")
 	r.run("sed 's|registry.example/zabkeeper|" + image + "|' packaging/sidecar/pod.yaml | kubectl create -f -")
+	r.run("kubectl wait --for condition=Ready pod/application --timeout 5m")
 	const holders = "kubectl exec zabkeeper-0 -- zabkeeper ls /example"
 	r.await(holders + " | grep .")
 	holder := r.run(holders)
@@ -47,6 +49,7 @@ func (r *release) forward(pod, port string) (address string) {
 	r.t.Helper()
 	cmd := exec.CommandContext(r.t.Context(), "kubectl", "port-forward", "--address", "127.0.0.1", pod, ":"+port)
 	cmd.Env = r.environment
+	cmd.Stderr = os.Stderr
 	_, out := processes.Pipes(r.t, cmd)
 	r.t.Cleanup(func() { _ = cmd.Wait() }) // it is killed
 	_, err := fmt.Fscanf(out, "Forwarding from %s", &address)

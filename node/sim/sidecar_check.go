@@ -136,11 +136,19 @@ func (c *client) checkOnlyHolder() {
 func (sc *sidecar) checkGivingUp(why ledger.Reason) {
 	c := sc.c
 	switch {
-	case !sc.mustLast, c.closing:
-	case why == ledger.OutOfStep && c.w.params.throttle.RefuseWait > 0: // a write that the throttle refuses has no receipt
-	default:
+	case c.closing:
+	case why == ledger.OutOfStep:
+		if !c.mayHaveRefusedWrite() {
+			c.w.fail("client %d is disconnected, because %s (moves-are-invisible)", c.n, why)
+		}
+	case sc.mustLast:
 		c.w.fail("client %d is disconnected after a single fault, because %s (moves-are-invisible)", c.n, why)
 	}
+}
+
+// mayHaveRefusedWrite reports whether a server may have refused an unanswered write without a transaction. That leaves no receipt.
+func (c *client) mayHaveRefusedWrite() bool {
+	return c.w.params.throttle.RefuseWait > 0 || slices.ContainsFunc(c.calls, func(q call) bool { return q.kind == malformedCreate })
 }
 
 // requireHiddenRestart gives one server of a healthy cluster a fault. The clients that have sidecars and long sessions must get all their

@@ -68,11 +68,14 @@ func (w *World) startSidecars() {
 
 func (w *World) bytesUntilBreak() int { return 1 + w.sidecarRand.IntN(w.params.sidecars.breakBytes) }
 
+// mayBreak is false for a client that is cut off, because that should stay connected for as long as its server allows.
+func (sc *sidecar) mayBreak() bool { return sc.c.w.faulty && !sc.c.isCutOff() }
+
 // answerBytesUntilBreak decides how many of the server's next bytes arrive, and whether the connection breaks after them.
 func (sc *sidecar) answerBytesUntilBreak(length int) (n int, breaks bool) {
 	w := sc.c.w
 	switch {
-	case !w.faulty:
+	case !sc.mayBreak():
 		return length, false
 	case sc.breaksIn > length:
 		sc.breaksIn -= length
@@ -89,7 +92,7 @@ func (sc *sidecar) answerBytesUntilBreak(length int) (n int, breaks bool) {
 // requestBytesUntilBreak is the same for the bytes to the server.
 func (sc *sidecar) requestBytesUntilBreak(length int) (n int, breaks bool) {
 	w := sc.c.w
-	if !w.faulty || w.sidecarRand.IntN(w.params.sidecars.breakBytes/10) > 0 {
+	if !sc.mayBreak() || w.sidecarRand.IntN(w.params.sidecars.breakBytes/10) > 0 {
 		return length, false
 	}
 	return min(length, w.sidecarRand.IntN(2*length)), true
@@ -133,11 +136,13 @@ func (sc *sidecar) provoke() {
 	})
 }
 
+const malformedCreate = "malformed create"
+
 // breakAfterRefusedWrite loses the replies to two writes. The server refuses the first without a transaction, so only the second has a
 // receipt.
 func (sc *sidecar) breakAfterRefusedWrite() {
 	c := sc.c
-	c.create("no-slash", wire.FlagPersistent, &call{kind: "malformed create", answer: func(q *call, h wire.ReplyHeader, _ *wire.Reader) {
+	c.create("no-slash", wire.FlagPersistent, &call{kind: malformedCreate, answer: func(q *call, h wire.ReplyHeader, _ *wire.Reader) {
 		if h.Err == wire.OK {
 			c.w.fail("client %d: a %s has succeeded (moves-are-invisible)", c.n, q.kind)
 		}
@@ -170,22 +175,27 @@ func (sc *sidecar) abandon() {
 // isCutOff reports whether the client's machine can open no connection.
 func (c *client) isCutOff() bool { return c.w.faulty && c.w.sched.now < c.cutOffUntil }
 
-// cutOffSidecar cuts a client and its server off from all others, for longer than the session lasts. It prefers the holder of the lock.
+// cutOffSidecar chooses a client for cutOff that has a sidecar and no timer. It prefers the holder of the lock.
 func (w *World) cutOffSidecar(_ *server, r *rand.Rand) {
 	var c *client
 	for _, i := range r.Perm(len(w.clients)) {
 		o := w.clients[i]
-		if o.isCarried() && o.timeoutMs < patientTimeoutMs && (c == nil || o.sidecar.holdsLock) {
+		if o.isCarried() && o.waitsForever && o.timeoutMs < patientTimeoutMs && (c == nil || o.sidecar.holdsLock) {
 			c = o
 		}
 	}
-	if c == nil {
-		return
+	if c != nil {
+		w.cutOff(c, r.IntN(2) == 0)
 	}
+}
+
+// cutOff cuts a client and its server off from all others, for longer than the session lasts. If the server's pings still get through, it
+// answers until the lease ends.
+func (w *World) cutOff(c *client, pingsPass bool) {
 	s, us := c.conn.s, int64(c.timeoutMs)*1500
 	w.trace("client %d and server %d are cut off", c.n, s.id)
 	c.cutOffUntil = w.sched.now + us
-	if r.IntN(2) == 0 { // pings get through, so the server answers until the lease ends
+	if pingsPass {
 		for _, o := range w.servers {
 			w.network.queued[direction{s.id, o.id}] = c.cutOffUntil
 		}

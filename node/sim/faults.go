@@ -127,6 +127,9 @@ func (w *World) heal() {
 		s.endStalls()
 		s.fs.SetCapacity(1 << 40)
 	}
+	for _, c := range w.clients {
+		c.cutOffUntil = 0
+	}
 }
 
 // crash cuts a server's power. Writes that were not synced may be lost. The server restarts after

@@ -48,6 +48,7 @@ func (w *World) finish() {
 		probe := w.startProbe(healthy)
 		w.requireAnswers(healthy, probe)
 		w.requireHiddenRestart(w.randomStream(66))
+		w.requireLeavingInTime(w.randomStream(67))
 		w.requireCleanDrain(w.randomStream(42))
 		w.runTrial(probe, w.randomStream(53))
 	}

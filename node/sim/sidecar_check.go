@@ -215,3 +215,23 @@ func (w *World) takeAway(s *server, r *rand.Rand) {
 	s.fs.Kill()
 	w.network.crashed(s)
 }
+
+// requireLeavingInTime cuts a client with a sidecar and its server off from a healthy cluster. Amid other faults, the session would hardly
+// ever expire on time, so a sidecar that waits too long would pass.
+func (w *World) requireLeavingInTime(r *rand.Rand) {
+	c := w.clientToCutOff(r)
+	if c == nil || w.err != nil || w.mode == Liveness || !w.quorumWithout(map[*server]bool{c.conn.s: true}) {
+		return
+	}
+	s := c.conn.s
+	s.broken = true
+	w.cutOff(c, r.IntN(2) == 0)
+	w.run(c.cutOffUntil - w.sched.now)
+	s.broken = false
+	w.healedAt = w.network.clearAt()
+	w.heal()
+	w.run(1_000_000) // for the connections that are still closing
+	if w.err == nil {
+		w.awaitServing(w.servers, r)
+	}
+}

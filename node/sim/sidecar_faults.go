@@ -173,20 +173,23 @@ func (sc *sidecar) abandon() {
 }
 
 // isCutOff reports whether the client's machine can open no connection.
-func (c *client) isCutOff() bool { return c.w.faulty && c.w.sched.now < c.cutOffUntil }
+func (c *client) isCutOff() bool { return c.w.sched.now < c.cutOffUntil }
 
-// cutOffSidecar chooses a client for cutOff that has a sidecar and no timer. It prefers the holder of the lock.
 func (w *World) cutOffSidecar(_ *server, r *rand.Rand) {
-	var c *client
+	if c := w.clientToCutOff(r); c != nil {
+		w.cutOff(c, r.IntN(2) == 0)
+	}
+}
+
+// clientToCutOff returns a client that has a sidecar, a short session and no timer, or nil. It prefers the holder of the lock.
+func (w *World) clientToCutOff(r *rand.Rand) (c *client) {
 	for _, i := range r.Perm(len(w.clients)) {
 		o := w.clients[i]
 		if o.isCarried() && o.waitsForever && o.timeoutMs < patientTimeoutMs && (c == nil || o.sidecar.holdsLock) {
 			c = o
 		}
 	}
-	if c != nil {
-		w.cutOff(c, r.IntN(2) == 0)
-	}
+	return c
 }
 
 // cutOff cuts a client and its server off from all others, for longer than the session lasts. If the server's pings still get through, it

@@ -166,8 +166,8 @@ func (q *Queue) NoteReply(r *Request, bytes int) {
 	}
 }
 
-// predictionLifetime lets a steady pipeline keep its prediction, while a burst after a pause waits for one write to get a new one.
-const predictionLifetime = time.Second
+// predictionLifetime lets a client that reads now and then keep its prediction. A burst after a longer pause waits for one write.
+const predictionLifetime = time.Minute
 
 // Limits for the requests between two submitted writes: their number, the number of those whose replies may have any length, and the
 // expected bytes of all replies.

@@ -26,10 +26,15 @@ func (b *Baseline) Get() time.Duration { return time.Duration(max(b.estimate.Loa
 // Set changes the estimate; see Distances.WriteTime.
 func (b *Baseline) Set(estimate time.Duration) { b.estimate.Store(int64(estimate)) }
 
+// loneExcessMax is what lone writes may add to the estimate. They may have met a stall, and a flood must not inherit all of it.
+const loneExcessMax = 100 * time.Millisecond
+
 func (b *Baseline) observeLoneWrite(took time.Duration) {
-	b.lone.Store(int64(min(took, b.lastLone)))
+	b.lone.Store(int64(min(took, b.lastLone, b.estimated()+loneExcessMax)))
 	b.lastLone = took
 }
+
+func (b *Baseline) estimated() time.Duration { return time.Duration(b.estimate.Load()) }
 
 // SyncTime is how long a server needs to sync a short batch. Only one goroutine calls Observe.
 type SyncTime struct{ nanos atomic.Int64 }

@@ -64,7 +64,7 @@ func (w *Window) Add(bodyBytes int) (timed bool) {
 func (w *Window) Time(now time.Duration, applied zxid.Zxid) {
 	if w.size == 0 {
 		// The first size grows with the distance, because a burst would otherwise need many round trips to open the window.
-		w.size = int(min(int64(w.sizeMin)*(4+2*w.baseline.Get().Milliseconds()), bytesMax))
+		w.size = int(min(int64(w.sizeMin)*(4+2*w.baseline.estimated().Milliseconds()), bytesMax))
 	}
 	w.sample = sample{position: w.writes, at: now, applied: applied, bytes: w.bytes}
 }

@@ -116,8 +116,17 @@ func TestWindowOpensAtADistanceThatHeartbeatsMiss(t *testing.T) {
 	p.latency = 150 * time.Millisecond
 	p.writeAlone(p.latency, 0)
 	p.writeAlone(p.latency, 0)
+	p.run(2 * time.Second)
 	_, busy := p.run(2 * time.Second)
 	require.Greater(t, busy, 0.9)
+}
+
+func TestFloodInheritsLittleOfAnEarlierStall(t *testing.T) {
+	p := newPipeline(3, time.Millisecond)
+	p.writeAlone(400*time.Millisecond, 0)
+	p.writeAlone(400*time.Millisecond, 0)
+	wait, _ := p.run(2 * time.Second)
+	require.Less(t, wait, 300*time.Millisecond)
 }
 
 func TestNeitherAQueueNorOneSlowWriteRaisesTheBaseline(t *testing.T) {

@@ -183,7 +183,8 @@ func (w *World) requireHiddenRestart(r *rand.Rand) {
 	w.run(failoverUsMax + 500_000)
 	for _, sc := range sidecars {
 		sc.mustLast = false
-		if c := sc.c; sc.hasClient() && len(c.calls) > 0 && c.calls[0].sentAt <= began {
+		// The reply to a close cannot be recovered, so that client waits until its sidecar gives up.
+		if c := sc.c; sc.hasClient() && !c.closing && len(c.calls) > 0 && c.calls[0].sentAt <= began {
 			w.fail("client %d still waits for the answer to a %s after a single fault (moves-are-invisible)", c.n, c.calls[0].kind)
 		}
 	}

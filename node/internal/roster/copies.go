@@ -47,6 +47,7 @@ func Reported(m *zab.Message) zxid.Zxid {
 type directory struct {
 	incarnation zab.Incarnation
 	latestRun   uint64    // the newest run that has answered at the server's address
+	guestAt     string    // the address that it gave, if this server knew none for it then
 	runs        []uint64  // the last runs that were accepted
 	progress    zxid.Zxid // the highest progress that it has reported as durable from where the server belongs
 	unproven    bool      // it was accepted as a guest with neither permission nor data of this cluster
@@ -131,6 +132,10 @@ func (s *server) noteRun(h *Hello, claimed *parsedLine) {
 	}
 	if h.Dialled && s.belongsAt(h.Address) {
 		dir.latestRun = h.Run
+		dir.guestAt = ""
+		if len(s.expected()) == 0 {
+			dir.guestAt = claimed.dialable
+		}
 		dir.confirmSecondRuns(h.Run)
 	}
 	dir.current = h.Run
@@ -169,7 +174,9 @@ func (r *Roster) checkOlderCopy(h *Hello, claimed *parsedLine) error {
 	if lacks(dir.progress) {
 		return &OlderCopyError{Server: h.Server, Had: dir.progress, Has: h.Progress}
 	}
-	if h.Run != dir.latestRun && bootOf(h.Run) <= bootOf(dir.latestRun) {
+	// A server that lags may take a new member for a guest, and so may have met its copy.
+	metCopy := dir.guestAt != "" && !s.belongsAt(dir.guestAt)
+	if h.Run != dir.latestRun && bootOf(h.Run) <= bootOf(dir.latestRun) && !metCopy {
 		return &OlderCopyError{Server: h.Server}
 	}
 	if !lacks(dir.away.progress) {

@@ -118,7 +118,9 @@ func (h recordingClients) Reply(request uint64, z zxid.Zxid, txn *tree.Transacti
 }
 
 func (h recordingClients) Written(txn *tree.Transaction, res *tree.Result) {
-	h.s.w.changes.note(h.s.state.Current().Zxid, txn)
+	if !h.s.isCopy { // copies can commit what the originals drop
+		h.s.w.changes.note(h.s.state.Current().Zxid, txn)
+	}
 	h.s.w.check.noteWrite(h.s, txn, res)
 	h.Service.Written(txn, res)
 }

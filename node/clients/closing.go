@@ -21,8 +21,10 @@ func (c *Conn) closeGracefully() {
 // closeWhenSent closes the connection as soon as all output is sent. The client learns of it, even behind a balancer that carries
 // connections. mu is held.
 func (c *Conn) closeWhenSent() {
-	if c.carried != nil && c.stage != closed && c.carried.Stay() {
-		c.sendSoon()
+	if c.carried != nil && c.stage != closed {
+		if told := c.carried.Stay(); told {
+			c.sendSoon()
+		}
 	}
 	c.handOver()
 }

@@ -74,8 +74,10 @@ func (c *Conn) stepDrain() (done bool) {
 	awaitsSession := !c.terms.established && c.attempt.Begun()
 	if c.queue.Len() == 0 && !awaitsSession {
 		// The other servers may have started after its last reply.
-		if c.carried != nil && c.stage < flushing && c.carried.TellPosition(c.s.state.Applied()) {
-			c.sendSoon()
+		if c.carried != nil && c.stage < flushing {
+			if told := c.carried.TellPosition(c.s.state.Applied()); told {
+				c.sendSoon()
+			}
 		}
 		c.handOver()
 	}

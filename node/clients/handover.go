@@ -34,7 +34,10 @@ func (c *Conn) refuseContinuation() bool {
 
 // refreshPosition keeps the balancer of a quiet connection up to date. Only the event loop calls it. mu is held.
 func (c *Conn) refreshPosition(now time.Duration) {
-	if c.carried != nil && c.stage < flushing && c.carried.Refresh(now) {
+	if c.carried == nil || c.stage >= flushing {
+		return
+	}
+	if told := c.carried.Refresh(now); told {
 		c.sendSoon()
 	}
 }

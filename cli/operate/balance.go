@@ -63,7 +63,14 @@ also has metrics for Prometheus, and drains servers:
   zabkeeper balance --server 10.0.0.1:2181,10.0.0.2:2181 --listen :2180
   zabkeeper balance --server n1:2181 --keep-connections --encrypt --ca ca.pem --cert app.pem`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return balance(cmd.Context(), env, f) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			// The variable usually names an administrator's certificate, as in the tutorial.
+			if f.encrypt && !cmd.Flags().Changed("cert") && os.Getenv("ZABKEEPER_CERT") != "" {
+				return console.Exit(console.StatusUsage, errors.New("with --encrypt, every client could get the identity of $ZABKEEPER_CERT; "+
+					"name the application's certificate with --cert, or unset the variable"))
+			}
+			return balance(cmd.Context(), env, f)
+		},
 	}
 	cmd.Flags().StringVar(&f.nodes, "nodes", "", "node table")
 	cmd.Flags().StringVar(&f.listen, "listen", "127.0.0.1:"+client.DefaultPort, "address for clients")

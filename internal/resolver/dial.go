@@ -22,9 +22,21 @@ func DialWithin(ctx context.Context, timeout time.Duration, address string) (net
 	return Dial(ctx, "tcp", address)
 }
 
+type connectTimeoutKey struct{}
+
+// WithConnectTimeout limits each Dial with the returned context. It does not limit what a dialer does after that, such as a TLS handshake.
+func WithConnectTimeout(ctx context.Context, timeout time.Duration) context.Context {
+	return context.WithValue(ctx, connectTimeoutKey{}, timeout)
+}
+
 type dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
 func (r *resolver) dial(ctx context.Context, dial dialer, network, address string) (net.Conn, error) {
+	if timeout, limited := ctx.Value(connectTimeoutKey{}).(time.Duration); limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+	}
 	name, port, err := net.SplitHostPort(address)
 	if _, parseErr := netip.ParseAddr(name); err != nil || name == "" || parseErr == nil || network != "tcp" {
 		return dial(ctx, network, address)

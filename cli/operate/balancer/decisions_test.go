@@ -152,7 +152,7 @@ func TestDrainWaitsForAMoveToGetItsSession(t *testing.T) {
 }
 
 func TestOrderOfServersForAMove(t *testing.T) {
-	b := newIdleBalancer(Server{ID: 1}, Server{ID: 2}, Server{ID: 3}, Server{ID: 4}, Server{ID: 5}, Server{ID: 6})
+	b := newIdleBalancer(Server{ID: 1}, Server{ID: 2}, Server{ID: 3}, Server{ID: 4}, Server{ID: 5}, Server{ID: 6}, Server{ID: 7})
 	for _, s := range b.backends {
 		s.healthy, s.keepsResults = true, true
 	}
@@ -161,6 +161,7 @@ func TestOrderOfServersForAMove(t *testing.T) {
 	b.markDown(b.backends[2], errTimeout)
 	b.backends[3].keepsResults = false
 	addConnection(t, b.backends[4])
+	b.update(b.backends[6], health{err: errTimeout})
 
 	var order []uint32
 	tried := map[*backend]bool{}
@@ -168,7 +169,7 @@ func TestOrderOfServersForAMove(t *testing.T) {
 		tried[s] = true
 		order = append(order, s.id)
 	}
-	require.Equal(t, []uint32{6, 5, 2, 1}, order)
+	require.Equal(t, []uint32{6, 5, 2, 7, 1}, order)
 }
 
 // TestTheNewerLeaderCounts: an old leader that was partitioned may not know yet that it was replaced.

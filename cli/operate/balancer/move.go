@@ -86,7 +86,7 @@ func (b *Balancer) chooseForMove(lost *backend, tried, refused map[*backend]bool
 		switch {
 		case s == lost:
 			return 2
-		case !s.healthy:
+		case !s.healthy, s.misses > 0:
 			return 1
 		}
 		return 0

@@ -232,14 +232,15 @@ func (b *Balancer) connect(nc net.Conn, h hello, tried map[*backend]bool) (*rela
 	}
 }
 
-// dial opens a connection to a server for a client.
+// dial opens a connection to a server for a client. It gives up on an address that is silent for the timeout, such as the old one
+// of a pod, so that there is time left for another server.
 func (b *Balancer) dial(ctx context.Context, timeout time.Duration, address string) (net.Conn, error) {
 	if !b.o.Encrypt {
 		return resolver.DialWithin(ctx, timeout, address)
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(timeout, b.o.HandshakeTimeout)) // many handshakes at once take longer than a probe
 	defer cancel()
-	return b.o.Dialer(ctx, "tcp", address)
+	return b.o.Dialer(resolver.WithConnectTimeout(ctx, timeout), "tcp", address)
 }
 
 // readConnectReply reads the answer to the connect request and records the session.

@@ -7,6 +7,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 )
 
 // TestTimeoutAdaptsToTheServer: a far server is healthy, a near one that freezes is noticed soon, and one that has become far
@@ -47,4 +51,24 @@ func TestTimeoutAdaptsToTheServer(t *testing.T) {
 			t.Errorf("a frozen server is healthy: %v, after %v", s.healthy, took)
 		}
 	})
+}
+
+// TestOnlyTheHandshakeMayTakeLonger: a move must not spend all its time on a silent address, but a crowd's handshakes are slow.
+func TestOnlyTheHandshakeMayTakeLonger(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer l.Close()
+	var errInHandshake error
+	b := newIdleBalancer()
+	b.o.Encrypt = true
+	b.o.HandshakeTimeout = time.Hour
+	b.o.Dialer = func(ctx context.Context, network, address string) (net.Conn, error) {
+		errInHandshake = ctx.Err()
+		return resolver.Dial(ctx, network, address)
+	}
+
+	const expired = -time.Second
+	_, err = b.dial(t.Context(), expired, l.Addr().String())
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.NoError(t, errInHandshake)
 }

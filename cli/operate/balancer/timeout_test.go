@@ -72,3 +72,29 @@ func TestOnlyTheHandshakeMayTakeLonger(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.NoError(t, errInHandshake)
 }
+
+func TestALostAnswerKeepsAServerFitForMoves(t *testing.T) {
+	answers := []string{"Mode: leader\n", "", "serverId=1\n"} // to srvr, self and conf
+	b := newIdleBalancer(Server{ID: 1, Address: "192.0.2.1:2181"})
+	b.o.ProbeTimeout = time.Hour
+	b.o.Dialer = func(context.Context, string, string) (net.Conn, error) {
+		answer := answers[0]
+		answers = answers[1:]
+		if answer == "" {
+			return nil, errTimeout
+		}
+		clientEnd, serverEnd := net.Pipe()
+		go func() {
+			defer func() { _ = serverEnd.Close() }()
+			_, _ = serverEnd.Read(make([]byte, 16))
+			_, _ = io.WriteString(serverEnd, answer)
+		}()
+		return clientEnd, nil
+	}
+	s := b.backends[0]
+	s.keepsResults = true
+
+	b.update(s, b.probe(s))
+	require.Empty(t, answers)
+	require.Same(t, s, b.chooseForMove(nil, nil, nil))
+}

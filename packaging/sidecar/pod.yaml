@@ -33,7 +33,7 @@ spec:
         timeoutSeconds: 5
         failureThreshold: 150
       resources:
-        requests: {cpu: 10m, memory: 32Mi}
+        requests: {cpu: 25m, memory: 32Mi}
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true

@@ -76,12 +76,14 @@ func TestOriginalsStartBesideAStagingCluster(t *testing.T) {
 	w.restartInTurn(t)
 }
 
+// The copy sends no node table, like a pod of a StatefulSet.
 func TestOriginalReturnsAfterItsCopyHasPassedForMoved(t *testing.T) {
 	t.Parallel()
 	w := threeServers(4)
 	original := w.aFollower()
 	w.shutDown(original)
 	c := w.copyDisk(original, w.stagingTable(w.servers, original), w.randomStream(84))
+	c.joins = true
 	original.passesForMoved = true
 	c.startCopy()
 	w.await(t, "the copy serves", c.serving)
@@ -117,6 +119,30 @@ func TestMovedServerServesAtOnce(t *testing.T) {
 		w.await(t, "all servers serve", w.allServe)
 	}
 	w.await(t, "the members follow the table", func() bool { return sameMembers(w.newestMembers().Members, edited) })
+}
+
+// The old host starts before the others have the new table.
+func TestOldHostDoesNotDisplaceAMovedServer(t *testing.T) {
+	t.Parallel()
+	w := threeServers(8)
+	moved := w.aFollower()
+	w.shutDown(moved)
+	oldHost := w.copyDisk(moved, moved.table, w.randomStream(84))
+	row := moved.row()
+	w.lostAddress = row.ElectionAddress()
+	row.Host += "-new"
+	moved.table = slices.Clone(moved.table)
+	moved.table.row(moved.id).Address = row.String()
+	moved.start()
+	w.await(t, "the moved server serves", moved.serving)
+	movedAt := moved.state.Applied()
+	w.await(t, "the moved server gets ahead", func() bool { return moved.state.Applied() > movedAt+5 })
+	w.run(1_000_000) // for its heartbeats
+
+	oldHost.startCopy()
+	w.await(t, "the old host stops", func() bool { return oldHost.gone })
+	require.False(t, oldHost.canStart())
+	w.await(t, "all servers serve", w.allServe)
 }
 
 // The leader is the next to move, so the new table has an address for it that it does not know yet.

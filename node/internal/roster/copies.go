@@ -49,17 +49,17 @@ type directory struct {
 	latestRun   uint64    // the newest run that has answered at the server's address
 	guestAt     string    // the address that it gave, if this server knew none for it then
 	runs        []uint64  // the last runs that were accepted
-	progress    zxid.Zxid // the highest progress that it has reported as durable from where the server belongs
+	progress    zxid.Zxid // the highest progress that it has reported as durable, except in an awayRun
 	unproven    bool      // it was accepted as a guest with neither permission nor data of this cluster
 
 	current     uint64 // the run that was accepted last
-	currentAway bool   // that run is not where the server belongs
+	currentAway bool   // that run is an awayRun
 	away        awayRun
 	secondRuns  []secondRun // the last runs that have called while another one was connected
 }
 
-// awayRun is the last run that was accepted although it is not where its server belongs. The server may have moved. But the
-// run may also be a copy that was started while the original was down, so its progress never gets the original banned.
+// awayRun is the last run that was accepted although it is not where its server belongs, and no node table has moved it. It
+// may be a copy that was started while the original was down, so its progress never gets the original banned.
 type awayRun struct {
 	number   uint64
 	address  string // of its server_port, as it says; "" if it gives none
@@ -139,13 +139,19 @@ func (s *server) noteRun(h *Hello, claimed *parsedLine) {
 		dir.confirmSecondRuns(h.Run)
 	}
 	dir.current = h.Run
-	dir.currentAway = s.isAway(h, claimed)
+	dir.currentAway = s.isAway(h, claimed) && !s.movedByTable(h, claimed)
 	if dir.currentAway {
 		dir.away.number = h.Run
 		dir.away.address = claimed.dialable
 	}
 	// Only the epoch: the counter includes the records of a torn write, which the next run no longer knows of.
 	dir.noteProgress(Progress(h.Progress.Epoch(), 0))
+}
+
+// movedByTable reports whether an accepted member has its address from a node table, which is how operators move a server. What
+// it acknowledges then counts against its old host, which would otherwise vote without those records.
+func (s *server) movedByTable(h *Hello, claimed *parsedLine) bool {
+	return s.relation.isMember() && h.TableText != "" && claimed.dialable != ""
 }
 
 // NoteDurable notes what a server has reported as durable. inc is zero for a heartbeat, which comes from the data directory

@@ -113,6 +113,20 @@ func TestOriginalWaitsForWhatItsCopyHasAcknowledged(t *testing.T) {
 	}
 }
 
+// This server has not got the new table yet. The old host lacks records that a majority has only with the moved server.
+func TestOldHostOfAMovedServerIsAnOlderCopy(t *testing.T) {
+	for host, banned := range map[string]bool{"elsewhere": true, "0.0.0.0": false} {
+		r, cfg := runningRoster()
+		moved := runOf(cfg, host, 2)
+		moved.TableHash, moved.TableText = 77, "1 a1 2 1 3\n2 "+host+" 2 1 3\n"
+		greet(t, r, moved)
+		r.NoteDurable(2, zab.Incarnation{}, zxid.New(1, 100))
+		_, err := r.Greet(whileConnected(runOf(cfg, "a2", 2)))
+		require.Error(t, err, host)
+		require.Equal(t, banned, isBanned(cfg, err), host)
+	}
+}
+
 func TestOnlyAServerAtItsAddressMayBan(t *testing.T) {
 	r, cfg := runningRoster()
 	require.True(t, r.MayBan(runOf(cfg, "a2", 1)))

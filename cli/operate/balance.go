@@ -65,7 +65,7 @@ also has metrics for Prometheus, and drains servers:
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			// The variable usually names an administrator's certificate, as in the tutorial.
-			if f.encrypt && !cmd.Flags().Changed("cert") && os.Getenv("ZABKEEPER_CERT") != "" {
+			if f.encrypt && cmd.Flag("cert").Value.String() == "" && os.Getenv("ZABKEEPER_CERT") != "" {
 				return console.Exit(console.StatusUsage, errors.New("with --encrypt, every client could get the identity of $ZABKEEPER_CERT; "+
 					"name the application's certificate with --cert, or unset the variable"))
 			}

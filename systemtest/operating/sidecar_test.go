@@ -230,7 +230,7 @@ func TestBalanceRefusesWrongEncryption(t *testing.T) {
 		assert.Contains(t, output, advice)
 	}
 	output, err := processes.Command("", "env", "ZABKEEPER_CERT=admin.pem", processes.Binary, "balance", "--nodes", table,
-		"--listen", "127.0.0.1:0", "--encrypt", "--tls")
+		"--listen", "127.0.0.1:0", "--encrypt", "--tls", "--cert", "")
 	assert.ErrorContains(t, err, "exit status 2")
 	assert.Contains(t, output, "name the application's certificate with --cert")
 }

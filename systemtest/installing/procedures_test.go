@@ -94,7 +94,7 @@ const nothingIsLost = `zabkeeper cli sync /load && zabkeeper ls /load >stored &&
 const loseAllAfterABackup = `
 zabkeeper create /load/last && echo last >>acknowledged &&
 until moment=$(now); sleep 1.5; archived "$moment"; do :; done &&
-for n in 1 2 3; do ssh root@10.0.0.$n rm -r /var/lib/zabkeeper.old; done
+for n in 1 2 3; do ssh root@10.0.0.$n 'rm -r /var/lib/zabkeeper.old-*'; done
 `
 
 // TestSecuredCluster sets up the cluster of the tutorial. While a client writes, it follows the manual's procedures there, and upgrades
@@ -126,7 +126,9 @@ func TestSecuredCluster(t *testing.T) {
 			}
 		}
 	}
+	must(`ssh root@10.0.0.1 'echo "# only on this server" >>/etc/zabkeeper/server.toml'`)
 	follow("sidecar")
+	must(`ssh root@10.0.0.1 'grep "only on this server" /etc/zabkeeper/server.toml'`)
 	must(watchBehindSidecar)
 	r.page = firstCluster
 	r.read(section(t, tutorial, "The first upgrade"))
@@ -143,9 +145,10 @@ func TestSecuredCluster(t *testing.T) {
 	}
 	follow("new cluster")
 	must(nothingIsLost)
+	must("ssh root@10.0.0.1 test ! -e /var/lib/zabkeeper.saved") // the next recovery would restore it
 	if *withArchive {
 		must(loseAllAfterABackup)
-		procedures["new cluster"] = strings.Replace(procedures["new cluster"], "restore /var/lib/zabkeeper.old", "restore /backups", 1)
+		procedures["new cluster"] = strings.Replace(procedures["new cluster"], "restore /var/lib/zabkeeper.saved", "restore /backups", 1)
 		follow("new cluster")
 		must(nothingIsLost)
 	}

@@ -97,7 +97,8 @@ func (b *Balancer) probe(s *backend) health {
 	} else {
 		// Only ZooKeeper hangs up on this word.
 		h.isZooKeeper = h.isZooKeeper || errors.Is(err, errNoAnswer) || errno.Is(err, syscall.ECONNRESET)
-		h.keepsResults = keepsResults && !h.isZooKeeper // a lost answer does not say otherwise
+		// The answer may only have been lost, so the last one still counts.
+		h.keepsResults = keepsResults && !h.isZooKeeper
 		if answer, err = b.o.sendWord(ctx, s.address, "conf", timeout); err != nil {
 			return health{err: err}
 		}

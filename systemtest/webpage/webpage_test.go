@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"unicode"
 
 	"github.com/stretchr/testify/require"
 
@@ -18,7 +20,13 @@ import (
 // The manual's pictures are made with this flag.
 var pictures = flag.String("pictures", "", "write screenshots to this directory")
 
-func TestMain(m *testing.M) { processes.Main(m) }
+func TestMain(m *testing.M) {
+	if err := enterOwnNetwork(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	processes.Main(m)
+}
 
 // visit is a page in a browser, and the cluster that it shows.
 type visit struct {
@@ -49,7 +57,20 @@ func newVisit(t *testing.T, write bool, change ...func([]processes.Spec)) *visit
 	page.browser, err = StartBrowser(chromium, t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(page.browser.Close)
+	t.Cleanup(page.logIfFailed)
 	return page
+}
+
+// logIfFailed logs the beginning of the page, which has its error messages.
+func (v *visit) logIfFailed() {
+	if !v.Failed() {
+		return
+	}
+	shown, err := v.browser.Run(`location.hash + '\n' + document.body?.innerText`)
+	if err != nil {
+		shown = err
+	}
+	v.Logf("the page shows:\n%.1000v", shown)
 }
 
 func (v *visit) do(method string, parameters map[string]any) map[string]any {
@@ -71,10 +92,15 @@ func (v *visit) open(fragment string) {
 	v.do("Page.navigate", map[string]any{"url": v.address + fragment})
 }
 
-// awaitText waits until the page shows a text.
+// awaitText waits until the page shows a text. A leading number must be whole, or "3 children" would match the zxid of the children.
 func (v *visit) awaitText(text string) {
 	v.Helper()
-	processes.Eventually(v, "the page shows "+text, func() bool { return strings.Contains(v.text(), text) })
+	pattern := regexp.QuoteMeta(text)
+	if unicode.IsDigit(rune(text[0])) {
+		pattern = `\b` + pattern
+	}
+	wanted := regexp.MustCompile(pattern)
+	processes.Eventually(v, "the page shows "+text, func() bool { return wanted.MatchString(v.text()) })
 }
 
 // text returns the text that the page shows.

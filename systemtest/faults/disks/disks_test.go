@@ -17,10 +17,20 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
+// copyMounts starts a process with a mount namespace of its own, as other tests do at any time.
+func copyMounts(t *testing.T) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "sleep", "600")
+	cmd.SysProcAttr = &unix.SysProcAttr{Unshareflags: unix.CLONE_NEWNS}
+	require.NoError(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test kills it
+}
+
 // TestPowerCut checks that a power cut loses exactly the data that was not synced.
 func TestPowerCut(t *testing.T) {
 	Need(t)
 	image := NewImage(t, 32)
+	copyMounts(t)
 	name := filepath.Join(image.Dir, "file")
 	f, err := os.Create(name)
 	require.NoError(t, err)

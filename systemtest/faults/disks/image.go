@@ -72,7 +72,7 @@ func newImage(t testing.TB, dir string, megabytes int) *Image {
 	image := &Image{t: t, file: filepath.Join(dir, "image"), Dir: filepath.Join(temporary(t), "mounted")}
 	f, err := os.Create(image.file)
 	if err == nil {
-		err = errors.Join(f.Truncate(int64(megabytes)<<20), f.Close(), os.Mkdir(image.Dir, 0o755))
+		err = errors.Join(f.Truncate(int64(megabytes)<<20), f.Close())
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -96,12 +96,20 @@ func temporary(t testing.TB) string {
 
 func (d *Image) mount() {
 	d.t.Helper()
+	if err := os.Mkdir(d.Dir, 0o755); err != nil {
+		d.t.Fatal(err)
+	}
 	processes.Must(d.t, "mount", "-o", "loop", d.file, d.Dir)
 }
 
+// unmount also removes the mount point, which detaches the copies of the mount in other mount namespaces. While one exists, the next
+// mount would get the same file system back, even one that has lost its power.
 func (d *Image) unmount() {
 	d.t.Helper()
 	unmount(d.t, d.Dir)
+	if err := os.Remove(d.Dir); err != nil {
+		d.t.Error(err)
+	}
 }
 
 // unmount retries, because a process that was just killed may still be closing its files.

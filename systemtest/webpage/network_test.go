@@ -17,8 +17,10 @@ func enterOwnNetwork() error {
 	if os.Getenv(inOwnNetwork) != "" || !mayCreateNetwork() {
 		return nil
 	}
-	if _, err := processes.Command("", "go", "mod", "download"); err != nil { // the build cannot download anything there
-		return err
+	if os.Getenv("ZABKEEPER_TEST_PROGRAM") == "" { // processes.Main then builds the program, and cannot download anything there
+		if _, err := processes.Command("", "go", "mod", "download"); err != nil {
+			return err
+		}
 	}
 	command := append([]string{"env", inOwnNetwork + "=yes", "unshare", "--net", "sh", "-c", `ip link set lo up && exec "$@"`, "sh"}, os.Args...)
 	return fmt.Errorf("entering a network namespace: %w", syscall.Exec("/usr/bin/env", command, os.Environ()))

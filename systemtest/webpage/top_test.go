@@ -14,7 +14,7 @@ import (
 const superUser = "super_digest = \"super:D/InIHSb7yEEbrWz8b9l71RjZJU=\"\n"
 
 // topAndOwners finds a client that is connected to another server than the page, which only an operator may do.
-func topAndOwners(page *visit) {
+func topAndOwners(page *visit, session *client.Client) {
 	page.Helper()
 	c := processes.Connect(page, client.Options{Servers: page.cluster.Addresses()[1:2]})
 	require.NoError(page, c.AddAuth(page.Context(), "digest", []byte("<b>billing\u202e:secret")))
@@ -22,6 +22,7 @@ func topAndOwners(page *visit) {
 	for i := range 37 {
 		page.create(c, fmt.Sprint("/workers/", i), "", client.CreateOptions{Mode: client.ModeEphemeral})
 	}
+	processes.Eventually(page, "the page's server has the nodes", func() bool { return page.exists(session, "/workers/36") })
 	const identity = "digest:<b>billingU+202E"
 
 	page.open("#/tree/workers/0")

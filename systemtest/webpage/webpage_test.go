@@ -229,7 +229,7 @@ func TestPage(t *testing.T) {
 	searchNames(page, session)
 	brokenJSON(page, session)
 	typedTextStays(page, session)
-	topAndOwners(page)
+	topAndOwners(page, session)
 	lockHolder(page, session)
 	loseServers(page)
 }

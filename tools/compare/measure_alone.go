@@ -1,9 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -174,6 +178,27 @@ func churn(ctx context.Context, p *plan, c *clients) error {
 			return err
 		})
 		if err != nil {
+			return err
+		}
+		if err := purgeSnapshots(c.ensemble.servers[0].Data); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// purgeSnapshots deletes all but the newest snapshots that ZooKeeper has in a data directory. It does that itself only once an hour,
+// and with earlySnapshots it writes more than 30 GB of them during churn. zabkeeper keeps its snapshots elsewhere.
+func purgeSnapshots(dataDir string) error {
+	const retained = 3 // as autopurge.snapRetainCount
+	names, err := filepath.Glob(filepath.Join(dataDir, "version-2", "snapshot.*"))
+	if err != nil {
+		return err
+	}
+	// A name ends in a zxid without leading zeros.
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) })
+	for _, name := range names[:max(0, len(names)-retained)] {
+		if err := os.Remove(name); err != nil && !errors.Is(err, os.ErrNotExist) { // ZooKeeper purges after a start, too
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -68,7 +69,9 @@ the damage, and says what is lost. It does not change the directory.`,
 			if err != nil {
 				return console.Exit(console.StatusUsage, fmt.Errorf("--at: %w", err))
 			}
-			state, err := r.read(c.Context(), args[0], until, last)
+			state, err := readUntilShort(machine.Shortage(), func() (backup.Loaded, error) {
+				return r.read(c.Context(), args[0], until, last)
+			})
 			if err == nil {
 				err = state.Complete()
 			}

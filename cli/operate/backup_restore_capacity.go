@@ -2,12 +2,15 @@ package operate
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/internal/collector"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -17,10 +20,44 @@ const (
 	serverSlackBytes = 96 << 20 // how far a server lets its heap grow between collections, unless the tree is smaller
 )
 
+// shortageCheckEvery is short, because reading a backup takes up to a megabyte of memory in a millisecond.
+const shortageCheckEvery = 5 * time.Millisecond
+
+const runElsewhere = "run it on another machine or in a container of its own, with --auth for the super user; " +
+	"in Kubernetes, use the chart's job"
+
+// A server returns the memory of a burst of writes only when it is idle again.
+var errMemoryShort = errors.New("too little memory is free for the backup's tree; nothing was changed; " +
+	"try again when the servers here are idle, or " + runElsewhere)
+
 // spareMemory keeps this process close to the size of its tree, and within its own limit.
 func spareMemory() {
 	collector.Tighten()
 	collector.Limit(machine.Memory().Bytes)
+}
+
+// readUntilShort gives up when memory runs short, before the kernel kills a server beside this command. The size of a tree is known
+// only once it is read. read cannot be stopped, so the process must then exit.
+func readUntilShort(isShort func() bool, read func() (backup.Loaded, error)) (backup.Loaded, error) {
+	var state backup.Loaded
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		state, err = read()
+		done <- err
+	}()
+	ticker := time.NewTicker(shortageCheckEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case err := <-done:
+			return state, err
+		case <-ticker.C:
+			if isShort() {
+				return backup.Loaded{}, errMemoryShort
+			}
+		}
+	}
 }
 
 // checkCapacity refuses a tree that is too large for a server, before the restore deletes anything. Servers accept a copy of any size, and
@@ -50,8 +87,7 @@ func checkSharedMemory(treeBytes int64, servers int, shared int64) error {
 		return nil
 	}
 	return fmt.Errorf("this command holds the backup's tree, and shares %s of memory with %s here, but together they need %s; "+
-		"nothing was changed; run it on another machine or in a container of its own, with --auth for the super user; "+
-		"in Kubernetes, use the chart's job", console.ByteText(shared), console.Plural(servers, "server"), console.ByteText(needed))
+		"nothing was changed; %s", console.ByteText(shared), console.Plural(servers, "server"), console.ByteText(needed), runElsewhere)
 }
 
 // askMembers returns the answer of the first server that gives one, and those of the other members.

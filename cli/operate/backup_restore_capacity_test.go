@@ -1,10 +1,33 @@
 package operate
 
 import (
+	"io/fs"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/migration/backup"
 )
+
+func TestReadingEndsWhenMemoryRunsShort(t *testing.T) {
+	checks := 0
+	shortAtLast := func() bool {
+		checks++
+		return checks == 3
+	}
+	_, err := readUntilShort(shortAtLast, func() (backup.Loaded, error) {
+		<-t.Context().Done()
+		return backup.Loaded{}, nil
+	})
+	require.ErrorIs(t, err, errMemoryShort)
+	require.Equal(t, 3, checks)
+
+	state, err := readUntilShort(func() bool { return false }, func() (backup.Loaded, error) {
+		return backup.Loaded{Highest: 7}, fs.ErrNotExist
+	})
+	require.ErrorIs(t, err, fs.ErrNotExist)
+	require.EqualValues(t, 7, state.Highest)
+}
 
 func TestRestoreBesideServers(t *testing.T) {
 	for _, c := range []struct {

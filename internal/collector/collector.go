@@ -4,6 +4,7 @@ package collector
 import (
 	"math"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
@@ -16,12 +17,12 @@ const (
 	heapSlackBytes  = 96 << 20
 	gcPercentMin    = 20
 	gcPercentMax    = 800
-	gcAdjustEvery   = time.Second
 	gcPercentEnvVar = "GOGC"
 )
 
 // After each load, an idle server returns memory to the operating system once.
 const (
+	idleCheckEvery     = time.Second
 	idleAllocatedBytes = 512 << 10 // an idle server allocates at most this much between two checks
 	idleChecks         = 2         // a server is idle after this many such checks in a row
 	loadAllocatedBytes = 16 << 20  // less than this does not count as load
@@ -58,35 +59,55 @@ func Pace(stop <-chan struct{}) {
 	if os.Getenv(gcPercentEnvVar) != "" {
 		return
 	}
-	sample := []metrics.Sample{
-		{Name: "/gc/heap/allocs:bytes"},
-		// GOGC is a percentage of these: the live heap and the roots.
-		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"},
-	}
-	ticker := time.NewTicker(gcAdjustEvery)
+	ticker := time.NewTicker(idleCheckEvery)
 	defer ticker.Stop()
+	pace(ticker.C, stop)
+}
+
+// pace sets the percentage after each collection. One that suits a small heap would let a growing one multiply within a second.
+func pace(ticks <-chan time.Time, stop <-chan struct{}) {
 	current := 0
 	var idle idleDetector
+	collected := nextCollection()
 	for {
-		metrics.Read(sample)
-		base := uint64(0)
-		for _, s := range sample[1:] {
-			base += s.Value.Uint64()
-		}
-		percent := gcPercent(base)
+		// GOGC is a percentage of the live heap and the roots.
+		percent := gcPercent(sumOf("/gc/heap/live:bytes", "/gc/scan/stack:bytes", "/gc/scan/globals:bytes"))
 		if percent != current {
 			debug.SetGCPercent(percent)
 			current = percent
 		}
-		if idle.check(sample[0].Value.Uint64()) {
-			debug.FreeOSMemory()
-		}
 		select {
-		case <-ticker.C:
+		case <-collected:
+			collected = nextCollection()
+		case <-ticks:
+			if idle.check(sumOf("/gc/heap/allocs:bytes")) {
+				debug.FreeOSMemory()
+			}
 		case <-stop:
 			return
 		}
 	}
+}
+
+// nextCollection returns a channel that is closed after the next garbage collection that begins.
+func nextCollection() <-chan struct{} {
+	collected := make(chan struct{})
+	garbage := new(*byte) // without a pointer, it might share its memory with a live object
+	runtime.AddCleanup(garbage, func(c chan struct{}) { close(c) }, collected)
+	return collected
+}
+
+// sumOf adds up metrics of the runtime.
+func sumOf(names ...string) (sum uint64) {
+	samples := make([]metrics.Sample, len(names))
+	for i, name := range names {
+		samples[i].Name = name
+	}
+	metrics.Read(samples)
+	for _, s := range samples {
+		sum += s.Value.Uint64()
+	}
+	return sum
 }
 
 // gcPercent returns the percentage that lets the heap grow by heapSlackBytes,

@@ -1,6 +1,14 @@
 package collector
 
-import "testing"
+import (
+	"runtime"
+	"runtime/debug"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
 
 func TestMemoryIsReturnedOnceAfterEachLoad(t *testing.T) {
 	const mb = 1 << 20
@@ -40,4 +48,28 @@ func TestCollectorPace(t *testing.T) {
 			t.Errorf("at %d MB: got %d %%, want %d", c.base/mb, got, c.want)
 		}
 	}
+}
+
+// TestPaceFollowsAGrowingHeap: the percentage must not wait for a tick, because a heap can multiply before the next one.
+func TestPaceFollowsAGrowingHeap(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	var running sync.WaitGroup
+	defer running.Wait()
+	stop := make(chan struct{})
+	defer close(stop)
+	running.Go(func() { pace(nil, stop) })
+	awaitPercent := func(least, most uint64) {
+		t.Helper()
+		require.Eventually(t, func() bool {
+			runtime.GC()
+			percent := sumOf("/gc/gogc:percent")
+			return least <= percent && percent <= most
+		}, time.Minute, time.Millisecond)
+	}
+
+	awaitPercent(gcPercentMax, gcPercentMax)
+	tree := make([]byte, 2*heapSlackBytes)
+	awaitPercent(gcPercentMin, 50)
+	runtime.KeepAlive(tree)
+	awaitPercent(gcPercentMax, gcPercentMax)
 }

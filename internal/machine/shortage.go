@@ -24,7 +24,7 @@ func shortage(root fs.FS, pid int) func() bool {
 	}
 	return func() bool {
 		for file, limit := range limits {
-			if isShort(limit-anonymousBytes(read(root, file)), limit) {
+			if isShort(limit-usedBytes(read(root, file)), limit) { // without swap, which many containers may not use
 				return true
 			}
 		}
@@ -36,7 +36,8 @@ func shortage(root fs.FS, pid int) func() bool {
 
 func isShort(free, total int64) bool { return free < min(reserveBytesMax, total/16) }
 
-// anonymousBytes returns the memory of a control group that is no cache, from its memory.stat in either version.
-func anonymousBytes(stat string) int64 {
-	return max(number(field(stat, "anon ")), number(field(stat, "total_rss ")))
+// usedBytes returns the memory of a control group that is no cache, from its memory.stat in either version.
+func usedBytes(stat string) int64 {
+	bytesOf := func(name string) int64 { return number(field(stat, name+" ")) }
+	return max(bytesOf("anon")+bytesOf("shmem"), bytesOf("total_rss")+bytesOf("total_shmem"))
 }

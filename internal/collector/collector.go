@@ -64,7 +64,8 @@ func Pace(stop <-chan struct{}) {
 	pace(ticker.C, stop)
 }
 
-// pace sets the percentage after each collection. One that suits a small heap would let a growing one multiply within a second.
+// pace sets the percentage at each tick, and after each collection: one that suits a small heap would let a growing one multiply
+// between two ticks.
 func pace(ticks <-chan time.Time, stop <-chan struct{}) {
 	current := 0
 	var idle idleDetector
@@ -89,7 +90,7 @@ func pace(ticks <-chan time.Time, stop <-chan struct{}) {
 	}
 }
 
-// nextCollection returns a channel that is closed after the next garbage collection that begins.
+// nextCollection returns a channel that is closed during the sweep of the next garbage collection that begins.
 func nextCollection() <-chan struct{} {
 	collected := make(chan struct{})
 	garbage := new(*byte) // without a pointer, it might share its memory with a live object

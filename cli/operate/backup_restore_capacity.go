@@ -20,13 +20,13 @@ const (
 	serverSlackBytes = 96 << 20 // how far a server lets its heap grow between collections, unless the tree is smaller
 )
 
-// shortageCheckEvery is short, because reading a backup takes up to a megabyte of memory in a millisecond.
+// shortageCheckEvery is short, because the tree keeps growing between two checks, and little memory is in reserve.
 const shortageCheckEvery = 5 * time.Millisecond
 
 const runElsewhere = "run it on another machine or in a container of its own, with --auth for the super user; " +
 	"in Kubernetes, use the chart's job"
 
-// A server returns the memory of a burst of writes only when it is idle again.
+// errMemoryShort advises another try, because an idle server returns the memory that a burst of writes has taken.
 var errMemoryShort = errors.New("too little memory is free for the backup's tree; nothing was changed; " +
 	"try again when the servers here are idle, or " + runElsewhere)
 

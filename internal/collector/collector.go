@@ -93,7 +93,8 @@ func pace(ticks <-chan time.Time, stop <-chan struct{}) {
 // nextCollection returns a channel that is closed during the sweep of the next garbage collection that begins.
 func nextCollection() <-chan struct{} {
 	collected := make(chan struct{})
-	garbage := new(*byte) // without a pointer, it might share its memory with a live object
+	// The runtime packs tiny objects without pointers into shared blocks, and their cleanups may never run. So this one is a pointer.
+	garbage := new(*byte)
 	runtime.AddCleanup(garbage, func(c chan struct{}) { close(c) }, collected)
 	return collected
 }

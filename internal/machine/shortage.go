@@ -23,8 +23,9 @@ func shortage(root fs.FS, pid int) func() bool {
 		})
 	}
 	return func() bool {
+		// Swap does not count for a control group, because many containers are not allowed to use it.
 		for file, limit := range limits {
-			if isShort(limit-usedBytes(read(root, file)), limit) { // without swap, which many containers may not use
+			if isShort(limit-usedBytes(read(root, file)), limit) {
 				return true
 			}
 		}

@@ -20,7 +20,7 @@ func TestShortage(t *testing.T) {
 	}{
 		{"a container full of cached files", "zabkeeper", stat, "anon 300000000\nfile 200000000\n", false},
 		{"a full container", "zabkeeper", stat, "anon 480000000\n", true},
-		{"a container that files in memory fill", "zabkeeper", stat, "anon 300000000\nshmem 180000000\n", true},
+		{"a container with a large tmpfs", "zabkeeper", stat, "anon 300000000\nshmem 180000000\n", true},
 		{"a container above its soft limit", "zabkeeper", stat, "anon 410000000\n", false},
 		{"a full container in version 1", "zabkeeper", stat, "rss 0\ntotal_rss 480000000\n", true},
 		{"a full container without a server", "bash", stat, "anon 480000000\n", false},

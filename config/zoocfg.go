@@ -148,8 +148,6 @@ func (z *zooCfg) applyBasicKeys() {
 	}
 	z.config.AccessFile = z.text("accessFile")
 	locate(z.file, []*string{&z.config.AccessFile})
-	z.config.OperatorProof = z.isOn("operatorProof")
-	z.config.ReplayWatchEvents = z.isOn("replayWatchEvents")
 	z.applyMemoryLimits()
 	if size, ok := z.values["jute.maxbuffer"].parsed.(int64); ok {
 		z.config.ReadBytesMax = max(z.config.ReadBytesMax, int(min(size, readBytesMax)))

@@ -32,7 +32,7 @@ type zooKey struct {
 // effect is what a setting of ZooKeeper does in this server. Exactly one of the first five fields is set.
 type effect struct {
 	sets        string // our setting with the same meaning
-	handledBy   string // describes an effect that a method of zooCfg implements, often from several keys
+	handledBy   string // only a description: a method of zooCfg must implement the effect, often from several keys
 	needless    string // it is ignored; this says why it is not needed
 	unsupported string // it is not supported; this is the warning if the value is not ZooKeeper's default
 	refused     string // why the server does not start, unless the value is ZooKeeper's default
@@ -63,10 +63,10 @@ var zooTable = slices.Concat(zooBasics, zooMembers, zooRequests, zooStorage, zoo
 		{"timing.", ownKey, inFileOrFlag, anyTextRule, "", "not in ZooKeeper", handledBy("the same key in `[timing]`")},
 		{"operators", ownKey, inFileOrFlag, anyTextRule, "this machine", "not in ZooKeeper", handledBy("`operators`")},
 		{"accessFile", ownKey, inFileOrFlag, anyTextRule, "", "not in ZooKeeper", handledBy("`access_file`")},
-		{"replayWatchEvents", ownKey, inFileOrFlag, flagRule, "false", "not in ZooKeeper", handledBy("`replay_watch_events`")},
+		{"replayWatchEvents", ownKey, inFileOrFlag, flagRule, "false", "not in ZooKeeper", sets("replay_watch_events")},
 		{"joinWithoutToken", ownKey, inFileOrFlag, flagRule, "true", "not in ZooKeeper",
 			handledBy("`join_without_token`; the default is false with `accessFile`, and for a standalone server whose line is not on loopback")},
-		{"operatorProof", ownKey, inFileOrFlag, flagRule, "true", "not in ZooKeeper", handledBy("`operator_proof`")},
+		{"operatorProof", ownKey, inFileOrFlag, flagRule, "true", "not in ZooKeeper", sets("operator_proof")},
 	})
 
 // ownKey is zooKey.since of a setting that ZooKeeper does not have, and ignores.

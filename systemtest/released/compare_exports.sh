@@ -13,8 +13,15 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 git archive "$commit" | tar -x -C "$work"
 {
-  (cd "$work" && "$apidiff" -m -w exports "$module") && "$apidiff" -m "$work/exports" "$module" >"$work/changes"
+  (cd "$work" && "$apidiff" -m -w exports "$module") && "$apidiff" -m -allow-internal "$work/exports" "$module" >"$work/all"
 } 2>"$work/errors" || { cat "$work/errors" >&2; exit 1; }
+
+# Of internal packages, only the types that the release exports by an alias count. apidiff writes them as pkg.Type or pkg.(*Type).
+find "$work" -name internal -prune -o -name '*.go' ! -name '*_test.go' -exec \
+  sed -nE 's#^(.*type |[[:space:]])[A-Z][[:alnum:]]* += ([a-z0-9]+)\.([A-Z][[:alnum:]]*).*#/\2([.][(*]*\3[).:]|: removed)#p' {} + >"$work/aliased"
+awk 'FILENAME == ARGV[1] { aliased[$0]; next }
+  !/^- (package )?[^ ]*\/internal[\/.:]/ { print; next }
+  { for (type in aliased) if ($0 ~ "^[^:]*" type) { print; next } }' "$work/aliased" "$work/all" >"$work/changes"
 
 # section HEADING prints the changes below one of apidiff's two headings.
 section() { awk -v heading="$1" '!/^- / { inside = ($0 == heading); next } inside { print substr($0, 3) }' "$work/changes"; }

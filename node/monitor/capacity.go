@@ -15,7 +15,7 @@ import (
 )
 
 // countMemory adds the memory of each part of the state, its limit, and how often that has refused a client. It also
-// adds the histories of watch events and results, and how often the first was too short.
+// adds the histories of watch events and results.
 func (m *Monitor) countMemory(list *measurements) {
 	if m.standIn != nil {
 		return
@@ -23,12 +23,12 @@ func (m *Monitor) countMemory(list *measurements) {
 	for _, usage := range m.clients.Memory() {
 		list.add("state_bytes", usage.Part.String(), usage.Bytes, gauge)
 		list.add("state_bytes_max", usage.Part.String(), usage.Max, gauge)
-		list.add("growth_refused", usage.Part.String(), m.clientCounters().GrowthRefused[usage.Part].Load(), counter)
+		refused := counters.GrowthRefused(usage.Part)
+		list.add(refused.Name, usage.Part.String(), refused.Of(m.clientCounters()).Load(), counter)
 	}
 	list.gauge("watch_history_bytes", m.clients.HistoryBytes())
 	list.gauge("result_history_bytes", m.clients.ResultBytes())
 	list.counter("watch_replays", m.clientCounters().Replays.Load())
-	list.refusals(counters.ReplaysShort, m.clientCounters())
 }
 
 // warning describes what needs an operator's attention although the server works; "" for nothing. Anyone may read it, so it

@@ -140,6 +140,7 @@ func (m *Monitor) measurements() (list measurements) {
 	list.gauge("max_file_descriptor_count", uint64(machine.Descriptors()))
 	countTraffic(&list, &requests)
 	m.countClients(&list)
+	m.countDeclared(&list)
 	list.gauge("connection_drop_probability", requests.deficit.Drop)
 	list.numbers("connection_token_deficit", requests.deficit.Missing)
 	m.countWork(&list)
@@ -203,9 +204,20 @@ func (m *Monitor) proposalSizes() (last, shortest, longest int64) {
 	return p.Last.Load(), p.Least.Load(), p.Longest.Load()
 }
 
-// refusals adds a counter whose name also appears in the log.
-func (list *measurements) refusals(m counters.Metric, all *counters.Counters) {
-	list.counter(m.Name, m.Of(all).Load())
+// countDeclared adds the metrics that package counters declares.
+func (m *Monitor) countDeclared(list *measurements) {
+	all := m.clientCounters()
+	for _, metric := range counters.All() {
+		value := metric.Of(all).Load()
+		switch metric.Name {
+		case counters.Rejected.Name:
+			list.counter(metric.Name, value+m.status().Rejected)
+		case counters.AuthFailed.Name:
+			list.add(metric.Name, "", value, monotonicGauge)
+		default:
+			list.counter(metric.Name, value)
+		}
+	}
 }
 
 func (m *Monitor) countClients(list *measurements) {
@@ -215,13 +227,10 @@ func (m *Monitor) countClients(list *measurements) {
 	all := m.clientCounters()
 	list.counter("connection_request_count", all.Opened.Load())
 	list.counter("connection_drop_count", all.Ended.Load())
-	list.counter(counters.Rejected.Name, all.Rejected.Load()+m.status().Rejected)
 	list.counter("connection_revalidate_count", all.Renewed.Load())
 	list.counter("revalidate_count", all.Renewed.Load())
 	list.counter("sessionless_connections_expired", all.Silent.Load())
-	list.refusals(counters.BadHandshakes, all)
 	list.gauge("outstanding_tls_handshake", all.Handshaking.Load())
-	list.add(counters.AuthFailed.Name, "", all.AuthFailed.Load(), monotonicGauge)
 	list.counter("ensemble_auth_success", all.Ensemble.Right.Load())
 	list.counter("ensemble_auth_fail", all.Ensemble.Wrong.Load())
 	list.counter("ensemble_auth_skip", all.Ensemble.Any.Load())
@@ -230,18 +239,8 @@ func (m *Monitor) countClients(list *measurements) {
 	list.numbers("node_deleted_watch_count", all.Watchers[wire.EventNodeDeleted].Get())
 	list.numbers("node_changed_watch_count", all.Watchers[wire.EventNodeDataChanged].Get())
 	list.numbers("node_children_watch_count", all.Watchers[wire.EventNodeChildrenChanged].Get())
-	list.refusals(counters.ReplyRefused, all)
-	list.refusals(counters.SlowClosed, all)
-	list.refusals(counters.Unconfirmed, all)
 	list.counter("held_connections_closed", all.HoldClosed.Load())
-	list.refusals(counters.TooLong, all)
-	list.refusals(counters.Ahead, all)
-	list.refusals(counters.QuotaExceeded, all)
-	list.refusals(counters.TooCostly, all)
-	list.refusals(counters.TooManyOwned, all)
 	list.counter("request_throttle_wait_count", all.ThrottleWaits.Load())
-	list.refusals(counters.Throttled, all)
-	list.refusals(counters.LargeRejected, all)
 	list.addPercentiles("readlatency", all.Reads.Get())
 	list.addPercentiles("updatelatency", all.Writes.Get())
 	for _, n := range all.Namespaces.List() {

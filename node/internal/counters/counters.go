@@ -10,7 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/latency"
 )
 
-// Counters count events of connections, under the names of ZooKeeper's metrics.
+// Counters count events of connections, under the names of ZooKeeper's metrics. A new counter needs no field; see metrics.go.
 type Counters struct {
 	Rejected      atomic.Uint64 // refused connections
 	AuthFailed    atomic.Uint64
@@ -42,33 +42,6 @@ type Counters struct {
 	Reads, Writes latency.Meter
 	Watchers      [5]latency.Numbers                        // how many clients each event was for, by its type
 	Ensemble      struct{ Right, Wrong, Any atomic.Uint64 } // requests with the name of an ensemble
-}
 
-// Metric is a counter of refusals, with the name under which the log and monitoring show it.
-type Metric struct {
-	Name string
-	Of   func(*Counters) *atomic.Uint64
-}
-
-// The metrics.
-var (
-	Rejected      = Metric{"connection_rejected", func(c *Counters) *atomic.Uint64 { return &c.Rejected }}
-	AuthFailed    = Metric{"auth_failed_count", func(c *Counters) *atomic.Uint64 { return &c.AuthFailed }}
-	BadHandshakes = Metric{"unsuccessful_handshake", func(c *Counters) *atomic.Uint64 { return &c.BadHandshakes }}
-	Ahead         = Metric{"clients_ahead_refused", func(c *Counters) *atomic.Uint64 { return &c.Ahead }}
-	Unconfirmed   = Metric{"unconfirmed_sessions_closed", func(c *Counters) *atomic.Uint64 { return &c.Unconfirmed }}
-	SlowClosed    = Metric{"slow_connections_closed", func(c *Counters) *atomic.Uint64 { return &c.SlowClosed }}
-	TooLong       = Metric{"long_requests_refused", func(c *Counters) *atomic.Uint64 { return &c.TooLong }}
-	ReplyRefused  = Metric{"large_replies_refused", func(c *Counters) *atomic.Uint64 { return &c.ReplyRefused }}
-	LargeRejected = Metric{"large_requests_rejected", func(c *Counters) *atomic.Uint64 { return &c.LargeRejected }}
-	Throttled     = Metric{"throttled_ops", func(c *Counters) *atomic.Uint64 { return &c.Throttled }}
-	QuotaExceeded = Metric{"quota_exceeded", func(c *Counters) *atomic.Uint64 { return &c.QuotaExceeded }}
-	TooCostly     = Metric{"large_writes_refused", func(c *Counters) *atomic.Uint64 { return &c.TooCostly }}
-	TooManyOwned  = Metric{"ephemerals_refused", func(c *Counters) *atomic.Uint64 { return &c.TooManyOwned }}
-	ReplaysShort  = Metric{"watch_replays_short", func(c *Counters) *atomic.Uint64 { return &c.ReplaysShort }}
-)
-
-// GrowthRefused returns the metric of a part's memory limit.
-func GrowthRefused(p usage.Part) Metric {
-	return Metric{"growth_refused", func(c *Counters) *atomic.Uint64 { return &c.GrowthRefused[p] }}
+	declared [metricsMax]atomic.Uint64 // the metrics that have no field of their own
 }

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -28,7 +30,7 @@ create a/large ` + strings.Repeat("x", 5000) + "\nsleep 0.1\n"
 		t.Fatal(stderr)
 	}
 	status, text, stderr := run("", "export", from+"/a")
-	if status != 0 || stderr != "7 nodes\n" || strings.Contains(text, "gone") {
+	if status != 0 || !strings.HasSuffix(stderr, "\n7 nodes\n") || strings.Contains(text, "gone") {
 		t.Fatalf("export: %d, %s%s", status, text, stderr)
 	}
 	run("create copy\ncreate copy/b another\n", "cli", at)
@@ -50,6 +52,23 @@ create a/large ` + strings.Repeat("x", 5000) + "\nsleep 0.1\n"
 	if status != 1 || !strings.Contains(stderr, "node 1 of the input") {
 		t.Errorf("a mistake in the input: %d, %s", status, stderr)
 	}
+}
+
+func TestExportWarnsOfCountersThatGoBack(t *testing.T) {
+	_, from := newServer(t)
+	run("create -p /plain/a\ncreate /queue\ncreate -s /queue/n\ncreate -s /queue/n\ndelete /queue/n0000000000\n", "cli", from)
+	_, _, stderr := run("", "export", from)
+	require.Equal(t, "5 nodes\n", stderr)
+
+	run("create /ids\ncreate -s -e /ids/n\ncreate -s -e /ids/n\ncreate -s /queue/n\ndelete /queue/n0000000002\n", "cli", from)
+	status, export, stderr := run("", "export", from)
+	require.Zero(t, status)
+	require.Contains(t, stderr, "2 sequence counters:\n  /ids from 2 to 0\n  /queue from 3 to 2\n")
+
+	_, to := newServer(t)
+	run(export, "import", to)
+	_, created, _ := run("create -s /ids/n\ncreate -s /queue/n\n", "cli", to)
+	require.Equal(t, "Created /ids/n0000000000\nCreated /queue/n0000000002\n", created)
 }
 
 // TestImportIntoAServerThatHangsUp: it may accept only short requests (frame_bytes_max), or fail before it answers.

@@ -38,7 +38,7 @@ copy a tree from one cluster to another:
 			nodes, denied := 0, 0
 			enc := json.NewEncoder(newScreen(env.Stdout))
 			enc.SetEscapeHTML(false)
-			err = subtree.Export(c.Context(), zk, "/", func(n *subtree.Node) error {
+			warning, err := subtree.ExportWithWarning(c.Context(), zk, "/", func(n *subtree.Node) error {
 				nodes++
 				return enc.Encode(n)
 			}, func(path string) {
@@ -50,6 +50,9 @@ copy a tree from one cluster to another:
 			}
 			if err != nil {
 				return console.Exit(console.StatusFailed, fmt.Errorf("after %s: %w", console.Plural(nodes, "node"), err))
+			}
+			if warning != "" {
+				_, _ = fmt.Fprintln(env.Stderr, "warning:", warning)
 			}
 			_, _ = fmt.Fprintln(env.Stderr, console.Plural(nodes, "node"))
 			if denied > 0 {

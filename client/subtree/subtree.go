@@ -38,10 +38,33 @@ const concurrencyMax = 64
 // Export calls fn for each node of the subtree at root, parents first. It calls denied for nodes
 // that the client may not read, and leaves out what is below them.
 func Export(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) error {
+	return export(ctx, zk, root, func(n *exported) error { return fn(&n.Node) }, denied)
+}
+
+// ExportWithWarning is Export, and also returns a warning for people if an import will set sequence counters back; otherwise "".
+func ExportWithWarning(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) (string, error) {
+	counters := newSetbacks(root)
+	err := export(ctx, zk, root, func(n *exported) error {
+		counters.record(&n.Node, n.nextNumber)
+		return fn(&n.Node)
+	}, denied)
+	if err != nil {
+		return "", err
+	}
+	return counters.warning(), nil
+}
+
+// exported is a node with the number that its next sequential child would get.
+type exported struct {
+	Node
+	nextNumber int64
+}
+
+func export(ctx context.Context, zk *client.Client, root string, fn func(*exported) error, denied func(path string)) error {
 	for level := []string{"/"}; len(level) > 0; {
 		var next []string
 		for batch := range slices.Chunk(level, concurrencyMax) {
-			nodes := make([]*Node, len(batch))
+			nodes := make([]*exported, len(batch))
 			names := make([][]string, len(batch))
 			errs := make([]error, len(batch))
 			parallel.For(len(batch), concurrencyMax, func(i int) { nodes[i], names[i], errs[i] = read(ctx, zk, root, batch[i]) })
@@ -82,12 +105,13 @@ func join(root, path string) string {
 }
 
 // read returns a node and the names of its children, or nil if it is ephemeral.
-func read(ctx context.Context, zk *client.Client, root, path string) (*Node, []string, error) {
-	n, full := &Node{Path: path}, join(root, path)
+func read(ctx context.Context, zk *client.Client, root, path string) (*exported, []string, error) {
+	full := join(root, path)
 	data, stat, err := zk.Get(ctx, full)
 	if err != nil || stat.EphemeralOwner != 0 {
 		return nil, nil, err
 	}
+	n := &exported{Node: Node{Path: path}, nextNumber: counterOf(&stat)}
 	switch {
 	case data == nil:
 	case utf8.Valid(data):

@@ -59,7 +59,7 @@ var allowedImports = map[string][]string{
 	"node/storage/datadir":        {"node/storage/vfs", "zab"},
 	"client":                      {"internal/catchup", "internal/errno", "internal/resolver", "internal/sasl", "internal/vouch", "wire"},
 	"client/recipes":              {"client", "wire"},
-	"client/subtree":              {"internal/parallel", "client", "wire"},
+	"client/subtree":              {"internal/parallel", "internal/wording", "client", "wire"},
 }
 
 // pure packages hold no clock, goroutine, lock, I/O, logger or global random.

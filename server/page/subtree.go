@@ -27,7 +27,7 @@ var (
 
 func exportSubtree(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	nodes, size, denied := []*subtree.Node{}, 0, []string{}
-	err := subtree.Export(ctx, c, r.FormValue("path"), func(n *subtree.Node) error {
+	warning, err := subtree.ExportWithWarning(ctx, c, r.FormValue("path"), func(n *subtree.Node) error {
 		size += len(n.Path) + len(n.Bytes)
 		if n.Text != nil {
 			size += len(*n.Text)
@@ -37,7 +37,7 @@ func exportSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 		}
 		return nil
 	}, func(path string) { denied = append(denied, path) })
-	return map[string]any{"nodes": nodes, "denied": denied}, err
+	return map[string]any{"nodes": nodes, "denied": denied, "warning": warning}, err
 }
 
 // importSubtree answers with the changes that an import would make. When the browser sends their

@@ -25,8 +25,11 @@ export function subtreeButtons(card, path, reload) {
 
 // The file is the same as that of 'zabkeeper export': a node per line.
 async function exportFile(path) {
-  const { nodes, denied } = await api('GET', 'subtree', { path })
-  trouble(denied.length ? `Not exported, because you may not read them: ${denied.join(', ')}` : '')
+  const { nodes, denied, warning } = await api('GET', 'subtree', { path })
+  const problems = []
+  if (denied.length) problems.push(`Not exported, because you may not read them: ${denied.join(', ')}`)
+  if (warning) problems.push(`Warning: ${warning}`)
+  trouble(problems.join('. '))
   const url = URL.createObjectURL(new Blob(nodes.map(n => JSON.stringify(n) + '\n')))
   el('a', { href: url, download: (path.split('/').pop() || 'tree') + '.json' }).click()
   setTimeout(() => URL.revokeObjectURL(url), 60_000) // a busy browser takes a while to begin

@@ -1,0 +1,79 @@
+package subtree
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+)
+
+// setbacksNamed is how many znodes a warning names.
+const setbacksNamed = 5
+
+// setbacks finds the counters that will be lower after an import. A counter counts all children that were ever created, and an export
+// has only those that remain. Servers do not tell whether the others were sequential.
+type setbacks struct {
+	root     string
+	parents  map[string]*setback // the nodes that have ever had a child, by their paths in the tree
+	imported Counters            // what an import concludes from the names
+}
+
+// setback is a node's counter before an export and after an import.
+type setback struct {
+	path          string
+	before, after int64
+}
+
+func newSetbacks(root string) *setbacks {
+	return &setbacks{
+		root:     root,
+		parents:  map[string]*setback{},
+		imported: Counters{next: map[string]int64{}, exported: map[string]int64{}},
+	}
+}
+
+// record notes an exported node and its counter. Parents come first.
+func (s *setbacks) record(n *Node, counter int64) {
+	s.imported.record(s.root, n)
+	if parent := s.parents[join(s.root, path.Dir(n.Path))]; parent != nil {
+		parent.after++
+	}
+	if counter > 0 {
+		full := join(s.root, n.Path)
+		s.parents[full] = &setback{path: full, before: counter}
+	}
+}
+
+// warning names the counters that go back furthest; it is "" if none goes back.
+func (s *setbacks) warning() string {
+	var lower []*setback
+	for _, p := range s.parents {
+		p.after = max(p.after, s.imported.next[p.path])
+		if p.after < p.before {
+			lower = append(lower, p)
+		}
+	}
+	if len(lower) == 0 {
+		return ""
+	}
+	slices.SortFunc(lower, func(a, b *setback) int {
+		return cmp.Or(cmp.Compare(b.before-b.after, a.before-a.after), cmp.Compare(a.path, b.path))
+	})
+	var text strings.Builder
+	_, _ = fmt.Fprintf(&text, "an import of this export will set back %s:\n", wording.Plural(len(lower), "sequence counter"))
+	for _, p := range lower[:min(len(lower), setbacksNamed)] {
+		_, _ = fmt.Fprintf(&text, "  %s from %d to %d\n", wording.PrintableLine(p.path), p.before, p.after)
+	}
+	if len(lower) > setbacksNamed {
+		_, _ = fmt.Fprintf(&text, "  and %d more\n", len(lower)-setbacksNamed)
+	}
+	text.WriteString(setbackHarm)
+	return text.String()
+}
+
+const setbackHarm = `New sequential znodes there would get numbers that were used before. Locks and
+queues still work, but programs that use the numbers as ids get duplicates, and
+ClickHouse loses inserts. For those, make an exact copy: 'zabkeeper help import'.`

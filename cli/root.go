@@ -36,11 +36,6 @@ var groups = []struct {
 	{"Measure and test:", measure.Commands},
 }
 
-// mutatingCommands are the commands that change a cluster. The commands of package shell are not listed, because they
-// handle that themselves.
-var mutatingCommands = []string{"import", "backup restore", "migrate", "follow", "node add", "node remove", "node replace",
-	"top end", "top slow", "top release", "chat", "bench", "fault"}
-
 // Execute runs a command line, given without the program's name, and returns
 // the exit status: 0 for success, 1 if something failed, 2 for a mistake in the
 // command line, 3 if no server could be reached.
@@ -49,6 +44,7 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	env := &cluster.Environment{
 		Streams: console.Streams{Stdin: stdin, Stdout: output, Stderr: stderr}, Cluster: &cluster.Flags{Isolated: true}}
 	root := newRootCommand(env)
+	root.PersistentPreRunE = func(c *cobra.Command, own []string) error { return checkTarget(env, c, own, args) }
 	root.SetArgs(shell.Arguments(root, shell.ZooKeeperFlags(args)))
 	ran, err := root.ExecuteContextC(context.Background())
 	if writeErr := output.Lost(); writeErr != nil {
@@ -133,11 +129,6 @@ line, 3 if no server could be reached. lock and elect have their own.`,
 		SilenceUsage:     true,
 		TraverseChildren: true, // flags that name the cluster may come before the command
 		Version:          console.Version,
-	}
-	root.PersistentPreRun = func(c *cobra.Command, _ []string) {
-		if slices.Contains(mutatingCommands, strings.TrimPrefix(c.CommandPath(), root.Name()+" ")) {
-			env.Cluster.NameGuess(env.Stderr)
-		}
 	}
 	root.SetIn(env.Stdin)
 	root.SetOut(env.Stdout)

@@ -92,6 +92,9 @@ You can also put these flags before the command:
 
   zabkeeper -c staging get /config
 
+An unset variable leaves an empty name, as in --server "" or deleteall /tenants/.
+Commands that write warn of that. With ZABKEEPER_STRICT_NAMES=1 they refuse it.
+
 `
 
 // Flags are the flags of commands that are clients. All commands of a command line share one value.
@@ -156,7 +159,7 @@ func (f *Flags) AddNames(c *cobra.Command) {
 		"SCHEME:CREDENTIALS to log in with, such as digest:anna:secret or sasl:anna:secret (default $ZABKEEPER_AUTH)")
 	annotate(flags, "server", "cluster", "auth")
 	complete := func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-		return profileNames(), cobra.ShellCompDirectiveNoFileComp
+		return Names(), cobra.ShellCompDirectiveNoFileComp
 	}
 	_ = c.RegisterFlagCompletionFunc("cluster", complete) // the flag exists
 }

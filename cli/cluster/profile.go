@@ -40,8 +40,8 @@ func profileFile() (string, error) {
 	return filepath.Join(dir, "zabkeeper", "clusters.toml"), nil
 }
 
-// profileNames returns the names in the file, for completion.
-func profileNames() []string {
+// Names returns the names of the clusters in clusters.toml; none if it cannot be read.
+func Names() []string {
 	file, err := profileFile()
 	if err != nil {
 		return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
@@ -60,6 +61,9 @@ znodes. If an import is interrupted, run it again to continue.`,
 				return err
 			}
 			defer in.Close() //nolint:errcheck // it was only read
+			if err := emptyname.InPath(cmp.Or(cluster.Address(args), "/")).WarnOrRefuse(env.Stderr); err != nil {
+				return err
+			}
 			nodes := bufio.NewReader(in)
 			if _, err := nodes.Peek(1); errors.Is(err, io.EOF) {
 				return console.Failed(nothingToImport(args))

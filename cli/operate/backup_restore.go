@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
@@ -56,7 +58,7 @@ the damage, and says what is lost. It does not change the directory.`,
 		Example: `  zabkeeper backup restore /backups/2026-01-31T04-00-00Z localhost:2181
   zabkeeper backup restore --replace --at '2026-01-31 12:34:56Z' /backups localhost:2181
   zabkeeper backup restore --path /app --at '2026-01-31 12:34:56Z' --dry-run /var/lib/zabkeeper`,
-		Args: argumentsCheck(backupArgument, serversArgument),
+		Args: cobra.MatchAll(argumentsCheck(backupArgument, serversArgument), r.checkClusterName),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			spareMemory()
 			if r.target, err = cluster.WholeCluster(env, args[1:]); err != nil {
@@ -96,6 +98,19 @@ the damage, and says what is lost. It does not change the directory.`,
 	addCertificateDirectory(c, env)
 	env.Cluster.AddTo(c)
 	return c
+}
+
+// checkClusterName keeps --replace from deleting the default cluster because the name of another one is empty.
+func (r *restorer) checkClusterName(c *cobra.Command, args []string) error {
+	named := len(args) > 1 || c.Flag("server").Value.String() != "" || c.Flag("cluster").Value.String() != ""
+	if !r.replace || named {
+		return nil
+	}
+	empty := emptyname.InFlags(c)
+	if servers, set := os.LookupEnv("ZABKEEPER_SERVERS"); empty == "" && set && servers == "" {
+		empty = "$ZABKEEPER_SERVERS is empty"
+	}
+	return empty.Refuse()
 }
 
 // checkFlags also refuses empty values, which come from unset variables: the command would do much more than was meant.

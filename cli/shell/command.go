@@ -141,7 +141,7 @@ func (c *command) newInput(args []string, flags *pflag.FlagSet) (*input, error) 
 			return in, c.withUsage(errors.New("a path is empty; is a variable not set?"))
 		}
 		in.args[i] = absolute(in.args[i])
-		if !slices.Contains([]string{"create", "cp", "mv"}, c.name) { // for these commands, a trailing slash is significant
+		if c.trimsSlashes() {
 			in.args[i] = "/" + strings.Trim(in.args[i], "/")
 		}
 	}

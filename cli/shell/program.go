@@ -15,6 +15,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
@@ -91,6 +92,10 @@ command line, 3 if no server could be reached.`,
 			}
 			if sh.cluster, err = sh.flags.Find(address); err != nil {
 				return err
+			}
+			sh.emptyCluster = emptyname.InFlags(cmd)
+			if address != "" || len(args) > 0 && args[0] == "" {
+				sh.emptyCluster = emptyname.InAddress(address)
 			}
 			return sh.run(cmd.Context(), words)
 		},
@@ -180,6 +185,7 @@ func topLevelCommand(sh *shell, c *command) *cobra.Command {
 			if sh.cluster, err = sh.flags.Find(""); err != nil {
 				return err
 			}
+			sh.emptyCluster = emptyname.InFlags(cmd)
 			sh.mode, sh.bare = oneCommand, true
 			return sh.runSingleCommand(cmd.Context(), c, func() error { return sh.finish(cmd.Context(), c, in, nil) })
 		},

@@ -20,6 +20,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
@@ -49,6 +50,7 @@ type shell struct {
 
 	out           *screen
 	cluster       *cluster.Cluster
+	emptyCluster  emptyname.Finding // about how the user has named cluster
 	client        *client.Client
 	prompt        *prompt // nil unless interactive
 	printWatches  bool
@@ -238,6 +240,9 @@ func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) e
 	label := c.name // what errors begin with
 	if in != nil && in.typed != "" {
 		label += " " + in.typed
+	}
+	if err == nil {
+		err = sh.checkEmptyNames(c, in)
 	}
 	if err == nil && !c.offline && sh.client == nil {
 		err = errors.New("not connected, see 'help connect'")

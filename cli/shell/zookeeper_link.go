@@ -101,28 +101,13 @@ func (sh *shell) printsAsZooKeeper() bool { return sh.link.active && sh.format =
 // zooKeeperFrameBytes is the default of jute.maxbuffer.
 const zooKeeperFrameBytes = 1 << 20
 
-// checkSlashes refuses a path with an empty name, as ZooKeeper's shell does. Such a path usually comes from an unset
-// variable, and if the extra slash were ignored, the command would change another node.
-func checkSlashes(c *command, in *input) error {
-	if !c.mutates || slices.Contains([]string{"create", "cp", "mv", "addWatch", "removewatches"}, c.name) {
-		return nil
-	}
-	if in.typed != "/" && (strings.HasSuffix(in.typed, "/") || strings.Contains(in.typed, "//")) {
-		return &usageError{"a name in this path is empty; is a variable not set? Nothing was changed"}
-	}
-	return nil
-}
-
 // parseAsZooKeeper is command.parse, but also understands the older forms that ZooKeeper's shell still runs.
 func (sh *shell) parseAsZooKeeper(c *command, words []string) (*input, error) {
 	in, err := c.parse(words)
 	if _, wrong := errors.AsType[*usageError](err); wrong && in != nil && len(in.args) == c.maxArgs+1 {
 		err = sh.olderForm(c, in, err)
 	}
-	if err != nil {
-		return in, err
-	}
-	return in, checkSlashes(c, in)
+	return in, err
 }
 
 // olderForm removes the additional argument of an older form from in. It returns tooMany if the arguments are not in an older form.

@@ -1,0 +1,42 @@
+package shell
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
+)
+
+// changesCluster reports whether the command changes more than its own session.
+func (c *command) changesCluster() bool {
+	return c.mutates && !slices.Contains([]string{"addauth", "addWatch", "removewatches"}, c.name)
+}
+
+// trimsSlashes reports whether the command ignores extra slashes around its path. For the others, they are significant.
+func (c *command) trimsSlashes() bool {
+	return !slices.Contains([]string{"create", "cp", "mv"}, c.name)
+}
+
+// checkEmptyNames warns before a write whose cluster or path may come from an unset variable, or refuses it.
+func (sh *shell) checkEmptyNames(c *command, in *input) error {
+	if !c.changesCluster() {
+		return nil
+	}
+	if err := sh.emptyCluster.WarnOrRefuse(sh.Stderr); err != nil {
+		return &usageError{err.Error()}
+	}
+	sh.emptyCluster = "" // one warning is enough for a script
+	if in.typed == "" || !c.trimsSlashes() {
+		return nil
+	}
+	var err error
+	switch empty := emptyname.InPath(in.typed); {
+	case sh.link.active: // as in ZooKeeper's shell
+		err = empty.Refuse()
+	case sh.mode != interactive: // the prompt has no variables
+		err = empty.WarnOrRefuse(sh.Stderr)
+	}
+	if err != nil {
+		return &usageError{err.Error()}
+	}
+	return nil
+}

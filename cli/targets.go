@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
+)
+
+// mutatingCommands are the commands that change a cluster. The commands of package shell are not listed, because they
+// handle that themselves.
+var mutatingCommands = []string{"import", "backup restore", "migrate", "follow", "node add", "node remove", "node replace",
+	"top end", "top slow", "top release", "chat", "bench", "fault"}
+
+// checkTarget runs before every command, and guards against writes to another cluster or znode than was meant. args are the
+// command's arguments, and line is the whole command line.
+func checkTarget(env *cluster.Environment, c *cobra.Command, args, line []string) error {
+	var empty emptyname.Finding
+	switch name := strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" "); {
+	case slices.Contains(mutatingCommands, name):
+		env.Cluster.NameGuess(env.Stderr)
+		empty = cmp.Or(emptyname.InFlags(c), emptyArgument(args))
+	case name == "node invite", name == "lead":
+		empty = cmp.Or(emptyname.InFlags(c), emptyArgument(args))
+	case (name == "lock" || name == "elect") && len(args) > 1: // without a command to run, they only list
+		empty = cmp.Or(emptyname.InFlags(c), emptyname.InPath(args[0]))
+	case name == "create", name == "cli" && !slices.Contains(line, "zkCli.sh"):
+		return checkContainerFlag(line)
+	}
+	return empty.WarnOrRefuse(env.Stderr)
+}
+
+func emptyArgument(args []string) emptyname.Finding {
+	if slices.Contains(args, "") {
+		return "an argument is empty"
+	}
+	return ""
+}
+
+// containerFlag matches -c, also after other flags of create that take no value.
+var containerFlag = regexp.MustCompile(`^-[sep]*c$`)
+
+// checkContainerFlag refuses 'create -c NAME' if NAME is a cluster. Other commands choose the cluster like that, but create would
+// store the name in the default cluster.
+func checkContainerFlag(line []string) error {
+	start := slices.Index(line, "create")
+	if start < 0 {
+		return nil
+	}
+	for i := start + 1; i+1 < len(line) && line[i] != "--"; i++ {
+		if next := line[i+1]; containerFlag.MatchString(line[i]) && slices.Contains(cluster.Names(), next) {
+			return fmt.Errorf("after create, -c means a container, but %s is a cluster; write 'zabkeeper -c %[1]s create' for that cluster, "+
+				"or --container for a container", next)
+		}
+	}
+	return nil
+}

@@ -97,6 +97,9 @@ func (c *Conn) advance() {
 		c.queue.Pop()
 		c.encodeNext()
 	}
+	if c.queue.NeedsLength() && c.stage < flushing {
+		c.measureAndEncode()
+	}
 	submitted := c.submit()
 	if submitted {
 		c.s.loop.Wake(false)
@@ -174,7 +177,6 @@ func appendSync(request []byte, reply output.Reply) {
 // finishReply counts a complete reply of this many bytes to a request that was no transaction.
 func (c *Conn) finishReply(r *pipeline.Request, size int) {
 	c.cost += 1 + size>>10 // copying a KiB takes about as long as visiting a znode
-	c.queue.NoteReply(r, size)
 	took := c.countReply(r, c.s.state.Current().Zxid, size, c.replyTime(c.s.host))
 	c.stats.ReadTook(took)
 	c.checkOutput()

@@ -97,11 +97,12 @@ type Conn struct {
 	carried *handover.Conn // nil unless a balancer has offered to carry it to other servers
 
 	// Its requests:
-	frame         input.LongFrame
-	queue         pipeline.Queue
-	queueTurns    budget.Turns // for the first request in the queue
-	replyClaim    replyClaim
-	waitsForIndex bool // it is among Service.syncs
+	frame          input.LongFrame
+	queue          pipeline.Queue
+	queueTurns     budget.Turns // for the first request in the queue
+	replyClaim     replyClaim
+	longReplyBytes int  // what the trial of the read that waits for a turn has found; 0 if there is none
+	waitsForIndex  bool // it is among Service.syncs
 	stepState
 
 	// What makes them wait:

@@ -20,7 +20,7 @@ import (
 //     row, if the server has a crowd of clients or is short of memory. The read is withdrawn, and begins again in its turn.
 //  4. In its turn, it takes the reply that other readers of the znode have got, or else it is encoded.
 //
-// Only a read between two writes in flight cannot wait, because the second write would change its result.
+// Only a read between two writes in flight cannot wait, because the second write would change its result (between_writes.go).
 
 // read answers a read, unless it must wait for a turn or closes the connection. The state is locked, and mu is held.
 func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, turns *budget.Turns) (answered bool) {
@@ -37,11 +37,18 @@ func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, turns *budget.
 		return true
 	}
 	c.who.Guard()
-	if needs := c.tryRead(&q, short); needs > 0 {
-		needs, ready := c.readLong(&q, needs, allowed)
+	trial, known := short, c.longReplyBytes
+	c.longReplyBytes = 0
+	if allowed > short {
+		trial = c.trialInTurn(q.op, known, allowed)
+	}
+	if needs := c.tryRead(&q, trial); needs > 0 {
+		needs = max(needs, known)
+		claim, ready := c.readLong(&q, needs, allowed)
 		if !ready {
+			c.longReplyBytes = needs
 			q.reply.Withdraw()
-			c.awaitReplyTurn(turns, needs)
+			c.awaitReplyTurn(turns, claim)
 			return false
 		}
 	}
@@ -55,6 +62,17 @@ func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, turns *budget.
 	}
 	c.finishReply(r, size)
 	return true
+}
+
+// trialInTurn returns the budget for the trial of a read that may be long, so that no work is done twice.
+func (c *Conn) trialInTurn(op wire.OpCode, knownBytes, allowed int) int {
+	if !replycache.Shareable(op) {
+		return allowed
+	}
+	if knownBytes > 0 {
+		return 0 // it only checks the permission, and finds the watch
+	}
+	return c.s.thresholds.longReply
 }
 
 // query is a read that is being answered.

@@ -45,10 +45,14 @@ func (c *Conn) serve() worker.State {
 	asksForIndex := c.queue.Syncs() > syncsBefore
 	c.stateLocked = false
 	submitted := c.submit()
+	needsLength := c.queue.NeedsLength()
 	c.countQueue()
 	c.mu.Unlock()
 	if reads {
 		c.s.state.RUnlock()
+	}
+	if needsLength {
+		submitted = c.submitBehindReads() || submitted
 	}
 	if submitted {
 		c.s.loop.Wake(true)

@@ -7,7 +7,7 @@ import (
 )
 
 // outBytesMax is the limit for a client's pending output; above it the connection is closed. Only watch
-// events can reach it, because the server stops reading requests earlier.
+// events can reach it, and replies between two writes that have grown since their lengths were looked up.
 const outBytesMax = 64 << 20
 
 // senders serve connections whose own goroutines wait for input. Each kind of work has its own, so that the reply to a write never

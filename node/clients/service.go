@@ -23,7 +23,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/lease"
 	"github.com/zabkeeper/zabkeeper/node/internal/localsession"
 	"github.com/zabkeeper/zabkeeper/node/internal/output"
-	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
 	"github.com/zabkeeper/zabkeeper/node/internal/replycache"
 	"github.com/zabkeeper/zabkeeper/node/internal/results"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
@@ -156,7 +155,7 @@ func (s *Service) initLimits() {
 
 // Open returns a new connection, or nil if a limit is reached. The caller steps it until it is done.
 func (s *Service) Open(socket Socket, from auth.Connection, remote string) *Conn {
-	c := &Conn{s: s, socket: socket, openedMs: s.host.WallMs(), queue: pipeline.NewQueue()}
+	c := &Conn{s: s, socket: socket, openedMs: s.host.WallMs()}
 	if err := c.who.Init(s.gate, from, remote, tree.Reader{Settings: s.opt.Settings, ReadBytesMax: s.opt.ReadBytesMax}); err != nil {
 		return nil
 	}

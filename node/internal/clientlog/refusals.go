@@ -91,7 +91,7 @@ var (
 		metric: counters.SlowClosed}
 	MostUnread = &Refusal{message: "a client was disconnected, because clients read too slowly and it had the most unread output",
 		metric: counters.SlowClosed, setting: "the machine's memory, GOMEMLIMIT"}
-	EventsUnread = &Refusal{message: "a client was disconnected, because it did not read its watch events",
+	EventsUnread = &Refusal{message: "a client was disconnected, because it did not read its watch events or replies in time",
 		metric: counters.SlowClosed}
 )
 

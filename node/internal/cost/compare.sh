@@ -35,7 +35,7 @@ per_request() {
 
 status=0
 printf '%-14s %9s %9s %7s\n' LOAD "${commit:0:8}" NOW CHANGE
-for load in "set 50 10 20" "set 50 100 2" "set 200 1 20" "create 200 10 4" "get 50 10 80" "mix 200 2 20"; do
+for load in "set 50 10 20" "set 50 100 2" "set 200 1 20" "create 200 10 4" "get 50 10 80" "mix 200 2 20" "list 3 200 10"; do
   read -r kind connections in_flight _ <<<"$load"
   name=$kind-${connections}x$in_flight
   before=$(per_request "$work/before" $load)

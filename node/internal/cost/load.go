@@ -16,7 +16,7 @@ const (
 
 // load is a kind of requests, and how many of them are under way.
 type load struct {
-	kind                  string // "set", "create", "get" or "mix"
+	kind                  string // "set", "create", "get", "mix" or "list"
 	connections, inFlight int
 
 	clients []*client
@@ -62,7 +62,8 @@ func (l *load) prepare() {
 	}
 }
 
-// appendRandom appends a request of a client. The mix has 40 % plain reads, 40 % reads with a watch, and 20 % writes.
+// appendRandom appends a request of a client. The mix has 40 % plain reads, 40 % reads with a watch, and 20 % writes. The load
+// "list" has as many lists as writes, like threads that share a session to take locks.
 func (l *load) appendRandom(dst []byte, client int, random *rand.Rand) []byte {
 	const watch = 1
 	path := l.path(random.IntN(znodes))
@@ -70,6 +71,8 @@ func (l *load) appendRandom(dst []byte, client int, random *rand.Rand) []byte {
 	switch {
 	case l.kind == "create":
 		return appendRequest(dst, wire.OpCreate, l.path(client)+"/n-", int32(wire.FlagPersistentSequential))
+	case l.kind == "list" && dice < 5:
+		return appendRequest(dst, wire.OpGetChildren, path, 0)
 	case l.kind == "get", l.kind == "mix" && dice < 4:
 		return appendRequest(dst, wire.OpGetData, path, 0)
 	case l.kind == "mix" && dice < 8:

@@ -1,7 +1,7 @@
 // Program cost runs a load on three servers in one goroutine, with a virtual clock and without sockets or disks. The same arguments
 // always cause the same steps, so compare.sh can count their instructions, also on a busy machine.
 //
-//	cost set|create|get|mix CONNECTIONS IN-FLIGHT ROUNDS
+//	cost set|create|get|mix|list CONNECTIONS IN-FLIGHT ROUNDS
 //
 // Contract: this folder also builds in the source of the last release.
 package main

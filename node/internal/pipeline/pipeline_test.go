@@ -3,7 +3,6 @@ package pipeline
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,7 +10,7 @@ import (
 )
 
 func TestQueueFreesItsMemoryAlthoughItIsNeverEmpty(t *testing.T) {
-	q := NewQueue()
+	var q Queue
 	q.Push(&Request{})
 	for range 100_000 {
 		q.Push(&Request{})
@@ -21,47 +20,44 @@ func TestQueueFreesItsMemoryAlthoughItIsNeverEmpty(t *testing.T) {
 	require.LessOrEqual(t, cap(q.items), 2000)
 }
 
-// Each letter is a request: w is a write, g reads a value, l a list, and y is a sync.
+// Each letter is a request: w is a write, l a short list, g reads 600 KB, y is a sync that waits, and Y one whose read index is reached.
 func TestWhenALaterWriteMayBeSubmitted(t *testing.T) {
-	requests := map[rune]Request{'w': {Kind: AfterCommit}, 'g': {Op: wire.OpGetData}, 'l': {Op: wire.OpGetChildren}, 'y': {Kind: AfterReadIndex}}
-	for letters, want := range map[string]int{
-		"www":                               3,
-		"wgwlllw":                           3,
-		"gw":                                0,
-		"wyw":                               1,
-		"wlllllw":                           1,
-		"w" + strings.Repeat("g", 60) + "w": 2,
-		"w" + strings.Repeat("g", 70) + "w": 1,
+	const reached = 1
+	requests := map[rune]Request{
+		'w': {Kind: AfterCommit},
+		'g': {Op: wire.OpGetData},
+		'l': {Op: wire.OpGetChildren},
+		'y': {Kind: AfterReadIndex, Op: wire.OpSync, Round: reached + 1},
+		'Y': {Kind: AfterReadIndex, Op: wire.OpSync, Round: reached},
+	}
+	lengths := map[wire.OpCode]int{wire.OpGetData: 600_000, wire.OpGetChildren: 100, wire.OpSync: 20}
+	for _, test := range []struct {
+		letters         string
+		writes, lookups int
+	}{
+		{"www", 3, 0},
+		{"wlll", 1, 0},
+		{"wgwlllllw", 3, 6},
+		{"lw", 0, 0},
+		{"wYwyw", 2, 2},
+		{"wgwgggw", 2, 2},
+		{strings.Repeat("wl", 2000), 1025, 1024},
 	} {
-		q := NewQueue()
-		q.NoteReply(new(requests['g']), 100)
-		for _, letter := range letters {
+		var q Queue
+		for _, letter := range test.letters {
 			q.Push(new(requests[letter]))
 		}
-		for r := q.NextWrite(); r != nil && q.MaySubmit(); r = q.NextWrite() {
+		lookups := 0
+		for r := q.NextWrite(); r != nil; r = q.NextWrite() {
+			for ; q.NeedsLength(); lookups++ {
+				q.SetLength(lengths[q.Unmeasured().Op])
+			}
+			if !q.MaySubmit(reached) {
+				break
+			}
 			r.Submitted = true
 		}
-		require.Equal(t, want, q.Writes(), letters)
-	}
-}
-
-func TestOnlyARecentValuePredictsTheLengthOfOthers(t *testing.T) {
-	for name, test := range map[string]struct {
-		earlier Request
-		want    bool
-	}{
-		"a recent value": {Request{Op: wire.OpGetData, At: time.Minute}, true},
-		"an old value":   {Request{Op: wire.OpGetData}, false},
-		"a recent ping":  {Request{Op: wire.OpPing, At: time.Minute}, false},
-	} {
-		q := NewQueue()
-		q.NoteReply(&test.earlier, 100)
-		q.PushSubmitted(&Request{Kind: AfterCommit, Submitted: true, At: time.Minute})
-		for range 45 {
-			q.Push(&Request{Op: wire.OpGetData, At: time.Minute})
-		}
-		q.Push(&Request{Kind: AfterCommit, At: time.Minute})
-		require.NotNil(t, q.NextWrite())
-		require.Equal(t, test.want, q.MaySubmit(), name)
+		require.Equal(t, test.writes, q.Writes(), test.letters)
+		require.Equal(t, test.lookups, lookups, test.letters)
 	}
 }

@@ -1,11 +1,6 @@
 package pipeline
 
-import (
-	"time"
-	"unsafe"
-
-	"github.com/zabkeeper/zabkeeper/wire"
-)
+import "unsafe"
 
 // Queue holds a connection's unanswered requests.
 //
@@ -19,29 +14,19 @@ type Queue struct {
 	head          int
 	submittedUpTo int // all writes before this index are submitted
 
-	// Numbers of requests from head up to submittedUpTo:
-	writes int
-	syncs  int
-	reads  int
-	values int // reads of a znode's data
-	lists  int // reads whose replies can grow with the tree
+	// Of the requests from head up to submittedUpTo:
+	writes     int
+	others     int
+	unmeasured int    // the last ones, whose replies have no length yet
+	replyBytes int    // of those that have one
+	round      uint64 // the read index that covers all syncs
 
 	// Totals of the queue:
 	allSyncs int
 	bytes    int // of the bodies
 
-	sequence   uint64 // of the last transaction
-	replyBytes int    // about the longest of the recent replies
-
-	// valuesKnownUntil is the time from which replyBytes says nothing about values, because the client has not read one lately.
-	valuesKnownUntil time.Duration
+	sequence uint64 // of the last transaction
 }
-
-// firstReplyBytes is the expected size of a client's first replies.
-const firstReplyBytes = 16 << 10
-
-// NewQueue returns an empty queue.
-func NewQueue() Queue { return Queue{replyBytes: firstReplyBytes} }
 
 // Len returns the number of requests.
 func (q *Queue) Len() int { return len(q.items) - q.head }
@@ -113,18 +98,15 @@ func (q *Queue) DropBody(r *Request) {
 }
 
 func (q *Queue) count(r *Request, n int) {
-	switch r.Kind {
-	case AfterCommit:
+	if r.Kind == AfterCommit {
 		q.writes += n
-	case AfterReadIndex:
-		q.syncs += n
-	case AfterEarlier:
-		q.reads += n
-		if r.Op == wire.OpGetData {
-			q.values += n
-		} else if r.isList() {
-			q.lists += n
-		}
+		return
+	}
+	q.others += n
+	q.round = max(q.round, r.Round)
+	q.replyBytes += n * int(r.replyBytes)
+	if r.replyBytes == 0 {
+		q.unmeasured += n
 	}
 }
 
@@ -158,40 +140,39 @@ func (q *Queue) Pop() {
 // queueItemsKept is how many unused items a queue may keep.
 const queueItemsKept = 256
 
-// NoteReply notes the length of the reply to r. A maximum that slowly decays predicts those between two writes.
-func (q *Queue) NoteReply(r *Request, bytes int) {
-	q.replyBytes = max(bytes, q.replyBytes-q.replyBytes/64)
-	if r.Op == wire.OpGetData {
-		q.valuesKnownUntil = r.At + predictionLifetime
-	}
-}
-
-// predictionLifetime lets a client that reads now and then keep its prediction. A burst after a longer pause waits for one write.
-const predictionLifetime = time.Minute
-
-// Limits for the requests between two submitted writes: their number, the number of those whose replies may have any length, and the
-// expected bytes of all replies.
+// Limits for the requests between submitted writes: their number, and the bytes of all replies.
 const (
-	betweenReadsMax   = 1024
-	betweenUnknownMax = 4
-	betweenBytesMax   = 1 << 20
+	betweenRequestsMax = 1024
+	BetweenBytesMax    = 1 << 20
 )
 
-// MaySubmit reports whether the order of the requests allows the next write to be submitted now.
-func (q *Queue) MaySubmit() bool {
+// MaySubmit reports whether the order of the requests allows the next write to be submitted now. reached is the last completed round
+// of read indexes.
+func (q *Queue) MaySubmit(reached uint64) bool {
 	if q.submittedUpTo == q.head {
 		return true
 	}
-	first := q.First()
-	if first.Kind != AfterCommit || !first.Submitted {
-		return false
+	if q.round > reached {
+		return false // the answer to a sync may come after the write is applied
 	}
-	if q.syncs > 0 {
-		return false // its answer may come after the write is applied
-	}
-	unknown := q.lists
-	if first.At >= q.valuesKnownUntil {
-		unknown += q.values
-	}
-	return q.reads <= betweenReadsMax && unknown <= betweenUnknownMax && q.reads*q.replyBytes <= betweenBytesMax
+	return q.unmeasured == 0 && q.mayPass()
+}
+
+// mayPass reports whether a write may pass the requests before it, as far as their lengths are known.
+func (q *Queue) mayPass() bool {
+	return q.First().Submitted && q.others <= betweenRequestsMax && q.replyBytes <= BetweenBytesMax
+}
+
+// NeedsLength reports whether the next write waits for the length of a reply.
+func (q *Queue) NeedsLength() bool { return q.unmeasured > 0 && !q.AllSubmitted() && q.mayPass() }
+
+// Unmeasured returns the request that NeedsLength means.
+func (q *Queue) Unmeasured() *Request { return &q.items[q.submittedUpTo-q.unmeasured] }
+
+// SetLength notes the length of its reply, which is positive.
+func (q *Queue) SetLength(bytes int) {
+	bytes = min(bytes, BetweenBytesMax+1)
+	q.Unmeasured().replyBytes = int32(bytes)
+	q.replyBytes += bytes
+	q.unmeasured--
 }

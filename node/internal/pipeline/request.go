@@ -39,15 +39,8 @@ type Request struct {
 	Body      []byte
 	InFlight  int // its share of the bytes of the writes in flight
 	Large     int // its share of the bytes of large requests
-}
 
-// isList reports whether the reply to a read can grow with the tree.
-func (r *Request) isList() bool {
-	switch r.Op {
-	case wire.OpGetData, wire.OpExists, wire.OpGetACL:
-		return false
-	}
-	return r.Op.Class() == wire.ClassRead && r.Code == wire.OK
+	replyBytes int32 // 0 until a later write needs to know
 }
 
 // OpOf returns the operation of a request that has a complete header.

@@ -49,6 +49,9 @@ func New(baseline *Baseline, sizeMin int) Window { return Window{baseline: basel
 // Full reports whether the next write must wait.
 func (w *Window) Full() bool { return w.writes > 0 && w.bytes >= w.size }
 
+// Bytes returns the length of the writes in flight.
+func (w *Window) Bytes() int { return w.bytes }
+
 // BelowLowWater reports whether a connection that waits for its window may continue.
 func (w *Window) BelowLowWater() bool { return w.bytes <= w.size/4*3 }
 

@@ -14,12 +14,13 @@ type Config struct {
 	ID       uint32 `toml:"id" range:"1,2147483647"`
 	Numbered bool   // the settings file sets id
 	Data     string `toml:"data"`
+	DataSet  bool   // the settings file sets data
 	// DynamicFile is the file in which a zoo.cfg keeps the members. The server updates it when they
 	// change. Empty for none.
 	DynamicFile string
 	DynamicText string // the content of DynamicFile when it was read
 	ServerZero  bool   // a zoo.cfg has a server 0, which is wire.NumberOfZero here
-	// DataLogDir is where a new server keeps its log; empty for the data directory.
+	// DataLogDir is where the server should keep its log; empty for the data directory.
 	DataLogDir string
 	// PurgeInterval is how often ZooKeeper's old files may be removed while the server stands in for a ZooKeeper; 0 for
 	// never.

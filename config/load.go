@@ -133,6 +133,7 @@ func (c *Config) assignAll(name string, text []byte) (lines map[string]int, prob
 		}
 	}
 	c.Numbered = c.Numbered || lines["id"] > 0
+	c.DataSet = c.DataSet || flat["data"] != nil
 	c.TLS.ClientsSet = c.TLS.ClientsSet || flat["tls.clients"] != nil // lines lacks the keys of inline tables
 	return lines, problems, nil
 }

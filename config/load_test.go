@@ -47,6 +47,7 @@ func TestEverySettingHasAKey(t *testing.T) {
 	c := Defaults()
 	// only a zoo.cfg sets the first five
 	reached := map[any]bool{&c.DataLogDir: true, &c.PurgeInterval: true, &c.DynamicFile: true, &c.DynamicText: true, &c.ServerZero: true, &c.Numbered: true}
+	reached[&c.DataSet] = true
 	for _, s := range c.settings() {
 		reached[s.field] = true
 	}
@@ -220,6 +221,7 @@ func parse(name string, text []byte) (*Config, error) {
 		return nil, err
 	}
 	c.Numbered, c.TLS.ClientsSet = false, false
+	c.DataSet = false
 	return c, nil
 }
 

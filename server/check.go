@@ -17,7 +17,7 @@ import (
 // With clientsKnowAll, the operator confirms that every client knows all servers, so that one that is refused can use
 // another.
 func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *config.Table, data string, warnings []config.Problem, err error) {
-	if f.Nodes != "" && f.ID == 0 && f.Settings == "" {
+	if f.Nodes != "" && f.ID == 0 && f.Settings == "" && f.Data == "" {
 		t, err := config.LoadTable(f.Nodes)
 		if err != nil {
 			return nil, "", nil, err

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -18,6 +19,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/server/internal/places"
 )
 
 // checkMachine returns what keeps a server on this machine from starting, or its clients from connecting, although its
@@ -36,15 +38,18 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 	}
 	mistakes, warnings = p.rehearseTLS(ctx)
 	_, adminErr := files.https(&c.AdminTLS)
-	log, logErr := findLog(c)
+	found, logErr := places.Predict(p.placeSettings())
 	for _, err := range []error{loginsErr, files.apply(&o, t), adminErr, logErr} {
 		if err != nil {
 			add(&mistakes, "", err, "")
 		}
 	}
 	dirs := []string{c.Data, c.DataLogDir}
-	warnings = append(warnings, warnOfSharedLogDir(c)...)
-	for _, dir := range append(directoriesOf(c).Written(), log.name, filepath.Join(c.Data, "snap"), filepath.Dir(log.lockFile(c))) {
+	for _, warning := range slices.Concat(found.Caveats, found.Warnings) {
+		warnings = append(warnings, config.Problem{What: warning})
+	}
+	log := cmp.Or(found.Target, filepath.Join(c.Data, "log"))
+	for _, dir := range append(directoriesOf(c).Written(), log, filepath.Join(c.Data, "snap"), filepath.Dir(found.LockFile)) {
 		if info, err := os.Stat(dir); dir != "." && err == nil && info.IsDir() && !slices.Contains(dirs, dir) {
 			dirs = append(dirs, dir)
 		}

@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -152,11 +151,9 @@ func (p *Plan) join(ctx context.Context) (*Plan, error) {
 	}
 	f.Data = p.Config.Data
 	if f.Data == "" {
-		home, err := os.UserHomeDir()
-		if err != nil {
-			return p, fmt.Errorf("--data is required, because there is no home directory: %w", err)
+		if f.Data, err = defaultDirectory(joined, own.ID); err != nil {
+			return p, err
 		}
-		f.Data = filepath.Join(home, fmt.Sprintf(".zabkeeper-%d", own.ID))
 	}
 
 	trial := f

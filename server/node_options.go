@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -101,9 +102,9 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 		o.TableDiffers = p.tableDiffers(false)
 		o.ReadTable = p.Flags.readTable
 	}
-	o.Caveat = p.readingWarning()
 	o.MemberList = p.memberList(o.Standalone)
-	o.Conf, o.ClientRules = confLines(c, t, &o), clientRules(c)
+	o.ClientRules = clientRules(c)
+	p.describeSettings(&o)
 	if c.StatefulSet != "" && t.Row(c.ID).Line == 0 { // see addPod
 		startAsNonMember(&o)
 	}
@@ -199,8 +200,19 @@ func (p *Plan) clientAddresses(r *config.Row) (plain, encrypted string) {
 	return plain, net.JoinHostPort(r.Host, port)
 }
 
+// describeSettings sets what conf and status say about the settings in effect.
+func (p *Plan) describeSettings(o *node.Options) {
+	caveats := p.found.Caveats
+	if reading := p.readingWarning(); reading != "" {
+		caveats = append([]string{reading}, caveats...)
+	}
+	o.Caveat = strings.Join(caveats, "; ")
+	o.Conf = p.confLines(o)
+}
+
 // confLines returns the answer to the four-letter word conf.
-func confLines(c *config.Config, t *config.Table, o *node.Options) []string {
+func (p *Plan) confLines(o *node.Options) []string {
+	c, t := p.Config, p.Table
 	_, port, _ := net.SplitHostPort(o.ClientAddress)
 	_, securePort, err := net.SplitHostPort(c.TLS.Address)
 	if err != nil {
@@ -211,7 +223,7 @@ func confLines(c *config.Config, t *config.Table, o *node.Options) []string {
 		number = 0 // as ZooKeeper
 	}
 	lines := []string{"clientPort=" + port, "secureClientPort=" + securePort,
-		"dataDir=" + o.DataDir, "dataLogDir=" + cmp.Or(c.DataLogDir, o.DataDir),
+		"dataDir=" + o.DataDir, "dataLogDir=" + cmp.Or(p.found.LogDir, o.DataDir),
 		fmt.Sprintf("tickTime=%d", o.TickMs), fmt.Sprintf("maxClientCnxns=%d", o.ClientsPerHost),
 		fmt.Sprintf("minSessionTimeout=%d", o.MinSessionMs), fmt.Sprintf("maxSessionTimeout=%d", o.MaxSessionMs),
 		"clientPortListenBacklog=-1", fmt.Sprintf("serverId=%d", number)}

@@ -22,6 +22,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/server/internal/places"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -239,7 +240,7 @@ func (p *Plan) rehearse() (*replace.Survey, error) {
 		return nil, err
 	}
 	logs := ""
-	if location, err := findLog(c); err == nil && location.create { // checkMachine reports the error
+	if found, err := places.Find(p.placeSettings()); err == nil && found.Relink { // checkMachine reports the error
 		logs = c.DataLogDir
 	}
 	collector.Tighten() // ZooKeeper still needs its memory
@@ -248,7 +249,8 @@ func (p *Plan) rehearse() (*replace.Survey, error) {
 	return r.Rehearse(p.ensemble(&o).Members, logs)
 }
 
-const backupAdvice = "From then on, version-2 no longer changes: if a backup job copies it, make it run 'zabkeeper backup create' instead.\n"
+const backupAdvice = "From then on, version-2 no longer changes: if a backup job copies it, make it run 'zabkeeper backup create' instead.\n" +
+	"Deleting version-2 then resets nothing: a script that does so must empty dataDir and dataLogDir, except for myid.\n"
 
 // describeReplacement says what happens to ZooKeeper's data.
 func (p *Plan) describeReplacement(survey *replace.Survey) string {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync/atomic"
 	"syscall"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/policy"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/server/internal/places"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -61,6 +61,9 @@ type Plan struct {
 
 	policy *policy.Current // empty until the server starts; SIGHUP replaces its value
 
+	alternatives []places.Alternative // see default_directory.go
+	found        places.Found         // empty until the server starts
+
 	keptReading string // the earlier reading of Java's options that this start keeps; see earlier_reading.go
 
 	// See own_line.go.
@@ -79,6 +82,7 @@ func Resolve(f Flags) (p *Plan, err error) {
 		err = p.readSettings()
 	}
 	if err == nil {
+		p.alternatives = p.alternativeDirectories()
 		err = makeAbsolute(p.Config)
 	}
 	if err == nil && p.Config.FIPSMode && !fips140.Enabled() {
@@ -184,8 +188,10 @@ func (f Flags) table(c *config.Config) (*config.Table, error) {
 				"There must be exactly one row with this machine's name or address, or --id", errNoOwnRow, c.Nodes)
 		}
 	}
-	c.Data = cmp.Or(c.Data, filepath.Join(config.DefaultData, strconv.Itoa(int(c.ID))))
-	return t, nil
+	if c.Data == "" {
+		c.Data, err = defaultDirectory(withTable, c.ID)
+	}
+	return t, err
 }
 
 func (f Flags) override(c *config.Config) {
@@ -202,11 +208,11 @@ func standalone(c *config.Config, f Flags) (*config.Table, error) {
 		return nil, fmt.Errorf("--id %d needs a node table: add --nodes FILE", f.ID)
 	}
 	if c.Data == "" {
-		home, err := os.UserHomeDir()
+		data, err := defaultDirectory(alone, c.ID)
 		if err != nil {
-			return nil, fmt.Errorf("--data is missing, and there is no home directory for the default: %w", err)
+			return nil, err
 		}
-		c.Data = filepath.Join(home, ".zabkeeper")
+		c.Data = data
 	}
 	return config.Standalone(c.ID), nil
 }

@@ -70,6 +70,7 @@ its session, 2 if not.
 	check.Flags().StringVar(&f.Nodes, "nodes", "", "node table")
 	check.Flags().StringVar(&f.Settings, "config", "", "settings in TOML")
 	check.Flags().StringVar(&f.ZooCfg, "zoocfg", "", "ZooKeeper configuration")
+	check.Flags().StringVar(&f.Data, "data", "", "the directory that the server gets with --data")
 	check.Flags().StringVar(&f.TLS, "tls", "", "the directory or secret that the server gets with --tls")
 	check.Flags().BoolVar(&textOnly, "text-only", false, "only check the text of the files, for a server on another machine")
 	check.Flags().StringVar(&running, "server", "", "HOST:PORT of a running server: compare the servers with the members of its cluster")

@@ -83,7 +83,7 @@ func newServeCommand(env *cluster.Environment) *cobra.Command {
 		"this server's number in the node table (default: the row with this machine's name or address)")
 	c.Flags().StringVar(&f.Nodes, "nodes", "", "node table")
 	c.Flags().StringVar(&f.Data, "data", "",
-		"data directory (default ~/.zabkeeper, or /var/lib/zabkeeper/ID with a node table)")
+		"data directory (default ~/.zabkeeper, /var/lib/zabkeeper/ID with --nodes, /var/lib/zabkeeper with --config)")
 	c.Flags().StringVar(&f.Settings, "config", "", "settings in TOML")
 	c.Flags().StringVar(&f.ZooCfg, "zoocfg", "", "zoo.cfg to use instead of a node table and settings")
 	c.Flags().StringVar(&f.ClientAddress, "client-address", "", "address for clients, HOST:PORT (default: from the node table)")

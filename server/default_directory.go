@@ -1,0 +1,65 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/server/internal/places"
+)
+
+// startKind is what decides the default of the data directory. Servers have their data in each default, so none can change.
+type startKind int
+
+const (
+	alone        startKind = iota
+	withTable              // --nodes
+	joined                 // --join
+	withSettings           // --config, whatever the other flags are
+)
+
+func defaultDirectory(kind startKind, id uint32) (string, error) {
+	if kind == withSettings {
+		return config.DefaultData, nil
+	}
+	if kind == withTable {
+		return filepath.Join(config.DefaultData, strconv.Itoa(int(id))), nil
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return "", fmt.Errorf("--data is missing, and there is no home directory for the default: %w", err)
+	}
+	if kind == joined {
+		return filepath.Join(home, fmt.Sprintf(".zabkeeper-%d", id)), nil
+	}
+	return filepath.Join(home, ".zabkeeper"), nil
+}
+
+// alternativeDirectories returns where the server's data may be, if its settings leave room for doubt. Call it before makeAbsolute.
+func (p *Plan) alternativeDirectories() (all []places.Alternative) {
+	c := p.Config
+	isNamed := c.DataSet || p.ZooCfg != ""
+	switch {
+	case p.Data != "":
+		return nil
+	case isNamed && !filepath.IsAbs(c.Data): // an earlier start may have had another working directory
+		return []places.Alternative{{Dir: filepath.Join(filepath.Dir(cmp.Or(p.ZooCfg, p.Settings)), c.Data)}}
+	case isNamed && c.Data != config.DefaultData: // a copy of the sample names the default
+		return nil
+	}
+	own := alone
+	if p.Join != "" {
+		own = joined
+	} else if c.Nodes != "" {
+		own = withTable
+	}
+	for _, kind := range []startKind{alone, withTable, joined, withSettings} {
+		if dir, err := defaultDirectory(kind, c.ID); err == nil {
+			all = append(all, places.Alternative{Dir: dir, SameServer: !isNamed && (kind == own || kind == withSettings)})
+		}
+	}
+	return all
+}

@@ -1,0 +1,170 @@
+// Package chores_test does to real servers what operators do between two starts, and follows the advice in the servers' messages.
+//
+// It checks one rule: a server serves every acknowledged write from the place that it shows, and touches no other server's files, or it
+// refuses and names the cause. 'config check' predicts which.
+package chores_test
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+var (
+	firstSeed = flag.Int("first", 1, "the first seed of TestChores")
+	seeds     = flag.Int("seeds", 12, "the number of seeds of TestChores")
+)
+
+const rounds = 5
+
+func TestMain(m *testing.M) { processes.Main(m) }
+
+func TestChores(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(strconv.Itoa(seed), func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, seed)
+			if seed%3 == 0 {
+				s.runEarlierRelease()
+			} else {
+				s.run()
+			}
+			for range rounds {
+				s.do(chores)
+				s.run()
+			}
+		})
+	}
+}
+
+// site is a cluster whose operator does the same on every machine, so that no server can make up for another's loss.
+type site struct {
+	t        *testing.T
+	random   *rand.Rand
+	machines []*machine
+	written  []string // the children of the root
+}
+
+func newSite(t *testing.T, seed int) *site {
+	s := &site{t: t, random: rand.New(rand.NewPCG(uint64(seed), 0)), written: []string{"zookeeper"}}
+	size := 1
+	if seed%10 == 0 {
+		size = 3
+	}
+	specs := processes.Loopback(t, size)
+	for id := 1; id <= size; id++ {
+		s.machines = append(s.machines, newMachine(t, id, specs, seed))
+	}
+	return s
+}
+
+func (s *site) do(choices []chore) {
+	c := choices[s.random.IntN(len(choices))]
+	s.t.Log("chore:", c.name)
+	for _, m := range s.machines {
+		c.do(m)
+	}
+}
+
+// runEarlierRelease leaves what 0.7.0 makes of the chores, such as a link that contradicts the settings.
+func (s *site) runEarlierRelease() {
+	program := releases.Program(s.t, "0.7.0")
+	for round := range 1 + s.random.IntN(3) {
+		if round > 0 {
+			s.do(choresOfEarlierRelease)
+		}
+		for _, m := range s.machines {
+			require.True(s.t, m.launch(program), m.ReadLog())
+		}
+		s.readAndWrite()
+		s.stop()
+	}
+}
+
+// run starts the servers, checks the rule, and stops them.
+func (s *site) run() {
+	var before []map[string]string
+	for _, m := range s.machines {
+		m.start()
+		before = append(before, m.files())
+	}
+	s.readAndWrite()
+	for _, m := range s.machines {
+		m.readPlaces()
+	}
+	triesCopy := len(s.machines) == 1 && s.random.IntN(3) == 0
+	s.stop()
+	for i, m := range s.machines {
+		m.requireChangesOnlyWhereShown(before[i])
+	}
+	if triesCopy {
+		s.tryCopy()
+	}
+}
+
+func (s *site) readAndWrite() {
+	for _, m := range s.machines {
+		name := fmt.Sprint("write", len(s.written))
+		m.readAndWrite(s.written, name)
+		s.written = append(s.written, name)
+	}
+}
+
+func (s *site) stop() {
+	crash := s.random.IntN(3) == 0
+	s.t.Log("crash:", crash)
+	for _, m := range s.machines {
+		m.stop(crash)
+	}
+}
+
+// tryCopy writes to a copy of the server. The original is stopped, has run again since the copy was made, or still runs.
+func (s *site) tryCopy() {
+	original := s.machines[0]
+	trial := original.clone()
+	copied := s.written
+	state := []string{"stopped", "has run", "runs"}[s.random.IntN(3)]
+	s.t.Log("a trial on a copy; the original:", state)
+	if state != "stopped" {
+		original.start()
+		s.readAndWrite()
+	}
+	if state == "has run" {
+		s.stop()
+	}
+
+	before := original.files()
+	if trial.tryStart() {
+		trial.readAndWrite(copied, "experiment")
+		trial.stop(false)
+	}
+	if state == "runs" {
+		s.stop()
+	} else {
+		require.Equal(s.t, before, original.files(), "the copy has changed the original's files")
+	}
+	original.start()
+	s.readAndWrite()
+	s.stop()
+}
+
+func (m *machine) readAndWrite(want []string, name string) {
+	ctx := m.t.Context()
+	processes.Eventually(m.t, "the server serves", func() bool { return m.Mode() != "" })
+	session := processes.Connect(m.t, client.Options{Servers: []string{m.Client}})
+	require.NoError(m.t, session.Sync(ctx, "/"))
+	got, err := session.Children(ctx, "/")
+	require.NoError(m.t, err)
+	require.ElementsMatch(m.t, want, got, m.ReadLog())
+	_, err = session.Create(ctx, "/"+name, nil, client.CreateOptions{})
+	require.NoError(m.t, err)
+	require.NoError(m.t, session.Close(ctx))
+}

@@ -1,0 +1,87 @@
+package chores_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// TestOutdatedLog: only an earlier copy of the log is left, so the server must refuse, and must not advise using that copy.
+func TestOutdatedLog(t *testing.T) {
+	named := func(m *machine, copied string) { m.logDir = copied }
+	inPlace := func(m *machine, copied string) { m.command("mv", copied, m.logDir) }
+	for i, test := range []struct {
+		program string
+		crash   bool
+		offer   func(m *machine, copied string)
+	}{
+		{processes.Binary, false, named},
+		{processes.Binary, true, named},
+		{processes.Binary, false, inPlace},
+		{processes.Binary, true, inPlace},
+		{releases.Program(t, "0.7.0"), false, named},
+		{releases.Program(t, "0.7.0"), true, named},
+		{releases.Program(t, "0.7.0"), false, inPlace},
+	} {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			t.Parallel()
+			s, m := siteWithLogDir(t)
+			s.runOnce(test.program, test.crash)
+			copied := m.newPlace()
+			m.command("cp", "-a", m.logDir, copied)
+			s.runOnce(test.program, test.crash)
+			m.command("rm", "-r", m.logDir)
+			test.offer(m, copied)
+			require.False(t, m.tryStart())
+			require.NotRegexp(t, advice, m.ReadLog())
+			require.Contains(t, m.ReadLog(), "--salvage")
+		})
+	}
+}
+
+// TestNewDisksNeedNoCommand is the usual move, with a rollback before and after it. The old disks can go at once.
+func TestNewDisksNeedNoCommand(t *testing.T) {
+	for _, crash := range []bool{false, true} {
+		s, m := siteWithLogDir(t)
+		s.runOnce(processes.Binary, crash)
+		s.runOnce(releases.Program(t, "0.7.0"), crash)
+		data, logDir := m.Data, m.logDir
+		m.transferBoth(m, "cp", "-a")
+		s.runOnce(processes.Binary, crash)
+		m.command("rm", "-r", data, logDir)
+		s.runOnce(releases.Program(t, "0.7.0"), crash)
+		s.runOnce(processes.Binary, crash)
+	}
+}
+
+// TestOldDataDirectoryLeavesTheLogAlone: only dataDir has moved, and someone starts a server with the old one.
+func TestOldDataDirectoryLeavesTheLogAlone(t *testing.T) {
+	s, m := siteWithLogDir(t)
+	s.runOnce(processes.Binary, false)
+	old := m.Data
+	m.transferData(m, "cp", "-a")
+	s.runOnce(processes.Binary, false)
+	current := m.Data
+	m.Data = old
+	require.False(t, m.tryStart())
+	require.Contains(t, m.LastLines(1), current)
+}
+
+func siteWithLogDir(t *testing.T) (*site, *machine) {
+	s := newSite(t, 1)
+	m := s.machines[0]
+	m.style = byZooCfg
+	m.logDir = m.newPlace()
+	return s, m
+}
+
+func (s *site) runOnce(program string, crash bool) {
+	m := s.machines[0]
+	require.True(s.t, m.launch(program), m.ReadLog())
+	s.readAndWrite()
+	m.stop(crash)
+}

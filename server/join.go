@@ -63,22 +63,6 @@ func (f Flags) joinedTable(c *config.Config) (*config.Table, error) {
 	return t, nil
 }
 
-// ignoredAddress warns if the flags of a later start name another address than the one with which the server has joined.
-func (f Flags) ignoredAddress(own *config.Row, data string) config.Problems {
-	otherHost := f.Host != "" && f.Host != own.Host
-	ports := []int{int(own.ServerPort), int(own.LeaderPort), int(own.ClientPort)}
-	fits := func(asked, has int) bool { return asked == has || asked == 0 }
-	otherPorts := len(f.Ports) > 0 && !slices.EqualFunc(f.Ports, ports, fits)
-	if !otherHost && !otherPorts {
-		return nil
-	}
-	return config.Problems{{
-		Value: "--host, --ports",
-		What:  fmt.Sprintf("ignored, because this server has joined with the host %s and the ports %d,%d,%d", own.Host, ports[0], ports[1], ports[2]),
-		Fix:   fmt.Sprintf("to join with another address, delete %s and %s", joinedTable.pathInDataDir(data), joinedTable.pathNextToDataDir(data)),
-	}}
-}
-
 // explainLostAddress returns err, or what to do if err says that a joined server's machine no longer has the address with which
 // the server has joined.
 func (p *Plan) explainLostAddress(err error) error {
@@ -217,11 +201,13 @@ func (p *Plan) withCurrentMembers(ctx context.Context) *Plan {
 			continue
 		}
 		if _, err := ownerOf(p.Config.Data, contact); err != nil {
+			p.Warnings = append(p.Warnings, config.Problem{Value: "--join " + address, What: "ignored: " + err.Error()})
 			continue
 		}
 		f := p.Flags
 		f.joined = tableText(own, contact)
 		if current, err := Resolve(f); err == nil {
+			current.Warnings = p.Warnings
 			return current
 		}
 	}

@@ -115,6 +115,7 @@ func (p *Plan) readZooCfg() (err error) {
 	if err = p.loadZooCfg(); err == nil {
 		p.override(p.Config)
 		p.readOwnLine()
+		p.Warnings = append(p.Warnings, p.ignoredContainerNumber()...)
 		p.Warnings = append(p.Warnings, p.prepareTLS(p.Config)...)
 		p.useTLS(p.Config, p.Table)
 		err = p.checkTLS(p.Config, p.Table)
@@ -142,6 +143,7 @@ func (p *Plan) readSettings() (err error) {
 	if err := p.readJoinSettings(c); err != nil {
 		return err
 	}
+	askedID := c.ID
 	p.Table, err = p.table(c)
 	if p.useTLS(c, p.Table); p.Table == nil {
 		return err
@@ -160,6 +162,7 @@ func (p *Plan) readSettings() (err error) {
 	} else if own := p.Table.Row(c.ID); own != nil {
 		own.Priority = cmp.Or(p.Priority, own.Priority)
 		p.Warnings = append(p.Warnings, p.ignoredAddress(own, c.Data)...)
+		p.Warnings = append(p.Warnings, ignoredID(c, askedID)...)
 	}
 	return nil
 }

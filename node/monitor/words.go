@@ -101,7 +101,7 @@ func (m *Monitor) wordConf() string {
 	var lines []string
 	snapshots, log := m.dirBytes()
 	for _, line := range m.opt.Conf {
-		lines = append(lines, line)
+		lines = append(lines, m.inEffect(line))
 		switch key, _, _ := strings.Cut(line, "="); key {
 		case "dataDir":
 			lines = append(lines, fmt.Sprintf("dataDirSize=%d", snapshots))
@@ -119,6 +119,21 @@ func (m *Monitor) wordConf() string {
 		return settings
 	}
 	return settings + "membership: \n" + m.memberList()
+}
+
+// inEffect corrects a line of the settings that the cluster's configuration overrules.
+func (m *Monitor) inEffect(line string) string {
+	if !strings.HasPrefix(line, "peerType=") {
+		return line
+	}
+	switch m.role() {
+	case role.Observer:
+		return "peerType=1"
+	case role.Leader, role.Follower:
+		return "peerType=0"
+	default:
+		return line
+	}
 }
 
 // memberList returns the current members as the word conf and the admin commands show them.

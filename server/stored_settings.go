@@ -1,0 +1,60 @@
+package server
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
+)
+
+// These settings act at the first start. Later they lose to what it has stored, so the server reports a change.
+
+// ignoredAddress warns if the flags of a later start name another address than the one with which the server has joined.
+func (f Flags) ignoredAddress(own *config.Row, data string) config.Problems {
+	otherHost := f.Host != "" && f.Host != own.Host
+	ports := []int{int(own.ServerPort), int(own.LeaderPort), int(own.ClientPort)}
+	fits := func(asked, has int) bool { return asked == has || asked == 0 }
+	otherPorts := len(f.Ports) > 0 && !slices.EqualFunc(f.Ports, ports, fits)
+	if !otherHost && !otherPorts {
+		return nil
+	}
+	return config.Problems{{
+		Value: "--host, --ports",
+		What:  fmt.Sprintf("ignored, because this server has joined with the host %s and the ports %d,%d,%d", own.Host, ports[0], ports[1], ports[2]),
+		Fix:   fmt.Sprintf("to join with another address, delete %s and %s", joinedTable.pathInDataDir(data), joinedTable.pathNextToDataDir(data)),
+	}}
+}
+
+// ignoredID warns if the settings of a joined server have another number than the one with which it has joined.
+func ignoredID(c *config.Config, asked uint32) config.Problems {
+	if !c.Numbered || asked == c.ID {
+		return nil
+	}
+	return config.Problems{{
+		Value: fmt.Sprint("id = ", asked),
+		What:  fmt.Sprint("ignored, because this server has joined as server ", c.ID),
+		Fix:   "correct or remove the setting",
+	}}
+}
+
+// ignoredContainerNumber warns if a container's variable has another number than the file myid, which wins, as in the official image.
+func (p *Plan) ignoredContainerNumber() config.Problems {
+	if p.Container == nil || p.Container.Number == "" {
+		return nil
+	}
+	file := filepath.Join(p.Config.Data, "myid")
+	text, err := textfile.Read(file)
+	stored := strings.TrimSpace(string(text))
+	if err != nil || stored == strings.TrimSpace(p.Container.Number) {
+		return nil
+	}
+	return config.Problems{{
+		File:  file,
+		Value: stored,
+		What:  "the server keeps this number, and ignores the number " + p.Container.Number + " in the container's variables",
+		Fix:   "correct the variable, or mount the volume of that server",
+	}}
+}

@@ -201,7 +201,7 @@ func (p *Plan) withCurrentMembers(ctx context.Context) *Plan {
 			continue
 		}
 		if _, err := ownerOf(p.Config.Data, contact); err != nil {
-			p.Warnings = append(p.Warnings, config.Problem{Value: "--join " + address, What: "ignored: " + err.Error()})
+			p.Warnings = append(p.Warnings, ignoredCluster(address, p.Config.Data))
 			continue
 		}
 		f := p.Flags

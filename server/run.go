@@ -227,6 +227,7 @@ func (p *Plan) startBackgroundTasks(n *node.Node, o *node.Options, ports *ports)
 	go func() { <-n.Done(); ports.close() }()
 	go collector.Pace(n.Done())
 	go reportToSystemd(n)
+	go p.warnOfStoredMembers(n, log)
 	go reloadKeytab(o.Auth, n.Done(), log)
 	go warnOfExpiry(o.Certificates, n.Done(), log)
 	if o.Joining.ID != 0 {

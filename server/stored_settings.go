@@ -6,8 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/rs/zerolog"
+
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // These settings act at the first start. Later they lose to what it has stored, so the server reports a change.
@@ -26,6 +30,26 @@ func (f Flags) ignoredAddress(own *config.Row, data string) config.Problems {
 		What:  fmt.Sprintf("ignored, because this server has joined with the host %s and the ports %d,%d,%d", own.Host, ports[0], ports[1], ports[2]),
 		Fix:   fmt.Sprintf("to join with another address, delete %s and %s", joinedTable.pathInDataDir(data), joinedTable.pathNextToDataDir(data)),
 	}}
+}
+
+// ignoredCluster is the warning for a joined server whose --join names another cluster than that of its data.
+func ignoredCluster(address, data string) config.Problem {
+	return config.Problem{
+		Value: "--join " + address,
+		What:  "ignored, because " + data + " does not have that cluster's data; the server stays with the cluster that it has joined",
+		Fix:   "correct the address",
+	}
+}
+
+// warnOfStoredMembers warns if a server without a node table is not standalone, because its data lists other members.
+func (p *Plan) warnOfStoredMembers(n *node.Node, log zerolog.Logger) {
+	if p.Table.Rows[0].ServerPort != 0 {
+		return
+	}
+	if members, err := wire.ParseEnsemble(n.Members()); err == nil && len(members) > 1 {
+		log.Warn().Int("members", len(members)).
+			Msg("the settings list no other server, but the data belongs to a cluster: the server stays a member, and needs a quorum")
+	}
 }
 
 // ignoredID warns if the settings of a joined server have another number than the one with which it has joined.

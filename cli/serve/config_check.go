@@ -37,7 +37,7 @@ its session, 2 if not.
   zabkeeper config check --zoocfg zoo.cfg
   zabkeeper config check --nodes nodes.txt --server 10.0.0.1:2181   also what it changes in this cluster`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 || f.Nodes == "" && f.Settings == "" && f.ZooCfg == "" {
+			if len(args) > 0 || f.Nodes == "" && f.Settings == "" && f.ZooCfg == "" && f.Data == "" {
 				return errors.New("give a file to check, and say what it is: --nodes FILE, --config FILE or --zoocfg FILE")
 			}
 			table, summary, warnings, err := checkServer(cmd.Context(), f, textOnly, clientsKnowAll, env.Stderr)

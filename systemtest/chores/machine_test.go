@@ -135,7 +135,7 @@ func (m *machine) tryStart() bool {
 }
 
 // advice matches a shell command in a message.
-var advice = regexp.MustCompile(`run '((?:ln|mv|mkdir|unlink) [^']*)'`)
+var advice = regexp.MustCompile(`run '((?:ln|mv|mkdir|test|unlink) [^']*)'`)
 
 // start starts the server, and follows its advice if it refuses.
 func (m *machine) start() {

@@ -154,6 +154,7 @@ func (m *machine) followWarnings() {
 		return
 	}
 	m.command("sh", "-c", command[1])
+	_, _ = processes.Command("", "sh", "-c", command[1]) // a second run may fail, but must do no harm
 	warnings, err := m.check()
 	require.NoError(m.t, err)
 	require.NotRegexp(m.t, advice, warnings, "the advice has not helped")

@@ -69,6 +69,32 @@ func TestOldDataDirectoryLeavesTheLogAlone(t *testing.T) {
 	m.Data = old
 	require.False(t, m.tryStart())
 	require.Contains(t, m.LastLines(1), current)
+
+	m.command("rm", "-r", current)
+	s.runOnce(processes.Binary, false)
+	require.Contains(t, m.ReadLog(), "was last used with the data directory "+current)
+}
+
+// TestPostponedMove: the server runs on its old disks again after they were copied. The copy is good only for a trial.
+func TestPostponedMove(t *testing.T) {
+	for _, program := range []string{processes.Binary, releases.Program(t, "0.7.0")} {
+		for _, crash := range []bool{false, true} {
+			s, m := siteWithLogDir(t)
+			s.runOnce(program, crash)
+			moved := newMachine(t, 1, m.members, 0)
+			moved.style = byZooCfg
+			m.transferBoth(moved, "cp", "-a")
+			copied := s.written
+			s.runOnce(program, crash)
+
+			require.False(t, moved.tryStart())
+			require.Contains(t, moved.LastLines(1), "lacks the later writes")
+			moved.start()
+			moved.readAndWrite(copied, "experiment")
+			moved.stop(false)
+			s.runOnce(processes.Binary, false)
+		}
+	}
 }
 
 func siteWithLogDir(t *testing.T) (*site, *machine) {

@@ -24,7 +24,7 @@ func TestJoinedServerReportsIgnoredSettings(t *testing.T) {
 	require.NotContains(t, m.ReadLog(), "ignored")
 
 	m.serveOnce(append(serve, "--join", other.Addresses()[0], "--config", m.write(m.etc, "server.toml", "id = 77\n"))...)
-	require.Contains(t, m.ReadLog(), "ignored: "+m.Data+" has the data of another cluster")
+	require.Contains(t, m.ReadLog(), "stays with the cluster that it has joined")
 	require.Contains(t, m.ReadLog(), "ignored, because this server has joined as server 2")
 }
 
@@ -56,6 +56,16 @@ func TestConfShowsTheRoleInEffect(t *testing.T) {
 	require.NoError(t, m.Launch())
 	s.readAndWrite()
 	require.Contains(t, m.Word("conf"), "peerType=0")
+}
+
+func TestMemberWithoutItsTableSaysSo(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 10)
+	s.run()
+	m := s.machines[0]
+	m.Args = []string{processes.Binary, "serve", "--data", m.Data, "--client-address", m.Client}
+	require.NoError(t, m.Launch())
+	processes.Eventually(t, "the server warns", func() bool { return strings.Contains(m.ReadLog(), "the server stays a member") })
 }
 
 func (m *machine) serveOnce(args ...string) {

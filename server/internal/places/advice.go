@@ -16,29 +16,35 @@ import (
 
 // reportMisplaced says that the log is not where the settings say, and how to move it there.
 func (s *search) reportMisplaced(log string) {
-	const how = "To move the log, stop the server, and as its user run '%s'"
+	const how = "To move the log, unless this server is only a trial on a copy, stop the server, and as its user run '%s'"
 	wanted := s.wanted()
 	switch {
-	case wanted == "" && (!s.ZooCfg || logDirOf(log) == log):
+	case s.LogDir == "" && (!s.ZooCfg || logDirOf(log) == log):
 		// An operator has made the link, which is the only way without a zoo.cfg.
 	case wanted == "":
 		s.caveat("the log is in %s, and not in dataDir. To keep it there, set dataLogDir=%s. "+how,
-			log, logDirOf(log), command("unlink %s && mv %s %[1]s", s.link, log))
-	case s.belongsToAnother(wanted):
+			log, logDirOf(log), copyInPlaceOf(s.link))
+	case s.belongsToAnother(wanted), s.dir != nil && s.wasContinued(wanted):
 		s.caveat("the log is in %s, because dataLogDir has the log of another data directory; correct the setting", log)
 	case exists(wanted):
+		const replace = "test ! -e %[2]s && mv %[1]s %[2]s && mv %[3]s %[1]s && ln -sfn %[1]s %[4]s" // a second run does nothing
 		s.caveat("the log is in %s, and not in dataLogDir; the server does not use the files in %s. "+how,
-			log, wanted, command("mv %s %s && mv %s %[1]s && ln -sfn %[1]s %[4]s", wanted, unusedName(wanted+".outdated"), log, s.link))
+			log, wanted, command(replace, wanted, unusedName(wanted+".outdated"), log, s.link))
 	default:
+		const move = "test ! -e %[1]s && mkdir -p %[2]s && mv %[3]s %[1]s && ln -sfn %[1]s %[4]s"
 		s.caveat("the log is in %s, and not in dataLogDir. "+how,
-			log, command("mkdir -p %s && mv %s %s && ln -sfn %[3]s %[4]s", filepath.Dir(wanted), log, wanted, s.link))
+			log, command(move, wanted, filepath.Dir(wanted), log, s.link))
 	}
 }
 
 // missing refuses a start without the log.
 func (s *search) missing(log string) error {
+	elsewhere := s.aboutWanted()
+	if elsewhere == "" {
+		elsewhere = fmt.Sprintf(" If you moved it after the server ended, correct the link %s; an earlier copy would lack writes.", s.link)
+	}
 	return fmt.Errorf("%s, the log of this server, is missing: mount its volume, or bring it back.%s If it is lost: %s",
-		log, s.aboutWanted(), datadir.StartAgain(s.Data))
+		log, elsewhere, datadir.StartAgain(s.Data))
 }
 
 // lost refuses a log that is not the one which the server had.
@@ -49,9 +55,13 @@ func (s *search) lost(log string, why error) error {
 
 // continuedBy refuses a copy of a data directory whose log has been used since.
 func (s *search) continuedBy(user, log string) error {
-	return fmt.Errorf("%s is an outdated copy: its log, %s, has since been used by %s. Continue with that server's data directory, "+
-		"or stop it and copy the directory with 'cp -RLp', which includes the log.%s If that directory is lost: %s",
-		s.Data, log, user, s.aboutWanted(), datadir.StartAgain(s.Data))
+	otherwise := s.aboutWanted()
+	if otherwise == "" {
+		otherwise = fmt.Sprintf(" To continue here with a copy of that log, including that server's writes, stop it, and run '%s'",
+			copyInPlaceOf(s.link))
+	}
+	return fmt.Errorf("%s is outdated: its log, %s, has since been used by %s. Use that server's data directory, "+
+		"or stop it and copy the directory again with 'cp -RLp', which includes the log.%s", s.Data, log, user, otherwise)
 }
 
 // sharedWith refuses a copy of a data directory that links to a folder of its original.
@@ -60,7 +70,13 @@ func (s *search) sharedWith(owner, name string) error {
 	folder := resolved(link)
 	return fmt.Errorf("the link %s leads to %s, which belongs to the data directory %s, so this server would change that one's data. "+
 		"To give this copy its own files, run '%s'. If it replaces that directory for good, run '%s'",
-		link, folder, owner, command("unlink %s && cp -Rp %s %[1]s", link, folder), command("unlink %s", filepath.Join(owner, name)))
+		link, folder, owner, copyInPlaceOf(link), command("unlink %s", filepath.Join(owner, name)))
+}
+
+// copyInPlaceOf returns the command that replaces a link by a copy of its target. If the disk fills up, the link stays.
+func copyInPlaceOf(link string) string {
+	const replace = "test -L %[1]s && test ! -e %[3]s && cp -Rp %[2]s %[3]s && unlink %[1]s && mv %[3]s %[1]s"
+	return command(replace, link, resolved(link), unusedName(link+".copy"))
 }
 
 // aboutWanted returns sentences on a log in dataLogDir that is not proven to be current; "" if there is none.
@@ -72,9 +88,13 @@ func (s *search) aboutWanted() string {
 	if why := s.whyNotCurrent(wanted); why != nil {
 		return fmt.Sprintf(" Do not use the log in dataLogDir instead, which would lose writes: %v.", why)
 	}
+	relink := command("ln -sfn %s %s", wanted, s.link)
+	if s.wasContinued(s.link) {
+		return fmt.Sprintf(" The log in dataLogDir lacks the later writes. To go on without them, as for a trial, run '%s'.", relink)
+	}
 	return fmt.Sprintf(" dataLogDir has a log too, last changed at %s, but only a clean stop proves that a log is complete. "+
 		"A copy from before the server ended lacks acknowledged writes. Only if you moved or copied it after that, run '%s'.",
-		lastChange(wanted).UTC().Format(time.RFC3339), command("ln -sfn %s %s", wanted, s.link))
+		lastChange(wanted).UTC().Format(time.RFC3339), relink)
 }
 
 func lastChange(dir string) (last time.Time) {

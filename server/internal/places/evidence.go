@@ -69,7 +69,7 @@ func (s *search) isProvenCurrent(log string) bool {
 		return false
 	}
 	if s.endsAtLastStop(log) {
-		return true
+		return !s.wasContinued(s.link) // otherwise both directories are outdated copies
 	}
 	last, err := s.lastRecord(log)
 	if err != nil || readStamp(log).Start != s.stamp.Start {

@@ -101,7 +101,7 @@ func (s *search) agrees(log string) bool {
 	wanted := s.wanted()
 	switch {
 	case wanted == "":
-		return s.found.Target == "" || s.LogDir != "" && files.Same(s.LogDir, log)
+		return s.found.Target == "" || s.LogDir != "" && isBelow(s.LogDir, log)
 	case files.Same(log, wanted):
 		return true
 	}

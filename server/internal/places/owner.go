@@ -69,7 +69,10 @@ func (s *search) checkOwner(log string) error {
 	case owner != "" && !isNamed:
 		return s.sharedWith(owner, "log")
 	case owner != "":
-		s.warn("this data directory takes the log in %s over from %s, which cannot be used after that", log, owner)
+		s.warn("this data directory takes the log in %s over from %s, and so changes that one's data; "+
+			"for a trial, give the copy its own dataLogDir", log, owner)
+	case isNamed && isAhead:
+		s.caveat("the log in %s was last used with the data directory %s, so the tree has that server's writes", log, stamp.Directory)
 	case isNamed:
 	case isAhead, stamp.Start == 0 && s.wasContinued(log):
 		return s.continuedBy("the server of another data directory", log)

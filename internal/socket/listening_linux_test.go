@@ -1,9 +1,11 @@
 package socket
 
 import (
+	"errors"
 	"net"
 	"net/netip"
 	"slices"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,6 +13,9 @@ import (
 
 func TestListening(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.11:0")
+	if errors.Is(err, syscall.EADDRNOTAVAIL) {
+		t.Skip("needs the address 127.0.0.11 on the loopback interface")
+	}
 	require.NoError(t, err)
 	own := netip.MustParseAddrPort(l.Addr().String())
 	if got := Listening(own.Port()); !slices.Contains(got, own.Addr()) {

@@ -76,6 +76,7 @@ func Empty(t testing.TB) *Cluster {
 // zoo.cfg or Args. Several servers may have the same number.
 func (c *Cluster) Add(id int, spec Spec) *Server {
 	c.t.Helper()
+	needLoopbackAddress(c.t, spec.Host)
 	c.added++
 	dir := filepath.Join(c.dir, fmt.Sprint("machine-", c.added))
 	if err := os.Mkdir(dir, 0o755); err != nil {

@@ -200,3 +200,17 @@ func FreePorts(t testing.TB, n int) []int {
 	}
 	return ports
 }
+
+// needLoopbackAddress skips the test if host is an address of loopback that this machine lacks. Linux has all of 127/8, but
+// macOS and FreeBSD have only 127.0.0.1.
+func needLoopbackAddress(t testing.TB, host string) {
+	t.Helper()
+	if !strings.HasPrefix(host, "127.") || os.Getenv("ZABKEEPER_TESTS") == "all" {
+		return
+	}
+	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+	if err != nil {
+		t.Skipf("needs the address %s on the loopback interface: %v", host, err)
+	}
+	_ = l.Close()
+}

@@ -38,7 +38,7 @@ search: DURATION ?= 2h
 search: PARALLEL ?= 0
 search: SEED ?= $(shell date +%s)
 
-.PHONY: help build install files packages release manifests containers kubernetes try test test-all check layout lint exports vulncheck site fuzz cost bench bench-compare search mutants faults cycles failover workloads procedures migrations applications states upstream run stop clients clean
+.PHONY: help go-version build install files packages release manifests containers kubernetes try test test-all check layout lint exports vulncheck site fuzz cost bench bench-compare search mutants faults cycles failover workloads procedures migrations applications states upstream run stop clients clean
 
 DAILY := build try stop check test test-all
 DESCRIBE := awk -F ':.*\#\# ' '/^[a-z][a-z -]*:.*\#\# / {printf "  %-14s %s\n", $$1, $$2}'
@@ -48,6 +48,13 @@ help: ## show this list
 	@for target in $(DAILY); do grep "^$$target:" Makefile; done | $(DESCRIBE)
 	@echo "Others:"
 	@grep -v $(DAILY:%=-e ^%:) Makefile | $(DESCRIBE)
+
+go-version:
+	@./tools/need_go.sh
+
+build test test-all check layout lint exports vulncheck manifests fuzz cost bench bench-compare search mutants clients states: go-version
+faults cycles failover workloads procedures migrations applications containers kubernetes: go-version
+$(addprefix $(TOOLS)/,nfpm goreleaser gotestsum golangci-lint apidiff): | go-version
 
 build: ## build the static binary, bin/zabkeeper
 	$(GO_BUILD) -o bin/zabkeeper .

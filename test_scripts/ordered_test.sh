@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Types the README's three lines into bash and zsh, sourced and run: in a folder with a space in its name, without setsid
+# Types the README's four lines into bash and zsh, sourced and run: in a folder with a space in its name, without setsid
 # and ps, and without /proc where this user may hide it. The shell must be the same afterwards.
 set -euo pipefail
 cd "$(dirname "$0")/.."

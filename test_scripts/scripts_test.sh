@@ -6,10 +6,18 @@ cd "$(dirname "$0")/.."
 . ./test_scripts/fixture.sh
 
 make --no-print-directory build >/dev/null
+mkdir "$work/old"
+printf '#!/bin/sh\necho go version go1.19.8 linux/amd64\n' >"$work/old/go"
+chmod +x "$work/old/go"
+if PATH=$work/old:$PATH make build >"$work/out" 2>&1; then failed "make accepts an old Go"; fi
+grep -q "is Go 1.19. Get it from" "$work/out" || failed "make does not say where to get Go"
+
 ./test_scripts/run3.sh "$table" "$DATA" >"$work/out" || failed "run3.sh"
 grep -q "leads epoch" "$work/out" || failed "run3.sh does not print the leader"
 ./test_scripts/run3.sh "$table" "$DATA" >"$work/out" 2>&1 || failed "run3.sh, a second time"
 grep -q "is already running" "$work/out" || failed "run3.sh starts servers twice"
+# The README's next line would write to the servers that have the ports.
+if ./test_scripts/run3.sh "$table" "$work/other" >/dev/null 2>&1; then failed "run3.sh takes other servers for its own"; fi
 
 for input in test_scripts/inputs/*.txt; do
   name=$(basename "$input" .txt)

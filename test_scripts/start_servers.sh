@@ -28,7 +28,18 @@ echo "$table" >"$data/table"
 
 running() { pid "$1" >/dev/null; }
 
+# need_port N ends the script if another program has the client port of server N. Its answers could pass for those of our server.
+need_port() {
+  local address
+  address=$({ "$binary" status --nodes "$table" --timeout 1ns 2>/dev/null || true; } | sed -n "s/^$1 \(127[.0-9:]*\) .*/\1/p")
+  if [ -n "$address" ] && (: <"/dev/tcp/${address%:*}/${address#*:}") 2>/dev/null; then
+    echo "server $1 cannot start, because $address is in use; stop the program that has it, or name a node table with other ports" >&2
+    exit 1
+  fi
+}
+
 start() {
+  need_port "$1"
   echo "$table" >"$data/$1.table"
   # shellcheck disable=SC2086
   launch "$1" "$binary" serve --id "$1" --nodes "$table" --data "$data/$1" ${ZABKEEPER_FLAGS:-}

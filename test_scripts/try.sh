@@ -28,9 +28,10 @@ bin/zabkeeper cli $servers <test_scripts/tour.txt 2>&1 || echo "-- exit status $
 say "the leader is killed (kill -9)"
 ./test_scripts/kill.sh leader
 for ((i = 0; i < 300; i++)); do
-  if status=$(bin/zabkeeper status --nodes "$table" 2>/dev/null); then echo "$status"; break; fi
+  if bin/zabkeeper status --nodes "$table" >/dev/null 2>&1; then break; fi
   sleep 0.1
 done
+bin/zabkeeper status --nodes "$table" || true # not captured, because a terminal gets a shorter report
 
 say "the file is still there, and takes another line"
 printf 'append notes written after the leader died\nread notes\n' | bin/zabkeeper cli --strict $servers
@@ -38,7 +39,11 @@ printf 'append notes written after the leader died\nread notes\n' | bin/zabkeepe
 say "the killed server restarts"
 ./test_scripts/run3.sh "$table" "$DATA" | tail -n 5
 
+# The README's commands use this file, so that they never reach another server on port 2181.
+printf 'export PATH=%q:"$PATH" ZABKEEPER_SERVERS=%s\n' "$PWD/bin" "${servers%%,*}" >"$DATA/env"
+
 say "the cluster is still running"
+printf 'commands: %-33s (then zabkeeper ls /, and so on)\n' ". $DATA/env"
 echo "connect:  bin/zabkeeper cli $servers        (or any ZooKeeper client)"
 echo "web page: http://localhost:$(sed -n 's/^1 .*admin=//p' "$table")"
 echo "stop:     . ./test_scripts/kill.sh          (the data stays in $DATA/)"

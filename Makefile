@@ -111,7 +111,7 @@ containers kubernetes: ## as root, run the manual's commands on podman, or on a 
 try: build ## start three servers, use them, kill the leader, and leave the cluster running
 	./test_scripts/try.sh
 
-test: ## run the tests that need only Go and make: unit tests, simulator seeds, the scripts, real clusters
+test: ## run the quick tests that need only Go and make: unit tests, simulator seeds, the scripts, real clusters
 	./tools/tests.sh
 
 test-all: ## run what CI runs; as root on Debian, it installs ZooKeeper, Java, Kerberos, a browser and more (840 MB)
@@ -123,8 +123,7 @@ $(TOOLS)/gotestsum:
 # Some tests wait, so more packages than processors run at a time.
 check: ## run the quick checks: vet, format, layout and unit tests; no root, no real clusters
 	@! find . -path ./bin -prune -o -name '*.go' -exec gofmt -l {} + | grep . || { echo "these files need gofmt"; exit 1; }
-	go vet ./...
-	go test -p 4 -parallel 8 $$(go list ./... | grep -vE '/(systemtest|tools)/')
+	. tools/steps.sh && go vet ./... && go test -vet=off -p 4 -parallel 8 -skip "^$$long_tests$$" $$(unit_packages)
 
 layout: ## check imports, pure packages, names, package comments, and the rules of docs/internals/rules.md
 	go test -count=1 ./internal/layout

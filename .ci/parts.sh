@@ -1,10 +1,10 @@
 # The parts of .ci/run, which sources this file in the project's root. Part NAME is the function part_NAME, and stops at its first failure.
 
 # These parts have timeouts, and mostly wait for real processes. The longest come first, so that none runs alone at the end.
-waiting_parts=(migration installing compatibility race clients upgrades system faults clusters site)
+waiting_parts=(migration installing compatibility race clients upgrades system clusters faults long site)
 
 # These parts only compute, so they run at the lowest priority.
-computing_parts=(lint exports simulator cost platforms)
+computing_parts=(lint simulator vet exports cost platforms)
 
 # system_packages are those that have a part. Part 'system' runs all others, so a new package cannot be forgotten.
 system_packages='migration|installing|compatibility|clients|upgrades|faults|members|operating|recipes|released'
@@ -34,6 +34,8 @@ part_test() {
 
 part_lint() { GOGC=400 GOMEMLIMIT=3GiB make --no-print-directory lint; }
 
+part_vet() { go vet ./...; }
+
 part_exports() { make --no-print-directory exports; }
 
 part_cost() { make --no-print-directory cost; }
@@ -47,15 +49,23 @@ part_race() {
   done
   # These tests of tree are long and sequential. They only get the check of unsafe pointers that comes with the detector.
   local long='^Test(UnusedBytesAreReclaimed|NoTransactionExceedsItsBudget|BytesFollowTheHeap|MemoryOfWatches|ReadsAreBounded|PathIndexClosesGaps)$'
-  # These tests are about sizes, and would take minutes with the detector. 'make test' runs them.
+  # These tests are about sizes, and would take minutes with the detector. The parts 'test' and 'long' run them.
   local large='^Test(ImportKeepsTheOrderOfALongUsedQueue|MoreChildrenThanAReplyHolds|EndlessNodeIsRefused)$'
   CGO_ENABLED=1 go_test -race -p 2 -parallel 4 -timeout 15m -skip "$long|$large" $(unit_packages | grep -vE "/zabkeeper/($sequential)$")
   go_test -gcflags=-d=checkptr -run "$long" ./tree
 }
 
-# More seeds in each mode, and a few mutants that the simulator must catch.
+# The unit tests that 'make test' skips, except for the simulator's.
+part_long() {
+  local folders
+  folders=$(grep -rlE --include='*_test.go' --exclude-dir={bin,systemtest,tools} "^func $long_tests\(" . | xargs dirname | sort -u)
+  system_test -p 2 -run "^$long_tests\$" $(grep -vxF ./node/sim <<<"$folders")
+}
+
+# More seeds in each mode, and a few mutants that the simulator must catch. TestSeeds has seeds 1 to 6, and 'make test' has 7 and 8.
 part_simulator() {
-  "$ZABKEEPER_TEST_PROGRAM" simulate --from 11 --seeds 40 # 'simulate --minutes 5' tries new ones
+  go_test -count=1 -timeout 0 -run "^$long_tests\$" ./node/sim
+  "$ZABKEEPER_TEST_PROGRAM" simulate --from 9 --seeds 42 # 'simulate --minutes 5' tries new ones
   go_test -count=1 -timeout 0 -run 'TestMutants$/^M(5|16|22|27|47)$' ./node/sim -simulator-first -mutant-seeds 15
 }
 
@@ -88,9 +98,9 @@ part_clients() {
   system_test -short -run Applications ./systemtest/applications -applications Dubbo,tooz
 }
 
-# Those tests of 'make test' again that do more with root and other programs, such as kazoo and zsh.
+# The real clusters, of which 'make test' has only a few. The README's lines run again, because root can also try them without /proc.
 part_clusters() {
-  system_test -p 2 ./systemtest/{operating,recipes}
+  system_test -p 2 ./systemtest/{operating,recipes,members}
   ./test_scripts/ordered_test.sh
 }
 

@@ -15,6 +15,17 @@ step() { printf '\n== %s (%s)\n' "$*" "$(minutes $SECONDS)"; }
 # unit_packages prints the packages whose tests start no other program.
 unit_packages() { go list ./... | grep -vE '/(systemtest|tools)/'; }
 
+# long_tests matches the unit tests that compute for seconds. 'make test' skips them, and .ci/run runs them in other parts.
+long_names=(
+  SeedsThatFailed Seeds Determinism HealthyClientNeverWaitsForOthers DamagedMinorityHeals LateReportOfAFailedSync # node/sim
+  MoreChildrenThanAReplyHolds ImportKeepsTheOrderOfALongUsedQueue # cli
+  Faults IdlePathsDoNotAccumulate                                 # client/recipes
+  AllReadersAgree Damage                                          # migration
+  Search                                                          # zab
+  UnusedBytesAreReclaimed BytesFollowTheHeap                      # tree
+)
+long_tests="Test($(IFS='|' && echo "${long_names[*]}"))"
+
 # link_program builds the program that all system tests share. Without it, each package links its own.
 link_program() {
   export ZABKEEPER_TEST_PROGRAM=$PWD/bin/test/zabkeeper

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# 'make test': the tests that need only Go and make. They write to this folder, Go's caches and temporary files.
+# 'make test': the quick tests that need only Go and make. They write to this folder, Go's caches and temporary files.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/steps.sh
@@ -22,7 +22,12 @@ scripts() {
   ./test_scripts/scripts_test.sh
   PHASE=2 ./test_scripts/phases.sh
 }
-clusters() { go test -vet=off -count=1 -p 2 -timeout 15m ./systemtest/{members,operating,recipes,released}; }
+clusters() {
+  go test -vet=off -count=1 ./systemtest/released
+  # The part 'clusters' of .ci/run has all tests of these packages.
+  go test -vet=off -count=1 -p 2 -run '^Test(WithoutANodeTable|AllServersMove|PathIsRestoredWhateverItsACLs|ChatProgram)$' \
+    ./systemtest/{members,operating,recipes}
+}
 scripts_and_clusters() {
   clusters
   scripts
@@ -30,10 +35,9 @@ scripts_and_clusters() {
 in_background scripts_and_clusters >bin/test/clusters.log 2>&1
 clusters_pid=$!
 
-# These only compute, and no timeout depends on them, so they have a low priority. At the lowest, they would starve on a busy machine.
-# The tests of node/sim run seeds 1 to 6.
-in_background nice -n 10 sh -c "go vet ./... && bin/zabkeeper simulate --from 7 --seeds 4" >bin/test/vet.log 2>&1
-vet_pid=$!
+# The simulator only computes, and no timeout depends on it, so it has a low priority. At the lowest, it would starve on a busy machine.
+in_background nice -n 10 bin/zabkeeper simulate --from 7 --seeds 2 >bin/test/simulator.log 2>&1
+simulator_pid=$!
 
 # All steps run to their end, so that one failure does not hide another.
 failed=false
@@ -46,13 +50,13 @@ await() {
 
 step "layout and unit tests"
 # Some tests wait, so more run at a time than there are processors.
-go test -vet=off -p 3 -parallel 8 -timeout 15m $(unit_packages) || failed=true
+go test -vet=off -p 3 -parallel 8 -timeout 15m -skip "^$long_tests\$" $(unit_packages) || failed=true
 
 step "real clusters, and the scripts"
 await $clusters_pid bin/test/clusters.log
 
-step "vet, and simulator seeds in each mode"
-await $vet_pid bin/test/vet.log
+step "simulator seeds in each mode"
+await $simulator_pid bin/test/simulator.log
 
 if $failed; then
   step "FAILED; the reasons are above"
@@ -61,7 +65,7 @@ fi
 
 step "passed"
 cat <<'END'
-make test ran the unit tests, simulator seeds, the scripts, and real clusters.
-make test-all adds the linter, the race detector, more seeds and mutants, other systems, upgrades from earlier versions,
+make test ran the quick unit tests, simulator seeds, the scripts, and real clusters.
+make test-all adds the long tests, vet, the linter, the race detector, more seeds and mutants, other systems, upgrades from earlier versions,
 ZooKeeper's own clients and server, packages, the manual's commands, applications, and network faults. It needs Debian and root.
 END

@@ -42,6 +42,9 @@ func (p *Plan) options(log zerolog.Logger) (o node.Options, err error) {
 			return o, err
 		}
 		o.Faults = &injected
+		if p.Config.MaxSessionTimeout == 0 { // opening a session is a write, which may now take longer than the default allows
+			o.MaxSessionMs = max(o.MaxSessionMs, int32(injected.SessionTimeout().Milliseconds()))
+		}
 	}
 	if o.Auth, err = authOptions(p.Config); err != nil {
 		return o, err

@@ -46,6 +46,12 @@ command line, 3 if no server could be reached.`,
 			dial := func(ctx context.Context, onState func(client.StateChange)) (*client.Client, error) {
 				zk, err := c.Dial(ctx, client.Options{SessionTimeout: sessionTimeout, DefaultACL: acl, OnState: onState})
 				c.Patient = true // later calls retry even if all servers refuse connections
+				if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+					if slow := findSlowServer(cmd.Context(), c); slow != nil {
+						sessionTimeout = max(sessionTimeout, slow.RetryTimeout())
+						return nil, slow
+					}
+				}
 				return zk, err
 			}
 			err = room.Visit(cmd.Context(), env.Streams, roomName, name, dial)

@@ -93,6 +93,14 @@ func (f Faults) String() string {
 	return strings.Join(parts, ",")
 }
 
+// SessionTimeout returns a timeout with which a session works although every server has these delays. A write at a follower is then
+// delayed twice on its way there and twice on its way back, and a client gives each of its servers only a part of the timeout.
+func (f Faults) SessionTimeout() time.Duration {
+	const longest = 24 * time.Hour
+	write := 2*min(f.Propose, longest) + min(f.Acknowledge, longest) + 2*min(f.Commit, longest)
+	return min(5*write, longest)
+}
+
 // delayedMax is the number of delayed messages above which a link is closed.
 const delayedMax = 20_000
 

@@ -102,11 +102,25 @@ func Visit(ctx context.Context, streams console.Streams, room, name string, dial
 	return run(ctx, r)
 }
 
-// dial opens a session. If the first attempt fails, Visit returns its error.
-func (ch *chat) dial(ctx context.Context) (*client.Client, error) {
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+// slowError is an error of Dial that asks for another attempt with more time.
+type slowError interface {
+	error
+	RetryTimeout() time.Duration
+}
+
+func (ch *chat) dialWithin(ctx context.Context, timeout time.Duration) (*client.Client, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	c, err := ch.dialer(ctx, ch.stateChanged)
+	return ch.dialer(ctx, ch.stateChanged)
+}
+
+// dial opens a session. If the first call fails, Visit returns its error.
+func (ch *chat) dial(ctx context.Context) (*client.Client, error) {
+	c, err := ch.dialWithin(ctx, connectTimeout)
+	if slow, ok := errors.AsType[slowError](err); ok {
+		ch.screen.notice(slow.Error() + "; entering takes several writes")
+		c, err = ch.dialWithin(ctx, slow.RetryTimeout())
+	}
 	if err != nil {
 		select {
 		case ch.connectErr <- err: // only read before the room is shown
@@ -123,7 +137,9 @@ func (ch *chat) stateChanged(s client.StateChange) {
 	defer ch.mu.Unlock()
 	switch {
 	case s.State == client.StateConnected:
-		if ch.lostServer != "" && ch.lostServer != s.Server {
+		if ch.lostServer == s.Server { // as behind a balancer
+			ch.screen.notice("connected to " + s.Server + " again")
+		} else if ch.lostServer != "" {
 			ch.screen.notice(fmt.Sprintf("lost %s, now connected to %s", ch.lostServer, s.Server))
 		}
 		ch.everConnected, ch.lostServer = true, ""

@@ -23,7 +23,7 @@ func aclCommands() []*command {
 			flags: func(f *pflag.FlagSet) {
 				statFlag(f)
 				versionFlag(f, "ACL")
-				f.BoolP("recursive", "R", false, "also set it on everything below the znode")
+				recursiveFlag(f, "R", "also set it on everything below the znode")
 			}},
 		{name: "addauth", args: "SCHEME AUTH", short: "Log in: digest USER:PASSWORD, or sasl USER:PASSWORD",
 			minArgs: 1, maxArgs: 2, mutates: true, run: runAddAuth},

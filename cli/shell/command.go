@@ -26,6 +26,7 @@ type command struct {
 	restOfLine       bool // the last argument is the rest of the line, with its spaces and quotation marks
 	offline          bool // works without a session
 	mutates          bool // writes, so it must not be repeated if its outcome is unknown
+	strictPath       bool // refuses an empty name in its path, which older commands must still accept
 	noTimeout        bool // --timeout does not limit the whole command
 	topLevel         bool // also a command of zabkeeper itself
 	flags            func(*pflag.FlagSet)
@@ -157,6 +158,16 @@ func (c *command) newInput(args []string, flags *pflag.FlagSet) (*input, error) 
 	return in, nil
 }
 
+// recursiveFlag adds --recursive with its letter, r or R. The other one works too, because ZooKeeper's shell and Unix disagree.
+func recursiveFlag(f *pflag.FlagSet, letter, usage string) {
+	f.BoolP("recursive", letter, false, usage)
+	other := *f.Lookup("recursive")
+	other.Name = "recursively" // every flag needs a long name
+	other.Shorthand = strings.Replace("rR", letter, "", 1)
+	other.Hidden = true
+	f.AddFlag(&other)
+}
+
 // absolute adds the leading slash, which is optional.
 func absolute(name string) string {
 	if strings.HasPrefix(name, "/") {
@@ -201,7 +212,7 @@ func (c *command) flagWords(word string) (found []string) {
 	set := pflag.NewFlagSet(c.name, pflag.ContinueOnError)
 	c.flags(set)
 	set.VisitAll(func(f *pflag.Flag) {
-		if name := "--" + f.Name; strings.HasPrefix(name, word) {
+		if name := "--" + f.Name; strings.HasPrefix(name, word) && !f.Hidden {
 			found = append(found, name+" ")
 		}
 	})

@@ -23,7 +23,7 @@ func copyCommand() *command {
 	return &command{name: "cp", args: "FROM TO", short: "Copy a znode with its data and ACL",
 		minArgs: 2, maxArgs: 2, paths: 2, mutates: true, noTimeout: true, topLevel: true, run: runCopy,
 		long:  "TO must not exist yet. With -r, ephemeral znodes are left out: they belong to their sessions.",
-		flags: func(f *pflag.FlagSet) { f.BoolP("recursive", "r", false, "also copy everything below it") }}
+		flags: func(f *pflag.FlagSet) { recursiveFlag(f, "r", "also copy everything below it") }}
 }
 
 func moveCommand() *command {

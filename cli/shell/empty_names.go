@@ -30,7 +30,7 @@ func (sh *shell) checkEmptyNames(c *command, in *input) error {
 	}
 	var err error
 	switch empty := emptyname.InPath(in.typed); {
-	case sh.link.active: // as in ZooKeeper's shell
+	case sh.link.active, c.strictPath: // as in ZooKeeper's shell
 		err = empty.Refuse()
 	case sh.mode != interactive: // the prompt has no variables
 		err = empty.WarnOrRefuse(sh.Stderr)

@@ -24,7 +24,7 @@ func watchCommands() []*command {
 				f.BoolP("children", "c", false, "only watches on its children")
 				f.BoolP("data", "d", false, "only watches on its data")
 				f.BoolP("persistent", "p", false, "only watches of addWatch -m PERSISTENT")
-				f.BoolP("recursive", "r", false, "only watches of addWatch -m PERSISTENT_RECURSIVE")
+				recursiveFlag(f, "r", "only watches of addWatch -m PERSISTENT_RECURSIVE")
 				f.BoolP("any", "a", false, "all watches; this is the default")
 			}},
 		{name: "printwatches", args: "[on|off]", short: "Tell whether events are printed, or switch it on or off",

@@ -19,7 +19,8 @@ func newExportCommand(env *cluster.Environment) *cobra.Command {
 		Use:   "export [HOST:PORT[,HOST:PORT...]][/PATH]",
 		Short: "Write a subtree to standard output, as JSON",
 		Long: `Write the data and ACLs of a subtree as JSON, one znode per line, parents first.
-'zabkeeper import' reads it. Ephemeral znodes and /zookeeper are left out. Containers and
+The paths are relative to PATH, so give 'zabkeeper import' that PATH too.
+Ephemeral znodes and /zookeeper are left out. Containers and
 znodes with a TTL become ordinary znodes. If you may not read a znode, its path is printed
 on standard error, and the exit status is 1.
 
@@ -55,11 +56,24 @@ copy a tree from one cluster to another:
 				_, _ = fmt.Fprintln(env.Stderr, "warning:", warning)
 			}
 			_, _ = fmt.Fprintln(env.Stderr, console.Plural(nodes, "node"))
+			adviseOnRoot(env, args)
 			if denied > 0 {
 				return console.Exit(console.StatusFailed, fmt.Errorf("the export is incomplete: no permission to read %s, and what is below",
 					console.Plural(denied, "node")))
 			}
 			return nil
 		},
+	}
+}
+
+// adviseOnRoot tells a person where the export of a subtree belongs. The file cannot say so, because the import of earlier
+// releases refuses unknown fields.
+func adviseOnRoot(env *cluster.Environment, args []string) {
+	if _, person := console.Terminal(env.Stderr); !person {
+		return
+	}
+	if source, err := env.Cluster.Find(cluster.Address(args)); err == nil && source.Chroot != "" {
+		_, _ = fmt.Fprintf(env.Stderr, "The paths are relative to %s. To put them there again, run: zabkeeper import FILE %[1]s\n",
+			wording.PrintableLine(source.Chroot))
 	}
 }

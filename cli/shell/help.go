@@ -51,7 +51,7 @@ func commandNamed(name string) *command {
 
 // otherToolsNames maps the names that other programs use to those of our commands.
 var otherToolsNames = map[string]string{
-	"rmr": "deleteall", "rm": "delete", "del": "delete", "dir": "ls", "list": "ls", "cat": "get", "put": "set",
+	"rmr": "deleteall", "rm": "delete", "del": "delete", "dir": "ls", "list": "ls", "cat": "get", "txn": "multi",
 	"touch": "create", "mkdir": "create", "auth": "addauth",
 }
 

@@ -20,7 +20,7 @@ func listCommand() *command {
 		maxArgs: 1, paths: 1, topLevel: true, run: runList, noTimeout: true,
 		flags: func(f *pflag.FlagSet) {
 			readFlags(f)
-			f.BoolP("recursive", "R", false, "list the znode and everything below it, one path per line")
+			recursiveFlag(f, "R", "list the znode and everything below it, one path per line")
 			f.BoolP("long", "l", false, "also print each child's versions and size")
 			f.Bool("values", false, "also print each znode's data")
 			f.String("prefix", "", "only names that start with `TEXT`")

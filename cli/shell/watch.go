@@ -29,7 +29,7 @@ as with ZooKeeper, only each znode's last change is printed, with the number of 
 COMMAND gets the new data on standard input, and $ZABKEEPER_CHANGE (created, changed or
 deleted), $ZABKEEPER_PATH and $ZABKEEPER_VERSION in its environment.`,
 		flags: func(f *pflag.FlagSet) {
-			f.BoolP("recursive", "r", false, "also watch everything below the znode")
+			recursiveFlag(f, "r", "also watch everything below the znode")
 			f.BoolP("initial", "i", false, "first print what exists already")
 		}}
 }

@@ -29,7 +29,7 @@ func writeCommands() []*command {
 				f.BoolP("sequential", "s", false, "append the next sequence number to the name")
 				f.BoolP("ephemeral", "e", false, "delete the znode when this session ends")
 				f.BoolP("container", "c", false, "delete the znode when its last child is deleted")
-				f.BoolP("parents", "p", false, "also create missing parents")
+				parentsFlag(f)
 				f.IntP("ttl", "t", 0, "delete the znode after this many `MILLISECONDS` without children or changes")
 				fileFlag(f)
 			}},
@@ -41,6 +41,7 @@ func writeCommands() []*command {
 				versionFlag(f, "znode")
 				fileFlag(f)
 			}},
+		putCommand(),
 		{name: "append", args: "PATH TEXT...", short: "Append text and a newline to a znode's data",
 			minArgs: 2, maxArgs: 2, paths: 1, restOfLine: true, mutates: true, run: runAppend},
 		editCommand(),
@@ -50,6 +51,7 @@ func writeCommands() []*command {
 			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, topLevel: true, run: runDelete,
 			flags: func(f *pflag.FlagSet) { versionFlag(f, "znode") }},
 		deleteAllCommand(),
+		multiCommand(),
 	}
 }
 
@@ -57,6 +59,11 @@ func versionFlag(f *pflag.FlagSet, of string) {
 	f.IntP("version", "v", int(client.AnyVersion), "only if the "+of+" has this version")
 	f.Lookup("version").DefValue = "any"
 }
+
+// version returns the value of versionFlag.
+func (in *input) version() int32 { return int32(in.int("version")) }
+
+func parentsFlag(f *pflag.FlagSet) { f.BoolP("parents", "p", false, "also create missing parents") }
 
 func fileFlag(f *pflag.FlagSet) {
 	f.StringP("file", "f", "", "read the data from `FILE`, or from standard input if it is -")
@@ -91,20 +98,21 @@ func (sh *shell) data(in *input) ([]byte, error) {
 	return []byte(text), nil
 }
 
-func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
+// createOptions returns what the flags and the ACL of a create say.
+func (sh *shell) createOptions(in *input) (o client.CreateOptions, err error) {
 	sequential, ephemeral, container := in.bool("sequential"), in.bool("ephemeral"), in.bool("container")
 	ttl := in.int("ttl")
 	switch {
 	case container && sequential:
-		return result{}, &usageError{"-c cannot be combined with -s"}
+		return o, &usageError{"-c cannot be combined with -s"}
 	case container && ephemeral:
-		return result{}, &usageError{"-c cannot be combined with -e"}
+		return o, &usageError{"-c cannot be combined with -e"}
 	case ttl < 0:
-		return result{}, &usageError{"-t is a number of milliseconds above 0"}
+		return o, &usageError{"-t is a number of milliseconds above 0"}
 	case ttl != 0 && (container || ephemeral):
-		return result{}, &usageError{"-t cannot be combined with -c or -e"}
+		return o, &usageError{"-t cannot be combined with -c or -e"}
 	}
-	o := client.CreateOptions{TTL: time.Duration(ttl) * time.Millisecond, Parents: in.bool("parents")}
+	o = client.CreateOptions{TTL: time.Duration(ttl) * time.Millisecond, Parents: in.bool("parents")}
 	switch {
 	case container:
 		o.Mode = client.ModeContainer
@@ -124,35 +132,55 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 		aclIndex = 1
 	}
 	if text, ok := in.arg(aclIndex); ok {
-		var err error
 		if o.ACL, err = client.ParseACL(text); err != nil {
-			return result{}, &usageError{fmt.Sprintf("%v; if it is part of DATA, put DATA in quotes", err)}
+			return o, &usageError{fmt.Sprintf("%v; if it is part of DATA, put DATA in quotes", err)}
 		}
 		sh.warnOfPasswords(o.ACL)
+	}
+	return o, nil
+}
+
+func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
+	o, err := sh.createOptions(in)
+	if err != nil {
+		return result{}, err
 	}
 	data, err := sh.data(in)
 	if err != nil {
 		return result{}, err
 	}
-	path, err := sh.client.Create(ctx, in.args[0], data, o)
-	if errors.Is(err, client.ErrUnsupported) { // ZooKeeper's servers need a request for each parent
-		o.Parents = false
-		if err = sh.ensurePath(ctx, parent(in.args[0])); err == nil {
-			path, err = sh.client.Create(ctx, in.args[0], data, o)
-		}
-	}
-	if errors.Is(err, client.ErrNoNode) && !sh.printsAsZooKeeper() {
-		return result{}, sh.noParent(in.args[0])
-	}
-	if err == nil && ephemeral && sh.mode == oneCommand {
-		_, _ = fmt.Fprintln(sh.Stderr,
-			"the node is deleted again now: an ephemeral node ends with its session, and this session was one command")
+	path, err := sh.create(ctx, in.args[0], data, o)
+	if err == nil && in.bool("ephemeral") {
+		sh.warnOfShortSession()
 	}
 	if err == nil && sh.printsAsZooKeeper() {
 		_, _ = fmt.Fprintln(sh.Stderr, "Created", wording.Printable(path))
 		return result{}, nil
 	}
 	return result{"Created " + path + "\n", map[string]any{"path": path}}, err
+}
+
+// create creates a znode, and returns its path.
+func (sh *shell) create(ctx context.Context, path string, data []byte, o client.CreateOptions) (string, error) {
+	created, err := sh.client.Create(ctx, path, data, o)
+	if errors.Is(err, client.ErrUnsupported) { // ZooKeeper's servers need a request for each parent
+		o.Parents = false
+		if err = sh.ensurePath(ctx, parent(path)); err == nil {
+			created, err = sh.client.Create(ctx, path, data, o)
+		}
+	}
+	if errors.Is(err, client.ErrNoNode) && !sh.printsAsZooKeeper() {
+		return "", sh.noParent(path)
+	}
+	return created, err
+}
+
+// warnOfShortSession is for a command that has created an ephemeral znode.
+func (sh *shell) warnOfShortSession() {
+	if sh.mode == oneCommand {
+		_, _ = fmt.Fprintln(sh.Stderr,
+			"the node is deleted again now: an ephemeral node ends with its session, and this session was one command")
+	}
 }
 
 func (sh *shell) ensurePath(ctx context.Context, path string) error {
@@ -176,18 +204,23 @@ func (sh *shell) noParent(path string) error {
 	return fmt.Errorf("%s, the root of this connection, does not exist; create it first", sh.cluster.Chroot)
 }
 
-func runSet(ctx context.Context, sh *shell, in *input) (result, error) {
+// requiredData is data for a command that cannot do without.
+func (sh *shell) requiredData(in *input) ([]byte, error) {
 	switch file := in.string("file") != ""; {
 	case file && len(in.args) > 1:
-		return result{}, &usageError{"give DATA or --file, not both"}
+		return nil, &usageError{"give DATA or --file, not both"}
 	case !file && len(in.args) < 2:
-		return result{}, &usageError{"too few arguments: give DATA, or --file FILE"}
+		return nil, &usageError{"too few arguments: give DATA, or --file FILE"}
 	}
-	data, err := sh.data(in)
+	return sh.data(in)
+}
+
+func runSet(ctx context.Context, sh *shell, in *input) (result, error) {
+	data, err := sh.requiredData(in)
 	if err != nil {
 		return result{}, err
 	}
-	stat, err := sh.client.Set(ctx, in.args[0], data, int32(in.int("version")))
+	stat, err := sh.client.Set(ctx, in.args[0], data, in.version())
 	return withStat(in, "", map[string]any{"path": in.args[0], "version": stat.Version}, stat), err
 }
 
@@ -195,5 +228,5 @@ func runDelete(ctx context.Context, sh *shell, in *input) (result, error) {
 	if in.args[0] == "/" {
 		return result{}, errors.New("the root cannot be deleted")
 	}
-	return result{"", map[string]any{"path": in.args[0]}}, sh.client.Delete(ctx, in.args[0], int32(in.int("version")))
+	return result{"", map[string]any{"path": in.args[0]}}, sh.client.Delete(ctx, in.args[0], in.version())
 }

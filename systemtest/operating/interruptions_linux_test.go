@@ -24,7 +24,7 @@ import (
 )
 
 // finiteCommands has the arguments of each command that asks a server and then ends. $SERVER is that server, $P a znode with the child
-// a, and $SAVED a backup. The input is a line of an export.
+// a, and $SAVED a backup. The input is a line of an export, or of a multi.
 var finiteCommands = map[string]string{
 	"backup create":  "backups",
 	"backup restore": "--path /saved $SAVED",
@@ -47,12 +47,14 @@ var finiteCommands = map[string]string{
 	"lock":           "$P echo held",
 	"ls":             "$P",
 	"migrate":        "--dry-run $SERVER $SERVER",
+	"multi":          "",
 	"mv":             "$P/a $P/b",
 	"node add":       "$SERVER",
 	"node invite":    "",
 	"node list":      "",
 	"node remove":    "9",
 	"node replace":   "$SERVER",
+	"put":            "$P/b new",
 	"read":           "$P",
 	"set":            "$P new",
 	"stat":           "$P",
@@ -154,6 +156,9 @@ func (b *commandBench) command(t *testing.T, line, server string) *exec.Cmd {
 	cmd.Dir = t.TempDir()
 	cmd.Env = append(os.Environ(), "ZABKEEPER_SERVERS="+server, "VISUAL=true")
 	cmd.Stdin = strings.NewReader(`{"path":"/b","text":"new"}` + "\n")
+	if strings.HasPrefix(line, "multi ") {
+		cmd.Stdin = strings.NewReader("create " + path + "/b\n")
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	return cmd
 }

@@ -1,0 +1,246 @@
+package shell
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+func multiCommand() *command {
+	return &command{
+		name:  "multi",
+		args:  "[FILE]",
+		short: "Carry out several changes, either all or none",
+		long: `Each line of FILE, or of standard input, is a create, set, delete or check, as in
+a script. check demands that a znode exists, and with -v that it has this version.
+If a line fails, the error names it. In a script and at the prompt, name a FILE.
+
+  printf 'check -v 3 /app/config\ncreate /app/ready\n' | zabkeeper multi`,
+		maxArgs:   1,
+		mutates:   true,
+		noTimeout: true, // the input may take long
+		topLevel:  true,
+		run:       runMulti,
+	}
+}
+
+// operationNamed returns the syntax of a line of a multi, or nil.
+func operationNamed(name string) *command {
+	switch name {
+	case "create", "set", "delete":
+		return commandNamed(name)
+	case "check":
+		return &command{
+			name:    name,
+			args:    "PATH",
+			minArgs: 1,
+			maxArgs: 1,
+			paths:   1,
+			flags:   func(f *pflag.FlagSet) { versionFlag(f, "znode") },
+		}
+	}
+	return nil
+}
+
+// operation is a line of a multi.
+type operation struct {
+	line int
+	name string
+	in   *input
+}
+
+// transaction collects the lines of a multi.
+type transaction struct {
+	operations []operation
+	ops        client.Ops // in the same order
+	dataBytes  int
+}
+
+func runMulti(ctx context.Context, sh *shell, in *input) (result, error) {
+	text, err := sh.multiText(ctx, in)
+	if err != nil {
+		return result{}, err
+	}
+	t, err := sh.parseMulti(text)
+	if err != nil {
+		return result{}, err
+	}
+	ctx, cancel := sh.withTimeout(ctx)
+	defer cancel()
+	results, err := sh.client.Multi(ctx, &t.ops)
+	if err != nil {
+		return result{}, t.explain(results, err)
+	}
+	if t.createWith("ephemeral") >= 0 {
+		sh.warnOfShortSession()
+	}
+	return t.report(results), nil
+}
+
+// multiText returns the lines of a multi.
+func (sh *shell) multiText(ctx context.Context, in *input) ([]byte, error) {
+	file, named := in.arg(0)
+	switch {
+	case named && file != "-":
+		return textfile.ReadBytes(file, sh.dataBytesMax())
+	case sh.mode == script:
+		sh.quit = true // the next lines are probably meant for the multi, and must not run one by one
+		return nil, &usageError{"name a FILE, or pipe the lines into 'zabkeeper multi'; the rest of the script was not run"}
+	case sh.mode == interactive:
+		return nil, &usageError{"name a FILE with the lines"}
+	}
+	if _, typed := console.Terminal(sh.Stdin); typed {
+		_, _ = fmt.Fprintln(sh.Stderr, "Type one create, set, delete or check on each line, and then Ctrl-D.")
+	}
+	var text []byte
+	done := make(chan error, 1)
+	go func() { // Ctrl-C cannot cancel a read
+		var err error
+		text, err = textfile.ReadAll(sh.Stdin, "standard input", sh.dataBytesMax())
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return text, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func (sh *shell) parseMulti(text []byte) (*transaction, error) {
+	outer := sh.mode
+	sh.mode = script // so no line takes its data from standard input
+	defer func() { sh.mode = outer }()
+
+	t := &transaction{}
+	lines := bufio.NewScanner(textfile.NewReader(bytes.NewReader(text)))
+	lines.Buffer(nil, lineBytesMax)
+	lines.Split(textfile.Lines())
+	number := 1
+	for ; lines.Scan(); number++ {
+		line := strings.TrimSpace(lines.Text())
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		o, err := parseOperation(number, lines.Text())
+		if err == nil {
+			err = t.add(sh, o)
+		}
+		if err != nil {
+			return nil, &usageError{fmt.Sprintf("line %d: %s", number, console.PlainWords(err))}
+		}
+	}
+	switch err := lines.Err(); {
+	case errors.Is(err, bufio.ErrTooLong):
+		return nil, &usageError{fmt.Sprintf("line %d is longer than %d bytes; give its data with --file", number, lineBytesMax)}
+	case err != nil:
+		return nil, fmt.Errorf("line %d: %w", number, err)
+	case len(t.operations) == 0:
+		return nil, &usageError{"the input has no create, set, delete or check"}
+	}
+	return t, nil
+}
+
+func parseOperation(number int, line string) (operation, error) {
+	name, rest := cutWord(strings.TrimRight(line, "\r\n"))
+	c := operationNamed(name)
+	if c == nil {
+		return operation{}, fmt.Errorf("%.40q is not create, set, delete or check", name)
+	}
+	words, err := c.split(rest)
+	if err != nil {
+		return operation{}, err
+	}
+	in, err := c.parse(words)
+	if err == nil && c.trimsSlashes() {
+		err = emptyname.InPath(in.typed).Refuse()
+	}
+	return operation{number, name, in}, err
+}
+
+func (t *transaction) add(sh *shell, o operation) (err error) {
+	path := o.in.args[0]
+	var data []byte
+	switch o.name {
+	case "create":
+		var options client.CreateOptions
+		if options, err = sh.createOptions(o.in); err != nil {
+			return err
+		}
+		data, err = sh.data(o.in)
+		t.ops.Create(path, data, options)
+	case "set":
+		data, err = sh.requiredData(o.in)
+		t.ops.Set(path, data, o.in.version())
+	case "delete":
+		t.ops.Delete(path, o.in.version())
+	case "check":
+		t.ops.Check(path, o.in.version())
+	}
+	t.operations = append(t.operations, o)
+	t.dataBytes += len(data)
+	if t.dataBytes > sh.dataBytesMax() {
+		return errors.New("the lines up to here have too much data for one request")
+	}
+	return err
+}
+
+// createWith returns the index of the first create with a flag, or -1.
+func (t *transaction) createWith(flag string) int {
+	return slices.IndexFunc(t.operations, func(o operation) bool { return o.name == "create" && o.in.bool(flag) })
+}
+
+// explain names the line that has caused an error. Errors of the whole request, such as a lost connection, stay as they are.
+func (t *transaction) explain(results []client.Result, err error) error {
+	refusal, ok := errors.AsType[*client.OpError](err)
+	if !ok {
+		return err
+	}
+	why := client.Describe(refusal.Err)
+	var failed int
+	switch {
+	case results != nil:
+		failed = slices.IndexFunc(results, func(r client.Result) bool { return !errors.Is(r.Err, wire.ErrRuntimeInconsistency) })
+	case errors.Is(err, client.ErrUnsupported):
+		failed = t.createWith("parents")
+		why = "these servers cannot create parents in a multi, so give each parent a line"
+	default: // the library names a path that it has refused to send
+		failed = slices.IndexFunc(t.operations, func(o operation) bool { return o.in.args[0] == refusal.Path })
+	}
+	if failed < 0 {
+		return err
+	}
+	o := t.operations[failed]
+	return fmt.Errorf("line %d: %s %s: %s; nothing was changed", o.line, o.name, o.in.typed, why)
+}
+
+// report returns what the lines would print as single commands.
+func (t *transaction) report(results []client.Result) result {
+	var text strings.Builder
+	var values []map[string]any
+	for i, o := range t.operations {
+		value := map[string]any{"line": o.line, "command": o.name, "path": o.in.args[0]}
+		switch o.name {
+		case "create":
+			value["path"] = results[i].Path
+			text.WriteString("Created " + results[i].Path + "\n")
+		case "set":
+			value["version"] = results[i].Stat.Version
+			text.WriteString(withStat(o.in, "", value, results[i].Stat).text)
+		}
+		values = append(values, value)
+	}
+	return result{text.String(), values}
+}

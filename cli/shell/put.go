@@ -1,0 +1,51 @@
+package shell
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spf13/pflag"
+
+	"github.com/zabkeeper/zabkeeper/client"
+)
+
+func putCommand() *command {
+	return &command{
+		name:  "put",
+		args:  "PATH [DATA]",
+		short: "Create a znode, or replace its data",
+		long: dataHelp + "\nAn existing znode keeps its ACL and its children. Other clients may create or\n" +
+			"delete the znode at the same time; the last write wins.",
+		minArgs:    1,
+		maxArgs:    2,
+		paths:      1,
+		mutates:    true,
+		strictPath: true,
+		topLevel:   true,
+		run:        runPut,
+		flags: func(f *pflag.FlagSet) {
+			parentsFlag(f)
+			fileFlag(f)
+		},
+	}
+}
+
+// runPut tries set and create in turn, because the protocol has no operation for both. Only the attempt that succeeds changes the
+// znode, so no reader sees it empty. It goes round again only if another client has created the znode in between.
+func runPut(ctx context.Context, sh *shell, in *input) (result, error) {
+	path := in.args[0]
+	data, err := sh.requiredData(in)
+	if err != nil {
+		return result{}, err
+	}
+	for {
+		stat, err := sh.client.Set(ctx, path, data, client.AnyVersion)
+		if !errors.Is(err, client.ErrNoNode) {
+			return result{"", map[string]any{"path": path, "version": stat.Version, "created": false}}, err
+		}
+		_, err = sh.create(ctx, path, data, client.CreateOptions{Parents: in.bool("parents")})
+		if !errors.Is(err, client.ErrNodeExists) {
+			return result{"", map[string]any{"path": path, "version": 0, "created": true}}, err
+		}
+	}
+}

@@ -253,6 +253,7 @@ func finishMigration(ctx context.Context, env *cluster.Environment, data string,
 
 func newDiffCommand(env *cluster.Environment) *cobra.Command {
 	var numbers bool
+	var output console.Format
 	c := &cobra.Command{
 		Use:   "diff HOST:PORT[,HOST:PORT...][/PATH] HOST:PORT[,HOST:PORT...][/PATH]",
 		Short: "Compare the data of two clusters",
@@ -282,6 +283,9 @@ is reported. The exit status is 1 if there are differences.`,
 				Compared: func(n int) { nodes.Store(int64(n)) }}
 			err = comparison.Run(c.Context(), func(d migration.Difference) error {
 				different++
+				if output != console.Text {
+					return output.Write(env.Stdout, map[string]string{"path": d.Path, "difference": d.What})
+				}
 				_, err := fmt.Fprintln(env.Stdout, wording.PrintableLine(d.Path+": "+d.What))
 				return err
 			})
@@ -299,6 +303,7 @@ is reported. The exit status is 1 if there are differences.`,
 			return nil
 		},
 	}
+	output.AddTo(c)
 	c.Flags().BoolVar(&numbers, "numbers", false, "also compare zxids, times and versions, which 'follow' copies")
 	return c
 }

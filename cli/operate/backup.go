@@ -2,8 +2,8 @@ package operate
 
 import (
 	"bufio"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -41,7 +41,31 @@ credentials and the region come from the environment, such as AWS_ACCESS_KEY_ID,
 	return c
 }
 
+// backupJSON describes a backup to programs.
+type backupJSON struct {
+	Backup  string `json:"backup"`
+	Made    string `json:"made"`
+	Bytes   int64  `json:"bytes"`
+	Zxid    string `json:"zxid"`
+	Current string `json:"current_as_of,omitempty"`
+	Nodes   int    `json:"nodes,omitempty"` // only known for a new backup
+}
+
+func backupJSONOf(entry backup.Kept) backupJSON {
+	b := backupJSON{
+		Backup: entry.Address,
+		Made:   backup.FormatTime(entry.Made),
+		Bytes:  entry.Bytes,
+		Zxid:   entry.Zxid.String(),
+	}
+	if !entry.Current.IsZero() {
+		b.Current = backup.FormatTime(entry.Current)
+	}
+	return b
+}
+
 func newBackupListCommand(env *cluster.Environment) *cobra.Command {
+	var output console.Format
 	var ageMax time.Duration
 	c := &cobra.Command{
 		Use:   "list FOLDER",
@@ -66,14 +90,13 @@ is 1 unless a backup is that current, so that you can alert on it.`,
 				return console.Exit(console.StatusFailed, err)
 			}
 			rows := []string{"BACKUP\tMADE\tSIZE\tLAST ZXID\tCURRENT AS OF"}
+			values := []backupJSON{}
 			for _, entry := range list {
-				current := "unknown"
-				if !entry.Current.IsZero() {
-					current = backup.FormatTime(entry.Current)
-				}
-				rows = append(rows, fmt.Sprintf("%s\t%s\t%s\t%s\t%s", entry.Address, backup.FormatTime(entry.Made), console.ByteText(entry.Bytes), entry.Zxid, current))
+				b := backupJSONOf(entry)
+				values = append(values, b)
+				rows = append(rows, strings.Join([]string{b.Backup, b.Made, console.ByteText(b.Bytes), b.Zxid, cmp.Or(b.Current, "unknown")}, "\t"))
 			}
-			if _, err := fmt.Fprintln(env.Stdout, strings.Join(console.Table(rows), "\n")); err != nil {
+			if err := printResult(env.Stdout, output, strings.Join(console.Table(rows), "\n"), values); err != nil {
 				return err
 			}
 			for _, entry := range list {
@@ -90,6 +113,7 @@ is 1 unless a backup is that current, so that you can alert on it.`,
 			return nil
 		},
 	}
+	output.AddTo(c)
 	c.Flags().DurationVar(&ageMax, "max-age", 0, "fail unless a backup was current within this time")
 	return c
 }
@@ -104,7 +128,8 @@ func checkAge(list []backup.Kept, listedAt time.Time, ageMax time.Duration) erro
 }
 
 func newBackupVerifyCommand(env *cluster.Environment) *cobra.Command {
-	return &cobra.Command{
+	var output console.Format
+	c := &cobra.Command{
 		Use:   "verify BACKUP",
 		Short: "Read a backup, or a data directory, to its end",
 		Args:  argumentsCheck(backupArgument),
@@ -116,11 +141,20 @@ func newBackupVerifyCommand(env *cluster.Environment) *cobra.Command {
 			if err != nil {
 				return console.Exit(console.StatusFailed, err)
 			}
-			_, err = fmt.Fprintf(env.Stdout, "OK: %d nodes and %d sessions, up to %s of %s, digest %016x\n",
-				state.Tree.NodeCount(), state.Tree.SessionCount(), state.Zxid, backup.FormatTime(state.At), state.Tree.Digest())
-			return err
+			digest := fmt.Sprintf("%016x", state.Tree.Digest())
+			text := fmt.Sprintf("OK: %d nodes and %d sessions, up to %s of %s, digest %s",
+				state.Tree.NodeCount(), state.Tree.SessionCount(), state.Zxid, backup.FormatTime(state.At), digest)
+			return printResult(env.Stdout, output, text, map[string]any{
+				"nodes":    state.Tree.NodeCount(),
+				"sessions": state.Tree.SessionCount(),
+				"zxid":     state.Zxid.String(),
+				"as_of":    backup.FormatTime(state.At),
+				"digest":   digest,
+			})
 		},
 	}
+	output.AddTo(c)
+	return c
 }
 
 // readBackup is backup.Read, and warns if the end of an archive is lost: the rest is still the best state available.
@@ -183,7 +217,6 @@ may be running. 'zabkeeper history' prints the transactions themselves.`,
 				return console.Exit(console.StatusFailed, err)
 			}
 			out := bufio.NewWriter(env.Stdout)
-			enc := json.NewEncoder(out)
 			hex := func(n int64) string { return fmt.Sprintf("0x%x", n) }
 			for n := range state.Tree.MirrorNodes {
 				node := nodeJSON{Path: string(n.Path), Kind: kindNames[n.Kind], Data: n.Data, Czxid: hex(n.Czxid), Mzxid: hex(n.Mzxid), Pzxid: hex(n.Pzxid),
@@ -198,7 +231,7 @@ may be running. 'zabkeeper history' prints the transactions themselves.`,
 				for _, a := range n.ACL.List() {
 					node.ACL = append(node.ACL, a.String())
 				}
-				if err := enc.Encode(&node); err != nil {
+				if err := console.JSON.Write(out, &node); err != nil {
 					return console.Exit(console.StatusFailed, err)
 				}
 			}

@@ -30,6 +30,7 @@ type backupMaker struct {
 	keep      int           // how many backups to keep; 0 for all
 
 	continuous bool
+	output     console.Format
 }
 
 // How long backups wait.
@@ -96,6 +97,7 @@ other machine can follow it. For a server that does not run, name its data direc
 			return m.repeat(ctx, retryDelayMin, m.archive)
 		},
 	}
+	m.output.AddTo(c)
 	c.Flags().StringVar(&m.dataDir, "data", "", "take it from this data directory, and not from a cluster")
 	c.Flags().StringVar(&m.joinFlags.TLS, "tls", "", "the directory that 'zabkeeper cert' wrote, or the file with the servers' secret, for a cluster whose servers encrypt")
 	c.Flags().StringVar(&zooCfg, "zoocfg", "", "encrypt with the key stores in the zoo.cfg of this machine's server")
@@ -174,7 +176,10 @@ func (m *backupMaker) create(ctx context.Context) error {
 
 // printBackup prints a new backup.
 func (m *backupMaker) printBackup(entry backup.Kept, nodes int) {
-	_, _ = fmt.Fprintf(m.env.Stdout, "%s  %d nodes, %s, up to %s\n", entry.Address, nodes, console.ByteText(entry.Bytes), entry.Zxid)
+	text := fmt.Sprintf("%s  %d nodes, %s, up to %s", entry.Address, nodes, console.ByteText(entry.Bytes), entry.Zxid)
+	value := backupJSONOf(entry)
+	value.Nodes = nodes
+	_ = printResult(m.env.Stdout, m.output, text, value)
 }
 
 // prune deletes the oldest backups. Those who may write backups are often not allowed to delete them, so a failure is
@@ -185,7 +190,7 @@ func (m *backupMaker) prune(ctx context.Context, made backup.Kept) {
 	}
 	deleted, err := m.folder.PruneAfter(ctx, made, m.keep)
 	for _, old := range deleted {
-		_, _ = fmt.Fprintf(m.env.Stdout, "%s  deleted\n", old.Address)
+		_ = printResult(m.env.Stdout, m.output, old.Address+"  deleted", map[string]any{"deleted": old.Address})
 	}
 	if err != nil && ctx.Err() == nil {
 		backupPrinter(m.env)(fmt.Sprintf("warning: old backups were not deleted, which will be tried again after the next backup: %v", err))

@@ -27,6 +27,7 @@ type restorer struct {
 	at, path          string
 	dryRun, salvage   bool
 	sessions, replace bool
+	output            console.Format
 	above             int64
 	wait              time.Duration
 }
@@ -86,8 +87,9 @@ the damage, and says what is lost. It does not change the directory.`,
 			return console.Failed(r.restoreTree(c.Context(), state))
 		},
 	}
+	r.output.AddTo(c)
 	f := c.Flags()
-	f.StringVar(&r.at, "at", "", "a time with its zone, such as '2026-01-31 12:34:56Z' or '2026-01-31 14:34:56+02:00', or a zxid, such as 0x10000002a")
+	f.StringVar(&r.at, "at", "", "a time with its zone, such as '2026-01-31 12:34:56Z'; how long ago, such as 15m; or a zxid, such as 0x10000002a")
 	f.StringVar(&r.path, "path", "", "restore only this subtree, while the cluster serves")
 	f.BoolVar(&r.dryRun, "dry-run", false, "print what would be done, but do nothing")
 	f.BoolVar(&r.salvage, "salvage", false, "restore what a damaged data directory has before the damage")
@@ -148,7 +150,7 @@ func (r *restorer) read(ctx context.Context, from string, until time.Time, last 
 	}
 	state, loss, err := backup.Salvage(from)
 	if err == nil {
-		_, err = fmt.Fprintln(r.env.Stdout, loss)
+		err = printResult(r.env.Stdout, r.output, fmt.Sprint(loss), map[string]any{"loss": fmt.Sprint(loss)})
 	}
 	return state, err
 }
@@ -183,14 +185,24 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 		return err
 	}
 	if r.dryRun {
-		_, err = fmt.Fprintf(r.env.Stdout, "would end the cluster's sessions, and replace its %s by the state as of %s, which has %d\n",
+		text := fmt.Sprintf("would end the cluster's sessions, and replace its %s by the state as of %s, which has %d",
 			console.Plural(int(status.Nodes), "node"), backup.FormatTime(state.At), state.Tree.NodeCount())
-		return err
+		return printResult(r.env.Stdout, r.output, text, map[string]any{
+			"dry_run":        true,
+			"as_of":          backup.FormatTime(state.At),
+			"nodes":          state.Tree.NodeCount(),
+			"replaced_nodes": status.Nodes,
+		})
 	}
 	if r.sessions {
 		restoration.Say(fmt.Sprintf("warning: clients that keep their sessions do not learn what was undone; restart those that have read or written since %s",
 			backup.FormatTime(state.At)))
 	}
-	_, err = fmt.Fprintf(r.env.Stdout, "%s, as of %s\n", console.Copied(copier.Progress().Counts()), backup.FormatTime(state.At))
-	return err
+	nodes, sessions := copier.Progress().Counts()
+	return printResult(r.env.Stdout, r.output, console.Copied(nodes, sessions)+", as of "+backup.FormatTime(state.At), map[string]any{
+		"dry_run":  false,
+		"as_of":    backup.FormatTime(state.At),
+		"nodes":    nodes,
+		"sessions": sessions,
+	})
 }

@@ -47,15 +47,25 @@ func (r *restorer) restoreSubtree(ctx context.Context, state backup.Loaded) erro
 				"they delete containers once these are empty", wording.PrintableLine(path)))
 		case action == subtree.KindUnknown:
 		case r.dryRun || action != subtree.Created: // the usual case is only counted
-			_, _ = fmt.Fprintln(out, action, wording.PrintableLine(path))
+			verb := fmt.Sprint(action)
+			_ = printResult(out, r.output, verb+" "+wording.PrintableLine(path), map[string]any{"action": verb, "path": path})
 		}
 	})
-	summary := "%s as of %s: %d created, %d set, %s set, %d deleted, %d in use and kept\n"
+	summary := "%s as of %s: %d created, %d set, %s set, %d deleted, %d in use and kept"
 	if r.dryRun {
-		summary = "%s as of %s: would create %d, set %d, set %s, delete %d, and keep %d that are in use\n"
+		summary = "%s as of %s: would create %d, set %d, set %s, delete %d, and keep %d that are in use"
 	}
-	_, _ = fmt.Fprintf(out, summary, r.path, asOf, count[subtree.Created], count[subtree.DataSet], console.Plural(count[subtree.ACLSet], "ACL"),
+	summary = fmt.Sprintf(summary, r.path, asOf, count[subtree.Created], count[subtree.DataSet], console.Plural(count[subtree.ACLSet], "ACL"),
 		count[subtree.Deleted], count[subtree.Kept])
+	_ = printResult(out, r.output, summary, map[string]any{ // Flush reports a failure
+		"dry_run":  r.dryRun,
+		"as_of":    asOf,
+		"created":  count[subtree.Created],
+		"set":      count[subtree.DataSet],
+		"acls_set": count[subtree.ACLSet],
+		"deleted":  count[subtree.Deleted],
+		"kept":     count[subtree.Kept],
+	})
 	if err != nil && !r.dryRun {
 		advice := "run this again to do the rest"
 		if errors.Is(err, client.ErrQuotaExceeded) {

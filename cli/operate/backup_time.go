@@ -11,7 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// The notations of --at, with and without a zone. The last one with a zone is that of a backup's name.
+// The notations of a time, with and without a zone. The last one with a zone is that of a backup's name.
 var (
 	zonedLayouts = []string{time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02T15-04-05Z"}
 	plainLayouts = []string{time.DateTime, "2006-01-02T15:04:05"}
@@ -34,10 +34,13 @@ func parseTimeOrZxid(text string, now time.Time) (time.Time, zxid.Zxid, error) {
 	return time.Time{}, zxid.Zxid(z), nil
 }
 
-// parseTime reads a time; "" is the zero time.
+// parseTime reads a time, or how long ago it was; "" is the zero time.
 func parseTime(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
+	}
+	if ago, err := time.ParseDuration(text); err == nil {
+		return now.Add(-ago.Abs()), nil
 	}
 	for _, layout := range zonedLayouts {
 		if t, err := time.Parse(layout, text); err == nil {
@@ -50,7 +53,7 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 			return chooseZone(utc, local, now.Add(clockSkewMax))
 		}
 	}
-	return time.Time{}, fmt.Errorf("%q is not a time; write it as '2026-01-31 12:34:56Z', in UTC", text)
+	return time.Time{}, fmt.Errorf("%q is not a time; write it as '2026-01-31 12:34:56Z', in UTC; or say how long ago, such as 15m", text)
 }
 
 // chooseZone returns what a time without a zone means. People copy such times from messages, which are in UTC, but in

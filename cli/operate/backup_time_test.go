@@ -15,6 +15,7 @@ func TestTimeToRestore(t *testing.T) {
 		zone *time.Location
 		want string // empty: refused
 	}{
+		{"25m4s", west, "11:34:56"},
 		{"2026-01-31T11:34:56Z", west, "11:34:56"},
 		{"2026-01-31T11-34-56Z", west, "11:34:56"},
 		{"2026-01-31 13:34:56+02:00", west, "11:34:56"},

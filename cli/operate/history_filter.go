@@ -46,26 +46,14 @@ func (given *historyFlags) filter(now time.Time) (*historyFilter, error) {
 		f.clients = append(f.clients, t)
 	}
 	var err error
-	f.since, err = parseMoment(given.since, now)
+	f.since, err = parseTime(given.since, now)
 	addProblem("since", err)
-	f.until, err = parseMoment(given.until, now)
+	f.until, err = parseTime(given.until, now)
 	addProblem("until", err)
 	if !f.until.IsZero() && f.since.After(f.until) {
 		addProblem("since", errors.New("the time is after that of --until"))
 	}
 	return f, errors.Join(problems...)
-}
-
-// parseMoment is parseTime, but also accepts how long ago the moment was.
-func parseMoment(text string, now time.Time) (time.Time, error) {
-	if ago, err := time.ParseDuration(text); err == nil {
-		return now.Add(-ago.Abs()), nil
-	}
-	t, err := parseTime(text, now)
-	if err != nil {
-		err = fmt.Errorf("%w; or say how long ago, such as 15m", err)
-	}
-	return t, err
 }
 
 // isSet reports whether the filter has a condition.

@@ -17,6 +17,7 @@ import (
 )
 
 func newInviteCommand(env *cluster.Environment) *cobra.Command {
+	var output console.Format
 	var valid time.Duration
 	c := &cobra.Command{
 		Use:   "invite [flags]",
@@ -51,10 +52,10 @@ super user.`,
 				time.Now().Add(valid).Format(time.DateTime), serve.TokenVariable, token, strings.Join(joinAddresses(cmd.Context(), c), ","))
 			_, _ = fmt.Fprintln(env.Stderr, "Add --data, and the --tls or --config that the other servers have. "+
 				"For the packaged service, set join and join_token in server.toml instead.")
-			_, err = fmt.Fprintln(env.Stdout, token)
-			return err
+			return printResult(env.Stdout, output, token.String(), map[string]any{"token": token.String()})
 		},
 	}
+	output.AddTo(c)
 	c.Flags().DurationVar(&valid, "valid", time.Hour, "how long the token is valid")
 	return c
 }

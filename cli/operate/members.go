@@ -76,8 +76,8 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 		Args:  cobra.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return f.list(cmd.Context(), env) },
 	}
-	f.output.AddTo(list)
 	for _, c := range []*cobra.Command{add, replace, remove, list} {
+		f.output.AddTo(c)
 		c.PreRunE = func(*cobra.Command, []string) (err error) {
 			f.target, err = env.Cluster.Find("")
 			return err
@@ -129,7 +129,7 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
-	return printMembers(env, text)
+	return f.printMembers(env, text)
 }
 
 // A server that cannot catch up says why. The wait for it is reported after a number of polls: 2 s, and then every 30 s,
@@ -213,7 +213,7 @@ func (f *memberFlags) remove(ctx context.Context, env *cluster.Environment, numb
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
-	return printMembers(env, text)
+	return f.printMembers(env, text)
 }
 
 // anyServer returns the answer of the first server on the command line that responds.
@@ -323,29 +323,34 @@ func (f *memberFlags) reconfigure(ctx context.Context, ensemble []wire.EnsembleS
 	}
 }
 
-func printMembers(env *cluster.Environment, text string) error {
+func (f *memberFlags) printMembers(env *cluster.Environment, text string) error {
 	servers, err := wire.ParseEnsemble(text)
 	if err != nil {
 		return err
 	}
-	voters, lines := 0, ""
+	voters := 0
+	var lines []string
+	var members []memberRow
 	for _, s := range servers {
-		lines += "  " + s.Line() + "\n"
+		lines = append(lines, s.Line())
+		member := memberRow{Number: s.Number, Clients: s.ClientAddress(), Member: "observer"}
 		if !s.Observer {
 			voters++
+			member.Member = "voter"
 		}
+		members = append(members, member)
 	}
 	_, version, _ := strings.Cut(text, "version=")
-	_, err = fmt.Fprintf(env.Stdout, "configuration 0x%s: %s, %s\n%s", version, console.Plural(voters, "voter"),
-		console.Plural(len(servers)-voters, "observer"), lines)
-	return err
+	summary := fmt.Sprintf("configuration 0x%s: %s, %s\n  %s", version, console.Plural(voters, "voter"),
+		console.Plural(len(servers)-voters, "observer"), strings.Join(lines, "\n  "))
+	return printResult(env.Stdout, f.output, summary, map[string]any{"configuration": "0x" + version, "members": members})
 }
 
 type memberRow struct {
 	Number  uint32 `json:"number"`
 	Clients string `json:"clients,omitempty"`
 	Member  string `json:"member"` // voter, observer or no
-	Role    string `json:"role"`
+	Role    string `json:"role,omitempty"`
 	Zxid    string `json:"zxid,omitempty"`
 }
 

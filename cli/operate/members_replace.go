@@ -85,8 +85,8 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 	if err := f.awaitService(ctx, env, address, member); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(env.Stdout, "server %d at %s has all data, and has taken its place in the cluster\n", member.Number, address)
-	return err
+	done := fmt.Sprintf("server %d at %s has all data, and has taken its place in the cluster", member.Number, address)
+	return printResult(env.Stdout, f.output, done, map[string]any{"number": member.Number, "clients": address})
 }
 
 func stillRuns(member *wire.EnsembleServer) error {

@@ -185,6 +185,9 @@ func (f *Folder) files(ctx context.Context) (map[string]object, error) {
 	if f.bucket != nil {
 		return f.bucket.list(ctx, "")
 	}
+	if info, err := os.Stat(f.dir); err == nil && !info.IsDir() {
+		return nil, fmt.Errorf("%s is a file, but backups are folders; if it is an archive, unpack it first", f.address)
+	}
 	entries, err := os.ReadDir(f.dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("there is no folder %s: %w", f.address, fs.ErrNotExist)

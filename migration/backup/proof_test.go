@@ -76,3 +76,26 @@ func TestBackupsOfAnotherCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestListedTimesAreRestored(t *testing.T) {
+	h := &history{start: time.Now().Truncate(time.Second).Add(-time.Hour), applied: 3}
+	for range 3 {
+		h.create()
+	}
+	address := t.TempDir()
+	folder, err := Open(address, logTo(t))
+	require.NoError(t, err)
+	state := h.state(3)
+	state.Confirmed = h.at(3).Add(300 * time.Millisecond)
+	_, err = folder.Add(t.Context(), state)
+	require.NoError(t, err)
+	list, err := folder.List(t.Context())
+	require.NoError(t, err)
+	for _, at := range []time.Time{list[0].Made, list[0].Current} {
+		restored, err := Read(t.Context(), address, at, logTo(t))
+		require.NoError(t, err)
+		require.Equal(t, state.Zxid, restored.Zxid)
+	}
+	_, err = Read(t.Context(), address, h.at(1), logTo(t))
+	require.ErrorContains(t, err, "it has only that of")
+}

@@ -115,7 +115,8 @@ func (f *Folder) readUpTo(ctx context.Context, list []Kept, z zxid.Zxid) (Loaded
 }
 
 func (f *Folder) readAsOf(ctx context.Context, list []Kept, until time.Time) (state Loaded, err error) {
-	isLater := func(k Kept) bool { return !until.IsZero() && k.Made.After(until) }
+	// A backup's name is rounded up to a second, so the time as of which it is current can be earlier.
+	isLater := func(k Kept) bool { return !until.IsZero() && k.Made.After(until) && !k.Current.Equal(until) }
 	if err := checkOneHistory(slices.DeleteFunc(slices.Clone(list), isLater), time.Now()); err != nil {
 		return state, err
 	}

@@ -23,6 +23,9 @@ type OutsideError struct {
 }
 
 func (e *OutsideError) Error() string {
+	if e.First.Equal(e.Last) {
+		return fmt.Sprintf("%s has no state as of %s; it has only that of %s: omit the time to get it", e.Address, FormatTime(e.At), FormatTime(e.Last))
+	}
 	what := "it is not known to be current up to then: omit the time to get the newest state, or choose one"
 	if e.At.Before(e.First) {
 		what = "it does not go back so far: choose a time"

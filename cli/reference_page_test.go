@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -18,9 +19,32 @@ const referenceIntroduction = `# Commands
 
 <!-- Generated from the help texts: go test ./cli -run TestReferenceOfCommands -update -->
 
-This page has every command with its flags, as 'zabkeeper help' shows them. [The command line](command-line.md) explains what they have in
-common: how they find their servers, their output formats, and their exit statuses.
+This page has every command with its flags. Where another page explains a command, it links there; 'zabkeeper help COMMAND' and the man
+pages have the whole text, with examples. [The command line](command-line.md) explains what all commands have in common.
 `
+
+// guides are the pages that explain a command and those below it. The reference does not say the same again.
+var guides = map[string]string{
+	"backup":    "../operate/disaster-recovery.md",
+	"balance":   "../operate/balance.md",
+	"bench":     "../operate/bench.md",
+	"cert":      "../operate/certificates.md",
+	"chat":      "../develop/chat.md",
+	"cli":       "shell.md",
+	"container": "../operate/installing.md",
+	"elect":     "../develop/locks-and-recipes.md",
+	"export":    "export.md",
+	"fault":     "../internals/break-it.md",
+	"follow":    "../migrate/migrating-live.md",
+	"lead":      "../migrate/migrating-back.md",
+	"lock":      "../develop/locks-and-recipes.md",
+	"migrate":   "../migrate/migrating-live.md",
+	"node":      "../operate/members.md",
+	"simulate":  "../internals/correctness.md#the-simulator",
+	"status":    "../operate/monitoring.md",
+	"top":       "../operate/clients.md",
+	"watch":     "command-line.md#watch",
+}
 
 // TestReferenceOfCommands keeps the manual's page equal to the help texts.
 func TestReferenceOfCommands(t *testing.T) {
@@ -74,6 +98,9 @@ func hasFlag(set *pflag.FlagSet, f *pflag.Flag) bool {
 	return same != nil && same.Usage == f.Usage
 }
 
+// exitStatuses matches a paragraph of a help text.
+var exitStatuses = regexp.MustCompile(`(?m)^Exit status(.+\n?)+`)
+
 // describeCommand adds a command and those below it. It leaves out the shared flags and only names the common ones, because the page
 // explains both once.
 func describeCommand(page *strings.Builder, c *cobra.Command, shared, common *pflag.FlagSet) {
@@ -93,12 +120,18 @@ func describeCommand(page *strings.Builder, c *cobra.Command, shared, common *pf
 	}
 	var parts []string
 	details := strings.TrimLeft(strings.TrimPrefix(c.Long, c.Short+"."), " \n")
-	for _, part := range []string{c.UseLine(), details, c.Example, flags} {
+	summary, examples := c.Short+".", c.Example
+	if guide := guides[strings.Fields(c.CommandPath())[1]]; guide != "" {
+		summary += " See [its guide](" + guide + ")."
+		details = exitStatuses.FindString(details)
+		examples = ""
+	}
+	for _, part := range []string{c.UseLine(), details, examples, flags} {
 		if part != "" {
 			parts = append(parts, strings.TrimRight(part, "\n"))
 		}
 	}
-	fmt.Fprintf(page, "\n### %s\n\n%s.\n\n```text\n%s\n```\n", c.CommandPath(), c.Short, strings.Join(parts, "\n\n"))
+	fmt.Fprintf(page, "\n### %s\n\n%s\n\n```text\n%s\n```\n", c.CommandPath(), summary, strings.Join(parts, "\n\n"))
 	for _, sub := range documented(c) {
 		describeCommand(page, sub, shared, common)
 	}

@@ -93,6 +93,9 @@ func (s *sampleSection) add(comment, line string) {
 	group.defaults = append(group.defaults, value)
 }
 
+// otherDefaults completes the defaults that depend on other settings.
+var otherDefaults = map[string]string{"id": "; with a node table, this machine's row"}
+
 func referencePage() string {
 	var b strings.Builder
 	b.WriteString(codeSpan.ReplaceAllString(referenceBegin, "$1`$2`"))
@@ -105,7 +108,7 @@ func referencePage() string {
 		for _, group := range section.groups {
 			for i, key := range group.keys {
 				key = section.table + key
-				fmt.Fprintf(&b, "| `%s` | `%s` | %s |\n", key, group.defaults[i], allowedValues(key))
+				fmt.Fprintf(&b, "| `%s` | `%s`%s | %s |\n", key, group.defaults[i], otherDefaults[key], allowedValues(key))
 			}
 		}
 		for _, group := range section.groups {

@@ -236,7 +236,7 @@ func (e effect) String() string {
 		return "**no effect**"
 	}
 	if e.difference != "" {
-		text += "; " + e.difference
+		text += "; see [exceptions](#exceptions)"
 	}
 	return text
 }

@@ -39,7 +39,7 @@ func proceduresOfManual(t *testing.T) map[string]string {
 
 // routineProcedures are followed in this order while a client writes. The restores come after them.
 var routineProcedures = []string{"scripts", "add a row", "join", "replace a joined disk", "leave", "weights", "remove a row",
-	"replace a machine", "move", "secrets", "revoke tokens"}
+	"replace a machine", "move", "secrets", "passwords", "revoke tokens"}
 
 func TestEveryProcedureIsFollowed(t *testing.T) {
 	followed := append([]string{"sidecar", "any moment", "new cluster"}, routineProcedures...)

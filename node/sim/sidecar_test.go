@@ -76,8 +76,14 @@ func TestCutOffHolderLeavesBeforeTheNextOneGetsTheLock(t *testing.T) {
 				return i >= 0
 			})
 		}
+		w.faulty = false // a client that loses the answer to its create would block the lock for ever
 		awaitNextHolder()
+		for _, c := range w.clients {
+			w.awaitIdle(t, c)
+		}
+		w.faulty = true
 		w.cutOff(holders[0], seed%2 == 0)
+		holders[0].cutOffUntil += 2 * holders[0].timeoutUs() // a new leader gives the session its whole timeout again
 		awaitNextHolder()
 		require.False(t, holders[0].hasSession, "seed %d: the first holder is still connected", seed)
 	}

@@ -72,6 +72,9 @@ func FuzzApply(f *testing.F) {
 		if server.res.Failed() && server.tree.Digest() != before {
 			t.Fatalf("%+v failed and changed the tree", txn)
 		}
+		if err := txn.CheckKnown(); err != nil && server.res.Err == wire.OK {
+			t.Fatalf("%+v did not fail, although %v", txn, err)
+		}
 		server.res.AppendReply(nil, clientOp(txn.Op))
 		if got, want := server.tree.Digest(), fullDigest(server.tree); got != want {
 			t.Fatalf("incremental digest %x, full %x", got, want)
@@ -80,6 +83,9 @@ func FuzzApply(f *testing.F) {
 			form := CheckForm(op, txn.Body, txn.Identities, txn.Settings)
 			if form != wire.OK && form != server.res.Err {
 				t.Fatalf("%+v: form %v, apply %v", txn, form, server.res.Err)
+			}
+			if err := txn.CheckKnown(); form == wire.OK && err != nil {
+				t.Fatalf("%+v passed CheckForm, and would stop the servers: %v", txn, err)
 			}
 			if form == wire.OK && server.res.Err == wire.ErrMarshalling {
 				t.Fatalf("%+v passed CheckForm but does not decode", txn)

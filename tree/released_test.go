@@ -6,10 +6,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -32,6 +34,11 @@ func TestReleasedTransactions(t *testing.T) {
 				z++
 				var txn Transaction
 				if err := DecodeTransaction(raw, &txn); err != nil {
+					t.Fatalf("transaction %s: %v", z, err)
+				}
+				// The files also have malformed transactions, which no server would have proposed.
+				proposed := CheckForm(txn.Op.code(), slices.Clone(txn.Body), txn.Identities, txn.Settings) == wire.OK
+				if err := txn.CheckKnown(); err != nil && proposed {
 					t.Fatalf("transaction %s: %v", z, err)
 				}
 				var res Result

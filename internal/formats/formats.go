@@ -40,12 +40,18 @@ type UnknownError struct {
 	Format int
 	Known  int    // the newest format of such things that this program reads
 	By     string // the version that wrote it; empty if that is not known
+	// Feature is what this program does not know within a format that it reads, such as "operation 40"; empty for a later format.
+	Feature string
 }
 
 func (e *UnknownError) Error() string {
 	by, start := "a later version", "that version"
 	if e.By != "" {
 		by, start = "zabkeeper "+e.By, "zabkeeper "+e.By
+	}
+	if e.Feature != "" {
+		return fmt.Sprintf("%s uses %s, which only %s knows; nothing is damaged, so keep the data, and start %s or a later one",
+			e.What, e.Feature, by, start)
 	}
 	return fmt.Sprintf("%s is not damaged, but %s wrote it in format %d, and this program reads formats up to %d; start %s or a later one",
 		e.What, by, e.Format, e.Known, start)

@@ -240,6 +240,9 @@ func (l *Loaded) replay(from source, until moment) error {
 			return err
 		}
 		l.Apply(r, nil)
+		if err := l.Err(); err != nil {
+			return err
+		}
 		if r.Zxid == until.zxid { // the next record may be damaged
 			return errReachedTime
 		}

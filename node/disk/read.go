@@ -105,6 +105,9 @@ func (c *Content) add(r record.Record) error {
 			return err
 		}
 		c.Apply(r, nil)
+		if err := c.Err(); err != nil {
+			return err
+		}
 	}
 	if ms := orderedMs(r); ms != 0 {
 		c.TimeMs = ms

@@ -350,6 +350,9 @@ func (d *Disk) replay(meta datadir.Meta, state *replica.State, rec *zab.Recovere
 				state.Prefetch(recs[i:])
 			}
 			state.Apply(r, nil)
+			if err := state.Err(); err != nil {
+				return err
+			}
 			found.Replayed++
 		}
 		return nil
@@ -368,8 +371,7 @@ func (d *Disk) replay(meta datadir.Meta, state *replica.State, rec *zab.Recovere
 	return nil
 }
 
-// CheckFormat refuses a transaction of a later version. Applying it would skip it, and this server would no
-// longer have the same tree as the others.
+// CheckFormat refuses a transaction of a later version. A server must not acknowledge what it cannot apply.
 func CheckFormat(r record.Record) error {
 	if r.Kind != record.Transaction || len(r.Body()) == 0 {
 		return nil

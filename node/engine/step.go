@@ -156,6 +156,9 @@ func (e *Engine) apply() (more bool) {
 	more = e.replica.Apply(e.clients)
 	e.state.NoteApplied()
 	e.state.Unlock()
+	if err := e.replica.State().Err(); err != nil {
+		e.opt.Fail(stopReason(err))
+	}
 	count := recordsBetween(before, e.state.Applied())
 	e.Counters.Applied.Add(count)
 	if !e.replica.Core().IsLeader() {

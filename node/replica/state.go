@@ -8,6 +8,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 	"github.com/zabkeeper/zabkeeper/node/internal/results"
 	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -38,16 +39,21 @@ type State struct {
 	res     tree.Result
 
 	multiSteps int64 // see TakeMultiSteps
+	unknown    error // see Err
 }
 
 // NewState returns the state before the first record.
 func NewState() *State { return &State{Tree: tree.New()} }
 
 // Apply applies one committed record. It returns nil for records that are not transactions. The results are
-// valid until the next call.
+// valid until the next call. The caller must check Err.
 func (s *State) Apply(r record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
 	return s.applyAndExport(&r, sink)
 }
+
+// Err reports that Apply has met a record that only a later version understands. Without that record, this tree would differ from
+// those of other servers. So the state remains that before the record, and Apply ignores all later ones.
+func (s *State) Err() error { return s.unknown }
 
 // applyAndExport is Apply without copying the record. It also passes the changes to ZooKeeper, if that is set.
 func (s *State) applyAndExport(r *record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
@@ -56,26 +62,42 @@ func (s *State) applyAndExport(r *record.Record, sink tree.EventSink) (*tree.Tra
 	}
 	s.Tree.NoteChanges()
 	txn, res := s.apply(r, sink)
-	s.ZooKeeper(s, s.Tree.AppendChanges(nil, r.Zxid, txn, res))
+	if s.unknown == nil {
+		s.ZooKeeper(s, s.Tree.AppendChanges(nil, r.Zxid, txn, res))
+	}
 	return txn, res
 }
 
 func (s *State) apply(r *record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
+	if s.unknown != nil {
+		return nil, nil
+	}
 	if !r.Zxid.Follows(s.Zxid) {
 		// Checked here first, so that the hot path does not allocate the arguments.
 		invariant.Hold(false, "record %s applied after %s", r.Zxid, s.Zxid)
 	}
+	previous, previousChain := s.Zxid, s.Chain
 	s.Zxid = r.Zxid
 	s.Chain = r.Chain
 	s.Spans = record.ExtendSpans(s.Spans, r.Zxid)
 	switch r.Kind {
 	case record.Transaction:
 		if err := tree.DecodeTransaction(r.Body(), &s.txn); err != nil {
+			if formats.IsUnknown(err) {
+				s.haltAt(previous, previousChain, err)
+				return nil, nil
+			}
 			// Leaders never propose a malformed transaction. If one exists anyway, every replica skips it.
 			s.Tree.SetLastApplied(r.Zxid)
 			return nil, nil
 		}
 		s.Tree.Apply(r.Zxid, &s.txn, s.Watches, sink, &s.res)
+		if s.res.Err != wire.OK {
+			if err := s.txn.CheckKnown(); err != nil {
+				s.haltAt(previous, previousChain, err)
+				return nil, nil
+			}
+		}
 		s.clients.note(s.Tree, &s.txn, &s.res)
 		if s.Results != nil {
 			s.Results.Note(r.Zxid, &s.txn, &s.res)
@@ -90,6 +112,16 @@ func (s *State) apply(r *record.Record, sink tree.EventSink) (*tree.Transaction,
 		return s.applyConfig(*r, sink)
 	}
 	return nil, nil
+}
+
+// haltAt takes the state back to the record before an unknown transaction, which has not changed the tree. Otherwise a snapshot could
+// claim to contain that transaction.
+func (s *State) haltAt(z zxid.Zxid, chain uint64, why error) {
+	s.unknown = fmt.Errorf("record %s: %w", s.Zxid, why)
+	s.Zxid = z
+	s.Chain = chain
+	s.Spans[len(s.Spans)-1].Last = z.Counter() // no epoch begins with a transaction
+	s.Tree.SetLastApplied(z)
 }
 
 // TakeMultiSteps returns how many steps of multis were applied since the last call.

@@ -1,0 +1,62 @@
+package tree
+
+import (
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/internal/formats"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// CheckKnown returns an error if only a later version can have accepted the transaction. Apply fails such a transaction with an error
+// in Result.Err, although that version has carried it out. Every release refuses all of these before it proposes them, so no client can
+// put one into the log.
+func (txn *Transaction) CheckKnown() error {
+	if _, refused := txn.Refused(); refused { // it fails in every version
+		return nil
+	}
+	if feature := txn.unknownFeature(); feature != "" {
+		return &formats.UnknownError{What: "a committed write", Feature: feature}
+	}
+	return nil
+}
+
+func (txn *Transaction) unknownFeature() string {
+	r := wire.NewReader(txn.Body)
+	switch txn.Op {
+	case OpAttachSession, OpSetConfig: // they have no row, because they are never requests
+		return ""
+	case OpMulti:
+		return unknownInMulti(txn.Body)
+	case OpMirror:
+		if step := r.Int(); int(step) >= len(mirrorSteps) {
+			return fmt.Sprintf("step %d of a copy", step)
+		}
+		return ""
+	}
+	if txn.Op.operation() == &noOperation {
+		return fmt.Sprintf("operation %d", txn.Op)
+	}
+	return unknownInStep(&r, txn.Op.code())
+}
+
+func unknownInMulti(body []byte) string {
+	m := wire.NewMultiReader(body)
+	for op, more := m.Next(); more; op, more = m.Next() {
+		if operationOf(op).usage == alone {
+			return fmt.Sprintf("operation %d in a multi", op)
+		}
+		if feature := unknownInStep(&m.Reader, op); feature != "" {
+			return feature
+		}
+	}
+	return ""
+}
+
+func unknownInStep(r *wire.Reader, op wire.OpCode) string {
+	var s Step
+	s.decode(r, op)
+	if r.OK() && !s.Flags.Valid() {
+		return fmt.Sprintf("create mode %d", s.Flags)
+	}
+	return ""
+}

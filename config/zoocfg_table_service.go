@@ -104,7 +104,7 @@ var zooStorage = []zooKey{
 	{"snapshot.compression.method", "3.6", inFileOrFlag, anyTextRule, "", "SnapStream", needless(ownFormat)},
 	{"snapshot.trust.empty", "3.5", inFileOrFlag, trueRule, "false", "FileTxnSnapLog", needless(ownFormat)},
 	{"serializeLastProcessedZxid.enabled", "3.9", inFileOrFlag, trueRule, "true", "ZooKeeperServer", needless(ownFormat)},
-	{"digest.enabled", "3.6", inFileOrFlag, trueRule, "true", "ZooKeeperServer", needless(ownFormat)},
+	{"digest.enabled", "3.6", inFileOrFlag, trueRule, "true", "ZooKeeperServer", needless("servers always compare their trees")},
 	{"closeSessionTxn.enabled", "3.6", inFileOrFlag, trueRule, "true", "ZooKeeperServer", needless(ownFormat)},
 	{"db.autocreate", "3.6", inFileOrFlag, trueRule, "true", "FileTxnSnapLog",
 		unsupported("a server without data starts as well; in an ensemble, it has no vote until it has copied the others'", "")},

@@ -105,6 +105,16 @@ func (c *Core) SendToLeader(m Message) {
 	}
 }
 
+// SendToFollower sends a message of the layer above to one of this leader's followers. It drops the message if there is no link.
+func (c *Core) SendToFollower(server zxid.ServerID, m Message) {
+	m.Epoch = c.epoch
+	for _, l := range c.lead.links {
+		if l.peer == server {
+			c.send(l.id, m)
+		}
+	}
+}
+
 // LostVotes says which voters are connected to a new leader without the data directories whose votes count
 // (rule votes-belong-to-directories); "" for none. The leader may wait for these for ever.
 func (c *Core) LostVotes() string {

@@ -18,6 +18,7 @@ const (
 	MemoryFull         Code = "memory_full"
 	DataDamaged        Code = "data_damaged"
 	TwoClusters        Code = "two_clusters"
+	TreesDiffer        Code = "trees_differ"
 	ServerDown         Code = "server_down"
 	NoAnswer           Code = "no_answer"
 	TLSFailed          Code = "tls_failed"
@@ -81,6 +82,8 @@ var Catalogue = []Entry{
 		"Read the server's log. Do not restart it, because it repairs the data from its memory."},
 	{TwoClusters, Critical, "a-server-does-not-serve-clients", "The servers belong to different clusters, so their clients see different trees.",
 		"Check the node table and the data directory with which each server was started. Stop the one that does not belong."},
+	{TreesDiffer, Critical, "the-trees-differ", "The servers have different trees, so their clients get different answers.",
+		"Stop the server that differs from the majority. Once the others have a leader, move its data away, keep that, and start it again."},
 
 	{FaultsInjected, Warning, "requests-are-slow", "A server is slowed down or cut off on purpose.",
 		"When the test is over, run 'zabkeeper fault ADDRESS none'."},

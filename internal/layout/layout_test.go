@@ -42,15 +42,16 @@ var allowedImports = map[string][]string{
 	"internal/access":             {"wire"},
 	"cli/operate/balancer/routes": {},
 	"node/internal/roster":        {"zab", "tree", "wire"},
-	"node/replica":                {"node/internal/results", "node/internal/roster", "zab", "election", "tree", "wire"},
+	"node/replica":                {"node/internal/digests", "node/internal/results", "node/internal/roster", "zab", "election", "tree", "wire"},
 	"node/worker":                 {},
 	"migration/standin":           {"zab", "wire/zookeeper"},
 	"node/latency":                {},
 	"node/internal/serving":       {},
+	"node/internal/digests":       {"zab/zxid"},
 	"node/internal/flow":          {},
 	"node/state":                  {"node/internal/serving", "node/internal/window", "node/replica", "zab"},
 	"node/clients":                {"internal/access", "internal/catchup", "internal/policy", "internal/diagnosis", "internal/memberlist", "node/internal", "node/auth", "node/latency", "node/state", "node/worker", "tree", "wire", "zab"},
-	"node/engine":                 {"internal/refusal", "internal/diagnosis", "node/internal/serving", "node/internal/window", "internal/role", "node/disk", "node/internal/roster", "node/latency", "node/peer", "node/replica", "node/state", "node/storage", "node/worker", "election", "tree", "wire", "zab"},
+	"node/engine":                 {"internal/refusal", "internal/diagnosis", "node/internal/serving", "node/internal/window", "internal/role", "node/disk", "node/internal/digests", "node/internal/roster", "node/latency", "node/peer", "node/replica", "node/state", "node/storage", "node/worker", "election", "tree", "wire", "zab"},
 	"node/disk":                   {"node/replica", "node/storage", "tree", "zab"},
 	"node/peer":                   {"internal/refusal", "internal/errno", "internal/socket", "election", "zab"},
 	"node/storage/vfs":            {"internal/errno"},
@@ -63,7 +64,7 @@ var allowedImports = map[string][]string{
 }
 
 // pure packages hold no clock, goroutine, lock, I/O, logger or global random.
-var pure = []string{"internal/access", "internal/carry", "internal/ledger", "node/internal/results", "internal/memberlist", "internal/deviation", "internal/leaderport", "zab", "zab/zxid", "zab/record", "zab/quorum", "zab/internal/nodetable", "election", "tree", "wire", "wire/zookeeper", "node/internal/flow", "node/internal/roster", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
+var pure = []string{"internal/access", "internal/carry", "internal/ledger", "node/internal/results", "internal/memberlist", "internal/deviation", "internal/leaderport", "zab", "zab/zxid", "zab/record", "zab/quorum", "zab/internal/nodetable", "election", "tree", "wire", "wire/zookeeper", "node/internal/digests", "node/internal/flow", "node/internal/roster", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
 
 // stepped packages run in the simulator as they are: what goroutines do is cut into steps,
 // and bytes, time and randomness come from outside (package worker).

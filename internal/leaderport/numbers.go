@@ -47,6 +47,9 @@ const (
 	SessionTouch       = 65
 	ElectionCall       = 66
 	HandOverCall       = 67
+	DigestRequest      = 68
+	DigestReport       = 69
+	DigestMismatch     = 70
 )
 
 // The servers that stand in for ZooKeepers, in package migration/replace: from 96 on.
@@ -86,6 +89,9 @@ var names = [256]string{
 	SessionTouch:       "session_touch",
 	ElectionCall:       "election_call",
 	HandOverCall:       "handoff_call",
+	DigestRequest:      "digest_request",
+	DigestReport:       "digest_report",
+	DigestMismatch:     "digest_mismatch",
 
 	StandInStatus: "stand_in_status",
 	StandInFetch:  "stand_in_fetch",

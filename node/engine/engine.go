@@ -117,16 +117,17 @@ type Engine struct {
 	wake     func(now bool)
 	Counters Counters
 
-	inbox     inbox
-	log       logWriter
-	snapshots snapshots
-	sending   sending
-	healing   healing
-	members   membership
-	health    health
-	hold      hold
-	drain     *drain // nil unless a drain is in progress
-	drainOnce sync.Once
+	inbox      inbox
+	log        logWriter
+	snapshots  snapshots
+	sending    sending
+	healing    healing
+	members    membership
+	health     health
+	mismatches mismatches
+	hold       hold
+	drain      *drain // nil unless a drain is in progress
+	drainOnce  sync.Once
 
 	// Other goroutines read these:
 	role       atomic.Pointer[Role]   // see Engine.Role

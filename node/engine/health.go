@@ -35,6 +35,7 @@ func (e *Engine) noteHealth() {
 	e.noteStuckDisk()
 	e.noteWaitingWrites()
 	e.noteOwnLag()
+	e.noteMismatch()
 	if e.lastTick-e.health.followersCheckedAt >= followersEvery {
 		e.health.followersCheckedAt = e.lastTick
 		e.logLaggingFollowers()
@@ -152,10 +153,10 @@ func (e *Engine) diskObservation() diagnosis.Observation {
 	return diagnosis.Observation{}
 }
 
-// Observations returns what is wrong with the event loop, the disk and the stored data, and which replaced machines still run.
+// Observations returns what is wrong with the event loop, the disk, the stored data and the tree, and which replaced machines still run.
 // Any goroutine may call it.
 func (e *Engine) Observations() []diagnosis.Observation {
-	return append(e.ownProblems(), e.replacedMachines()...)
+	return slices.Concat(e.ownProblems(), e.mismatches.observations(), e.replacedMachines())
 }
 
 func (e *Engine) ownProblems() (all []diagnosis.Observation) {

@@ -264,6 +264,7 @@ func (m *Monitor) countWork(list *measurements) {
 	list.counter("commit_count", counters.Applied.Load())
 	list.counter("stale_sessions_expired", counters.Expired.Load())
 	list.counter("fsync_threshold_exceed_count", counters.SlowSyncs.Load())
+	list.counter("digest_mismatches_count", m.digestMismatches())
 	list.counter("unrecoverable_error_count", 0) // the server ends instead
 	list.addDurations("fsynctime", counters.Sync.Get())
 	list.numbers("sync_processor_batch_size", counters.Batches.Get())

@@ -113,6 +113,13 @@ func (m *Monitor) engineCounters() *engine.Counters {
 	return &m.engine.Counters
 }
 
+func (m *Monitor) digestMismatches() uint64 {
+	if m.standIn != nil {
+		return 0
+	}
+	return m.engine.DigestMismatches()
+}
+
 // conns returns the connections whose requests this server handles.
 func (m *Monitor) conns() []*clients.Conn {
 	if m.standIn != nil {

@@ -51,6 +51,9 @@ func (r *Replica) Apply(sink Sink) (more bool) {
 		}
 		cost += r.applyRecord(&r.backlog.records[done], sink)
 		done++
+		if r.state.Zxid == r.comparison.wanted {
+			r.reportDigest()
+		}
 	}
 	r.backlog.drop(done)
 	r.reportBacklog()

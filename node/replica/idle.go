@@ -12,6 +12,9 @@ func (r *Replica) RestsUntil() clock.Millis {
 		return r.now
 	}
 	until := min(r.core.RestsUntil(), r.election.RestsUntil())
+	if next := r.comparison.nextRound; next != 0 {
+		until = min(until, next)
+	}
 	if r.expiry == nil {
 		return until
 	}

@@ -37,6 +37,8 @@ func (r *Replica) Message(id zab.LinkID, m *zab.Message) {
 		if r.core.IsFollower(id) {
 			r.fromFollower(m)
 		}
+	case digestRequest, digestReport, digestMismatch:
+		r.comparisonMessage(id, m)
 	default:
 		r.core.Step(id, m)
 	}

@@ -95,6 +95,7 @@ func (r *Replica) handleEvents(events []zab.Event) {
 			r.forward = nil
 			r.grants = nil
 			r.order = ordering{}
+			r.comparison = comparison{}
 			r.serversChanged = true
 		case zab.SyncStarted, zab.BecameFollowing, zab.BecameLeading, zab.EpochChosen, zab.HistoryAdopted,
 			zab.LinkRefused, zab.RenewalStarted, zab.TableDiffers, zab.TableFollowed:

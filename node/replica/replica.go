@@ -119,6 +119,9 @@ type Replica struct {
 	// wasCopy is set if the tree was a copy of another cluster's at the last Apply.
 	wasCopy  bool
 	takeback takeback
+
+	comparison comparison
+	mismatch   foundMismatch
 }
 
 // New returns a Replica that continues from the recovered rec and state.
@@ -181,6 +184,7 @@ func (r *Replica) Tick(now clock.Millis, wallMs int64) {
 	r.reap()
 	r.stayAboveOriginalEpoch()
 	r.takeBack()
+	r.compareIfDue()
 }
 
 // clockStepBackMsMax is the largest step back of the wall clock that timestamps hide.

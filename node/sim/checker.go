@@ -67,6 +67,8 @@ type checker struct {
 	snapshotSentAt   int64
 	barrierBreaks    int // how many of the next barriers are interrupted; see breakBarriers
 	barrierRandom    *rand.Rand
+
+	treeChanged bool // a test has changed one server's tree
 }
 
 type promise struct {
@@ -300,6 +302,7 @@ func (ch *checker) checkStep(s *server) {
 	}
 	ch.forgetIntroductions(s)
 	ch.checkRepaired(s)
+	ch.checkNoFalseAlarm(s)
 	ch.checkInFlight(s)
 	ch.audit(s)
 }
@@ -369,6 +372,13 @@ func (ch *checker) checkApplied(s *server, before zxid.Zxid) {
 	}
 	ch.compareState(s, st)
 	ch.trackInCharge(s)
+}
+
+// checkNoFalseAlarm checks that servers find no difference between their trees, because compareState would have found it first.
+func (ch *checker) checkNoFalseAlarm(s *server) {
+	if m := s.engine.Replica().Mismatch(); m != nil && !ch.treeChanged {
+		ch.w.fail("server %d raises a false alarm: %s (same-record-same-state)", s.id, m)
+	}
 }
 
 func (ch *checker) compareState(s *server, st *replica.State) {

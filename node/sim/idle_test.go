@@ -2,10 +2,8 @@ package sim
 
 import "testing"
 
-// An idle server needs 20 steps a second for its own heartbeats, and 20 for each stream of heartbeats, pings or pongs that it
-// receives. A tick every 10 ms would add 80.
-func TestIdleServersTakeFewSteps(t *testing.T) {
-	const seconds = 10
+// newIdleWorld returns three servers without faults, and one client that only keeps its session.
+func newIdleWorld() *World {
 	w := newWorld(4, Options{Mode: Lasting, Clients: 1})
 	w.params.servers = 3
 	w.params.spares = 0
@@ -16,7 +14,14 @@ func TestIdleServersTakeFewSteps(t *testing.T) {
 	w.clients[0].user = idleUser{}
 	w.awaitServing(w.servers, w.randomStream(8))
 	w.run(2_000_000)
+	return w
+}
 
+// An idle server needs 20 steps a second for its own heartbeats, and 20 for each stream of heartbeats, pings or pongs that it
+// receives. A tick every 10 ms would add 80.
+func TestIdleServersTakeFewSteps(t *testing.T) {
+	const seconds = 10
+	w := newIdleWorld()
 	before := make(map[*server]int)
 	for _, s := range w.servers {
 		before[s] = s.loop.parks

@@ -44,6 +44,15 @@ groups:
           code: no_spare
           description: "Keep the remaining servers running, and repair the others. 'zabkeeper status' shows why they do not count."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#one-more-failure-would-stop-writes
+      - alert: ZabkeeperTreesDiffer
+        # A server counts every five seconds while it differs. If no tree has a majority, all servers count.
+        expr: increase(digest_mismatches_count{job="zabkeeper"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The trees differ, and that of {{ $labels.instance }} has no majority"
+          code: trees_differ
+          description: "Stop the server that differs from the majority. Once the others have a leader, move its data away, keep that, and start it again."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#the-trees-differ
       - alert: ZabkeeperRulesDiffer
         # Only a server with access rules has the metric. If their fingerprints differ, the alert fires for each, with that label.
         expr: >-

@@ -221,6 +221,15 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="ZabkeeperRulesDiffer", alertstate="firing"})
         eval_time: 15m
         exp_samples: [{labels: '{instance="b"}', value: 1}, {labels: '{instance="d"}', value: 1}, {labels: '{instance="e"}', value: 1}]
+  - interval: 1m # the tree of b begins to differ, and that of c did so long ago
+    input_series:
+      - {series: 'digest_mismatches_count{job="zabkeeper",instance="a"}', values: '0x10'}
+      - {series: 'digest_mismatches_count{job="zabkeeper",instance="b"}', values: '0x9 1'}
+      - {series: 'digest_mismatches_count{job="zabkeeper",instance="c"}', values: '3x10'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="ZabkeeperTreesDiffer", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{instance="b"}', value: 1}]
   - interval: 1m # c is an hour ahead of its cluster, and all of the other cluster differ from Prometheus alike
     input_series:
       - {series: 'clock_seconds{job="zabkeeper",cluster="1",instance="a"}', values: '0+60x20'}

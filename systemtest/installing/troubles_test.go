@@ -26,6 +26,7 @@ var troubleshootingCases = []struct {
 	{heading: "There is no leader", test: noLeader},
 	{heading: "A server does not serve clients", test: cutOff},
 	{heading: "The members differ from the list", test: membersDiffer},
+	{heading: "The trees differ"}, // it has no commands, and needs a faulty server
 	{heading: "The access rules differ", test: rulesDiffer},
 	{heading: "A clock is wrong"}, // it has no commands, and the servers share this machine's clock
 	{heading: "A replaced server still runs", test: replacedRuns},

@@ -147,6 +147,7 @@ func (c *Cluster) Configure(settings string) {
 func (c *Cluster) end() {
 	for _, s := range c.Servers {
 		s.Kill()
+		c.checkTreesAgreed(s)
 	}
 	if !c.t.Failed() {
 		return

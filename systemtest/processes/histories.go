@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 )
 
 // History returns what "zabkeeper history" prints for a server, line by line. The flag chooses the format.
@@ -57,6 +59,15 @@ func (c *Cluster) SameHistories() {
 		}
 	}
 	c.t.Logf("%d servers agree on %d committed records", len(histories), len(histories[0]))
+}
+
+// checkTreesAgreed fails the test if a server has logged that the trees differ. That is either true, or a false alarm.
+func (c *Cluster) checkTreesAgreed(s *Server) {
+	for line := range strings.Lines(s.ReadLog()) {
+		if strings.Contains(line, string(diagnosis.TreesDiffer)) {
+			c.t.Errorf("server %d has logged %s", s.ID, line)
+		}
+	}
 }
 
 // lastZxid returns the zxid of a history's last line.

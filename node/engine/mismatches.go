@@ -1,0 +1,73 @@
+package engine
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/node/internal/digests"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// mismatches publishes what the comparisons of the servers' trees have found.
+type mismatches struct {
+	count    atomic.Uint64                    // see Engine.DigestMismatches
+	observed atomic.Pointer[digests.Mismatch] // for the diagnosis; nil if other servers report it, or if there is none
+
+	// Only the event loop uses these:
+	last     *digests.Mismatch
+	loggedAt time.Duration
+}
+
+// mismatchLogEvery is how often the log repeats a mismatch that lasts.
+const mismatchLogEvery = 10 * time.Minute
+
+// noteMismatch handles the result of a new comparison. Every server logs a mismatch, but only the suspects count it, so that
+// an alert names them.
+func (e *Engine) noteMismatch() {
+	m := &e.mismatches
+	found, previous := e.replica.Mismatch(), m.last
+	if found == previous {
+		return
+	}
+	m.last = found
+	if found == nil {
+		m.observed.Store(nil)
+		return
+	}
+	if !found.Same(previous) || e.lastTick-m.loggedAt >= mismatchLogEvery {
+		m.loggedAt = e.lastTick
+		e.opt.Log.Error().EmbedObject(diagnosis.TreesDiffer).Msg(found.String())
+	}
+	switch {
+	case slices.Contains(found.Suspects, e.opt.Self.ID):
+		m.count.Add(1)
+		m.observed.Store(found)
+	case e.leadsGuestAmong(found.Suspects): // 'status' asks only members
+		m.observed.Store(found)
+	default:
+		m.observed.Store(nil)
+	}
+}
+
+func (e *Engine) leadsGuestAmong(servers []zxid.ServerID) bool {
+	for _, f := range e.replica.Core().Followers() {
+		if !f.Member && slices.Contains(servers, f.Server) {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *mismatches) observations() []diagnosis.Observation {
+	found := m.observed.Load()
+	if found == nil {
+		return nil
+	}
+	return []diagnosis.Observation{{Code: diagnosis.TreesDiffer, Evidence: found.String()}}
+}
+
+// DigestMismatches counts the comparisons in which the trees differed, and this server's was not that of a majority. Any goroutine
+// may call it.
+func (e *Engine) DigestMismatches() uint64 { return e.mismatches.count.Load() }

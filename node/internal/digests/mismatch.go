@@ -1,0 +1,81 @@
+package digests
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Mismatch is the result of a round in which the digests differ. It does not change once it is made.
+type Mismatch struct {
+	At zxid.Zxid
+	// Majority are the servers that have the tree of most voters; none if no tree has a majority.
+	Majority []zxid.ServerID
+	// Suspects are the other servers that have answered.
+	Suspects []zxid.ServerID
+}
+
+// Same reports whether another round has found the same suspects. other may be nil.
+func (m *Mismatch) Same(other *Mismatch) bool {
+	return other != nil && slices.Equal(m.Suspects, other.Suspects) && slices.Equal(m.Majority, other.Majority)
+}
+
+// String returns the evidence, for operators.
+func (m *Mismatch) String() string {
+	if len(m.Majority) == 0 {
+		return fmt.Sprintf("the trees of %s are not all equal at %s, and none has a majority; keep the data of all", list(m.Suspects), m.At)
+	}
+	verb := "differs"
+	if len(m.Suspects) > 1 {
+		verb = "differ"
+	}
+	return fmt.Sprintf("%s %s from the majority (%s) in the digest of the tree at %s", list(m.Suspects), verb, list(m.Majority), m.At)
+}
+
+func list(servers []zxid.ServerID) string {
+	var numbers []string
+	for _, id := range servers {
+		numbers = append(numbers, fmt.Sprint(id))
+	}
+	if len(numbers) == 1 {
+		return "server " + numbers[0]
+	}
+	return "servers " + strings.Join(numbers, ", ")
+}
+
+// AppendServers appends Majority and Suspects, each as a count and the servers' numbers. All are little-endian u32.
+func (m *Mismatch) AppendServers(dst []byte) []byte {
+	for _, servers := range [][]zxid.ServerID{m.Majority, m.Suspects} {
+		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(servers)))
+		for _, id := range servers {
+			dst = binary.LittleEndian.AppendUint32(dst, uint32(id))
+		}
+	}
+	return dst
+}
+
+// serversMax limits a decoded list. No leader has that many followers.
+const serversMax = 4096
+
+// DecodeMismatch reads what AppendServers wrote, and ignores further bytes. It returns nil if b is malformed.
+func DecodeMismatch(at zxid.Zxid, b []byte) *Mismatch {
+	m := &Mismatch{At: at}
+	for _, servers := range []*[]zxid.ServerID{&m.Majority, &m.Suspects} {
+		if len(b) < 4 {
+			return nil
+		}
+		count := binary.LittleEndian.Uint32(b)
+		b = b[4:]
+		if count > serversMax || int(count) > len(b)/4 {
+			return nil
+		}
+		for range count {
+			*servers = append(*servers, zxid.ServerID(binary.LittleEndian.Uint32(b)))
+			b = b[4:]
+		}
+	}
+	return m
+}

@@ -1,0 +1,159 @@
+package replica
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/internal/leaderport"
+	"github.com/zabkeeper/zabkeeper/node/internal/digests"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// This file lets servers compare their trees (decision 71). The leader asks for the digest after the last record of its log. No follower
+// has applied a later one, because those follow the question on the same link. So servers need not remember past digests.
+
+// In these messages, Seq is the record after which the trees are compared. Releases before 0.8.0 ignore them.
+const (
+	digestRequest  zab.Kind = leaderport.DigestRequest
+	digestReport   zab.Kind = leaderport.DigestReport   // the answer, with the digest as u64
+	digestMismatch zab.Kind = leaderport.DigestMismatch // the result, only if the digests differ
+)
+
+const (
+	// compareEvery is the time between two rounds, and so the time that followers have for their answers.
+	compareEvery clock.Millis = 5000
+	// firstComparisonAfter gives the followers of a new leader time to catch up.
+	firstComparisonAfter clock.Millis = 1000
+	// mismatchLasts is how long a mismatch is reported unless another round finds it again. That bridges a change of leader.
+	mismatchLasts = 3 * compareEvery
+)
+
+// comparison is a server's part in the comparisons under one leader.
+type comparison struct {
+	wanted zxid.Zxid // the record after which this server must report its digest; 0 for none
+
+	// Only a leader has these.
+	round     *digests.Round // nil unless it waits for answers
+	nextRound clock.Millis   // 0 until it serves
+}
+
+// foundMismatch is the last mismatch that a server has learned of.
+type foundMismatch struct {
+	result *digests.Mismatch
+	until  clock.Millis
+}
+
+// Mismatch returns how the servers' trees differ, or nil if no recent comparison has found a difference. Each comparison that finds
+// one has a new pointer.
+func (r *Replica) Mismatch() *digests.Mismatch {
+	if r.now >= r.mismatch.until {
+		return nil
+	}
+	return r.mismatch.result
+}
+
+// compareIfDue begins a leader's next round.
+func (r *Replica) compareIfDue() {
+	c := &r.comparison
+	switch {
+	case !r.core.IsLeader() || !r.core.Serving():
+		c.nextRound = 0
+	case c.nextRound == 0:
+		c.nextRound = r.withPingAfter(firstComparisonAfter)
+	case r.now >= c.nextRound:
+		c.nextRound = r.withPingAfter(compareEvery)
+		r.endComparison() // without the servers that have not answered
+		r.beginComparison()
+	}
+}
+
+// withPingAfter returns a time after this delay at which an idle leader is awake anyway.
+func (r *Replica) withPingAfter(delay clock.Millis) clock.Millis {
+	return r.now - r.now%r.opt.Zab.Timing.Ping + delay
+}
+
+func (r *Replica) beginComparison() {
+	at := r.core.Last()
+	asked := []zxid.ServerID{r.opt.Zab.Self}
+	for _, f := range r.core.Followers() {
+		if f.UpToDate && f.Server < HelperNumbers {
+			asked = append(asked, f.Server)
+			r.core.SendToFollower(f.Server, zab.Message{Kind: digestRequest, Seq: uint64(at)})
+		}
+	}
+	var voters []zxid.ServerID
+	for _, v := range r.core.Configuration().Voters() {
+		voters = append(voters, v.ID)
+	}
+	r.comparison.round = digests.NewRound(at, asked, voters)
+	r.wantDigestAfter(at)
+}
+
+// wantDigestAfter has this server report its digest as soon as it has applied a record.
+func (r *Replica) wantDigestAfter(z zxid.Zxid) {
+	r.comparison.wanted = z
+	if r.state.Zxid == z {
+		r.reportDigest()
+	}
+}
+
+func (r *Replica) reportDigest() {
+	r.comparison.wanted = 0
+	digest := r.state.Tree.Digest()
+	if r.core.IsLeader() {
+		r.addDigest(r.opt.Zab.Self, r.state.Zxid, digest)
+		return
+	}
+	r.core.SendToLeader(zab.Message{Kind: digestReport, Seq: uint64(r.state.Zxid), Payload: binary.LittleEndian.AppendUint64(nil, digest)})
+}
+
+func (r *Replica) addDigest(server zxid.ServerID, at zxid.Zxid, digest uint64) {
+	round := r.comparison.round
+	if round == nil {
+		return
+	}
+	round.Add(server, at, digest)
+	if round.Complete() {
+		r.endComparison()
+	}
+}
+
+// endComparison tells the servers that have answered if their digests differ.
+func (r *Replica) endComparison() {
+	round := r.comparison.round
+	if round == nil {
+		return
+	}
+	r.comparison.round = nil
+	mismatch := round.Mismatch()
+	if mismatch == nil {
+		return
+	}
+	r.noteMismatch(mismatch)
+	result := zab.Message{Kind: digestMismatch, Seq: uint64(mismatch.At), Payload: mismatch.AppendServers(nil)}
+	for _, server := range slices.Concat(mismatch.Majority, mismatch.Suspects) {
+		r.core.SendToFollower(server, result)
+	}
+}
+
+func (r *Replica) noteMismatch(m *digests.Mismatch) {
+	r.mismatch = foundMismatch{result: m, until: r.now + mismatchLasts}
+}
+
+// comparisonMessage handles the messages of this file.
+func (r *Replica) comparisonMessage(id zab.LinkID, m *zab.Message) {
+	at := zxid.Zxid(m.Seq)
+	switch from, _ := r.core.Sender(id); {
+	case from == 0: // the link is no longer in use
+	case r.core.IsLeader():
+		if m.Kind == digestReport && len(m.Payload) >= 8 {
+			r.addDigest(from, at, binary.LittleEndian.Uint64(m.Payload))
+		}
+	case m.Kind == digestRequest:
+		r.wantDigestAfter(at)
+	case m.Kind == digestMismatch:
+		r.noteMismatch(digests.DecodeMismatch(at, m.Payload))
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/sasl/authtolocal"
 )
 
 // SASL says who may log in.
@@ -25,6 +27,9 @@ type SASL struct {
 	Principal   string `toml:"principal"`
 	RemoveHost  bool   `toml:"remove_host"`
 	RemoveRealm bool   `toml:"remove_realm"`
+
+	AuthToLocal       string `toml:"auth_to_local"`
+	KeepUnmappedNames bool   `toml:"keep_unmapped_names"`
 }
 
 // X509 configures authentication with client certificates.
@@ -140,5 +145,12 @@ func (c *Config) checkAuthentication(file string, line func(key string) int, p *
 	}
 	if c.X509.SuperUser != "" && !strings.Contains(c.X509.SuperUser, "=") {
 		add("x509.super_user", c.X509.SuperUser, "not the subject of a certificate", `write it like "CN=admin,O=example"`)
+	}
+}
+
+// checkAuthToLocal reports unreadable rules in a TOML file. For a zoo.cfg, see kerberosNames.
+func (c *Config) checkAuthToLocal(file string, line func(key string) int, p *Problems) {
+	if _, err := authtolocal.Parse(c.SASL.AuthToLocal); err != nil {
+		p.add(file, line("sasl.auth_to_local"), "sasl.auth_to_local", err.Error(), authToLocalFix)
 	}
 }

@@ -142,6 +142,7 @@ func (c *Config) assignAll(name string, text []byte) (lines map[string]int, prob
 func (c *Config) check(name string, lines map[string]int, problems Problems) error {
 	if len(problems) == 0 {
 		c.checkAuthentication(name, func(key string) int { return lines[key] }, &problems)
+		c.checkAuthToLocal(name, func(key string) int { return lines[key] }, &problems)
 	}
 	problems = append(problems, c.contradictions(name, lines)...)
 	slices.SortStableFunc(problems, func(a, b Problem) int { return a.Line - b.Line })

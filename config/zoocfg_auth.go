@@ -91,6 +91,7 @@ func (z *zooCfg) finishAuth(read func(string) ([]byte, error)) {
 			z.warn(v.property, "there are no users, so the server refuses every login with SASL", "write "+jaasKey+"=FILE")
 		}
 	}
+	z.kerberosNames(read)
 	z.ensembleNames()
 	z.findRequiredLogins()
 	lines := map[string]int{"enforce_auth": cmp.Or(z.values["sessionRequireClientSASLAuth"].line, z.values["enforce.auth.schemes"].line),

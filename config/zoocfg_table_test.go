@@ -20,6 +20,7 @@ var surroundings = []string{
 	"secureClientPort=2281\nssl.keyStore.location=k\n",
 	"authProvider.9=" + authPackage + "EnsembleAuthenticationProvider\nenforce.auth.schemes=digest\n" + jaasKey + "=jaas.conf\n",
 	"enforce.auth.enabled=true\n",
+	jaasKey + "=kerberos.conf\n",
 }
 
 // exampleLines are for keys that the values of their rules do not suit.
@@ -50,7 +51,7 @@ func setsSomething(key zooKey) bool {
 	read := func(text string) []any {
 		z := newZooCfg("zoo.cfg")
 		// The file need not be complete, so its problems do not matter.
-		z.parse([]byte("dataDir=/data\nclientPort=2181\n"+text), readerOf(map[string]string{"/data/myid": "1", "jaas.conf": jaasFile}), nil)
+		z.parse([]byte("dataDir=/data\nclientPort=2181\n"+text), readerOf(map[string]string{"/data/myid": "1", "jaas.conf": jaasFile, "kerberos.conf": krbFile}), nil)
 		return []any{z.config, z.table.Rows}
 	}
 	for _, others := range surroundings {

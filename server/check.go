@@ -38,6 +38,9 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 	if err == nil {
 		err = p.checkAccessRules()
 	}
+	if err == nil {
+		err = checkAuthToLocal(&p.Config.SASL)
+	}
 	if err == nil && p.Table == nil { // it has yet to join, and the cluster decides its number and addresses
 		if problems := p.Config.Validate(nil); problems != nil {
 			return nil, "", p.Warnings, problems

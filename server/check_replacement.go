@@ -118,6 +118,9 @@ func (p *Plan) checkStartable() error {
 	if _, err := auth.New(o.Auth); err != nil {
 		return err
 	}
+	if err := checkAuthToLocal(&c.SASL); err != nil {
+		return err
+	}
 	if err := checkKeys(o.Auth); err != nil {
 		return err
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/internal/memberlist"
-	"github.com/zabkeeper/zabkeeper/internal/sasl/kerberos"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/clients"
@@ -162,8 +161,7 @@ func authOptions(c *config.Config) (auth.Options, error) {
 		SASL: c.SASL.Known(), SASLAnyUser: c.SASL.AnyUser, KeepRefused: c.SASL.AllowFailed,
 		X509: c.X509.Enabled}
 	if s := &c.SASL; s.Keytab != "" {
-		m, err := kerberos.New(kerberos.Options{Keytab: s.Keytab, Principal: s.Principal,
-			RemoveHost: s.RemoveHost, RemoveRealm: s.RemoveRealm})
+		m, err := newKerberos(s)
 		if err != nil {
 			return o, err
 		}

@@ -38,6 +38,12 @@ type AddressChecker interface {
 	SetAddress(client netip.Addr)
 }
 
+// Aliased is a Conversation whose user can also have the rights of a second name.
+type Aliased interface {
+	// Alias returns that name after a complete login, or "" if there is none.
+	Alias() string
+}
+
 // ClientConversation is the client's side of one login.
 type ClientConversation interface {
 	// First returns the first token.

@@ -72,7 +72,12 @@ func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byt
 	}
 	l.identified = true
 	ids := []tree.Identity{{Scheme: "sasl", ID: name}}
-	if slices.Contains(p.Policy().SASLSuperUsers, name) {
+	if aliased, ok := l.conversation.(sasl.Aliased); ok && aliased.Alias() != "" {
+		// This scheme gives the rights of a name, but neither whoAmI nor new ACLs show it.
+		ids = append(ids, tree.Identity{Scheme: tree.SchemeAnyUser, ID: aliased.Alias()})
+	}
+	superUsers := p.Policy().SASLSuperUsers
+	if slices.ContainsFunc(ids, func(id tree.Identity) bool { return slices.Contains(superUsers, id.ID) }) {
 		ids = append(ids, tree.Super)
 	}
 	if p.opt.SASLAnyUser != "" {

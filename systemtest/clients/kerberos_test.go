@@ -208,3 +208,34 @@ func TestKazooLogsInWithKerberos(t *testing.T) {
 	}
 	mustFinish(t, cmd)
 }
+
+// TestUnmappedNamesKeepTheirRights: an ACL with the name that 0.7.0 gave a client still admits it. A server also still starts with rules
+// that it cannot read.
+func TestUnmappedNamesKeepTheirRights(t *testing.T) {
+	python := processes.NeedPython(t, "kazoo, puresasl, kerberos")
+	k := startKDC(t)
+	jaas := filepath.Join(k.dir, "jaas.conf")
+	require.NoError(t, os.WriteFile(jaas, fmt.Appendf(nil, "Server { com.sun.security.auth.module.Krb5LoginModule required keyTab=%q principal=%q; };",
+		k.keytab("server"), service+"@"+realm), 0o600))
+	environment := []string{"env", "KRB5_CONFIG=" + k.conf, "KRB5CCNAME=FILE:" + filepath.Join(k.dir, "cache")}
+	processes.Must(t, append(environment, "kinit", "-k", "-t", k.keytab("bob"), "bob@"+realm)...)
+	for _, test := range []struct {
+		rules, want string
+		readable    bool
+	}{
+		{"RULE:[1:$1]s/bob/robert/", "finished", true},
+		{"RULE:[1:$1]s/bob/robert/\nkerberos.keepUnmappedNames=false", "NoAuthError", true},
+		{"RULE:[1:$1]s/bob/robert/L", "finished", false},
+	} {
+		c := processes.Empty(t)
+		s := c.Add(1, processes.Loopback(t, 1)[0])
+		c.WriteZooCfg(s, fmt.Sprintf("dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%d\njava.security.auth.login.config=%s\n"+
+			"security.auth_to_local=%s\n", s.Data, s.Ports[2], jaas, test.rules))
+		out, err := processes.Run("config", "check", "--zoocfg", s.ZooCfg)
+		require.Equal(t, test.readable, err == nil, "%s %v", out, err)
+		c.Start(s)
+		c.AwaitServing(s)
+		out, err = processes.Command("", append(environment, python, "kazoo_kerberos.py", fmt.Sprint("localhost:", s.Ports[2]), "bob@"+realm)...)
+		require.Contains(t, fmt.Sprint(out, err), test.want, test.rules)
+	}
+}

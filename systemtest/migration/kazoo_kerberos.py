@@ -8,7 +8,7 @@ from kazoo.security import make_acl
 client = KazooClient(hosts=sys.argv[1], timeout=60.0, sasl_options={"mechanism": "GSSAPI", "service": "zookeeper"},
                      connection_retry={"max_tries": -1, "max_delay": 0.5})
 client.start(timeout=120)
-client.create("/kerberos", b"", acl=[make_acl("sasl", "app@EXAMPLE.ORG", all=True)], ephemeral=True)
+client.create("/kerberos", b"", acl=[make_acl("sasl", "app@CORP.ORG", all=True)], ephemeral=True)
 session = client.client_id[0]
 print("ready", flush=True)
 for line in sys.stdin:

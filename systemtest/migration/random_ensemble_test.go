@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,7 +19,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -113,7 +111,6 @@ type randomEnsemble struct {
 }
 
 const (
-	randomRealm = "EXAMPLE.ORG"
 	// outsider is the address of clients that are not in the servers' network, 127.0.0.0/24.
 	outsider = "127.0.1.9"
 )
@@ -218,8 +215,8 @@ func (e *randomEnsemble) configure(m *machine, servers string) {
 	}
 	if e.Kerberos {
 		add("authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider")
-		jaas += fmt.Sprintf("Server { com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true isInitiator=false "+
-			"keyTab=\"%s/%s.keytab\" principal=\"zookeeper/%[2]s@%s\"; };\n", e.dir, m.Host, randomRealm)
+		add("security.auth_to_local=RULE:[1:$1@$0](worker@CORP.ORG)s/.*/app/ DEFAULT")
+		jaas += kerberosLogin(e.dir, m.Host)
 		m.flags = append(m.flags, "-Djava.security.krb5.conf="+e.dir+"/krb5.conf")
 	}
 	if jaas != "" {
@@ -243,48 +240,13 @@ func (e *randomEnsemble) makeCertificates() {
 	require.NoError(e.t, certificates.Make(e.dir, 1000*time.Hour, append(requests, all)))
 }
 
-const randomKerberos = `[libdefaults]
-default_realm = %[1]s
-dns_lookup_kdc = false
-dns_canonicalize_hostname = false
-qualify_shortname = ""
-rdns = false
-udp_preference_limit = 1
-[realms]
-%[1]s = {
-kdc = 127.0.0.1:%[2]d
-kdc_listen = 127.0.0.1:%[2]d
-kdc_tcp_listen = 127.0.0.1:%[2]d
-database_name = %[3]s/db
-key_stash_file = %[3]s/stash
-}
-`
-
-// startKDC starts a Kerberos server that knows each server, and the client app.
+// startKDC starts Kerberos for the servers, and for a client in another realm.
 func (e *randomEnsemble) startKDC() {
-	port := processes.FreePorts(e.t, 1)[0]
-	e.write(e.dir+"/krb5.conf", fmt.Sprintf(randomKerberos, randomRealm, port, e.dir))
-	script := fmt.Sprintf("addprinc -randkey app\nktadd -k %s/app.keytab app\n", e.dir)
+	var hosts []string
 	for _, m := range e.machines {
-		script += fmt.Sprintf("addprinc -randkey zookeeper/%[2]s\nktadd -k %[1]s/%[2]s.keytab zookeeper/%[2]s\n", e.dir, m.Host)
+		hosts = append(hosts, m.Host)
 	}
-	processes.Must(e.t, e.kerberized(processes.NeedProgram(e.t, "kdb5_util"), "create", "-s", "-P", "master")...)
-	_, err := processes.Command(script, e.kerberized("kadmin.local")...)
-	require.NoError(e.t, err)
-	command := e.kerberized("krb5kdc", "-n")
-	kdc, err := process.Start(exec.Command(command[0], command[1:]...), e.dir+"/kdc.log")
-	require.NoError(e.t, err)
-	e.t.Cleanup(kdc.Kill)
-	processes.Eventually(e.t, "the client gets a ticket", func() bool {
-		_, err := processes.Command("", e.kerberized("kinit", "-k", "-t", e.dir+"/app.keytab", "app")...)
-		return err == nil
-	})
-}
-
-// kerberized returns a command that uses this ensemble's KDC.
-func (e *randomEnsemble) kerberized(command ...string) []string {
-	return append([]string{"env", "KRB5_CONFIG=" + e.dir + "/krb5.conf", "KRB5_KDC_PROFILE=" + e.dir + "/krb5.conf",
-		"KRB5CCNAME=FILE:" + e.dir + "/tickets"}, command...)
+	startRealms(e.t, e.dir, hosts, "worker@"+trustedRealm)
 }
 
 // startZooKeeper starts a JVM that costs little: it compiles once, verifies nothing, and has a small heap.

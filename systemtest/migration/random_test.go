@@ -380,7 +380,7 @@ func (e *randomEnsemble) startClients(r *rand.Rand, leader, first *machine) *use
 			servers = append(servers, m.Client)
 		}
 		python := processes.NeedPython(t, "kazoo, puresasl, kerberos")
-		u.kazoo = startLoads(t, servers, append([]string{"kazoo"}, e.kerberized(python, "kazoo_kerberos.py")...))[0]
+		u.kazoo = startLoads(t, servers, append([]string{"kazoo"}, kerberized(e.dir, python, "kazoo_kerberos.py")...))[0]
 	}
 	u.during(func() {})
 	u.writing = e.client(4, false, e.machines...)

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/jcmturner/gofork/encoding/asn1"
@@ -39,8 +38,7 @@ type conversation struct {
 	mechanism *Mechanism
 	client    netip.Addr
 	phase     phase
-	name      string // the client's identity, possibly shortened
-	principal string // the client's full principal
+	names     names
 	key       types.EncryptionKey
 	sequence  int64
 }
@@ -52,8 +50,11 @@ func (c *conversation) Name() (string, bool) {
 	if c.phase != complete {
 		return "", false
 	}
-	return c.name, true
+	return c.names.identity, true
 }
+
+// Alias implements sasl.Aliased.
+func (c *conversation) Alias() string { return c.names.unmapped }
 
 func (c *conversation) Respond(token []byte) (answer []byte, err error) {
 	current := c.phase
@@ -95,17 +96,16 @@ func (c *conversation) accept(token []byte) ([]byte, error) {
 		return nil, err
 	}
 	authenticator, ticket := &req.Authenticator, &req.Ticket.DecryptedEncPart
-	if c.name, err = c.mechanism.nameOf(ticket.CName.NameString, ticket.CRealm); err != nil {
+	if c.names, err = c.mechanism.namesOf(ticket.CName.NameString, ticket.CRealm); err != nil {
 		return nil, err
 	}
-	c.principal = strings.Join(ticket.CName.NameString, "/") + "@" + ticket.CRealm
 	c.sequence, c.key = authenticator.SeqNumber, ticket.Key
 	ticketKey := c.key
 	if len(authenticator.SubKey.KeyValue) > 0 {
 		c.key = authenticator.SubKey
 	}
 	if err := checkKeyType(c.key.KeyType); err != nil {
-		return nil, fmt.Errorf("%w: the session key of %q has %w", sasl.ErrRefused, c.principal, err)
+		return nil, fmt.Errorf("%w: the session key of %q has %w", sasl.ErrRefused, c.names.principal, err)
 	}
 	if !wantsMutualAuth(authenticator) {
 		return c.offerLayer()
@@ -186,8 +186,8 @@ func (c *conversation) checkChosenLayer(token []byte) error {
 		return fmt.Errorf("%w: the client chose to sign or encrypt, which was not offered", sasl.ErrRefused)
 	}
 	// Users may not act for other users.
-	if actAs := string(w.Payload[4:]); actAs != "" && actAs != c.name && actAs != c.principal {
-		return fmt.Errorf("%w: %q asks to act as %q", sasl.ErrRefused, c.principal, actAs)
+	if actAs := string(w.Payload[4:]); actAs != "" && actAs != c.names.identity && actAs != c.names.principal && actAs != c.names.unmapped {
+		return fmt.Errorf("%w: %q asks to act as %q", sasl.ErrRefused, c.names.principal, actAs)
 	}
 	return nil
 }

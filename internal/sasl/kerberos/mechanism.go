@@ -24,6 +24,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/types"
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/authtolocal"
 )
 
 // ErrKeytab means that the keytab or the principal is unusable.
@@ -36,9 +37,13 @@ type Options struct {
 	// RemoveHost and RemoveRealm shorten bob/host@REALM to bob@REALM and bob/host.
 	RemoveHost  bool
 	RemoveRealm bool
+	// Rules replace the first component of a name. Without rules, clients of other realms are refused.
+	Rules authtolocal.Rules
+	// KeepUnmapped gives a client of the server's realm an alias: the name that it would have without Rules.
+	KeepUnmapped bool
 }
 
-// Mechanism logs in clients of one realm.
+// Mechanism logs in the clients of the server's realm, and of those that it trusts.
 type Mechanism struct {
 	opt   Options
 	name  types.PrincipalName
@@ -108,22 +113,3 @@ func (*Mechanism) Takes(first []byte) bool { return len(first) > 0 && first[0] =
 
 // Begin implements sasl.Mechanism.
 func (m *Mechanism) Begin() sasl.Conversation { return &conversation{mechanism: m} }
-
-// nameOf returns the identity of a client.
-func (m *Mechanism) nameOf(components []string, realm string) (string, error) {
-	if realm != m.realm {
-		return "", fmt.Errorf("%w: the client's realm is %q, not %q", sasl.ErrRefused, realm, m.realm)
-	}
-	if len(components) == 0 || len(components) > 2 || components[0] == "" ||
-		strings.ContainsAny(strings.Join(components, ""), "/@") {
-		return "", fmt.Errorf("%w: principal %q is neither NAME nor NAME/HOST", sasl.ErrRefused, components)
-	}
-	name := components[0]
-	if len(components) == 2 && !m.opt.RemoveHost {
-		name += "/" + components[1]
-	}
-	if !m.opt.RemoveRealm {
-		name += "@" + realm
-	}
-	return name, nil
-}

@@ -5,10 +5,33 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/authtolocal"
 	"github.com/zabkeeper/zabkeeper/internal/sasl/kerberos"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 )
+
+// newKerberos returns the mechanism for settings with a keytab.
+func newKerberos(s *config.SASL) (*kerberos.Mechanism, error) {
+	rules, _ := authtolocal.Parse(s.AuthToLocal) // the loader has warned, and without rules no other realm gets in
+	return kerberos.New(kerberos.Options{
+		Keytab:       s.Keytab,
+		Principal:    s.Principal,
+		RemoveHost:   s.RemoveHost,
+		RemoveRealm:  s.RemoveRealm,
+		Rules:        rules,
+		KeepUnmapped: s.KeepUnmappedNames,
+	})
+}
+
+// checkAuthToLocal returns an error if the server would ignore the rules for the names of principals.
+func checkAuthToLocal(s *config.SASL) error {
+	if _, err := authtolocal.Parse(s.AuthToLocal); err != nil {
+		return config.Problems{{Value: "security.auth_to_local", What: err.Error(), Fix: "correct the rule"}}
+	}
+	return nil
+}
 
 // keytabEvery is how often the keytab is read again. A login cannot do that, because it holds a lock that the event loop takes.
 const keytabEvery = time.Second

@@ -1,0 +1,63 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/sasl/authtolocal"
+)
+
+const (
+	authToLocalKey  = "security.auth_to_local"
+	keepUnmappedKey = "kerberos.keepUnmappedNames"
+	authToLocalFix  = "write rules like RULE:[1:$1@$0](.*@EXAMPLE.ORG)s/@.*// DEFAULT"
+)
+
+// kerberosNames sets how principals become names. Versions up to 0.7.0 ignored the rules, so a server still starts with
+// unreadable ones, and its clients keep the rights of their unmapped names (decision 75).
+func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
+	s := &z.config.SASL
+	if s.Keytab == "" {
+		return
+	}
+	written := z.values[authToLocalKey]
+	s.AuthToLocal = authtolocal.Default
+	if written.key != nil {
+		s.AuthToLocal = written.value
+	}
+	s.KeepUnmappedNames = z.isOn(keepUnmappedKey)
+	rules, err := authtolocal.Parse(s.AuthToLocal)
+	if err != nil {
+		z.warn(written.property, "all rules are ignored, and clients of other realms are refused: "+err.Error(), authToLocalFix)
+		return
+	}
+	if len(rules) > 0 && s.AuthToLocal != authtolocal.Default && !z.has(keepUnmappedKey) {
+		z.warn(written.property, "unlike in ZooKeeper, a client of the server's realm also keeps the rights of its unmapped name",
+			"write "+keepUnmappedKey+"=false, or true if zabkeeper 0.7.0 or earlier has stored such names in ACLs")
+	}
+	z.checkDefaultRealm(read)
+}
+
+var defaultRealmLine = regexp.MustCompile(`(?m)^\s*default_realm\s*=\s*"?([^\s"]+)`)
+
+// checkDefaultRealm warns if the rule DEFAULT would shorten the names of another realm in ZooKeeper.
+func (z *zooCfg) checkDefaultRealm(read func(string) ([]byte, error)) {
+	s := &z.config.SASL
+	_, own, _ := strings.Cut(s.Principal, "@")
+	shortens := strings.Contains(s.AuthToLocal, authtolocal.Default) && (s.RemoveHost || s.RemoveRealm)
+	if own == "" || !shortens {
+		return
+	}
+	realm := z.system["java.security.krb5.realm"].value
+	text, _ := read(cmp.Or(z.system["java.security.krb5.conf"].value, "/etc/krb5.conf")) // the server needs no such file
+	if line := defaultRealmLine.FindSubmatch(text); line != nil {
+		realm = cmp.Or(realm, string(line[1]))
+	}
+	if realm != "" && realm != own {
+		z.warn(z.values[jaasKey].property,
+			fmt.Sprintf("the rule DEFAULT shortens the names of the server's realm %s, but in ZooKeeper those of the default realm %s", own, realm),
+			"write rules that name the realm in "+authToLocalKey+", without DEFAULT")
+	}
+}

@@ -1,0 +1,34 @@
+package config
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestKerberosNamesInZooCfg(t *testing.T) {
+	const rule = "RULE:[1:$1]"
+	files := readerOf(map[string]string{"jaas.conf": krbFile, "/etc/krb5.conf": "[libdefaults]\n default_realm = S\n"})
+	for _, test := range []struct {
+		lines, rules string
+		keep         bool
+		warning      string
+	}{
+		{"", "DEFAULT", true, ""},
+		{"security.auth_to_local=", "", true, ""},
+		{"security.auth_to_local=" + rule, rule, true, "unmapped name"},
+		{"security.auth_to_local=" + rule + "\nkerberos.keepUnmappedNames=false", rule, false, ""},
+		{"security.auth_to_local=x", "x", true, "all rules are ignored"},
+		{"kerberos.removeRealmFromPrincipal=true", "DEFAULT", true, "the default realm S"},
+	} {
+		c, _, warnings, err := parseZooCfg("z", []byte("dataDir=/data\nclientPort=2181\n"+jaasKey+"=jaas.conf\n"+test.lines), files)
+		require.NoError(t, err)
+		require.Equal(t, test.rules, c.SASL.AuthToLocal, test.lines)
+		require.Equal(t, test.keep, c.SASL.KeepUnmappedNames, test.lines)
+		if test.warning == "" {
+			require.Empty(t, warnings, test.lines)
+		} else {
+			require.ErrorContains(t, Problems(warnings), test.warning)
+		}
+	}
+}

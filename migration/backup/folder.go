@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -65,14 +66,12 @@ func (f *Folder) Unfinished() (dir string, remove func(), err error) {
 
 // reserve creates a directory that no other process removes while this one runs.
 func reserve(parent, prefix string) (dir string, remove func(), err error) {
-	old, _ := filepath.Glob(filepath.Join(parent, prefix+"*"))
-	for _, dir := range old {
+	for _, dir := range reservedIn(parent, prefix) {
 		if !isOwnDirectory(dir) {
 			continue
 		}
 		if lock, err := (vfs.OS{}).Lock(filepath.Join(dir, "lock")); err == nil {
-			_ = os.RemoveAll(dir)
-			_ = lock.Close()
+			release(dir, lock)
 		}
 	}
 	// Until it is locked, the directory has a name that other processes leave alone.
@@ -88,10 +87,26 @@ func reserve(parent, prefix string) (dir string, remove func(), err error) {
 	if os.Rename(fresh, dir) != nil { // Windows renames no directory with an open file
 		dir = fresh
 	}
-	return dir, func() {
-		_ = os.RemoveAll(dir)
-		_ = lock.Close()
-	}, nil
+	return dir, func() { release(dir, lock) }, nil
+}
+
+// release removes a reserved directory. It closes the lock first, because neither NFS nor Windows removes an open file.
+func release(dir string, lock io.Closer) {
+	_ = lock.Close()
+	_ = os.RemoveAll(dir) // the next reserve tries again
+}
+
+// reservedIn returns the directories that reserve has created, except those that may be about to get their lock.
+func reservedIn(parent, prefix string) []string {
+	const lockingTimeMax = time.Hour
+	dirs, _ := filepath.Glob(filepath.Join(parent, prefix+"*"))
+	notRenamed, _ := filepath.Glob(filepath.Join(parent, "."+prefix+"[0-9]*"))
+	for _, dir := range notRenamed {
+		if info, err := os.Lstat(dir); err == nil && time.Since(info.ModTime()) > lockingTimeMax {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
 }
 
 // isOwnDirectory reports whether a directory belongs to this user. Others can create files in a shared directory.

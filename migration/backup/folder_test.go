@@ -203,3 +203,24 @@ func TestBackupsBeginTogether(t *testing.T) {
 	}
 	backups.Wait()
 }
+
+type closerFunc func() error
+
+func (f closerFunc) Close() error { return f() }
+
+func TestReservedDirectoriesAreRemoved(t *testing.T) {
+	dir := t.TempDir()
+	abandoned, fresh := dir+"/..unfinished-1", dir+"/..unfinished-2"
+	require.NoError(t, os.Mkdir(abandoned, 0o700))
+	require.NoError(t, os.Mkdir(fresh, 0o700))
+	require.NoError(t, os.Chtimes(abandoned, time.Time{}, time.Unix(1, 0)))
+	_, remove, err := reserve(dir, unfinishedPrefix)
+	require.NoError(t, err)
+	remove()
+	require.NoDirExists(t, abandoned)
+	release(fresh, closerFunc(func() error {
+		require.DirExists(t, fresh, "NFS needs the lock to be closed first")
+		return nil
+	}))
+	require.NoDirExists(t, fresh)
+}

@@ -314,6 +314,10 @@ func isOtherProgram(pid int) bool {
 	if strings.HasPrefix(string(arguments), "zabkeeper\x00serve\x00--zoocfg\x00") {
 		return false
 	}
+	// Roles install the link first, and then restart the ZooKeeper that still runs.
+	if strings.Contains(string(arguments), "\x00org.apache.zookeeper.server.") {
+		return false
+	}
 	program, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
 	if err != nil {
 		return false

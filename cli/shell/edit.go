@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -42,7 +41,7 @@ func runEdit(ctx context.Context, sh *shell, in *input) (result, error) {
 			_ = os.RemoveAll(dir) // a leftover in the temporary directory does no harm
 		}
 	}()
-	file := filepath.Join(dir, cmp.Or(path[strings.LastIndexByte(path, '/')+1:], "root"))
+	file := filepath.Join(dir, filepath.Base(cmp.Or(path[strings.LastIndexByte(path, '/')+1:], "root")))
 	if err := os.WriteFile(file, before, 0o600); err != nil {
 		return result{}, err
 	}
@@ -83,8 +82,8 @@ func (sh *shell) read(ctx context.Context, path string) (data []byte, stat clien
 }
 
 func (sh *shell) runEditor(file string) error {
-	editor := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), "vi")
-	c := exec.Command("sh", "-c", editor+` "$1"`, "sh", file)
+	editor := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), defaultEditor)
+	c := userCommand(editor, file)
 	c.Stdin, c.Stdout, c.Stderr = sh.Stdin, console.Direct(sh.Stdout), sh.Stderr
 	if err := c.Run(); err != nil {
 		return fmt.Errorf("the editor %q failed, and nothing was changed: %w", editor, err)

@@ -204,7 +204,7 @@ func (sh *shell) page(text string) bool {
 	interrupts := make(chan os.Signal, 1) // Ctrl-C is for the pager and must not end this process
 	signal.Notify(interrupts, os.Interrupt)
 	defer signal.Stop(interrupts)
-	c := exec.Command("sh", "-c", pager)
+	c := userCommand(pager, "")
 	c.Stdin, c.Stdout, c.Stderr = strings.NewReader(wording.Printable(text)), tty, sh.Stderr
 	c.Env = append(os.Environ(), "LESS="+cmp.Or(os.Getenv("LESS"), "FRX"))
 	return c.Run() == nil

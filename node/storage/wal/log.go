@@ -86,7 +86,7 @@ func (l *Log) path(name string) string { return path.Join(l.o.Dir, name) }
 func (l *Log) fail(op string, err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	err = fmt.Errorf("%s: %w", op, err)
+	err = fmt.Errorf("%s: %w", op, withoutSpareName(err))
 	if l.failed == nil {
 		l.failed = fmt.Errorf("%w: %w", ErrFailed, err)
 	}
@@ -176,7 +176,7 @@ func (l *Log) write(s *segment, syncNext bool) error {
 	switch {
 	case vfs.Lacks(err): // a file system that copies on write can need space here; the next write overwrites this one
 		l.partialWriteEnd = max(l.partialWriteEnd, end)
-		return fmt.Errorf("write %s: %w", s.name, err)
+		return fmt.Errorf("write %s: %w", s.name, withoutSpareName(err))
 	case err != nil:
 		return l.fail("write "+s.name, err)
 	case done:

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
@@ -91,6 +93,16 @@ func (l *Log) install(s *segment) error {
 		err = errors.Join(err, s.f.Close())
 	}
 	return err
+}
+
+// withoutSpareName lets an error of an open segment name the log's directory. The file still has the name under which it was
+// opened, which install has changed since.
+func withoutSpareName(err error) error {
+	failed, ok := err.(*fs.PathError) //nolint:errorlint // the text of a wrapped error can no longer change
+	if !ok || !strings.HasPrefix(path.Base(failed.Path), sparePrefix) {
+		return err
+	}
+	return &fs.PathError{Op: failed.Op, Path: path.Dir(failed.Path), Err: failed.Err}
 }
 
 // rotate begins a new active segment.

@@ -218,7 +218,7 @@ func (s *segment) walk(c *cursor, after zxid.Zxid, fn func([]record.Record) (boo
 			return &CorruptError{File: s.name, Offset: c.at, After: max(after, last), Reason: err.Error()}
 		}
 		if err != nil {
-			return fmt.Errorf("read %s at byte %d: %w", s.name, c.at, err)
+			return fmt.Errorf("read %s at byte %d: %w", s.name, c.at, withoutSpareName(err))
 		}
 		if begin == len(recs) {
 			continue

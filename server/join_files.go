@@ -1,12 +1,12 @@
 package server
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 
+	"github.com/zabkeeper/zabkeeper/internal/durable"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
@@ -40,27 +40,13 @@ func (j joinedFile) write(data string, text []byte) error {
 	}
 	err := os.MkdirAll(data, 0o700)
 	if err == nil {
-		err = j.replace(j.pathInDataDir(data), text)
+		err = durable.WriteFile(j.pathInDataDir(data), text, j.mode)
 	}
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	_ = j.replace(j.pathNextToDataDir(data), text) // the parent of a volume need not be writable
+	_ = durable.WriteFile(j.pathNextToDataDir(data), text, j.mode) // the parent of a volume need not be writable
 	return nil
-}
-
-// replace writes a file whole or not at all, because a part of it would keep the server from starting.
-func (j joinedFile) replace(name string, text []byte) error {
-	temporary := name + ".new"
-	file, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, j.mode)
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(text)
-	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return errors.Join(err, os.Remove(temporary))
-	}
-	return os.Rename(temporary, name)
 }
 
 // copyInside adds the copy that a server of an earlier version, or with an emptied directory, lacks.
@@ -69,6 +55,6 @@ func (j joinedFile) copyInside(data string) {
 		return
 	}
 	if text, err := textfile.ReadBytes(j.pathNextToDataDir(data), textfile.BytesMax); err == nil && os.MkdirAll(data, 0o700) == nil {
-		_ = j.replace(j.pathInDataDir(data), text) // the server reports a directory that it cannot use
+		_ = durable.WriteFile(j.pathInDataDir(data), text, j.mode) // the server reports a directory that it cannot use
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/durable"
 	"github.com/zabkeeper/zabkeeper/internal/errno"
 )
 
@@ -59,5 +60,5 @@ func noteUnusedLine(dir string, skipped bool) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	return os.WriteFile(file, nil, 0o644)
+	return durable.WriteFile(file, nil, 0o644)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/durable"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
@@ -130,14 +131,17 @@ func containerStartup(c *config.Container) startup {
 // writeContainerConfig writes myid, and the zoo.cfg unless that is the operator's own.
 func writeContainerConfig(c *config.Container, zoocfg string) error {
 	myidFile := filepath.Join(c.Data, "myid")
-	if _, err := os.Stat(myidFile); errors.Is(err, fs.ErrNotExist) && c.Number != "" {
-		if err := os.WriteFile(myidFile, []byte(c.Number+"\n"), 0o644); err != nil {
+	info, err := os.Stat(myidFile)
+	missing := errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 // up to 0.7.0, a power cut could empty it
+	if missing && c.Number != "" {
+		if err := durable.WriteFile(myidFile, []byte(c.Number+"\n"), 0o644); err != nil {
 			return err
 		}
 	}
 	if zoocfg == c.Own {
 		return nil
 	}
+	// Every start writes these files again, so they need not be durable.
 	if c.JAAS != "" {
 		if err := os.WriteFile(c.JAASFile, []byte(c.JAAS), 0o600); err != nil {
 			return err

@@ -16,6 +16,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/durable"
 )
 
 // Names of files that Make writes.
@@ -210,9 +212,5 @@ func write(path string, mode os.FileMode, cert []byte, key *ecdsa.PrivateKey) er
 		}
 		b = append(b, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})...)
 	}
-	temp := path + ".tmp"
-	if err := os.WriteFile(temp, b, mode); err != nil {
-		return err
-	}
-	return os.Rename(temp, path)
+	return durable.WriteFile(path, b, mode)
 }

@@ -4,6 +4,7 @@ package errno
 
 import (
 	"errors"
+	"io/fs"
 	"runtime"
 	"slices"
 	"syscall"
@@ -11,6 +12,8 @@ import (
 
 // onWindows has the codes that Windows returns instead, from winerror.h.
 var onWindows = map[syscall.Errno][]syscall.Errno{
+	syscall.EINVAL:        {1, 87},       // ERROR_INVALID_FUNCTION, ERROR_INVALID_PARAMETER
+	syscall.EROFS:         {19},          // ERROR_WRITE_PROTECT
 	syscall.ENOSPC:        {39, 112},     // ERROR_HANDLE_DISK_FULL, ERROR_DISK_FULL
 	syscall.EDQUOT:        {1295},        // ERROR_DISK_QUOTA_EXCEEDED
 	syscall.EMFILE:        {4, 10024},    // ERROR_TOO_MANY_OPEN_FILES, WSAEMFILE
@@ -30,4 +33,10 @@ func is(system string, err error, unix syscall.Errno) bool {
 	}
 	code, found := errors.AsType[syscall.Errno](err)
 	return found && system == "windows" && slices.Contains(onWindows[unix], code)
+}
+
+// CannotSync reports whether the sync of a directory has failed because it is not possible there, and not because of the disk: the
+// user may not read the directory, or its file system has no such operation, like autofs and squashfs.
+func CannotSync(err error) bool {
+	return errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) || Is(err, syscall.EINVAL) || Is(err, syscall.EROFS)
 }

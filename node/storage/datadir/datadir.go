@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -213,8 +214,8 @@ func (d *Dir) create(o Options) (err error) {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	for p := d.dir; path.Dir(p) != p; p = path.Dir(p) {
-		// A parent directory without read permission existed before.
-		if err := d.fs.SyncDir(path.Dir(p)); err != nil && !errors.Is(err, fs.ErrPermission) {
+		// The server has created nothing in an ancestor that cannot be synced.
+		if err := d.fs.SyncDir(path.Dir(p)); err != nil && !errno.CannotSync(err) {
 			return fmt.Errorf("data directory: %w", err)
 		}
 	}

@@ -3,6 +3,7 @@ package datadir
 import (
 	"errors"
 	"math/rand/v2"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,6 +21,20 @@ func mustOpen(t *testing.T, fsys vfs.FS, dir string) *Dir {
 	d, err := Open(fsys, dir, options)
 	require.NoError(t, err)
 	return d
+}
+
+// TestAncestorThatCannotSync: a home directory may be below the automounter.
+func TestAncestorThatCannotSync(t *testing.T) {
+	for failure, starts := range map[error]bool{syscall.EINVAL: true, syscall.EROFS: true, syscall.ENOTSUP: true, syscall.EIO: false} {
+		fsys := vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, name string) error {
+			if op == vfs.OpSyncDir && name == "/home" {
+				return failure
+			}
+			return nil
+		}}
+		_, err := Open(fsys, "/home/bob/data", options)
+		require.Equal(t, starts, err == nil, "%v: got %v", failure, err)
+	}
 }
 
 func TestStateSurvivesReopening(t *testing.T) {

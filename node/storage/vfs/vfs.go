@@ -11,9 +11,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path"
 	"strconv"
 	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/durable"
 )
 
 // ErrLocked reports a lock file that another process holds.
@@ -72,24 +73,7 @@ type FS interface {
 
 // WriteFile durably writes data to name, or leaves the old content. It uses a temporary file
 // name+".tmp", which a crash may leave behind.
-func WriteFile(fsys FS, name string, data []byte) (err error) {
-	tmp := name + ".tmp"
-	f, err := fsys.Create(tmp)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteAt(data, 0)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, fsys.Remove(tmp))
-	}
-	if err := fsys.Rename(tmp, name); err != nil {
-		return err
-	}
-	return fsys.SyncDir(path.Dir(name))
-}
+func WriteFile(fsys FS, name string, data []byte) error { return durable.WriteIn(fsys, name, data) }
 
 // ReadFile returns the content of a small file. It refuses a file longer than limit.
 func ReadFile(fsys FS, name string, limit int64) (data []byte, err error) {

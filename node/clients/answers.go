@@ -50,7 +50,7 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 		}
 		c.dialect.LimitWriteReply(&r, reply)
 	} else {
-		c.dialect.CompleteRefusedMulti(&r, reply, code)
+		c.dialect.CompleteRefusal(&r, reply, code)
 	}
 	took := c.countReply(&r, z, reply.End(), c.s.batch.time(c.s.host))
 	c.s.batch.writes.Add(took)
@@ -152,7 +152,7 @@ func (c *Conn) appendBody(r *pipeline.Request, reply output.Reply) {
 	case r.Op == wire.OpSASL && (r.Code == wire.OK || finalAnswer(r.Code)):
 		reply.Set(append(reply.Buffer(), r.Body...))
 	case r.Code != wire.OK:
-		c.dialect.CompleteRefusedMulti(r, reply, r.Code)
+		c.dialect.CompleteRefusal(r, reply, r.Code)
 	case r.Op == wire.OpSync:
 		appendSync(r.Body, reply)
 	case r.Op == wire.OpWhoAmI:

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -63,4 +65,31 @@ func TestLongMultiReadsAreLimited(t *testing.T) {
 	if peers[0].writeClosed || !peers[1].writeClosed || srv.service.Counters.LargeRejected.Load() != 1 {
 		t.Errorf("disconnected: %v, %v; want the second client, because the requests have %d bytes each", peers[0].writeClosed, peers[1].writeClosed, len(read))
 	}
+}
+
+// TestRefusalsKeepTheSessionOfClickHouse, which it ends at the code -5 in a header, and with its connection.
+func TestRefusalsKeepTheSessionOfClickHouse(t *testing.T) {
+	srv := newServer(t, func(o *Options) { o.ReplyBytesMax = 100_000 })
+	client := srv.connected()
+	client.call(wire.OpGetData, get(wire.PathKeeperFlags))
+	client.call(wire.OpCreate, create("/large", 1_000_000))
+	client.replies()
+
+	const createIfNotExists = 502
+	client.write(1, wire.OpMulti, wire.AppendMultiEnd(append(wire.AppendMultiOp(nil, createIfNotExists), create("/a", 0)...)))
+	client.write(2, wire.OpGetData, get("/large"))
+	client.write(3, wire.OpMultiRead, wire.AppendMultiEnd(bytes.Repeat(append(wire.AppendMultiOp(nil, wire.OpGetData), get("/large")...), 60)))
+	srv.settle()
+	require.Equal(t, []string{"1:-6", "2:-8", "3:-8"}, client.replies())
+
+	for _, why := range []tree.Refusal{tree.RefusedGrowth, tree.RefusedShare, tree.RefusedReserve, tree.RefusedWrap, tree.RefusedTooLong} {
+		client.write(4, wire.OpCreate, create("/a", 0))
+		client.stepAll()
+		srv.refuseFirst(why)
+		srv.settle()
+		require.Equal(t, []string{"4:-8"}, client.replies(), "refusal %d", why)
+	}
+	client.call(wire.OpSetData, set("/large")) // other clients would have to reconnect now
+	srv.service.Sweep(0)
+	require.False(t, client.writeClosed)
 }

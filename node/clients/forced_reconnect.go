@@ -10,6 +10,9 @@ import (
 
 // reconnectBelow makes a later sweep close the connection, once the part uses fewer than these bytes. mu is held.
 func (c *Conn) reconnectBelow(part Part, bytes int64) {
+	if !c.dialect.SurvivesReconnect() {
+		return
+	}
 	c.reconnect[part] = bytes
 	c.s.reconnects.Add(c.reconnect)
 }

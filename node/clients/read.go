@@ -192,7 +192,7 @@ func (c *Conn) finishRead(r *pipeline.Request, q *query) (size int, answered boo
 			c.closeWhenSent()
 			return 0, false
 		}
-		q.reply.Fail(res.Err) // exists still sets a watch on a missing znode
+		c.dialect.Fail(q.reply, res.Err) // exists still sets a watch on a missing znode
 	} else if c.dialect.HasReplyLimit() && c.dialect.LimitReadReply(r, q.reply) {
 		return q.reply.End(), true
 	} else if len(res.Path) > 0 {
@@ -206,7 +206,7 @@ func (c *Conn) finishRead(r *pipeline.Request, q *query) (size int, answered boo
 	if res.Watch != tree.WatchNone {
 		if added := c.watcher.Add(res); !added {
 			c.reconnectBelow(PartWatches, c.s.watchLimit.ResumeBytes())
-			q.reply.Fail(c.dialect.MemoryLimitCode())
+			c.dialect.Fail(q.reply, c.dialect.MemoryLimitCode())
 			return q.reply.End(), true
 		}
 	}

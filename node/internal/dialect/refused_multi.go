@@ -10,11 +10,19 @@ import (
 // a well-formed multi gets a result for each step, even if it is refused as a whole. The error also stays in the header, because kazoo
 // raises an exception only for that, and its own recipes ignore the results (decision 32).
 
-// CompleteRefusedMulti completes a reply with this error, if the request is a well-formed multi.
-func (c *Client) CompleteRefusedMulti(r *pipeline.Request, reply output.Reply, code wire.ErrorCode) {
-	if !r.Multi.WellFormed {
-		return
+// CompleteRefusal completes a reply whose header has this error.
+func (c *Client) CompleteRefusal(r *pipeline.Request, reply output.Reply, code wire.ErrorCode) {
+	switch {
+	case r.Multi.WellFormed:
+		c.completeRefusedMulti(r, reply, code)
+	case c.reader.Keeper && r.Op == wire.OpMulti && code == wire.ErrMarshalling:
+		reply.Fail(wire.ErrUnimplemented) // it has a step that only ClickHouse Keeper knows
+	case code == wire.ErrMarshalling:
+		c.Fail(reply, code)
 	}
+}
+
+func (c *Client) completeRefusedMulti(r *pipeline.Request, reply output.Reply, code wire.ErrorCode) {
 	failed := int32(0)
 	if code == wire.ErrMarshalling { // the leader has refused it at a limit
 		failed = r.Multi.FirstGrowing

@@ -64,7 +64,9 @@ func (c *Client) explainLeader(why tree.Refusal, res *tree.Result) {
 		res.Err = c.MemoryLimitCode()
 	case tree.RefusedReserve:
 		c.who.Refuse(clientlog.ReserveUsedUp, clientlog.Details{})
-		res.Err = ErrNoAnswer
+		if c.SurvivesReconnect() {
+			res.Err = ErrNoAnswer
+		}
 	case tree.RefusedWrap:
 		c.who.Refuse(clientlog.VersionWraps, clientlog.Details{})
 	case tree.RefusedTooLong:

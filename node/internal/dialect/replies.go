@@ -67,7 +67,7 @@ func (c *Client) LimitReadReply(r *pipeline.Request, reply output.Reply) (refuse
 // refuseReply replaces the reply by an error, and reports it.
 func (c *Client) refuseReply(r *pipeline.Request, reply output.Reply, limit int, code wire.ErrorCode) {
 	size := reply.PayloadBytes()
-	reply.Fail(code)
+	c.Fail(reply, code)
 	c.who.Refuse(clientlog.ReplyTooLong,
 		clientlog.Details{Subject: r.Op.String(), Path: string(pipeline.PathOf(r.Op, r.Body)), Size: int64(size), Limit: int64(limit)})
 }

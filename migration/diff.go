@@ -116,6 +116,9 @@ func view(ctx context.Context, cluster *client.Client, path string) (v nodeView,
 	if v.data, v.stat, err = cluster.Get(ctx, path); err == nil {
 		v.acl, _, err = cluster.GetACL(ctx, path)
 	}
+	if len(v.acl) == 0 { // ClickHouse Keeper does not store the open ACL
+		v.acl = client.OpenACL()
+	}
 	if err == nil && v.stat.NumChildren > 0 {
 		v.names, _, err = cluster.ListAll(ctx, path)
 	}

@@ -31,24 +31,36 @@ type importer struct {
 func newImportCommand(env *cluster.Environment) *cobra.Command {
 	im := &importer{out: env.Stdout}
 	var from zooKeeperFiles
+	var sourceLogins []string
 	var counters subtree.Counters
 	c := &cobra.Command{
-		Use:   "import [DIRECTORY | FILE] [HOST:PORT[,HOST:PORT...]][/PATH]",
-		Short: "Import ZooKeeper's data directory, or the output of 'export'",
+		Use:   "import [DIRECTORY | OLD:PORT | FILE] [HOST:PORT[,HOST:PORT...]][/PATH]",
+		Short: "Import ZooKeeper's files, a running server's tree, or an export",
 		Long: `With a DIRECTORY, import the data directory of a stopped ZooKeeper server into an empty
 cluster: znodes with their zxids, versions and times, ACLs, and sessions with their
 ephemeral znodes. Clients reconnect with their sessions and continue. Use the directory of
 the server with the highest zxid. If that server has a dataLogDir, add it with --logs.
+
+With two addresses, copy the tree of a running ZooKeeper, ClickHouse Keeper or zabkeeper into
+an empty cluster, with zxids, versions, times, ACLs and sequence counters, but without
+sessions. Stop the old cluster's clients first: the import fails if a znode changes.
 
 Otherwise read an export from FILE or standard input, and create its znodes at PATH,
 whose parent must exist. Znodes that exist with other data are listed and stay as they are,
 unless you use --replace. Nothing is deleted. Sequential creates go on after the imported
 znodes. If an import is interrupted, run it again to continue.`,
 		Example: `  zabkeeper import /var/lib/zookeeper localhost:2181
+  zabkeeper import old:2181 localhost:2181
   zabkeeper export old:2181 | zabkeeper import new:2181
   zabkeeper import export.json localhost:2181/app`,
 		Args: cobra.MaximumNArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
+			if namesTwoClusters(args) {
+				return serverImport{env: env, logins: sourceLogins, dryRun: im.dryRun}.run(c, args)
+			}
+			if len(sourceLogins) > 0 {
+				return errors.New("--source-auth needs two addresses: the old cluster, and then the new one")
+			}
 			if from.logs != "" && len(args) > 0 || len(args) == 2 && !isFile(args[0]) || len(args) == 1 && isDirectory(args[0]) {
 				from.data, from.dryRun = args[0], im.dryRun
 				return importZooKeeper(c.Context(), env, from, args[1:], env.Stderr)
@@ -93,6 +105,7 @@ znodes. If an import is interrupted, run it again to continue.`,
 	}
 	c.Flags().StringVar(&from.logs, "logs", "", "ZooKeeper's dataLogDir, if it is not DIRECTORY")
 	c.Flags().BoolVar(&from.incomplete, "incomplete", false, "import DIRECTORY even if its last transactions are missing")
+	c.Flags().StringArrayVar(&sourceLogins, "source-auth", nil, "log in at OLD with this `SCHEME:CREDENTIALS` instead of --auth; can be repeated")
 	c.Flags().BoolVar(&im.replace, "replace", false, "overwrite znodes that have other data")
 	c.Flags().Int64Var(&counters.StepsMax, "counter-steps", 0, "raise the counters of sequential znodes by at most this much in all (default: about 10000000, and 100 for each such znode)")
 	c.Flags().BoolVar(&im.dryRun, "dry-run", false, "check everything and print what would be done, but do nothing")

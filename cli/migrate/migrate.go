@@ -308,7 +308,7 @@ is reported. The exit status is 1 if there are differences.`,
 	return c
 }
 
-// findBoth returns the two clusters of diff. One of them may lack TLS, because the certificates can be meant for the other.
+// findBoth returns the two clusters of diff or import. One of them may lack TLS, because the certificates can be meant for the other.
 func findBoth(ctx context.Context, env *cluster.Environment, addresses []string) (a, b *cluster.Cluster, err error) {
 	if a, err = env.Cluster.Find(addresses[0]); err != nil {
 		return nil, nil, err

@@ -1,0 +1,162 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/migrate/internal/source"
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/migration"
+)
+
+// namesTwoClusters reports whether the arguments of 'import' are two addresses.
+func namesTwoClusters(args []string) bool {
+	isLocal := func(arg string) bool {
+		_, err := os.Stat(arg)
+		return err == nil || cluster.IsPath(arg)
+	}
+	return len(args) == 2 && cluster.NamesServer(args[0]) && args[1] != "" && !slices.ContainsFunc(args, isLocal)
+}
+
+// serverImport copies the tree of a running server to an empty cluster.
+type serverImport struct {
+	env    *cluster.Environment
+	logins []string // for the source, as SCHEME:CREDENTIALS
+	dryRun bool
+}
+
+func (im serverImport) run(c *cobra.Command, args []string) error {
+	for _, flag := range []string{"logs", "incomplete", "replace", "counter-steps"} {
+		if c.Flags().Changed(flag) {
+			return fmt.Errorf("--%s does not apply to an import from a running server; remove it", flag)
+		}
+	}
+	from, to, err := findBoth(c.Context(), im.env, args)
+	switch {
+	case err != nil:
+		return err
+	case from.Chroot != "" || to.Chroot != "":
+		return errors.New("an import from a running server copies the whole tree; remove the path from the address, or use 'export'")
+	case slices.ContainsFunc(from.Servers, func(server string) bool { return slices.Contains(to.Servers, server) }):
+		return errors.New("both addresses name the same server; name the old cluster first, and then the new one")
+	}
+	ctx, abort := context.WithCancelCause(c.Context())
+	defer abort(nil)
+	old, err := im.connect(ctx, from, abort)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close(old)
+	to.Patient = true
+	copier := migration.NewCopier(c.Context(), cluster.DialOperator(to))
+	defer copier.Close()
+	if _, err := copier.CheckEmpty(); errors.Is(err, client.ErrUnsupported) {
+		return console.Failed(fmt.Errorf("%s is not a zabkeeper cluster; name the old cluster first, and then the new one", to))
+	} else if err != nil {
+		return console.Failed(fmt.Errorf("%s: %w", to, err))
+	}
+	summary, err := im.transfer(ctx, source.NewReader(old), copier)
+	if err != nil { // it may quote a znode's name
+		return console.Failed(errors.New(wording.PrintableLine(err.Error())))
+	}
+	im.report(im.env.Stderr, summary)
+	return nil
+}
+
+// connect logs in at the source. If that connection is lost, it calls abort, because reads could otherwise wait forever.
+func (im serverImport) connect(ctx context.Context, from *cluster.Cluster, abort func(error)) (*client.Client, error) {
+	if len(im.logins) > 0 {
+		from = &cluster.Cluster{Servers: from.Servers, Dialer: from.Dialer} // without the login of --auth
+	}
+	connected := false
+	old, err := from.Connect(ctx, client.Options{OnState: func(s client.StateChange) {
+		if connected {
+			abort(fmt.Errorf("lost the connection to %s: %w", s.Server, cmp.Or[error](s.Err, client.ErrConnectionLoss)))
+		}
+		connected = s.State == client.StateConnected
+	}})
+	if err != nil {
+		return nil, console.Exit(console.StatusNoServers, err)
+	}
+	for _, login := range im.logins {
+		scheme, credentials, _ := strings.Cut(login, ":")
+		if old.AddAuth(ctx, scheme, []byte(credentials)) != nil {
+			cluster.Close(old)
+			return nil, console.Failed(errors.New("a login of --source-auth failed; write digest:USER:PASSWORD or sasl:USER:PASSWORD"))
+		}
+	}
+	return old, nil
+}
+
+// transfer makes the copy, or only reads the source in a dry run.
+func (im serverImport) transfer(ctx context.Context, reader *source.Reader, copier *migration.Copier) (source.Summary, error) {
+	stopProgress := console.ShowProgress(im.env.Stderr, func() string {
+		read, checked := reader.Progress()
+		if checked > 0 {
+			return fmt.Sprintf("%d of %d nodes checked for changes", checked, read)
+		}
+		return console.Plural(int(read), "node") + " read"
+	})
+	defer stopProgress()
+	if im.dryRun {
+		summary, err := reader.Read(ctx, new(migration.Rehearsal).Node)
+		return summary, withAdvice(ctx, err)
+	}
+	if err := copier.Begin(); err != nil {
+		return source.Summary{}, err
+	}
+	summary, err := reader.Read(ctx, copier.Node)
+	if err == nil {
+		err = copier.Copied(summary.Zxid)
+	}
+	if err == nil {
+		err = copier.TakeOver(summary.Zxid)
+	}
+	if err != nil {
+		return summary, fmt.Errorf("%w; the new cluster serves no clients until you import again", withAdvice(ctx, err))
+	}
+	return summary, nil
+}
+
+func withAdvice(ctx context.Context, err error) error {
+	switch {
+	case errors.Is(err, source.ErrChanged):
+		return fmt.Errorf("%w; stop all clients of the old cluster, and wait until their sessions have expired", err)
+	case errors.Is(err, source.ErrHidden):
+		return fmt.Errorf("%w; use --source-auth for the super user, or for users with the permissions READ and ADMIN", err)
+	case errors.Is(err, client.ErrConnectionLoss): // the copier repeats its own requests
+		return cmp.Or(context.Cause(ctx), errors.New("lost the connection to the old cluster"))
+	case errors.Is(err, context.Canceled):
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return err
+}
+
+func (im serverImport) report(out io.Writer, s source.Summary) {
+	if s.Ephemerals > 0 {
+		_, _ = fmt.Fprintf(out, "warning: left out %s; if clients still use the old cluster, the copy will lack their later writes\n",
+			console.Plural(s.Ephemerals, "ephemeral node"))
+	}
+	if s.Keeper {
+		_, _ = fmt.Fprintln(out, "ClickHouse Keeper does not show its next sequence numbers, so some are skipped.")
+	}
+	if !s.Kinds {
+		_, _ = fmt.Fprintln(out, "The old server does not show which nodes are containers or have a TTL, so these become persistent.")
+	}
+	format := "%s, up to transaction 0x%x\nThe cluster now serves clients. They need new sessions.\n"
+	if im.dryRun {
+		format = "ready: import will copy %s, up to transaction 0x%x\n"
+	}
+	_, _ = fmt.Fprintf(out, format, console.Plural(s.Nodes, "node"), s.Zxid)
+}

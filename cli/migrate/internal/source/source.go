@@ -1,0 +1,144 @@
+// Package source reads the whole tree of a running server through its client port, with the numbers that an exact copy needs. The
+// server may be ZooKeeper, ClickHouse Keeper or zabkeeper.
+//
+// Contract. If Read succeeds, it has passed on the tree as it was at one moment, except for ephemeral znodes and those that describe
+// the cluster. It writes no znode. Its memory grows with the number of znodes, but not with their data.
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// readsAtOnce is how many znodes are read in parallel.
+const readsAtOnce = 256
+
+var (
+	// ErrChanged means that a znode was written during Read.
+	ErrChanged = errors.New("has changed during the import")
+	// ErrHidden means that the client may not see all of a znode.
+	ErrHidden = errors.New("hidden from this login")
+)
+
+// Summary describes a tree that was read.
+type Summary struct {
+	Nodes      int   // that were passed on
+	Ephemerals int   // that were left out
+	Zxid       int64 // at least as high as every zxid in the tree
+	Keeper     bool  // the server is ClickHouse Keeper, so the counters may be too high
+	Kinds      bool  // the server tells containers and TTL znodes from persistent ones
+}
+
+// Reader reads one tree, once. Only Progress is safe for concurrent use.
+type Reader struct {
+	client        *client.Client
+	began         int64 // the server's zxid before the first znode was read
+	read, checked atomic.Int64
+
+	mu      sync.Mutex
+	seen    []sighting
+	summary Summary // Keeper and Kinds do not change while znodes are read
+}
+
+// sighting is a znode as it was read. Every write changes the Stat of its znode, or of the parent.
+type sighting struct {
+	path string
+	stat client.Stat
+}
+
+// NewReader returns a Reader for a client without a chroot.
+func NewReader(c *client.Client) *Reader { return &Reader{client: c} }
+
+// Progress returns how many znodes were read, and how many of them were then checked for changes.
+func (r *Reader) Progress() (read, checked int64) { return r.read.Load(), r.checked.Load() }
+
+// Read passes the znodes to store, one at a time and parents first.
+func (r *Reader) Read(ctx context.Context, store func(*wire.MirrorNode) error) (_ Summary, err error) {
+	if r.began, err = r.currentZxid(ctx); err != nil {
+		return Summary{}, err
+	}
+	if err := r.identifyServer(ctx); err != nil {
+		return Summary{}, err
+	}
+	for level := []string{"/"}; len(level) > 0; {
+		if level, err = r.readLevel(ctx, level, store); err != nil {
+			return Summary{}, err
+		}
+	}
+	if err := r.checkUnchanged(ctx); err != nil {
+		return Summary{}, err
+	}
+	r.summary.Zxid = max(r.summary.Zxid, r.client.LastZxid())
+	return r.summary, nil
+}
+
+// currentZxid lets the server catch up with its leader, and returns its zxid.
+func (r *Reader) currentZxid(ctx context.Context) (int64, error) {
+	err := r.client.Sync(ctx, "/")
+	return r.client.LastZxid(), explain("/", err)
+}
+
+// readLevel reads znodes whose parents are stored, and returns the paths of their children.
+func (r *Reader) readLevel(ctx context.Context, paths []string, store func(*wire.MirrorNode) error) ([]string, error) {
+	var next []string
+	r.seen = slices.Grow(r.seen, len(paths))
+	err := parallel.UntilError(len(paths), readsAtOnce, func(i int) error {
+		n, err := r.readNode(ctx, paths[i])
+		if err != nil {
+			return explain(paths[i], err)
+		}
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.read.Add(1)
+		r.seen = append(r.seen, sighting{paths[i], n.stat})
+		r.summary.Zxid = max(r.summary.Zxid, n.stat.Mzxid, n.stat.Pzxid)
+		if n.record == nil {
+			r.summary.Ephemerals++
+			return nil
+		}
+		r.summary.Nodes++
+		next = append(next, n.children...)
+		return store(n.record)
+	})
+	return next, err
+}
+
+// checkUnchanged returns ErrChanged if a znode differs from its sighting. A new zxid alone proves nothing, because opening a session
+// takes one, too.
+func (r *Reader) checkUnchanged(ctx context.Context) error {
+	now, err := r.currentZxid(ctx)
+	if err != nil {
+		return err
+	}
+	if now == r.began && !r.summary.Keeper { // Keeper's zxids have not been tested, so nothing relies on them
+		return nil
+	}
+	return parallel.UntilError(len(r.seen), readsAtOnce, func(i int) error {
+		before := &r.seen[i]
+		stat, exists, err := r.client.Exists(ctx, before.path)
+		if err == nil && (!exists || stat != before.stat) {
+			err = ErrChanged
+		}
+		r.checked.Add(1)
+		return explain(before.path, err)
+	})
+}
+
+// explain says what the failed read of a znode means for the copy.
+func explain(path string, err error) error {
+	switch {
+	case errors.Is(err, client.ErrNoNode), errors.Is(err, ErrChanged):
+		return fmt.Errorf("%s %w", path, ErrChanged)
+	case errors.Is(err, client.ErrNoAuth), errors.Is(err, client.ErrAuthRequired):
+		return fmt.Errorf("%s is %w", path, ErrHidden)
+	}
+	return err
+}

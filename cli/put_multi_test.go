@@ -57,19 +57,23 @@ func TestMulti(t *testing.T) {
 		{"line":7,"command":"delete","path":"/a/n-0000000000"}]`, runAt(t, at, 0, lines, "multi -o json"))
 
 	for line, status := range map[string]int{
-		"check -v 7 /a":  console.StatusFailed,
-		"check /missing": console.StatusFailed,
-		"create /a":      console.StatusFailed,
-		"create /a/../b": console.StatusFailed,
-		"delete /a/":     console.StatusUsage,
-		"get /a":         console.StatusUsage,
-		"set /a":         console.StatusUsage,
-		"set /a 'open":   console.StatusUsage,
+		"check -v 7 /a":          console.StatusFailed,
+		"check /missing":         console.StatusFailed,
+		"create /a":              console.StatusFailed,
+		"create /a/../b":         console.StatusFailed,
+		"delete /a/":             console.StatusUsage,
+		"check -v 4294967297 /a": console.StatusUsage,
+		"get /a":                 console.StatusUsage,
+		"set /a":                 console.StatusUsage,
+		"set /a 'open":           console.StatusUsage,
 	} {
 		require.Contains(t, runAt(t, at, status, "set /a changed\n\n"+line+"\ncreate /z\n", "multi"), "multi: line 3: ", line)
 	}
 	runAt(t, at, console.StatusUsage, "\n", "multi")
-	require.Contains(t, runAt(t, at, console.StatusFailed, "multi\nset /a changed\n", "cli"), "was not run")
+	require.Contains(t, runAt(t, at, console.StatusFailed, "create /no/x", "multi"), "parent /no does not exist")
+	for _, first := range []string{"multi", "multi <<EOF", "multi << EOF"} {
+		require.Contains(t, runAt(t, at, console.StatusFailed, first+"\nset /a changed\n", "cli"), "was not run")
+	}
 	require.Equal(t, "two words", runAt(t, at, 0, "", "cli read /a"))
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"regexp"
@@ -25,25 +26,24 @@ pages have the whole text, with examples. [The command line](command-line.md) ex
 
 // guides are the pages that explain a command and those below it. The reference does not say the same again.
 var guides = map[string]string{
-	"backup":    "../operate/disaster-recovery.md",
-	"balance":   "../operate/balance.md",
-	"bench":     "../operate/bench.md",
-	"cert":      "../operate/certificates.md",
-	"chat":      "../develop/chat.md",
-	"cli":       "shell.md",
-	"container": "../operate/installing.md",
-	"elect":     "../develop/locks-and-recipes.md",
-	"export":    "export.md",
-	"fault":     "../internals/break-it.md",
-	"follow":    "../migrate/migrating-live.md",
-	"lead":      "../migrate/migrating-back.md",
-	"lock":      "../develop/locks-and-recipes.md",
-	"migrate":   "../migrate/migrating-live.md",
-	"node":      "../operate/members.md",
-	"simulate":  "../internals/correctness.md#the-simulator",
-	"status":    "../operate/monitoring.md",
-	"top":       "../operate/clients.md",
-	"watch":     "command-line.md#watch",
+	"backup create": "../operate/disaster-recovery.md",
+	"balance":       "../operate/balance.md",
+	"bench":         "../operate/bench.md",
+	"cert":          "../operate/certificates.md",
+	"chat":          "../develop/chat.md",
+	"cli":           "shell.md",
+	"container":     "../operate/installing.md",
+	"elect":         "../develop/locks-and-recipes.md",
+	"export":        "export.md",
+	"fault":         "../internals/break-it.md",
+	"lead":          "../migrate/migrating-back.md",
+	"lock":          "../develop/locks-and-recipes.md",
+	"migrate":       "../migrate/migrating-live.md",
+	"node":          "../operate/members.md",
+	"simulate":      "../internals/correctness.md#the-simulator",
+	"status":        "../operate/monitoring.md",
+	"top":           "../operate/clients.md",
+	"watch":         "command-line.md#watch",
 }
 
 // TestReferenceOfCommands keeps the manual's page equal to the help texts.
@@ -121,7 +121,8 @@ func describeCommand(page *strings.Builder, c *cobra.Command, shared, common *pf
 	var parts []string
 	details := strings.TrimLeft(strings.TrimPrefix(c.Long, c.Short+"."), " \n")
 	summary, examples := c.Short+".", c.Example
-	if guide := guides[strings.Fields(c.CommandPath())[1]]; guide != "" {
+	names := strings.Fields(c.CommandPath())[1:]
+	if guide := cmp.Or(guides[strings.Join(names, " ")], guides[names[0]]); guide != "" {
 		summary += " See [its guide](" + guide + ")."
 		details = exitStatuses.FindString(details)
 		examples = ""

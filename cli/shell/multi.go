@@ -26,6 +26,7 @@ func multiCommand() *command {
 		long: `Each line of FILE, or of standard input, is a create, set, delete or check, as in
 a script. check demands that a znode exists, and with -v that it has this version.
 If a line fails, the error names it. In a script and at the prompt, name a FILE.
+A script ends at a multi that fails.
 
   printf 'check -v 3 /app/config\ncreate /app/ready\n' | zabkeeper multi`,
 		maxArgs:   1,
@@ -95,11 +96,8 @@ func (sh *shell) multiText(ctx context.Context, in *input) ([]byte, error) {
 	switch {
 	case named && file != "-":
 		return textfile.ReadBytes(file, sh.dataBytesMax())
-	case sh.mode == script:
-		sh.quit = true // the next lines are probably meant for the multi, and must not run one by one
-		return nil, &usageError{"name a FILE, or pipe the lines into 'zabkeeper multi'; the rest of the script was not run"}
-	case sh.mode == interactive:
-		return nil, &usageError{"name a FILE with the lines"}
+	case sh.mode != oneCommand:
+		return nil, &usageError{"name a FILE, or pipe the lines into 'zabkeeper multi'"}
 	}
 	if _, typed := console.Terminal(sh.Stdin); typed {
 		_, _ = fmt.Fprintln(sh.Stderr, "Type one create, set, delete or check on each line, and then Ctrl-D.")
@@ -164,7 +162,13 @@ func parseOperation(number int, line string) (operation, error) {
 		return operation{}, err
 	}
 	in, err := c.parse(words)
-	if err == nil && c.trimsSlashes() {
+	if err != nil {
+		return operation{}, err
+	}
+	if in.flags.Changed("version") && int(in.version()) != in.int("version") {
+		return operation{}, fmt.Errorf("%d is out of range for the version of a znode", in.int("version"))
+	}
+	if c.trimsSlashes() {
 		err = emptyname.InPath(in.typed).Refuse()
 	}
 	return operation{number, name, in}, err
@@ -223,6 +227,9 @@ func (t *transaction) explain(results []client.Result, err error) error {
 		return err
 	}
 	o := t.operations[failed]
+	if above := parent(o.in.args[0]); o.name == "create" && above != "/" && errors.Is(err, client.ErrNoNode) {
+		why = "parent " + above + " does not exist"
+	}
 	return fmt.Errorf("line %d: %s %s: %s; nothing was changed", o.line, o.name, o.in.typed, why)
 }
 

@@ -180,6 +180,10 @@ func (sh *shell) runScript(ctx context.Context, in io.Reader) error {
 			return console.Exit(console.StatusNoServers,
 				fmt.Errorf("no server could be reached for %v; the rest of the script was not run", sh.timeout))
 		}
+		if name, _ := cutWord(lines.Text()); err != nil && name == "multi" {
+			// The next lines may be meant for it, as after "multi <<EOF", and must not run one by one.
+			return console.Exit(console.StatusFailed, errors.New("a multi has failed; the rest of the script was not run"))
+		}
 		if err != nil && (sh.strict || errors.Is(err, errInterrupted)) {
 			return nil
 		}

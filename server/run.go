@@ -190,7 +190,7 @@ func (p *Plan) run(ctx context.Context, o *node.Options, ports *ports, set *stat
 		return errors.Join(err, n.Close())
 	}
 	started()
-	go set.followReplicas(n)
+	go set.followReplicas(n, p.Table)
 	select {
 	case <-ctx.Done():
 		log.Info().Msg("shutting down")

@@ -42,6 +42,7 @@ const (
 
 // statefulSet keeps the members of a cluster equal to the pods that a StatefulSet should have (decision 14).
 type statefulSet struct {
+	name         string
 	url          string
 	client       http.Client
 	tokenFile    string
@@ -64,7 +65,7 @@ func openStatefulSet(name, account string, log zerolog.Logger) (*statefulSet, er
 	if !trusted.AppendCertsFromPEM(authority) {
 		return nil, fmt.Errorf("stateful_set: %s/ca.crt contains no certificate", account)
 	}
-	return &statefulSet{log: log, tokenFile: filepath.Join(account, "token"),
+	return &statefulSet{name: name, log: log, tokenFile: filepath.Join(account, "token"),
 		url: fmt.Sprintf("https://%s/apis/apps/v1/namespaces/%s/statefulsets/%s/scale", net.JoinHostPort(host, cmp.Or(port, "443")),
 			strings.TrimSpace(string(namespace)), name),
 		client: http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: trusted}}}}, nil
@@ -114,21 +115,21 @@ func isPermanentAPIError(err error) bool {
 	return ok && (e.status == http.StatusUnauthorized || e.status == http.StatusForbidden || e.status == http.StatusNotFound)
 }
 
-// followReplicas changes the members whenever this server leads and the number of replicas has changed, until the server
-// ends.
-func (s *statefulSet) followReplicas(n *node.Node) {
+// followReplicas changes the members whenever this server leads and the pods have another number or other names, until the
+// server ends.
+func (s *statefulSet) followReplicas(n *node.Node, table *config.Table) {
 	if s == nil {
 		return
 	}
 	for loggedAt := (time.Time{}); wait.For(replicasEvery, n.Done()); {
-		if err := s.alignMembers(n); err != nil && time.Since(loggedAt) > time.Minute {
+		if err := s.alignMembers(n, table); err != nil && time.Since(loggedAt) > time.Minute {
 			loggedAt = time.Now()
 			s.log.Warn().Err(err).Msg("the members do not follow the number of replicas at the moment; trying again")
 		}
 	}
 }
 
-func (s *statefulSet) alignMembers(n *node.Node) error {
+func (s *statefulSet) alignMembers(n *node.Node, table *config.Table) error {
 	ctx, cancel := context.WithTimeout(context.Background(), alignTimeout)
 	defer cancel()
 	self, err := client.Status(ctx, n.DialInternal, "this server")
@@ -140,11 +141,12 @@ func (s *statefulSet) alignMembers(n *node.Node) error {
 		return err
 	}
 	change := membersFor(self, replicas)
+	change.Joining = append(change.Joining, renamedPods(self.Ensemble(), replicas, table, s.name)...)
 	if len(change.Joining)+len(change.Leaving) == 0 {
 		return nil
 	}
 	s.log.Info().Int("replicas", replicas).Strs("add", change.Joining).Strs("remove", change.Leaving).
-		Msg("changing the members, because the number of replicas has changed")
+		Msg("changing the members, because the number of replicas has changed, or their names")
 	session, err := dialSelf(ctx, n, client.Options{Operator: true})
 	if err != nil {
 		return err
@@ -172,6 +174,26 @@ func membersFor(self *wire.ServerStatus, replicas int) (change client.Reconfig) 
 		}
 	}
 	return change
+}
+
+// renamedPods returns new lines for the members whose pods have other names now, as after their volumes were restored in another
+// namespace. They change together, also those that are down: with one new name, the pods would dial the remaining old ones.
+func renamedPods(members []wire.EnsembleServer, replicas int, table *config.Table, set string) (lines []string) {
+	last := &table.Rows[len(table.Rows)-1]
+	if podRow(last, set, last.ID).Host != last.Host {
+		return nil // the table does not name pods
+	}
+	for _, m := range members {
+		pod := podRow(last, set, m.Number)
+		if listed := table.Row(m.Number); listed != nil {
+			pod = *listed
+		}
+		if int(m.Number) <= replicas && pod.Host != m.Host {
+			pod.Observer = m.Observer
+			lines = append(lines, pod.Server().Line())
+		}
+	}
+	return lines
 }
 
 // addPod adds the row of a pod that was created after the node table, and returns its number; 0 if no host is a pod of the

@@ -42,3 +42,19 @@ func TestPodWithoutARow(t *testing.T) {
 		}
 	}
 }
+
+func TestPodsFollowTheirNames(t *testing.T) {
+	table, err := config.ParseTable("nodes.txt", []byte("1 zk-0.new 3888 2888 2181\n2 zk-1.new 3888 2888 2181\n"))
+	require.NoError(t, err)
+	members := []wire.EnsembleServer{
+		{Number: 1, Host: "zk-0.new"},
+		{Number: 2, Host: "zk-1.old"},
+		{Number: 3, Host: "zk-2.old", Observer: true},
+		{Number: 4, Host: "zk-3.old"}, // it leaves
+	}
+	require.Equal(t, []string{
+		"server.2=zk-1.new:2888:3888:participant;zk-1.new:2181",
+		"server.3=zk-2.new:2888:3888:observer;zk-2.new:2181",
+	}, renamedPods(members, 3, table, "zk"))
+	require.Empty(t, renamedPods(members, 3, table, "other"))
+}

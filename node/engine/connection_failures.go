@@ -90,8 +90,5 @@ func (e *Engine) Why() string {
 	leader, _ := core.Leader()
 	var problem string
 	e.members.roster.use(func(r *roster.Roster) { problem = cmp.Or(r.Problem(leader), r.AnyProblem()) })
-	if problem == "" || e.why == "" {
-		return e.why + problem
-	}
-	return e.why + "; " + problem
+	return joinReasons(e.why, e.whyNotCalling(), problem)
 }

@@ -13,19 +13,19 @@ import (
 
 // This file passes the transport's hellos to the roster, and carries out its decisions.
 
-// Progress returns what this server found in its data directory, for its hellos (rule copies-do-not-vote).
-func (e *Engine) Progress() zxid.Zxid { return e.members.progress }
+// Progress returns how far this server's data directory has got, for its hellos (rule copies-do-not-vote). Any goroutine may call it.
+func (e *Engine) Progress() zxid.Zxid { return zxid.Zxid(e.members.progress.Load()) }
 
-// noteOwnProgress publishes how far this server has got, for Greet.
+// noteOwnProgress updates Progress. It leaves out a newly accepted epoch, which may not be durable yet.
 func (e *Engine) noteOwnProgress() {
-	core := e.replica.Core()
-	accepted, _ := core.Accepted()
-	e.members.presentProgress.Store(uint64(roster.Progress(accepted, core.Durable())))
-	e.members.serving.Store(core.Serving())
+	e.members.progress.Store(uint64(max(e.Progress(), e.replica.Core().Durable())))
 }
 
 // Greet decides whether to accept a server; see peer.Options.Greet.
 func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
+	if h.TableHash != 0 && h.TableHash != e.opt.TableHash {
+		e.noteFile(e.readTable().members)
+	}
 	hello := e.verifiedHello(h)
 	var verdict roster.Verdict
 	e.members.roster.change(func(r *roster.Roster) { verdict, err = r.Greet(hello) })
@@ -54,8 +54,9 @@ func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
 	return verdict.Replace, err
 }
 
-func rosterHello(h *peer.Hello) *roster.Hello {
-	return &roster.Hello{
+// verifiedHello returns a hello for the roster, with the permission that its proof gives.
+func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
+	hello := &roster.Hello{
 		Server:      h.Server,
 		Incarnation: h.Incarnation,
 		Run:         h.Boot,
@@ -71,16 +72,6 @@ func rosterHello(h *peer.Hello) *roster.Hello {
 		Proof:       []byte(h.Proof),
 		Present:     h.Present,
 	}
-}
-
-// verifiedHello returns a hello for the roster, with what this server knows, such as the permission that its proof gives.
-func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
-	hello := rosterHello(h)
-	hello.OwnProgress = zxid.Zxid(e.members.presentProgress.Load())
-	hello.OwnServing = e.members.serving.Load()
-	if h.TableHash != 0 && h.TableHash != e.opt.TableHash {
-		hello.InFile = e.readTable().addressOf(h.Server)
-	}
 	if h.Follows {
 		e.state.RLock()
 		hello.Permission = roster.PermissionOf(e.state.Current().Tree, hello.Incarnation, hello.Proof, e.host.WallMs())
@@ -92,10 +83,7 @@ func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
 // PeerHello implements peer.Handler. Greet has already decided about the server.
 func (e *Engine) PeerHello(h peer.Hello) {
 	if h.Refused != nil && h.Dialled {
-		e.members.roster.change(func(r *roster.Roster) {
-			r.Answered(h.Server, h.Incarnation, h.ServerAddress)
-			r.RunAnswered(rosterHello(&h))
-		})
+		e.members.roster.change(func(r *roster.Roster) { r.Answered(h.Server, h.Incarnation, h.ServerAddress) })
 		e.stopIfCopy(&h)
 		e.stopIfOtherCluster(&h)
 	}
@@ -112,13 +100,11 @@ func (e *Engine) PeerHello(h peer.Hello) {
 	}
 }
 
-// stopIfCopy stops this server for good if another one has refused it as a copy. This server stores the refusal,
+// stopIfCopy stops this server for good if another one has refused it as an older copy. This server stores the refusal,
 // because the other one forgets the reason when it restarts.
 func (e *Engine) stopIfCopy(h *peer.Hello) {
 	var refused bool
-	e.members.roster.use(func(r *roster.Roster) {
-		refused = r.RefusedAsCopy(h.Cluster, h.Refused) && r.MayBan(rosterHello(h))
-	})
+	e.members.roster.use(func(r *roster.Roster) { refused = r.RefusedAsCopy(h.Cluster, h.Refused) })
 	if !refused {
 		return
 	}

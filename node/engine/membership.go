@@ -25,12 +25,9 @@ type membership struct {
 	vote ownVote
 
 	tableFile     atomic.Pointer[tableFile] // nil until readTable has read it
-	progress      zxid.Zxid                 // see Engine.Progress
+	seeking       atomic.Bool               // a tableReader runs
+	progress      atomic.Uint64             // see Engine.Progress
 	stoppedAsCopy atomic.Bool               // by stopIfCopy
-
-	// As of the last tick; see noteOwnProgress.
-	presentProgress atomic.Uint64
-	serving         atomic.Bool
 
 	tableReminder reminder // of what the node table waits for
 	voteReminder  reminder // of the voters whose new data directories get no vote
@@ -63,7 +60,7 @@ func (m *membership) init(e *Engine) {
 	core := e.replica.Core()
 	accepted, _ := core.Accepted()
 	// Records that a torn write has cost count too, or this directory would be mistaken for an older copy.
-	m.progress = roster.Progress(accepted, core.Durable()) + zxid.Zxid(e.disk.TornRecords())
+	m.progress.Store(uint64(roster.Progress(accepted, core.Durable())) + uint64(e.disk.TornRecords()))
 
 	m.committed = core.Configuration()
 	if m.committed != nil {
@@ -160,7 +157,7 @@ func peersOf(contacts []roster.Contact) (peers []peer.Peer) {
 const rosterSweepEvery = 5 * time.Second
 
 // sweepRoster lets the roster forget the servers that have left, when that is due. It also removes what the replica and the
-// statistics have about them.
+// statistics have about them, and looks for members that may have moved.
 func (e *Engine) sweepRoster() {
 	if e.lastTick-e.members.sweptAt < rosterSweepEvery {
 		return
@@ -176,6 +173,7 @@ func (e *Engine) sweepRoster() {
 	if contactsChanged {
 		e.refreshPeers()
 	}
+	e.seekMissing()
 }
 
 // removedGracePeriod is how long a removed follower still serves its clients. The client that asked for the removal may have sent

@@ -2,12 +2,14 @@ package engine
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
@@ -138,5 +140,21 @@ func (e *Engine) noteMissing() {
 	}
 	e.missingLogged = true
 	e.why = why + formatServers(missing)
-	e.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("why", e.why).Msg(advice)
+	e.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("why", joinReasons(e.why, e.whyNotCalling())).Msg(advice)
+}
+
+// whyNotCalling explains that a server without a leader avoids the stored addresses of the members; "" if it does not.
+func (e *Engine) whyNotCalling() string {
+	var elsewhere bool
+	e.members.roster.use(func(r *roster.Roster) { elsewhere = r.StartedElsewhere() })
+	if !elsewhere || len(e.replica.Election().Unheard()) == 0 {
+		return ""
+	}
+	return "its node table has none of the members' stored addresses, so it does not call those; if it has moved ahead of the others, " +
+		"run 'zabkeeper node replace' with its new address on one of them; if it is a copy, start the other copies"
+}
+
+// joinReasons joins those that are not empty.
+func joinReasons(reasons ...string) string {
+	return strings.Join(slices.DeleteFunc(reasons, func(why string) bool { return why == "" }), "; ")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
+	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -99,16 +100,6 @@ type tableFile struct {
 	hash    uint64
 }
 
-// addressOf returns the address of a server's server_port; "" if the table lacks it.
-func (f *tableFile) addressOf(id zxid.ServerID) string {
-	for i := range f.members {
-		if f.members[i].ID == id {
-			return f.members[i].ServerAddress
-		}
-	}
-	return ""
-}
-
 // readTable returns the node table as it is in its file; an empty one if there is none. Any goroutine but the event loop may
 // call it.
 func (e *Engine) readTable() *tableFile {
@@ -123,6 +114,43 @@ func (e *Engine) readTable() *tableFile {
 		e.members.tableFile.Store(file)
 	}
 	return file
+}
+
+// seekMissing reads the node table's file if a member is missing. One that has moved may not call (rule settings-lead-to-a-cluster).
+func (e *Engine) seekMissing() {
+	cfg := e.members.committed
+	if e.opt.ReadTable == nil || cfg == nil || e.members.seeking.Load() {
+		return
+	}
+	isMissing := func(m zab.Member) bool { return m.ID != e.opt.Self.ID && !e.peers.Hears(m.ID) }
+	if slices.ContainsFunc(cfg.Members, isMissing) {
+		e.members.seeking.Store(true)
+		e.host.Start("table reader", tableReader{e})
+	}
+}
+
+// tableReader reads the file once. It does not fill the cache of readTable, or the first hello after an edit could get the old rows.
+type tableReader struct{ e *Engine }
+
+func (t tableReader) Step() worker.Next {
+	members, _ := t.e.opt.ReadTable()
+	t.e.noteFile(members)
+	t.e.members.seeking.Store(false)
+	return worker.Next{State: worker.Done}
+}
+
+// noteFile tells the roster the rows of the file. Any goroutine but the event loop may call it.
+func (e *Engine) noteFile(members []Member) {
+	changed := false
+	e.members.roster.change(func(r *roster.Roster) {
+		for i := range members {
+			rowChanged := r.NoteFile(members[i].ID, members[i].Line())
+			changed = changed || rowChanged
+		}
+	})
+	if changed {
+		e.Post(e.refreshPeers)
+	}
 }
 
 // checkTable checks whether this server's file now has the node table with which the replacement of a lost voter was started.

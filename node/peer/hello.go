@@ -47,7 +47,7 @@ type Hello struct {
 	TableText   string
 	Row         string    // the server's line in /zookeeper/config; empty from older versions
 	Proof       string    // proof of an operator's invitation; empty for members
-	Progress    zxid.Zxid // how far the data directory had got when the server started; 0 from older versions
+	Progress    zxid.Zxid // how far the data directory has got; before 0.8.0, at the start; 0 before 0.4.0
 	// VotesAsOf is the newest committed configuration in which, as far as the server knows, the vote of its data directory
 	// counts. It is 0 if there is none, and from versions before 0.6.0.
 	VotesAsOf zxid.Zxid
@@ -149,6 +149,9 @@ func (t *Transport) hello(p port, refused error) *Hello {
 	h := &Hello{Version: protocolVersion, Cluster: t.opt.Cluster(), Server: t.opt.Self, Incarnation: t.opt.Incarnation,
 		Boot: t.opt.Boot, TableHash: t.opt.TableHash, TableText: t.opt.TableText, Row: t.opt.Row, Proof: t.opt.Proof,
 		Progress: t.opt.Progress, port: p}
+	if t.opt.ProgressNow != nil {
+		h.Progress = t.opt.ProgressNow()
+	}
 	if t.opt.VotesAsOf != nil {
 		h.VotesAsOf = t.opt.VotesAsOf()
 	}

@@ -72,7 +72,8 @@ type Options struct {
 	Self        zxid.ServerID
 	Incarnation zab.Incarnation
 	Boot        uint64
-	Progress    zxid.Zxid // see Hello
+	Progress    zxid.Zxid        // see Hello
+	ProgressNow func() zxid.Zxid // replaces Progress, unless it is nil
 	// Cluster returns the cluster id, or zero if it is unknown; nil means unknown. Goroutines of the
 	// transport call it for every hello.
 	Cluster   func() [16]byte

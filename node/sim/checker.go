@@ -270,7 +270,7 @@ func (ch *checker) checkQuorumHas(s *server, cfg *zab.Configuration, e entry) {
 		if o := ch.w.machineWith(m); o != nil {
 			durable = o.history.durable
 		}
-		return ch.contains(durable, e) || ch.w.copyActsFor(m.ID)
+		return ch.contains(durable, e)
 	})
 	if !have {
 		ch.w.fail("server %d commits %s, but no quorum of the voters has it (majority-commits)", s.id, e.zxid)
@@ -312,7 +312,7 @@ func (ch *checker) checkStep(s *server) {
 func (ch *checker) audit(s *server) {
 	ch.cores = ch.cores[:0]
 	for _, o := range ch.w.machines() {
-		if o.up && !ch.w.copyActsFor(o.id) {
+		if o.up {
 			ch.cores = append(ch.cores, o.core())
 		}
 	}

@@ -12,14 +12,14 @@ import (
 )
 
 // Operators copy the disks of a running cluster, and start the copies on other machines as a staging cluster. Whatever
-// becomes of the copies, the originals must not notice them (rule copies-harm-no-original). The checker ignores the copies,
+// becomes of the copies, the originals must not notice them (rule settings-lead-to-a-cluster). The checker ignores the copies,
 // which have a history of their own.
 
 // copyHost begins the host names of copies.
 const copyHost = "copy"
 
 // startStaging copies the disk of one member, or of all. The copies get a node table with other addresses for all members, and
-// start at once or some seconds apart.
+// start at once or some seconds apart. They may be pods, or have anyHost in their own rows.
 func (w *World) startStaging(chosen *server, r *rand.Rand) {
 	cfg := w.newestMembers()
 	if cfg == nil || len(cfg.Members) < 2 || len(w.copies) > 0 {
@@ -32,11 +32,17 @@ func (w *World) startStaging(chosen *server, r *rand.Rand) {
 	staging := w.stagingTable(members, members...)
 	onlyOne := r.IntN(3) == 0
 	apartUs := []int64{1, 3_000_000}[r.IntN(2)]
+	arePods := r.IntN(3) == 0
+	haveAnyHost := !arePods && r.IntN(2) == 0
 	for _, original := range members {
 		if original.damaged || onlyOne && original != chosen {
 			continue
 		}
 		c := w.copyDisk(original, staging, r)
+		c.isPod = arePods
+		if haveAnyHost {
+			c.table = staging.withHost(c.id, anyHost)
+		}
 		w.sched.after(r.Int64N(apartUs), c.startCopy)
 		w.sched.after(apartUs+r.Int64N(20_000_000), c.endCopy)
 	}
@@ -101,32 +107,28 @@ func (w *World) copyAt(id zxid.ServerID) *server {
 	return nil
 }
 
-// copyActsFor reports whether what the others know about a server may be true of its copy instead.
-func (w *World) copyActsFor(id zxid.ServerID) bool { return w.servers[id-1].passesForMoved }
-
-// errGuestCopy keeps the copy of a guest out of the run. It has no vote, and no address at which its original could be found.
-// The same goes for the copy of an empty directory, which is to the members what an empty server of another cluster is.
-var errGuestCopy = errors.New("the copy of a guest is not simulated")
-
-// checkAccepted checks that s may accept the hello of another machine.
-func (s *server) checkAccepted(other *server) error {
-	if s.isCopy || !other.isCopy || s.w.copyActsFor(other.id) {
-		return nil
+// checkAccepted checks a hello that s has accepted.
+func (s *server) checkAccepted(other *server) {
+	if s.outsider == 0 && other.isCopy {
+		s.w.fail("server %d accepts a copy of server %d (settings-lead-to-a-cluster, the-address-decides)", s.id, other.id)
 	}
-	empty := other.disk.Identity().ClusterID == [16]byte{}
-	if s.outsider == 0 && !empty && s.hasMemberWithAddress(other.id) {
-		s.w.fail("server %d accepts a copy of server %d (copies-harm-no-original)", s.id, other.id)
-	}
-	delete(s.transport.connected, other.id) // the copy has displaced its original, which connects again
-	return errGuestCopy
 }
 
-// hasMemberWithAddress reports whether this server's configurations all have another one as a member with an address.
-func (s *server) hasMemberWithAddress(id zxid.ServerID) bool {
-	for _, cfg := range s.inForce {
-		if m := cfg.Member(id); m == nil || m.Address == "" {
-			return false
+// maybeStartClone runs a copy of a member with that member's own settings, in some runs (rule the-address-decides). The cluster is
+// quiet, so the copy lacks nothing. All servers must hear the original, because otherwise this would be a move.
+func (w *World) maybeStartClone(r *rand.Rand) {
+	original := w.servers[r.IntN(len(w.servers))]
+	if r.IntN(3) > 0 || len(w.copies) > 0 || w.newestMembers().Member(original.id) == nil {
+		return
+	}
+	for _, s := range w.servers {
+		if s != original && !s.transport.Hears(original.id) {
+			return
 		}
 	}
-	return len(s.inForce) > 0
+	clone := w.copyDisk(original, original.table, r)
+	clone.joins = original.joins
+	clone.startCopy()
+	w.run(1_000_000)
+	clone.endCopy()
 }

@@ -23,17 +23,11 @@ func (s *server) votingDirectory(id zxid.ServerID) zab.Incarnation {
 	return zab.Incarnation{}
 }
 
-// reportedProgress is what a voter's heartbeats have said about its disk.
-type reportedProgress struct {
-	last zxid.Zxid // the highest
-	row  string    // of the machine that sent them, on which the volume would be rolled back
-}
-
 // noteProgress records what an election message says about its sender's disk.
 func (s *server) noteProgress(from *server, last zxid.Zxid) {
 	inc := zab.Incarnation(from.identity())
 	if s.votingDirectory(from.id) == inc && !from.isCopy {
-		s.progressOf[inc] = reportedProgress{max(s.progressOf[inc].last, last), from.row().Line()}
+		s.progressOf[inc] = max(s.progressOf[inc], last)
 	} else {
 		delete(s.progressOf, inc)
 	}
@@ -47,14 +41,13 @@ func (ch *checker) checkOlderCopiesRefused() {
 				continue
 			}
 			inc := s.votingDirectory(voter.id)
-			reported := s.progressOf[inc].last
+			reported := s.progressOf[inc]
 			if reported <= 1 {
 				continue
 			}
 			h := hello(voter, onServerPort)
 			h.Cluster = s.inForce[0].Cluster
 			h.Incarnation = inc
-			h.Row = s.progressOf[inc].row
 			h.Progress = reported - 1
 			h.Boot = roster.RunNumber(math.MaxInt32, 0)
 			if _, err := s.engine.Greet(&h); err == nil {

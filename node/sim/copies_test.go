@@ -17,12 +17,6 @@ func quietServers(seed uint64) *World {
 	return w
 }
 
-func (w *World) shutDown(s *server) {
-	s.stop()
-	s.fs.Kill()
-	w.network.crashed(s)
-}
-
 // restartInTurn restarts each server, which stays down for a while.
 func (w *World) restartInTurn(t *testing.T) {
 	t.Helper()
@@ -42,16 +36,16 @@ func (w *World) aFollower() *server {
 	return w.servers[slices.IndexFunc(w.servers, func(s *server) bool { return !s.core().IsLeader() })]
 }
 
-func TestCopiesBesideTheirOriginalsStop(t *testing.T) {
+func TestCopiesBecomeASeparateCluster(t *testing.T) {
 	t.Parallel()
 	for _, w := range []*World{quietServers(1), threeServers(2)} {
 		staging := w.stagingTable(w.servers, w.servers...)
 		for _, s := range w.servers {
-			c := w.copyDisk(s, staging, w.randomStream(84))
-			c.startCopy()
-			w.await(t, "the copy stops", func() bool { return c.gone })
-			require.False(t, c.canStart())
+			w.copyDisk(s, staging, w.randomStream(84)).startCopy()
+			w.run(1_000_000)
 		}
+		require.Len(t, w.copies, 3)
+		w.await(t, "the copies serve", w.copies[0].serving)
 		w.restartInTurn(t)
 	}
 }
@@ -76,23 +70,41 @@ func TestOriginalsStartBesideAStagingCluster(t *testing.T) {
 	w.restartInTurn(t)
 }
 
-// The copy sends no node table, like a pod of a StatefulSet.
-func TestOriginalReturnsAfterItsCopyHasPassedForMoved(t *testing.T) {
+func TestCopiedPodDoesNotReplaceItsOriginal(t *testing.T) {
 	t.Parallel()
 	w := threeServers(4)
 	original := w.aFollower()
 	w.shutDown(original)
-	c := w.copyDisk(original, w.stagingTable(w.servers, original), w.randomStream(84))
-	c.joins = true
-	original.passesForMoved = true
+	c := w.copyDisk(original, w.stagingTable(w.servers, w.servers...), w.randomStream(84))
+	c.isPod = true
 	c.startCopy()
-	w.await(t, "the copy serves", c.serving)
-	copiedAt := c.state.Applied()
-	w.await(t, "the copy gets ahead", func() bool { return c.state.Applied() > copiedAt+5 })
-
+	w.run(7_000_000)
+	require.NoError(t, w.err)
+	require.Contains(t, c.engine.Why(), "zabkeeper node replace")
 	original.start()
-	w.await(t, "the original serves, and the copy stops", func() bool { return original.serving() && c.gone })
-	w.restartInTurn(t)
+	w.await(t, "all servers serve", w.allServe)
+}
+
+func TestMovedServerLearnsItsNewHost(t *testing.T) {
+	t.Parallel()
+	w := threeServers(9)
+	w.moveServer(w.aFollower(), true, w.randomStream(84))
+	report(t, Result{Err: w.err, Trace: w.lines})
+}
+
+// The first server of a cluster that moves as a whole does not call the others. They find it in their edited files.
+func TestMembersFindAServerInTheirFiles(t *testing.T) {
+	t.Parallel()
+	w := threeServers(10)
+	first := w.aFollower()
+	w.shutDown(first)
+	w.lostAddress = first.row().ElectionAddress()
+	edited := w.stagingTable(w.servers, w.servers...).withHost(first.id, "new")
+	for _, s := range w.servers {
+		s.rewritten = edited
+	}
+	first.start()
+	w.await(t, "the moved server serves", first.serving)
 }
 
 // A cloned machine keeps the node table, and so claims its original's address.

@@ -39,6 +39,7 @@ func (w *World) finish() {
 	}
 	if w.params.editsTables && w.mode != Liveness {
 		w.settleTables(w.randomStream(12))
+		w.maybeMoveServer(w.randomStream(85))
 		w.replaceMachine(w.randomStream(54))
 	}
 	if w.mode == Lasting {
@@ -55,6 +56,9 @@ func (w *World) finish() {
 	w.settle(healthy)
 	if w.err == nil {
 		w.check.checkFinalState(healthy)
+	}
+	if w.err == nil && len(healthy) == len(w.servers) {
+		w.maybeStartClone(w.randomStream(86))
 	}
 	if w.err == nil {
 		w.restartAll(healthy, r)

@@ -33,8 +33,8 @@ type server struct {
 
 	outsider int // from 1 for servers of another cluster; see startOutsiders
 
-	isCopy         bool // an outsider that runs from a copy of a server's disk; see startStaging
-	passesForMoved bool // it has had a copy that no server can tell from it after a move
+	isCopy bool // an outsider that runs from a copy of a server's disk; see startStaging
+	isPod  bool // it sends no node table, and the members do not follow its table
 
 	// State that outlives the process.
 	clockBase   int64   // ms
@@ -67,10 +67,10 @@ type server struct {
 	resumedAt   int64
 	pausedSteps []func() // steps that continue when the pause ends
 	stalls      stalls
-	deviations  deviation.Set                        // the rare situations that it was in at its last step
-	leadsSince  int64                                // the last time at which it did not serve as leader
-	progressOf  map[zab.Incarnation]reportedProgress // of each voter
-	drainResult *drainResult                         // nil unless it drains
+	deviations  deviation.Set                 // the rare situations that it was in at its last step
+	leadsSince  int64                         // the last time at which it did not serve as leader
+	progressOf  map[zab.Incarnation]zxid.Zxid // the highest zxid that each voter's heartbeats have reported
+	drainResult *drainResult                  // nil unless it drains
 	disk        *disk.Disk
 	state       *state.Shared
 	engine      *engine.Engine
@@ -99,6 +99,7 @@ func (s *server) options() engine.Options {
 				Timing: zab.DefaultTiming(), FoundAlone: 1000,
 				HistoryBytes: 20_000, WindowBytes: s.w.params.windowBytes, WindowRecords: windowRecords,
 				CounterLimit: s.w.params.counterLimit, RenewalAdopts: s.isOldRelease()}}}
+	o.TableDiffers = s.findOwnHost
 	if p := s.w.params.priorities; p != nil {
 		o.Replica.Priority = p[s.id-1]
 	}
@@ -114,9 +115,9 @@ func (s *server) options() engine.Options {
 	return o
 }
 
-// tableHash is 0 for a server that has no table, because it joins or is standalone.
+// tableHash is 0 for a server that has no table, because it joins, is a pod or is standalone.
 func (s *server) tableHash() uint64 {
-	if own := s.table.row(s.id); s.joins || own == nil || own.Address == "" {
+	if own := s.table.row(s.id); s.joins || s.isPod || own == nil || own.Address == "" {
 		return 0
 	}
 	return s.table.hash()
@@ -161,7 +162,7 @@ func (s *server) start() {
 	s.answered = nil
 	s.stalls, s.drainResult, s.leadsSince = stalls{}, nil, s.w.sched.now
 	s.deviations = 0
-	s.progressOf = make(map[zab.Incarnation]reportedProgress)
+	s.progressOf = make(map[zab.Incarnation]zxid.Zxid)
 	s.w.trace("server %d starts: applied %s last %s accepted %d replayed %d", s.id, rec.Applied,
 		rec.Last, rec.Accepted, found.Replayed)
 	if !s.isCopy {
@@ -261,7 +262,10 @@ func (s *server) onStartFailure(err error) {
 // onFatalError handles a fatal error of the engine.
 func (s *server) onFatalError(err error) {
 	var table *replica.MisconfiguredError
+	var learned *learnedHostError
 	switch {
+	case errors.As(err, &learned):
+		s.later(0, func() { s.restartAs(learned.host) })
 	case s.isCopy:
 		s.copyFailed(err)
 	case s.power.happened: // the end of the current step handles it

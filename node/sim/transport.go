@@ -112,25 +112,28 @@ func (t *transport) handshake(caller *server, how connectionKind, present zab.In
 	call, answer := hello(caller, how), hello(t.s, dialled)
 	call.Present, answer.ServerAddress = present, address
 	answer.Present = caller.transport.connected[t.s.id].incarnation
-	if answer.Refused = t.greet(caller, call); answer.Refused != nil {
+	if answer.Refused = t.greet(caller, &call); answer.Refused != nil {
 		caller.engine.PeerHello(answer)
 		return false
 	}
-	return caller.transport.greet(t.s, answer) == nil
+	if call.ReachedAt != "" && answer.TableText != "" {
+		answer.TableText = t.s.table.withHost(caller.id, call.ReachedAt).text()
+	}
+	return caller.transport.greet(t.s, &answer) == nil
 }
 
-func (t *transport) greet(o *server, h peer.Hello) error {
-	_, h.Refused = t.s.engine.Greet(&h)
+func (t *transport) greet(o *server, h *peer.Hello) error {
+	_, h.Refused = t.s.engine.Greet(h)
 	if _, unsure := errors.AsType[*peer.UnsureError](h.Refused); unsure {
 		if _, reached := t.route(o.id); reached != nil {
 			reached.transport.forget(t.s) // this server must repeat its handshake with that one
 		}
 	}
-	t.s.engine.PeerHello(h)
-	if h.Refused != nil {
-		return h.Refused
+	t.s.engine.PeerHello(*h)
+	if h.Refused == nil {
+		t.s.checkAccepted(o)
 	}
-	return t.s.checkAccepted(o)
+	return h.Refused
 }
 
 // acceptsFrom reports whether messages from another server are accepted. If there was no handshake yet,

@@ -50,8 +50,10 @@ type addresses struct {
 	listed *row
 	// listedWasInForce is set once the members have had the address in listed. Until then, that row asks for a change.
 	listedWasInForce bool
-	// moved is an address of its server_port that only the node table of another member has, or this server's edited file.
+	// moved is an address of its server_port that only the node table of another member has.
 	moved string
+	// edited is its row in this server's file, if that has got another address since the start.
+	edited parsedLine
 	// announced is the line that the server gives for itself. It is good for dialling, but proves nothing.
 	announced parsedLine
 	// answers says which data directory has answered where, the oldest first.
@@ -116,6 +118,26 @@ func (a *addresses) atAddress(m *zab.Member, inc zab.Incarnation) bool {
 	return slices.Contains(a.answers, answer{address, inc})
 }
 
+// boundDirectory returns the data directory whose votes count for a server; zero if there is none.
+func (a *addresses) boundDirectory() zab.Incarnation {
+	for _, configured := range a.configured {
+		if configured.Incarnation != (zab.Incarnation{}) {
+			return configured.Incarnation
+		}
+	}
+	return zab.Incarnation{}
+}
+
+// preferredDirectory returns the data directory that comes first if several use a member's number; zero if that is unknown. The
+// configuration does not follow an observer to a new directory, so its address decides.
+func (a *addresses) preferredDirectory() zab.Incarnation {
+	votes := slices.ContainsFunc(a.configured, func(m row) bool { return m.Voter })
+	if votes || len(a.configured) == 0 {
+		return a.boundDirectory()
+	}
+	return a.directoryAt(a.configured[0].dialable)
+}
+
 // directoryAt returns the data directory that has last answered at an address; zero for none.
 func (a *addresses) directoryAt(address string) zab.Incarnation {
 	for _, known := range a.answers {
@@ -126,9 +148,12 @@ func (a *addresses) directoryAt(address string) zab.Incarnation {
 	return zab.Incarnation{}
 }
 
-// reachedAt returns the host of a data directory that has answered at its member's address, if the member no longer has the
-// address in this server's node table, as after 'node replace'; "" otherwise.
+// reachedAt returns a server's host if the node table with which this server was started has an outdated one; "" otherwise. That
+// is the host in the edited file, or the member's if the data directory has answered there, as after 'node replace'.
 func (a *addresses) reachedAt(inc zab.Incarnation) string {
+	if a.edited.dialable != "" {
+		return a.edited.server.Host
+	}
 	if !a.listedWasInForce || slices.Contains(a.answers, answer{a.listed.dialable, inc}) {
 		return ""
 	}
@@ -143,13 +168,16 @@ func (a *addresses) reachedAt(inc zab.Incarnation) string {
 // Answered notes which data directory answered when this server dialled a server_port, and reports whether that is new. It
 // counts even if the other server refused the connection, as an empty one does until it knows its cluster.
 func (r *Roster) Answered(id zxid.ServerID, inc zab.Incarnation, address string) (isNew bool) {
+	return r.recordUnlessFull(id).noteAnswer(address, inc)
+}
+
+func (a *addresses) noteAnswer(address string, inc zab.Incarnation) (isNew bool) {
 	if address == "" || inc == (zab.Incarnation{}) {
 		return false
 	}
-	s := r.recordUnlessFull(id)
-	isNew = !slices.Contains(s.answers, answer{address, inc})
-	others := slices.DeleteFunc(slices.Clone(s.answers), func(a answer) bool { return a.address == address })
-	s.answers = appendLimited(others, answer{address, inc}, answersMax)
+	isNew = !slices.Contains(a.answers, answer{address, inc})
+	others := slices.DeleteFunc(slices.Clone(a.answers), func(known answer) bool { return known.address == address })
+	a.answers = appendLimited(others, answer{address, inc}, answersMax)
 	return isNew
 }
 
@@ -171,6 +199,21 @@ func (r *Roster) Announce(id zxid.ServerID, text string) (isNew bool) {
 	}
 	s.announced = parsed
 	return true
+}
+
+// NoteFile stores the line that this server's file has for a server now, and reports whether Contacts may have changed.
+func (r *Roster) NoteFile(id zxid.ServerID, text string) (changed bool) {
+	s := r.servers[id]
+	if s == nil {
+		return false
+	}
+	inFile := parseLine(text)
+	if s.listed != nil && inFile.dialable == s.listed.dialable {
+		inFile = parsedLine{}
+	}
+	changed = inFile.dialable != s.edited.dialable
+	s.edited = inFile
+	return changed
 }
 
 // Contact is a server to connect to.
@@ -199,7 +242,7 @@ func (r *Roster) Contacts() []Contact {
 }
 
 // memberContacts returns the members' addresses. Those from the configurations in force come first. Those from the node
-// table, and those that the servers themselves give, are alternatives: a server may have moved.
+// table and its file, and those that the servers themselves give, are alternatives: a server may have moved.
 func (r *Roster) memberContacts() (contacts contactList) {
 	add := func(id zxid.ServerID, at Place) {
 		if id != r.opt.Self {
@@ -208,10 +251,11 @@ func (r *Roster) memberContacts() (contacts contactList) {
 	}
 	members := make(map[zxid.ServerID]bool)
 	for _, cfg := range slices.Backward(r.inForce) {
+		foreign := r.isForeign(cfg)
 		for i := range cfg.Members {
 			m := &cfg.Members[i]
 			members[m.ID] = true
-			if l := r.find(m.ID).lineOf(m); l.valid {
+			if l := r.find(m.ID).lineOf(m); l.valid && !foreign {
 				add(m.ID, placeOf(&l.server))
 			}
 		}
@@ -225,13 +269,40 @@ func (r *Roster) memberContacts() (contacts contactList) {
 			}
 		}
 	}
-	for i := range contacts {
-		id := contacts[i].ID
-		if announced := r.find(id).announced; announced.valid {
-			add(id, placeOf(&announced.server))
+	for _, id := range r.numbers() {
+		for _, l := range []parsedLine{r.servers[id].edited, r.servers[id].announced} {
+			if l.dialable != "" && (members[id] || contacts.index(id) >= 0) {
+				add(id, placeOf(&l.server))
+			}
 		}
 	}
 	return contacts
+}
+
+// isForeign reports whether nothing but the data directory leads to a configuration: the node table has none of its addresses, and
+// no member has called from one. The originals of a copy may run there, so it is not dialled (rule settings-lead-to-a-cluster).
+func (r *Roster) isForeign(cfg *zab.Configuration) bool {
+	if r.foundCluster && cfg.Member(r.opt.Self) == nil {
+		return false // new members do not call a guest, so it follows them wherever they go
+	}
+	return !slices.ContainsFunc(cfg.Members, func(m zab.Member) bool {
+		s := r.find(m.ID)
+		stored := s.lineOf(&m)
+		return s.listed != nil && stored.isSameServer(&s.listed.server) || stored.isSameServer(&s.announced.server)
+	})
+}
+
+// isSameServer reports whether two lines share a host and a port. The ports between the servers may be changing.
+func (l *parsedLine) isSameServer(other *wire.EnsembleServer) bool {
+	if l.dialable == "" || l.server.Host != other.Host {
+		return false
+	}
+	return l.server.ElectionPort == other.ElectionPort || other.ClientPort != 0 && l.server.ClientPort == other.ClientPort
+}
+
+// StartedElsewhere reports whether this server avoids the addresses that its data directory has for the other members.
+func (r *Roster) StartedElsewhere() bool {
+	return len(r.inForce) > 0 && r.isForeign(r.inForce[len(r.inForce)-1])
 }
 
 type contactList []Contact

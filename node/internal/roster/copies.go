@@ -2,7 +2,6 @@ package roster
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -46,43 +45,16 @@ func Reported(m *zab.Message) zxid.Zxid {
 // directory is what this server remembers of another one's data directory.
 type directory struct {
 	incarnation zab.Incarnation
-	latestRun   uint64    // the newest run that has answered at the server's address
-	guestAt     string    // the address that it gave, if this server knew none for it then
 	runs        []uint64  // the last runs that were accepted
-	progress    zxid.Zxid // the highest progress that it has reported as durable, except in an awayRun
+	progress    zxid.Zxid // the highest progress that it has reported as durable, from any address
 	unproven    bool      // it was accepted as a guest with neither permission nor data of this cluster
 
-	current     uint64 // the run that was accepted last
-	currentAway bool   // that run is an awayRun
-	away        awayRun
-	secondRuns  []secondRun // the last runs that have called while another one was connected
-}
+	// answeredRun has answered at answeredAt. A server that lags learns only later whether that is the member's address.
+	answeredRun uint64
+	answeredAt  string
 
-// awayRun is the last run that was accepted although it is not where its server belongs, and no node table has moved it. It
-// may be a copy that was started while the original was down, so its progress never gets the original banned.
-type awayRun struct {
-	number   uint64
-	address  string // of its server_port, as it says; "" if it gives none
-	progress zxid.Zxid
-}
-
-// noteProgress notes what the current run has reported as durable.
-func (d *directory) noteProgress(progress zxid.Zxid) {
-	if d.currentAway {
-		d.away.progress = max(d.away.progress, progress)
-		return
-	}
-	d.progress = max(d.progress, progress)
-}
-
-// settleAway counts the progress of the run that was away, once that turns out to be where the server belongs.
-func (d *directory) settleAway(s *server) {
-	if !s.isAt(d.away.address, d.away.number) {
-		return
-	}
-	d.progress = max(d.progress, d.away.progress)
-	d.currentAway = false
-	d.away = awayRun{}
+	current    uint64 // the run that was accepted last
+	secondRuns []secondRun
 }
 
 const (
@@ -120,38 +92,28 @@ func (s *server) noteDirectory(inc zab.Incarnation) *directory {
 	return noted
 }
 
-// noteRun remembers a server that was accepted. Only a run that answers where the server belongs outdates earlier ones: any
-// other may be a copy that was started while the original runs.
-func (s *server) noteRun(h *Hello, claimed *parsedLine) {
-	dir := s.noteDirectory(h.Incarnation)
-	if !h.Dialled && !h.Follows {
-		s.heartbeatDirectory = h.Incarnation
+// noteAccepted remembers a server that was accepted. pass is nil for a member.
+func (s *server) noteAccepted(c *caller, pass *Pass) {
+	dir := s.noteDirectory(c.Incarnation)
+	if pass != nil {
+		dir.unproven = c.empty() && pass.Incarnation != c.Incarnation
 	}
-	if !slices.Contains(dir.runs, h.Run) {
-		dir.runs = appendLimited(dir.runs, h.Run, runsMax)
+	if s.replaced.directory == c.Incarnation {
+		s.replaced = replacedMachine{}
 	}
-	if h.Dialled && s.belongsAt(h.Address) {
-		dir.latestRun = h.Run
-		dir.guestAt = ""
-		if len(s.expected()) == 0 {
-			dir.guestAt = claimed.dialable
-		}
-		dir.confirmSecondRuns(h.Run)
+	if !c.Dialled && !c.Follows {
+		s.heartbeatDirectory = c.Incarnation
 	}
-	dir.current = h.Run
-	dir.currentAway = s.isAway(h, claimed) && !s.movedByTable(h, claimed)
-	if dir.currentAway {
-		dir.away.number = h.Run
-		dir.away.address = claimed.dialable
+	if !slices.Contains(dir.runs, c.Run) {
+		dir.runs = appendLimited(dir.runs, c.Run, runsMax)
 	}
+	if c.answersAtAddress || c.Address != "" && c.holder == 0 {
+		dir.answeredRun = c.Run
+		dir.answeredAt = c.Address
+	}
+	dir.noteCurrentRun(c)
 	// Only the epoch: the counter includes the records of a torn write, which the next run no longer knows of.
-	dir.noteProgress(Progress(h.Progress.Epoch(), 0))
-}
-
-// movedByTable reports whether an accepted member has its address from a node table, which is how operators move a server. What
-// it acknowledges then counts against its old host, which would otherwise vote without those records.
-func (s *server) movedByTable(h *Hello, claimed *parsedLine) bool {
-	return s.relation.isMember() && h.TableText != "" && claimed.dialable != ""
+	dir.progress = max(dir.progress, Progress(c.Progress.Epoch(), 0))
 }
 
 // NoteDurable notes what a server has reported as durable. inc is zero for a heartbeat, which comes from the data directory
@@ -159,61 +121,35 @@ func (s *server) movedByTable(h *Hello, claimed *parsedLine) bool {
 func (r *Roster) NoteDurable(id zxid.ServerID, inc zab.Incarnation, progress zxid.Zxid) {
 	s := r.find(id)
 	if dir := s.directory(cmp.Or(inc, s.heartbeatDirectory)); dir != nil {
-		dir.noteProgress(progress)
+		dir.progress = max(dir.progress, progress)
 	}
 }
 
-// checkOlderCopy refuses a new run of a voter that begins before the end of an earlier one.
-func (r *Roster) checkOlderCopy(h *Hello, claimed *parsedLine) error {
-	s := r.find(h.Server)
-	if r.voter(h.Server) == nil || s.boundDirectory() != h.Incarnation {
+// checkOlderCopy bans a run of a voter that has fewer records or starts than its data directory has had. Only the starts of a run at
+// the member's address count: any other may be a copy that was started while the original runs.
+func (r *Roster) checkOlderCopy(c *caller) error {
+	if r.voter(c.Server) == nil || c.isNewDirectory() {
 		return nil // it has no vote
 	}
-	dir := s.directory(h.Incarnation)
-	if dir == nil || h.Run == 0 {
+	dir := c.directory
+	if dir == nil || c.Run == 0 {
 		return nil // there is nothing to compare
 	}
-	dir.settleAway(s)
-	lacks := func(progress zxid.Zxid) bool {
-		return h.Progress != 0 && h.Progress < progress && !slices.Contains(dir.runs, h.Run)
+	// The hello of a run that was accepted before may be older than its own reports.
+	if c.Progress != 0 && c.Progress < dir.progress && !slices.Contains(dir.runs, c.Run) {
+		return &OlderCopyError{Server: c.Server, Had: dir.progress, Has: c.Progress}
 	}
-	if lacks(dir.progress) {
-		return &OlderCopyError{Server: h.Server, Had: dir.progress, Has: h.Progress}
-	}
-	// A server that lags may take a new member for a guest, and so may have met its copy.
-	metCopy := dir.guestAt != "" && !s.belongsAt(dir.guestAt)
-	if h.Run != dir.latestRun && bootOf(h.Run) <= bootOf(dir.latestRun) && !metCopy {
-		return &OlderCopyError{Server: h.Server}
-	}
-	if !lacks(dir.away.progress) {
-		return nil
-	}
-	if claimed.dialable != "" && claimed.dialable == dir.away.address {
-		return &OlderCopyError{Server: h.Server, Had: dir.away.progress, Has: h.Progress}
-	}
-	if !h.OwnServing && h.OwnProgress < dir.away.progress { // the two could elect a leader that lacks committed records
-		return fmt.Errorf("a copy of server %d has acknowledged %s, which neither that server nor this one has; "+
-			"waiting for a leader", h.Server, dir.away.progress)
+	if c.Run != c.holder && bootOf(c.Run) <= bootOf(c.holder) {
+		return &OlderCopyError{Server: c.Server}
 	}
 	return nil
 }
 
-// RefusedAsCopy reports whether a server of this one's cluster has refused it for good, with an OlderCopyError or as a second
-// run. A hello has only the text of a refusal.
+// RefusedAsCopy reports whether a server of this one's cluster has refused it with an OlderCopyError. A hello has only the
+// text of a refusal.
 func (r *Roster) RefusedAsCopy(cluster [16]byte, refusal error) bool {
 	if r.cluster != noCluster && cluster != r.cluster {
 		return false
 	}
-	text := refusal.Error()
-	return strings.Contains(text, olderCopy(r.opt.Self)) || strings.Contains(text, runningCopy(r.opt.Self))
-}
-
-// MayBan reports whether this server obeys the sender of an answer that refuses it for good. The sender must be where this
-// server expects it. Any other one may be a copy, which takes its fellow copies for the originals.
-func (r *Roster) MayBan(answer *Hello) bool {
-	s := r.find(answer.Server)
-	if len(s.expected()) == 0 {
-		return s.relation.isMember()
-	}
-	return s.isAt(parseLine(answer.Row).dialable, answer.Run)
+	return strings.Contains(refusal.Error(), olderCopy(r.opt.Self))
 }

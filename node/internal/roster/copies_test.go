@@ -97,45 +97,30 @@ func TestOlderCopyAtTheNewAddress(t *testing.T) {
 	require.ErrorAs(t, err, new(*OlderCopyError))
 }
 
-// The original has forgotten what its copy has acknowledged, so it must not elect a leader with a server that lacks that too.
-func TestOriginalWaitsForWhatItsCopyHasAcknowledged(t *testing.T) {
-	for name, own := range map[string]Hello{"with a leader": {OwnServing: true}, "with the records": {OwnProgress: zxid.New(1, 100)}} {
-		r, cfg := runningRoster()
-		greet(t, r, runOf(cfg, "elsewhere", 2))
-		r.NoteDurable(2, zab.Incarnation{}, zxid.New(1, 100))
-		original := runOf(cfg, "a2", 2)
-		_, err := r.Greet(original)
-		require.ErrorContains(t, err, "waiting for a leader", name)
-		require.False(t, isBanned(cfg, err), name)
-
-		original.OwnServing, original.OwnProgress = own.OwnServing, own.OwnProgress
-		greet(t, r, original)
-	}
-}
-
 // This server has not got the new table yet. The old host lacks records that a majority has only with the moved server.
 func TestOldHostOfAMovedServerIsAnOlderCopy(t *testing.T) {
-	for host, banned := range map[string]bool{"elsewhere": true, "0.0.0.0": false} {
+	for _, host := range []string{"elsewhere", "0.0.0.0"} {
 		r, cfg := runningRoster()
-		moved := runOf(cfg, host, 2)
-		moved.TableHash, moved.TableText = 77, "1 a1 2 1 3\n2 "+host+" 2 1 3\n"
-		greet(t, r, moved)
+		greet(t, r, runOf(cfg, host, 2))
 		r.NoteDurable(2, zab.Incarnation{}, zxid.New(1, 100))
 		_, err := r.Greet(whileConnected(runOf(cfg, "a2", 2)))
 		require.Error(t, err, host)
-		require.Equal(t, banned, isBanned(cfg, err), host)
+		require.True(t, isBanned(cfg, err), host)
 	}
 }
 
-func TestOnlyAServerAtItsAddressMayBan(t *testing.T) {
-	r, cfg := runningRoster()
-	require.True(t, r.MayBan(runOf(cfg, "a2", 1)))
-	require.False(t, r.MayBan(answerOf(runOf(cfg, "staging2", 1), "staging2:2")))
-	require.False(t, r.MayBan(&Hello{Server: 9, Row: "server.9=staging9:1:2"}))
-
-	behindNAT := answerOf(runOf(cfg, "inside", 1), "a2:2")
-	r.RunAnswered(behindNAT)
-	require.True(t, r.MayBan(behindNAT))
+// A server that lags takes a new member for a guest, and may meet its copy first.
+func TestStartsOfAGuestCountOnlyAtItsLaterAddress(t *testing.T) {
+	for host, banned := range map[string]bool{"a2": true, "elsewhere": false} {
+		_, cfg := runningRoster()
+		earlier := &zab.Configuration{Cluster: cfg.Cluster, Members: cfg.Members[:1]}
+		r := New(Options{Self: 1, Table: earlier.Members})
+		r.Configure(earlier, []*zab.Configuration{earlier}, noneConnected)
+		greet(t, r, answerOf(runOf(cfg, host, 2), host+":2"))
+		r.Configure(cfg, []*zab.Configuration{cfg}, noneConnected)
+		_, err := r.Greet(runOf(cfg, "a2", 1))
+		require.Equal(t, banned, err != nil, host)
+	}
 }
 
 func TestAnotherClusterCannotBan(t *testing.T) {
@@ -162,14 +147,12 @@ func TestOnlyADirectoryWithAVoteIsBanned(t *testing.T) {
 
 // Its operator has said where the server belongs, so the machine that it has left is an older copy.
 func TestEditedFileMakesAMoveFinal(t *testing.T) {
-	for inFile, banned := range map[string]bool{"elsewhere:2": true, "a2:2": false, "third:2": false} {
+	for inFile, banned := range map[string]bool{"elsewhere": true, "a2": false, "third": false} {
 		r, cfg := runningRoster()
-		moved := runOf(cfg, "elsewhere", 2)
-		moved.InFile = inFile
-		greet(t, r, moved)
-		r.NoteDurable(2, zab.Incarnation{}, zxid.New(1, 100))
+		r.NoteFile(2, "server.2="+inFile+":1:2")
+		greet(t, r, answerOf(runOf(cfg, "elsewhere", 2), "elsewhere:2"))
 		_, err := r.Greet(runOf(cfg, "a2", 2))
-		require.Equal(t, banned, isBanned(cfg, err), inFile)
+		require.Equal(t, banned, err != nil, inFile)
 	}
 }
 

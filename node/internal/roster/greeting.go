@@ -1,9 +1,9 @@
 package roster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -14,7 +14,7 @@ type Hello struct {
 	Server      zxid.ServerID
 	Incarnation zab.Incarnation
 	Run         uint64    // see RunNumber
-	Progress    zxid.Zxid // when this run began; 0 from earlier versions
+	Progress    zxid.Zxid // at present; before 0.8.0, when this run began; 0 before 0.4.0
 	VotesAsOf   zxid.Zxid // the newest committed configuration that it knows to count its vote; 0 for none
 	Cluster     [16]byte
 	TableHash   uint64
@@ -32,13 +32,6 @@ type Hello struct {
 	Permission Permission
 	// Present is the data directory of the server with the same number that is already connected; zero if there is none.
 	Present zab.Incarnation
-	// InFile is the address of its server_port in this server's node table, as that is in its file now. It is "" if the
-	// file was not read, because both servers run with the same table.
-	InFile string
-
-	// OwnProgress is this server's Progress at present, and OwnServing is set if it is up to date with a leader.
-	OwnProgress zxid.Zxid
-	OwnServing  bool
 }
 
 // noCluster is the cluster of a server without history.
@@ -60,46 +53,85 @@ type Verdict struct {
 
 // Greet decides whether to accept a server. An error is the reason to refuse it. This is the only place that checks for
 // other clusters, duplicate server numbers, guests and different node tables.
-func (r *Roster) Greet(h *Hello) (verdict Verdict, err error) {
-	if h.Server == r.opt.Self {
-		return verdict, fmt.Errorf("another server was started with this server's number, %d; give each server its own", h.Server)
-	}
-	if err := r.checkCluster(h); err != nil {
-		return verdict, err
-	}
-	claimed := parseLine(h.Row)
-	if err := r.checkCopy(h, &claimed); err != nil { // before anything that a copy says is noted
-		return verdict, err
-	}
-	verdict.MayReplaceLost = r.mayReplaceLost(h, &claimed)
-	verdict.Moved, err = r.checkAddress(h, &claimed)
-	if err != nil {
-		return verdict, err
-	}
-	if err := r.checkReplaced(h, &claimed); err != nil {
+func (r *Roster) Greet(h *Hello) (Verdict, error) {
+	c := r.locate(h)
+	if err := r.checkIdentity(c); err != nil {
+		r.noteRefusal(c, err) // but nothing that a copy or a stranger says
 		return Verdict{}, err
 	}
-	if h.Present != (zab.Incarnation{}) {
-		if h.Present != h.Incarnation && !r.displaces(h) {
-			return verdict, fmt.Errorf("another server with number %d and a different data directory is already connected; "+
-				"stop one of them", h.Server)
-		}
-		verdict.Replace = true
-	}
-	if err := r.compareTables(h); err != nil {
+	verdict, pass, err := r.decide(c)
+	r.noteWhereabouts(c)
+	if err != nil {
+		r.noteRefusal(c, err)
 		return verdict, err
 	}
-	if !r.find(h.Server).relation.isMember() {
-		verdict.NewGuest, err = r.greetGuest(h, &claimed)
-		if err != nil {
+	if pass != nil {
+		if verdict.NewGuest, err = r.Admit(c.Server, *pass); err != nil {
 			return verdict, err
 		}
 	}
-	r.record(h.Server).noteRun(h, &claimed)
-	if claimed.valid && claimed.dialable == "" {
-		verdict.ReachedAt = r.find(h.Server).reachedAt(h.Incarnation)
-	}
+	r.record(c.Server).noteAccepted(c, pass)
 	return verdict, nil
+}
+
+// checkIdentity refuses servers of other clusters, and copies.
+func (r *Roster) checkIdentity(c *caller) error {
+	if c.Server == r.opt.Self {
+		return fmt.Errorf("another server was started with this server's number, %d; give each server its own", c.Server)
+	}
+	return cmp.Or(r.checkCluster(c.Hello), r.checkOlderCopy(c), c.checkSecondRun())
+}
+
+// decide returns the verdict for a server that has passed checkIdentity, and its pass if it is a guest. It changes nothing.
+func (r *Roster) decide(c *caller) (verdict Verdict, pass *Pass, err error) {
+	verdict.MayReplaceLost = r.mayReplaceLost(c.Hello, &c.claimed)
+	verdict.Moved = c.moved
+	if err := r.checkAddress(c); err != nil {
+		return verdict, nil, err
+	}
+	if err := r.checkReplaced(c); err != nil {
+		return Verdict{}, nil, err
+	}
+	if c.Present != (zab.Incarnation{}) {
+		if c.Present != c.Incarnation && !c.displaces() {
+			return verdict, nil, fmt.Errorf("another server with number %d and a different data directory is already connected; "+
+				"stop one of them", c.Server)
+		}
+		verdict.Replace = true
+	}
+	if err := r.compareTables(c.Hello); err != nil {
+		return verdict, nil, err
+	}
+	if !c.record.relation.isMember() {
+		pass, err = r.passFor(c)
+	}
+	if err == nil && c.claimed.valid && c.claimed.dialable == "" {
+		verdict.ReachedAt = c.addresses.reachedAt(c.Incarnation)
+	}
+	return verdict, pass, err
+}
+
+// noteWhereabouts stores what a hello shows even if its sender is refused for now.
+func (r *Roster) noteWhereabouts(c *caller) {
+	if r.cluster == noCluster && !c.empty() {
+		r.expectedCluster = c.Cluster
+	}
+	if c.Address != "" || c.moved {
+		r.recordUnlessFull(c.Server).addresses = c.addresses
+	}
+	if c.record.relation.isMember() && !c.isNewDirectory() {
+		c.record.tableHash = c.TableHash
+	}
+}
+
+// noteRefusal stores the refusals that matter later.
+func (r *Roster) noteRefusal(c *caller, err error) {
+	if _, ok := errors.AsType[*SecondRunError](err); ok {
+		c.directory.noteSecondRun(c.Run)
+	}
+	if replaced, ok := errors.AsType[*ReplacedError](err); ok {
+		c.record.replaced = replacedMachine{directory: c.Incarnation, refusal: replaced}
+	}
 }
 
 // checkCluster refuses servers of other clusters. If this server has no history, it may have lost its disk; then it belongs
@@ -114,10 +146,7 @@ func (r *Roster) checkCluster(h *Hello) error {
 		return nil
 	case r.cluster != noCluster:
 		return fmt.Errorf("server %d belongs to cluster %x, but this server to cluster %x", h.Server, h.Cluster, r.cluster)
-	case h.Cluster == r.expectedCluster:
-		return nil
-	case h.Dialled, r.opt.Joins, len(r.inForce) > 0:
-		r.expectedCluster = h.Cluster
+	case h.Cluster == r.expectedCluster, h.Dialled, r.opt.Joins, len(r.inForce) > 0:
 		return nil
 	case h.Server >= HelperNumbers:
 		return fmt.Errorf("a command such as 'backup create' still follows cluster %x, which had this address", h.Cluster)
@@ -130,80 +159,52 @@ func (r *Roster) checkCluster(h *Hello) error {
 }
 
 // checkAddress refuses an empty server that has a member's number, until it has answered where that member belongs. A server
-// that has data was admitted before, perhaps by a configuration that this server has missed. moved is Verdict.Moved.
-func (r *Roster) checkAddress(h *Hello, claimed *parsedLine) (moved bool, err error) {
-	firstAnswer := r.Answered(h.Server, h.Incarnation, h.Address)
-	record := r.find(h.Server)
-	if !record.relation.isMember() {
-		return false, nil
-	}
-	if record.boundDirectory() == h.Incarnation {
-		record.tableHash = h.TableHash
-		return false, nil
-	}
-	moved = r.hasMoved(h, claimed)
-	if moved {
-		record.moved = claimed.dialable
+// that has data was admitted before, perhaps by a configuration that this server has missed.
+func (r *Roster) checkAddress(c *caller) error {
+	if !c.isNewDirectory() {
+		return nil
 	}
 	// Founders greet each other at once. They have found each other by the time one of them follows.
-	founding := len(r.inForce) == 0 && !h.Follows
-	if h.empty() && !founding && !record.verified(h.Incarnation) {
-		return moved, r.wrongAddress(h, claimed)
+	founding := len(r.inForce) == 0 && !c.Follows
+	if c.empty() && !founding && !c.addresses.verified(c.Incarnation) {
+		return c.wrongAddress()
 	}
 	// Two addresses can lead to one server, and the transport stays with the first that works. So refuse that one once.
-	voter := r.voter(h.Server)
-	if firstAnswer && voter != nil && !record.atAddress(voter, h.Incarnation) {
-		return moved, fmt.Errorf("server %d answers at %s with a new data directory; looking for it at %s too",
-			h.Server, h.Address, record.lineOf(voter).dialable)
+	voter := r.voter(c.Server)
+	if c.firstAnswer && voter != nil && !c.addresses.atAddress(voter, c.Incarnation) {
+		return fmt.Errorf("server %d answers at %s with a new data directory; looking for it at %s too",
+			c.Server, c.Address, c.addresses.lineOf(voter).dialable)
 	}
-	return moved, nil
-}
-
-// hasMoved reports whether a server has a new address, and the same node table as a member. Then that member's table has the
-// address too. So a server that has moved gets data while the others are restarted, whichever of them leads.
-func (r *Roster) hasMoved(h *Hello, claimed *parsedLine) bool {
-	if h.TableHash == 0 || claimed.dialable == "" {
-		return false
-	}
-	if slices.Contains(r.find(h.Server).expected(), claimed.dialable) {
-		return false
-	}
-	for id, other := range r.servers {
-		if id != h.Server && other.relation.isMember() && other.tableHash == h.TableHash {
-			return true
-		}
-	}
-	return false
+	return nil
 }
 
 // wrongAddress is the reason to refuse a server that has not answered where it belongs.
-func (r *Roster) wrongAddress(h *Hello, claimed *parsedLine) error {
-	if why := r.find(h.Server).problem.handshake; why != "" {
-		return fmt.Errorf("server %d cannot be recognized, because the connection back to it fails: %s", h.Server, why)
+func (c *caller) wrongAddress() error {
+	if why := c.record.problem.handshake; why != "" {
+		return fmt.Errorf("server %d cannot be recognized, because the connection back to it fails: %s", c.Server, why)
 	}
 	where := ""
-	if claimed.valid {
-		where = " at " + claimed.server.ElectionAddress()
+	if c.claimed.valid {
+		where = " at " + c.claimed.server.ElectionAddress()
 	}
 	return fmt.Errorf("a server%s has the number %d, but it is not the one that answers at %s, where this cluster has server %d: "+
 		"if it belongs to another cluster, correct its node table; if server %d has moved, run 'zabkeeper node replace'; "+
-		"otherwise check that they can connect to that address", where, h.Server, r.find(h.Server).expected()[0], h.Server, h.Server)
+		"otherwise check that they can connect to that address", where, c.Server, c.addresses.expected()[0], c.Server, c.Server)
 }
 
 // displaces reports whether a server may replace the connection of another data directory with the same number.
-func (r *Roster) displaces(h *Hello) bool {
-	record := r.find(h.Server)
-	present := record.directory(h.Present)
-	if record.relation == Guest && present != nil && present.unproven && !h.empty() {
+func (c *caller) displaces() bool {
+	present := c.record.directory(c.Present)
+	if c.record.relation == Guest && present != nil && present.unproven && !c.empty() {
 		return true
 	}
-	switch record.preferredDirectory() {
-	case h.Incarnation:
+	switch c.addresses.preferredDirectory() {
+	case c.Incarnation:
 		return true
-	case h.Present:
+	case c.Present:
 		return false
 	}
-	return record.verified(h.Incarnation) && !record.verified(h.Present)
+	return c.addresses.verified(c.Incarnation) && !c.addresses.verified(c.Present)
 }
 
 // compareTables stops this server if it cannot go on with its node table. To found a cluster, servers must agree on the
@@ -226,54 +227,46 @@ func (r *Roster) compareTables(h *Hello) error {
 	return nil
 }
 
-// greetGuest accepts a server that is not a member if the cluster exists and the server says how to reach it. isNew is
-// Verdict.NewGuest.
-func (r *Roster) greetGuest(h *Hello, claimed *parsedLine) (isNew bool, err error) {
-	if r.cluster == noCluster && r.expectedCluster == noCluster {
-		return false, fmt.Errorf("server %d is not in the node table, and this cluster does not exist yet", h.Server)
+// passFor accepts a server that is not a member if the cluster exists and the server says how to reach it.
+func (r *Roster) passFor(c *caller) (*Pass, error) {
+	if r.cluster == noCluster && r.expectedCluster == noCluster && c.empty() {
+		return nil, fmt.Errorf("server %d is not in the node table, and this cluster does not exist yet", c.Server)
 	}
-	if !claimed.valid || h.Server == 0 || claimed.server.Number != uint32(h.Server) {
-		return false, fmt.Errorf("server %d is not a member; start it with --join to add it", h.Server)
+	if !c.claimed.valid || c.Server == 0 || c.claimed.server.Number != uint32(c.Server) {
+		return nil, fmt.Errorf("server %d is not a member; start it with --join to add it", c.Server)
 	}
-	pass := Pass{At: claimed.server}
-	listed := r.find(h.Server).listed
-	if listed != nil && claimed.dialable == "" { // it learns its address from this server
+	pass := &Pass{At: c.claimed.server}
+	listed := c.addresses.listed
+	if listed != nil && c.claimed.dialable == "" { // it learns its address from this server
 		if !listed.valid {
-			return false, fmt.Errorf("server %d has no address, neither in its own node table nor in this server's", h.Server)
+			return nil, fmt.Errorf("server %d has no address, neither in its own node table nor in this server's", c.Server)
 		}
 		pass.At = listed.server
 	}
-	unproven := false
 	switch {
-	case r.mayFollow(h):
-		pass.Incarnation = h.Incarnation
-	case listed == nil && h.isEarlierWithoutToken():
-		return false, errEarlierWithoutToken
-	case !h.Follows:
-		unproven = h.empty()
-	case listed != nil && len(h.Proof) == 0:
-		return false, r.wrongAddress(h, claimed)
+	case r.mayFollow(c):
+		pass.Incarnation = c.Incarnation
+	case listed == nil && c.isEarlierWithoutToken():
+		return nil, errEarlierWithoutToken
+	case !c.Follows: // the pass is only for elections
+	case listed != nil && len(c.Proof) == 0:
+		return nil, c.wrongAddress()
 	default:
-		return false, &UninvitedError{Hello: h}
+		return nil, &UninvitedError{Hello: c.Hello}
 	}
-	isNew, err = r.Admit(h.Server, pass)
-	if err == nil {
-		r.record(h.Server).noteDirectory(h.Incarnation).unproven = unproven
-	}
-	return isNew, err
+	return pass, nil
 }
 
 // mayFollow reports whether a server that is not a member may get a copy of the data. For the election it needs no
 // permission, because it may be a member of a configuration that this server has missed.
-func (r *Roster) mayFollow(h *Hello) bool {
-	if r.opt.Open || h.Permission == LetIn {
+func (r *Roster) mayFollow(c *caller) bool {
+	if r.opt.Open || c.Permission == LetIn {
 		return true
 	}
-	record := r.find(h.Server)
-	if h.Incarnation != (zab.Incarnation{}) && h.Incarnation == record.pass.Incarnation {
+	if c.Incarnation != (zab.Incarnation{}) && c.Incarnation == c.record.pass.Incarnation {
 		return true
 	}
-	return record.listed != nil && record.verified(h.Incarnation)
+	return c.addresses.listed != nil && c.addresses.verified(c.Incarnation)
 }
 
 // YieldsTo reports whether this server must stop, because another one that it has dialled belongs to another cluster: it is

@@ -219,7 +219,7 @@ func TestRefusalNamesTheFailedHandshake(t *testing.T) {
 	toServer2 := Endpoint{Dialled: true, Server: 2}
 	member.Failed(toServer2, Failure{Text: "the certificate is for another host", Handshake: true})
 	empty := &Hello{Server: 2, Incarnation: zab.Incarnation{66}, Row: "server.2=d:1:2"}
-	if err := member.wrongAddress(empty, &parsedLine{}); !strings.Contains(err.Error(), "the certificate is for another host") {
+	if err := member.locate(empty).wrongAddress(); !strings.Contains(err.Error(), "the certificate is for another host") {
 		t.Errorf("got %v", err)
 	}
 	member.Connected(toServer2)

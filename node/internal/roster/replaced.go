@@ -41,24 +41,20 @@ func (r *Roster) NoteCommitted(at zxid.Zxid) { r.committedAt = at }
 
 // checkReplaced refuses a data directory that has lost its vote, unless it answers at the member's address. There it may get the
 // vote back, as when a server was started without its volume by mistake.
-func (r *Roster) checkReplaced(h *Hello, claimed *parsedLine) error {
-	if h.VotesAsOf == 0 || h.VotesAsOf >= r.committedAt {
+func (r *Roster) checkReplaced(c *caller) error {
+	if c.VotesAsOf == 0 || c.VotesAsOf >= r.committedAt {
 		return nil
 	}
-	voter := r.voter(h.Server)
+	voter := r.voter(c.Server)
 	if voter == nil || voter.Incarnation == (zab.Incarnation{}) {
 		return nil
 	}
-	s := r.record(h.Server)
-	for i := range s.configured {
-		if member := &s.configured[i].Member; member.Incarnation == h.Incarnation || s.atAddress(member, h.Incarnation) {
-			s.replaced.forget(h.Incarnation)
+	for _, member := range c.addresses.configured {
+		if member.Incarnation == c.Incarnation || c.addresses.atAddress(&member.Member, c.Incarnation) {
 			return nil
 		}
 	}
-	err := &ReplacedError{Server: h.Server, At: cmp.Or(claimed.dialable, h.Address), Member: s.lineOf(voter).dialable}
-	s.replaced = replacedMachine{directory: h.Incarnation, refusal: err}
-	return err
+	return &ReplacedError{Server: c.Server, At: cmp.Or(c.claimed.dialable, c.Address), Member: c.addresses.lineOf(voter).dialable}
 }
 
 // replacedMachine is the last machine with a server's number that checkReplaced has refused.
@@ -66,12 +62,6 @@ type replacedMachine struct {
 	directory       zab.Incarnation
 	refusal         *ReplacedError // nil for none
 	sweepsSinceCall int
-}
-
-func (m *replacedMachine) forget(inc zab.Incarnation) {
-	if m.directory == inc {
-		*m = replacedMachine{}
-	}
 }
 
 // sweep forgets a machine that has not called between two sweeps. One that runs calls several times a second.

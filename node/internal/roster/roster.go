@@ -52,6 +52,8 @@ type Roster struct {
 	inForce []*zab.Configuration
 	// committedAt is the record of the oldest of them, or of an earlier one.
 	committedAt zxid.Zxid
+	// foundCluster is set if this server was allowed to dial an earlier configuration.
+	foundCluster bool
 
 	servers map[zxid.ServerID]*server
 	// callers are the problems with connections that others have opened, by host. The number that a refused caller claims
@@ -74,8 +76,6 @@ type server struct {
 	directories []*directory
 	// heartbeatDirectory is the one that was accepted last on server_port, and so the one that sends the heartbeats.
 	heartbeatDirectory zab.Incarnation
-	// answeredRuns are the last runs that have answered where the server belongs.
-	answeredRuns []uint64
 	// replaced is a machine that was refused lately, because its vote has gone to another data directory.
 	replaced replacedMachine
 	// tableHash is that of the node table with which a member was started.
@@ -158,12 +158,17 @@ func (r *Roster) Configure(committed *zab.Configuration, inForce []*zab.Configur
 	if slices.Equal(inForce, r.inForce) {
 		return
 	}
+	wasForeign := slices.ContainsFunc(r.inForce, r.isForeign)
+	r.foundCluster = r.foundCluster || len(r.inForce) > 0 && !wasForeign
 	formerRows := r.replaceRows(inForce)
 	r.inForce = slices.Clone(inForce)
 	r.updateRelations()
 	r.noteRowsInForce()
 	for _, former := range formerRows {
-		if r.find(former.ID).relation == Outsider && connected(former.ID) {
+		if wasForeign { // its original may run at the former address
+			former.parsedLine = r.find(former.ID).announced
+		}
+		if former.valid && r.find(former.ID).relation == Outsider && connected(former.ID) {
 			// If there are too many guests, it stays an outsider.
 			_, _ = r.Admit(former.ID, Pass{At: former.server, Incarnation: former.Incarnation})
 		}
@@ -299,26 +304,6 @@ func (r *Roster) RevokePass(id zxid.ServerID) {
 	default:
 		delete(r.servers, id)
 	}
-}
-
-// boundDirectory returns the data directory whose votes count for a server; zero if there is none.
-func (s *server) boundDirectory() zab.Incarnation {
-	for _, configured := range s.configured {
-		if configured.Incarnation != (zab.Incarnation{}) {
-			return configured.Incarnation
-		}
-	}
-	return zab.Incarnation{}
-}
-
-// preferredDirectory returns the data directory that comes first if several use a member's number; zero if that is unknown. The
-// configuration does not follow an observer to a new directory, so its address decides.
-func (s *server) preferredDirectory() zab.Incarnation {
-	votes := slices.ContainsFunc(s.configured, func(m row) bool { return m.Voter })
-	if votes || len(s.configured) == 0 {
-		return s.boundDirectory()
-	}
-	return s.directoryAt(s.configured[0].dialable)
 }
 
 // voter returns a voter of the newest configuration; nil if there is no such voter.

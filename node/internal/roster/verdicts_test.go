@@ -35,8 +35,8 @@ func TestSentencesOfTheProtocol(t *testing.T) {
 	require.ErrorContains(t, &ReplacedError{Server: 1}, replaced)
 	require.True(t, r.RefusedAsReplaced(cfg.Cluster, errors.New(replaced)))
 
-	require.Equal(t, running, runningCopy(1))
-	require.True(t, r.RefusedAsCopy(cfg.Cluster, errors.New(running)))
+	// Only 0.7.0 sends this one. It keeps refusing that run, which needs no ban.
+	require.False(t, r.RefusedAsCopy(cfg.Cluster, errors.New(running)))
 }
 
 // machine is a process that greets server 1 of runningRoster.

@@ -12,7 +12,7 @@ import (
 // refusedFile says why the cluster has refused this directory. Version 0.3.0 and earlier ones ignore it.
 const refusedFile = "refused"
 
-// ErrRefused says that the cluster has refused a directory as a copy (rules copies-do-not-vote, copies-harm-no-original).
+// ErrRefused says that the cluster has refused a directory as an older copy (rule copies-do-not-vote).
 var ErrRefused = errors.New("this data directory must not vote again")
 
 // refusalPrefix returns the start of the file's content. It names this directory's incarnation, so that the file does not
@@ -26,8 +26,8 @@ func (d *Dir) Refuse(reason string) error {
 }
 
 func (d *Dir) refusal(reason string) error {
-	return fmt.Errorf("%w: %s.\nIf it was copied for a staging cluster, start that with empty data directories, and fill it with "+
-		"'zabkeeper backup restore'.\nIf it belongs to the cluster itself: %s", ErrRefused, reason, StartAgain(d.dir))
+	return fmt.Errorf("%w: %s.\nIf it was copied for a staging cluster, copy it again, and use a node table without any "+
+		"address of the original cluster.\nIf it belongs to the cluster itself: %s", ErrRefused, reason, StartAgain(d.dir))
 }
 
 func (d *Dir) checkRefused() error {

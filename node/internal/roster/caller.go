@@ -1,0 +1,76 @@
+package roster
+
+import "slices"
+
+// caller is a hello, and where its sender is. The checks of Greet only read it.
+type caller struct {
+	*Hello
+	claimed   parsedLine // the line that it gives for itself
+	record    *server    // of its number, before this hello
+	directory *directory // nil if its data directory is unknown
+
+	// addresses are those of record, with what this hello adds.
+	addresses addresses
+	// firstAnswer is set if its data directory has not answered at the dialled address before.
+	firstAnswer bool
+	// moved is Verdict.Moved.
+	moved bool
+
+	// holder is the run of its data directory that has last answered at the member's address; 0 for none.
+	holder uint64
+	// answersAtAddress is set if this hello is an answer at that address, and runsAtAddress also if its run is the holder.
+	answersAtAddress bool
+	runsAtAddress    bool
+}
+
+// locate works out where the sender of a hello is. It changes nothing.
+func (r *Roster) locate(h *Hello) *caller {
+	s := r.find(h.Server)
+	c := &caller{
+		Hello:     h,
+		claimed:   parseLine(h.Row),
+		record:    s,
+		directory: s.directory(h.Incarnation),
+		addresses: s.addresses,
+	}
+	c.firstAnswer = c.addresses.noteAnswer(h.Address, h.Incarnation)
+	c.moved = c.isNewDirectory() && r.hasMoved(c)
+	if c.moved {
+		c.addresses.moved = c.claimed.dialable
+	}
+	if c.directory != nil && s.belongsAt(c.directory.answeredAt) {
+		c.holder = c.directory.answeredRun
+	}
+	c.answersAtAddress = h.Dialled && s.belongsAt(h.Address)
+	c.runsAtAddress = c.answersAtAddress || h.Run == c.holder
+	return c
+}
+
+// isNewDirectory reports whether the caller has a member's number, but not the data directory that the members have for it.
+func (c *caller) isNewDirectory() bool {
+	return c.record.relation.isMember() && c.record.boundDirectory() != c.Incarnation
+}
+
+// belongsAt reports whether a configuration or a node table has this address for the server. A member without addresses belongs
+// anywhere.
+func (s *server) belongsAt(address string) bool {
+	expected := s.expected()
+	if len(expected) == 0 {
+		return s.relation.isMember()
+	}
+	return slices.Contains(expected, address) || address != "" && address == s.edited.dialable
+}
+
+// hasMoved reports whether a server has a new address, and the same node table as a member. Then that member's table has the
+// address too. So a server that has moved gets data while the others are restarted, whichever of them leads.
+func (r *Roster) hasMoved(c *caller) bool {
+	if c.TableHash == 0 || c.claimed.dialable == "" || slices.Contains(c.record.expected(), c.claimed.dialable) {
+		return false
+	}
+	for id, other := range r.servers {
+		if id != c.Server && other.relation.isMember() && other.tableHash == c.TableHash {
+			return true
+		}
+	}
+	return false
+}

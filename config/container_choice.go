@@ -101,7 +101,7 @@ func ChooseContainer(environment []string, files ContainerFiles) (*Container, er
 func (ch *containerChoice) checkVolumes(l *layout) error {
 	if l.dirImage == officialImage && l.image != officialImage && l.data != l.image.data && ch.hasVolume(l.image) {
 		return fmt.Errorf("the data is in %s, which may be an anonymous volume, and not in the new volume for %s; "+
-			"remove the new volume, and keep the data in named volumes at %[1]s and /datalog", l.data, l.image.data)
+			"unmount the new volume, and keep the data in named volumes at %[1]s and /datalog", l.data, l.image.data)
 	}
 	switch {
 	case l.LogWithData && l.hasOwnData: // the server no longer needs that directory
@@ -124,7 +124,7 @@ func (ch *containerChoice) checkNamedDirectory(l *layout, suggested *image) erro
 	if dir == "" || path.Clean(dir) == officialImage.data || path.Clean(dir) == l.data {
 		return nil
 	}
-	return fmt.Errorf("%s holds data, but ZOO_DATA_DIR names %s, where clients would find an empty tree; correct it, or remove that volume", l.data, dir)
+	return fmt.Errorf("%s holds data, but ZOO_DATA_DIR names %s, where clients would find an empty tree; correct it, or unmount that volume", l.data, dir)
 }
 
 func (ch *containerChoice) hasVolume(img *image) bool {
@@ -269,7 +269,7 @@ func (ch *containerChoice) withData(suggested *image) (*layout, error) {
 	case found[0] == first && ch.onlyVariablesOf(first) && !slices.ContainsFunc(found, func(l *layout) bool { return l.hasOwnData }):
 		return first, nil
 	}
-	return nil, fmt.Errorf("both %s and %s hold data, and the variables (%s) do not tell which is meant; remove one of the volumes",
+	return nil, fmt.Errorf("both %s and %s hold data, and the variables (%s) do not tell which is meant; unmount the one with the older files",
 		found[0].data, found[1].data, strings.Join(ch.imageVariables(), ", "))
 }
 
@@ -456,7 +456,7 @@ func (ch *containerChoice) checkOtherDirectories(l *layout) error {
 		case !own && !zooKeepers:
 		case !l.hasAnyData:
 			return fmt.Errorf("%s holds data, but the settings (%s) name %s, where clients would find an empty tree; "+
-				"correct them, or remove that volume", dir, ch.sourceOf(l), l.data)
+				"correct them, or unmount that volume", dir, ch.sourceOf(l), l.data)
 		default:
 			l.Warnings.add("", 0, dir, "this directory also holds data, but the server uses that in "+l.data,
 				"if that is the wrong data, stop the server and move "+l.data+" away")

@@ -163,7 +163,7 @@ func lacksCommitted(after zxid.Zxid) string {
 }
 
 const copyAdvice = "so an older copy of its data was restored; to keep them, give this server's data directory to " +
-	"'zabkeeper backup restore', otherwise empty it"
+	"'zabkeeper backup restore', otherwise move it aside; 'zabkeeper backup verify' shows the time of its last write"
 
 // upToDateLag is how many records a follower may lag when the leader declares it up to date. It
 // applies them before it serves clients (rule catch-up-before-serving).

@@ -96,7 +96,7 @@ var Catalogue = []Entry{
 	{Stalled, Warning, "a-server-freezes", "A server has stopped handling requests.",
 		"Check its machine for swapping and for a CPU limit, and read its log."},
 	{ReplacedRuns, Warning, "a-replaced-server-still-runs", "A server that was replaced still runs.",
-		"Stop the former server, and keep it from starting again. Empty its data directory before you use that machine again."},
+		"Stop the former server, and keep it from starting again. Move its data directory aside before you use that machine again."},
 	{NoService, Warning, "a-server-does-not-serve-clients", "A server does not serve clients.",
 		"Repair what it waits for. If it is catching up, let it: a restart only delays that."},
 	{NotInSync, Warning, "one-more-failure-would-stop-writes", "A server is not in sync.",

@@ -283,7 +283,8 @@ func (l *Leader) handshake(conversation *Conversation) (number int64, err error)
 		return 0, fmt.Errorf("server %d must join its own ensemble, because the hand-over is complete", number)
 	}
 	if accepted := hello.Zxid >> 32; accepted > conversation.epoch {
-		return 0, fmt.Errorf("server %d has seen epoch %d, but this cluster is only in epoch %d; empty its data directory",
+		return 0, fmt.Errorf("server %d has seen epoch %d, but this cluster is only in epoch %d; it may have newer writes, so "+
+			"move its data directory aside, and keep it",
 			number, accepted, conversation.epoch)
 	}
 	info := packet{Kind: zookeeper.LeaderInfo, Zxid: conversation.epoch << 32, Data: wire.AppendInt(nil, zookeeper.ProtocolVersion)}

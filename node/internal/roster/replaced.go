@@ -20,7 +20,7 @@ type ReplacedError struct {
 }
 
 func (e *ReplacedError) Error() string {
-	return fmt.Sprintf("%s, which runs at %s; stop the former one%s, or empty its data directory before you use it again",
+	return fmt.Sprintf("%s, which runs at %s; stop the former one%s, and move its data directory aside before you use it again",
 		replacedBy(e.Server), e.Member, e.where())
 }
 

@@ -170,7 +170,8 @@ func (d *Dir) readMeta(open func(name string) (vfs.File, error)) (inSync bool, e
 // WrongServer returns the error for a server that must not use this directory.
 func (d *Dir) WrongServer(id zxid.ServerID) error {
 	return fmt.Errorf("%w: %s belongs to server %d, but this is server %d; correct the server number "+
-		"or the directory, or empty the directory if its data is not needed", ErrWrongServer, d.dir, d.Identity().Server, id)
+		"or the directory, or move its content aside; 'zabkeeper backup verify %[2]s' shows the time of its last write",
+		ErrWrongServer, d.dir, d.Identity().Server, id)
 }
 
 func identityLost(file, reason string) error {
@@ -182,7 +183,8 @@ func identityLost(file, reason string) error {
 func StartAgain(dir string) string {
 	return fmt.Sprintf("if 'zabkeeper status' shows that the other servers have a leader, move the content of %s away, and start the server "+
 		"with the empty directory: it gets a new copy; otherwise keep the content, and save its data with "+
-		"'zabkeeper backup restore --salvage'", dir)
+		"'zabkeeper backup restore --salvage'. Delete nothing: with --dry-run, that command shows the time of the directory's last write, "+
+		"which the other servers may lack", dir)
 }
 
 func (d *Dir) metaLost(reason string) error {

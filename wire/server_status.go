@@ -30,6 +30,10 @@ type ServerStatus struct {
 
 	TreeBytesMax int64 `json:"tree_bytes_max,omitempty"` // since 0.5.0; 0 for no limit
 	KeepsResults bool  `json:"keeps_results,omitempty"`  // it can continue the connections of other servers
+
+	// The members' weights above 1 and their groups, by server number; since 0.8.0.
+	Weights map[uint32]uint16 `json:"weights,omitempty"`
+	Groups  map[uint32]uint16 `json:"groups,omitempty"`
 }
 
 // ClientRules are what a server demands of its clients. Servers before 0.4.0 do not report them.

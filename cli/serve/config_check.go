@@ -46,7 +46,7 @@ its session, 2 if not.
 				if askErr != nil {
 					return console.Exit(console.StatusFailed, askErr)
 				}
-				warnings = append(warnings, table.Changes(self.Ensemble())...)
+				warnings = append(warnings, previewChange(table, self)...)
 			}
 			if output != console.Text {
 				return printChecked(env, output, table, warnings, err)

@@ -46,6 +46,9 @@ const (
 	SessionsExpired    Code = "sessions_expired"
 )
 
+// TooFewStay says why the members can never follow a node table. Servers and the preview of a change both report it.
+const TooFewStay = "a table cannot remove half of the votes or more: use 'zabkeeper node remove', or restore a backup if those servers are lost"
+
 // Severity says how soon an operator must act.
 type Severity string
 
@@ -116,7 +119,7 @@ var Catalogue = []Entry{
 	{ClockDiffers, Warning, "a-clock-is-wrong", "The clocks of the servers differ.",
 		"Set the clock, and keep it right with NTP. The server needs no restart."},
 	{MembersDiffer, Warning, "the-members-differ-from-the-list", "A change of the members is not complete.",
-		"Start or restart the servers that it waits for, with the same table. 'zabkeeper status' names them."},
+		"Do what 'zabkeeper status' says it waits for: usually, start or restart some servers with the same table."},
 	{Waiting, Warning, "a-server-does-not-serve-clients", "A migration or another change is not complete.",
 		"Complete the migration, restore or change of members that is under way."},
 	{BackupsOld, Warning, "backups-are-old", "The backups are old.",

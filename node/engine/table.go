@@ -204,7 +204,7 @@ func describeTable(r *zab.TableRequest, leads bool) string {
 	text := "this server's node table " + strings.Join(changes, ", ")
 	switch {
 	case r.TooFew:
-		return text + "; a table cannot remove most voters: use 'zabkeeper node remove', or restore a backup if they are lost"
+		return text + "; " + diagnosis.TooFewStay
 	case !leads:
 		return text + "; the members follow the table that most voters have"
 	case len(r.Elsewhere) > 0:

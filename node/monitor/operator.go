@@ -140,6 +140,7 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 	}
 	if cfg := core.Configuration(); cfg != nil {
 		d.Cluster, d.Config = fmt.Sprintf("%x", cfg.Cluster), fmt.Sprintf("%x", uint64(r.State().ConfigZxid))
+		d.Weights, d.Groups = votesOf(cfg)
 		for _, member := range cfg.Members {
 			if member.Address != "" {
 				d.Members = append(d.Members, m.engine.Line(&member))
@@ -161,4 +162,19 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 		}
 	}
 	return d
+}
+
+// votesOf returns the weights and groups that differ from the default.
+func votesOf(cfg *zab.Configuration) (weights, groups map[uint32]uint16) {
+	weights = map[uint32]uint16{}
+	groups = map[uint32]uint16{}
+	for _, member := range cfg.Members {
+		if member.Vote.Weight > 1 {
+			weights[uint32(member.ID)] = member.Vote.Weight
+		}
+		if member.Vote.Group != 0 {
+			groups[uint32(member.ID)] = member.Vote.Group
+		}
+	}
+	return weights, groups
 }

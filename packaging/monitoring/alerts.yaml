@@ -84,7 +84,7 @@ groups:
         annotations:
           summary: "The members differ from the list of servers with which {{ $labels.instance }} was started"
           code: members_differ
-          description: "Start or restart the servers that it waits for, with the same table. 'zabkeeper status' names them."
+          description: "Do what 'zabkeeper status' says it waits for: usually, start or restart some servers with the same table."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#the-members-differ-from-the-list
       - alert: ZabkeeperDiskStuck
         # A full disk completes no write either.

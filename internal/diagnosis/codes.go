@@ -34,6 +34,7 @@ const (
 	RulesDiffer        Code = "rules_differ"
 	ClockDiffers       Code = "clock_differs"
 	ReplacedRuns       Code = "replaced_runs"
+	TableOutdated      Code = "table_outdated"
 	Waiting            Code = "waiting"
 	BackupsOld         Code = "backups_old"
 	FaultsInjected     Code = "faults_injected"
@@ -100,6 +101,8 @@ var Catalogue = []Entry{
 		"Check its machine for swapping and for a CPU limit, and read its log."},
 	{ReplacedRuns, Warning, "a-replaced-server-still-runs", "A server that was replaced still runs.",
 		"Stop the former server, and keep it from starting again. Move its data directory aside before you use that machine again."},
+	{TableOutdated, Warning, "a-server-does-not-serve-clients", "A server without data has an outdated node table.",
+		"Write the current members into its node table, and restart it. 'zabkeeper get /zookeeper/config' shows them."},
 	{NoService, Warning, "a-server-does-not-serve-clients", "A server does not serve clients.",
 		"Repair what it waits for. If it is catching up, let it: a restart only delays that."},
 	{NotInSync, Warning, "one-more-failure-would-stop-writes", "A server is not in sync.",

@@ -158,6 +158,9 @@ func serverFindings(s, leader *Server) (findings []Finding) {
 	for _, o := range s.observations() {
 		findings = append(findings, Find(o.Code, o.Evidence))
 	}
+	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == TableOutdated }) { // waiting would not help
+		findings = slices.DeleteFunc(findings, func(f Finding) bool { return f.Code == NoService })
+	}
 	if slices.ContainsFunc(findings, explainsDoubt) {
 		return findings
 	}
@@ -169,7 +172,7 @@ func serverFindings(s, leader *Server) (findings []Finding) {
 
 // explainsDoubt reports whether a finding already explains why the leader does not count the server as healthy.
 func explainsDoubt(f Finding) bool {
-	return slices.Contains([]Code{DiskFull, DiskStuck, Stalled, NoService}, f.Code)
+	return slices.Contains([]Code{DiskFull, DiskStuck, Stalled, TableOutdated, NoService}, f.Code)
 }
 
 // observations returns what the server has observed. For a server that reports no observations, it derives them from its

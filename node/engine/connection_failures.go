@@ -80,7 +80,7 @@ func (e *Engine) Why() string {
 	if e.members.removed && core.Serving() {
 		return "this server is not a member of its cluster"
 	}
-	if why := e.whyReplaced(); why != "" {
+	if why := cmp.Or(e.whyReplaced(), e.whyOutdated()); why != "" {
 		return why
 	}
 	if lost := core.LostVotes(); lost != "" {

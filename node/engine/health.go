@@ -156,7 +156,11 @@ func (e *Engine) diskObservation() diagnosis.Observation {
 // Observations returns what is wrong with the event loop, the disk, the stored data and the tree, and which replaced machines still run.
 // Any goroutine may call it.
 func (e *Engine) Observations() []diagnosis.Observation {
-	return slices.Concat(e.ownProblems(), e.mismatches.observations(), e.replacedMachines())
+	all := slices.Concat(e.ownProblems(), e.mismatches.observations(), e.replacedMachines())
+	if why := e.whyOutdated(); why != "" {
+		all = append(all, diagnosis.Observation{Code: diagnosis.TableOutdated, Evidence: why})
+	}
+	return all
 }
 
 func (e *Engine) ownProblems() (all []diagnosis.Observation) {

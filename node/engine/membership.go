@@ -29,8 +29,9 @@ type membership struct {
 	progress      atomic.Uint64             // see Engine.Progress
 	stoppedAsCopy atomic.Bool               // by stopIfCopy
 
-	tableReminder reminder // of what the node table waits for
-	voteReminder  reminder // of the voters whose new data directories get no vote
+	tableReminder    reminder // of what the node table waits for
+	voteReminder     reminder // of the voters whose new data directories get no vote
+	outdatedReminder reminder // of a node table that names no living member
 }
 
 // sharedRoster lets the event loop and the goroutines of the transport use one roster.

@@ -121,6 +121,10 @@ const unheardAfter = 5 * time.Second
 // noteMissing logs which servers a new cluster waits for, or which ones an existing cluster needs to elect a leader. It does
 // so only at the second check, because servers that start together need a moment to connect.
 func (e *Engine) noteMissing() {
+	outdated := e.noteOutdated()
+	if outdated {
+		return
+	}
 	missing := e.replica.Election().Missing()
 	why := "a new cluster starts with all its voters: waiting for "
 	advice := "not serving yet; start what is missing, or correct the node table on all servers"

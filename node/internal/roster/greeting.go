@@ -129,6 +129,9 @@ func (r *Roster) noteRefusal(c *caller, err error) {
 	if _, ok := errors.AsType[*SecondRunError](err); ok {
 		c.directory.noteSecondRun(c.Run)
 	}
+	if _, ok := errors.AsType[*StrangerError](err); ok && !c.record.belongsAt(c.claimed.dialable) {
+		r.unlisted = unlistedCaller{address: c.claimed.dialable}
+	}
 	if replaced, ok := errors.AsType[*ReplacedError](err); ok {
 		c.record.replaced = replacedMachine{directory: c.Incarnation, refusal: replaced}
 	}

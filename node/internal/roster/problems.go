@@ -94,7 +94,23 @@ func (r *Roster) Connected(at Endpoint) {
 	}
 }
 
+// unlistedCaller is the last server that got a StrangerError, and is not in the node table.
+type unlistedCaller struct {
+	address         string
+	sweepsSinceCall int
+}
+
+// UnlistedCaller returns the address from which a cluster keeps calling this server, which has no data and has not found that
+// cluster by its node table; "" for none.
+func (r *Roster) UnlistedCaller() string {
+	if r.cluster != noCluster || r.expectedCluster != noCluster || r.unlisted.sweepsSinceCall > 1 {
+		return ""
+	}
+	return r.unlisted.address
+}
+
 func (r *Roster) sweepCallers() {
+	r.unlisted.sweepsSinceCall++
 	for host, p := range r.callers {
 		p.sweepsSinceFailure++
 		if p.sweepsSinceFailure >= callerSweeps {

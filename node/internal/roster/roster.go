@@ -58,7 +58,8 @@ type Roster struct {
 	servers map[zxid.ServerID]*server
 	// callers are the problems with connections that others have opened, by host. The number that a refused caller claims
 	// proves nothing, so these are not in its record.
-	callers map[string]*problem
+	callers  map[string]*problem
+	unlisted unlistedCaller
 }
 
 // server is the record of one server number.

@@ -1,0 +1,30 @@
+package engine
+
+import (
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
+)
+
+// whyOutdated says that this server has no data, and a node table that does not lead to the cluster that calls it; "" if that is
+// not so. Any goroutine may call it.
+func (e *Engine) whyOutdated() string {
+	var caller string
+	e.members.roster.use(func(r *roster.Roster) { caller = r.UnlistedCaller() })
+	if caller == "" {
+		return ""
+	}
+	return fmt.Sprintf("its node table is outdated: an existing cluster calls this server from %s, and no server of the table "+
+		"answers for that cluster", caller)
+}
+
+// noteOutdated logs once a minute that the node table is outdated, and reports whether it is.
+func (e *Engine) noteOutdated() bool {
+	why := e.whyOutdated()
+	remind := e.members.outdatedReminder.due(why != "", e.lastTick)
+	if remind {
+		e.opt.Log.Warn().EmbedObject(diagnosis.TableOutdated).Str("why", why).Msg("not serving")
+	}
+	return why != ""
+}

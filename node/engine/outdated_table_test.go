@@ -1,0 +1,35 @@
+package engine
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab"
+)
+
+func TestEmptyServerSaysThatItsTableIsOutdated(t *testing.T) {
+	var log strings.Builder
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log) }, tableRow(1), tableRow(2), tableRow(3))
+	keepsCalling := func(member Member) {
+		for range 12 {
+			_, err := m.e.Greet(&peer.Hello{Server: member.ID, Incarnation: zab.Incarnation{9}, Cluster: [16]byte{7}, Row: member.Line()})
+			require.Error(t, err)
+			m.run(time.Second)
+		}
+	}
+	keepsCalling(tableRow(5))
+	require.Contains(t, m.e.Role().Why, "node table is outdated")
+	require.Equal(t, diagnosis.TableOutdated, m.e.Observations()[0].Code)
+	require.Contains(t, log.String(), "node table is outdated")
+	require.NotContains(t, log.String(), "a new cluster starts")
+
+	keepsCalling(tableRow(2)) // the table has it, so the network is at fault
+	require.Empty(t, m.e.Observations())
+}

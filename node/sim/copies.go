@@ -109,8 +109,12 @@ func (w *World) copyAt(id zxid.ServerID) *server {
 
 // checkAccepted checks a hello that s has accepted.
 func (s *server) checkAccepted(other *server) {
-	if s.outsider == 0 && other.isCopy {
-		s.w.fail("server %d accepts a copy of server %d (settings-lead-to-a-cluster, the-address-decides)", s.id, other.id)
+	switch {
+	case s.outsider != 0 || !other.isCopy:
+	case other.row().Host == s.w.servers[other.id-1].row().Host:
+		s.w.fail("server %d accepts a clone of server %d (the-address-decides)", s.id, other.id)
+	default:
+		s.w.fail("server %d accepts a copy of server %d (settings-lead-to-a-cluster)", s.id, other.id)
 	}
 }
 

@@ -183,7 +183,7 @@ func identityLost(file, reason string) error {
 func StartAgain(dir string) string {
 	return fmt.Sprintf("if 'zabkeeper status' shows that the other servers have a leader, move the content of %s away, and start the server "+
 		"with the empty directory: it gets a new copy; otherwise keep the content, and save its data with "+
-		"'zabkeeper backup restore --salvage'. Delete nothing: with --dry-run, that command shows the time of the directory's last write, "+
+		"'zabkeeper backup restore --salvage'. Delete nothing: 'zabkeeper backup verify %[1]s' shows its last readable write, "+
 		"which the other servers may lack", dir)
 }
 

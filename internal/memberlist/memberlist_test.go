@@ -86,3 +86,11 @@ func TestNodeTable(t *testing.T) {
 		}
 	}
 }
+
+func TestBalancersClientsGetNoAddressesOfAZooCfg(t *testing.T) {
+	const line = "server.1=10.0.0.1:2888:3888:participant"
+	p := Policy{ZooKeeper: &Files{}}
+	if got := p.Show(line+";0.0.0.0:2181\nversion=7", Client{Routed: true}); got != line+"\nversion=0" {
+		t.Errorf("got %q", got)
+	}
+}

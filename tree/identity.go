@@ -200,3 +200,12 @@ func (ids Identities) List() []Identity {
 	}
 	return list
 }
+
+// Encoded returns the list as transactions contain it; nothing for the zero value. The caller must not change it.
+func (ids Identities) Encoded() []byte { return ids.raw }
+
+// DecodeIdentities is the reverse of Encoded. The result aliases b.
+func DecodeIdentities(b []byte) (ids Identities, ok bool) {
+	ids, _, ok = splitIdentities(b)
+	return ids, ok || len(b) == 0
+}

@@ -29,6 +29,8 @@ type balanceFlags struct {
 	nodes, listen, status, level string
 	expect, clientsMax           int
 	proxy, keep, encrypt, remote bool
+	jaas                         string
+	pipeline                     bool
 }
 
 func newBalanceCommand(env *cluster.Environment) *cobra.Command {
@@ -46,8 +48,8 @@ balance learns the others from it, and follows changes of the membership. It acc
 clients once the expected number of servers is up.
 
 With --keep-connections, clients do not notice when their server stops or crashes: balance
-continues their connections on another one. Run it beside the application, and set
-result_history_bytes on the servers.
+continues their connections on another one. Run it beside the application. If that logs in
+with SASL and a password, name its JAAS file with --jaas.
 
 Clients connect without TLS. With --encrypt, balance connects them to the servers with TLS,
 and they all get the identity of --cert. Without it, --ca and --cert are only for the
@@ -80,6 +82,8 @@ also has metrics for Prometheus, and drains servers:
 	cmd.Flags().BoolVar(&f.proxy, "proxy-protocol", false,
 		"tell zabkeeper's servers the address of each client; their setting 'proxies' must include this machine")
 	cmd.Flags().BoolVar(&f.keep, "keep-connections", false, "move clients to another server without disconnecting them")
+	cmd.Flags().StringVar(&f.jaas, "jaas", "", "the application's JAAS file, to repeat its SASL login when a connection moves")
+	cmd.Flags().BoolVar(&f.pipeline, "pipeline-writes", false, "do not hold writes until earlier reads are answered; a crash may then disconnect")
 	cmd.Flags().BoolVar(&f.encrypt, "encrypt", false, "connect clients to the servers with TLS; --listen must be a loopback address")
 	cmd.Flags().BoolVar(&f.remote, "allow-remote-clients", false, "with --encrypt, allow any address in --listen")
 	cmd.Flags().StringVar(&f.level, "log-level", "info", "trace, debug, info, warn or error")
@@ -101,6 +105,15 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	}
 	if err := f.checkListen(listen); err != nil {
 		return console.Exit(console.StatusUsage, err)
+	}
+	if !f.keep && (f.jaas != "" || f.pipeline) {
+		return console.Exit(console.StatusUsage, errors.New("--jaas and --pipeline-writes have no effect without --keep-connections; add it"))
+	}
+	login := &jaasLogin{file: f.jaas}
+	if f.jaas != "" {
+		if err := login.read(); err != nil {
+			return console.Exit(console.StatusUsage, fmt.Errorf("--jaas: %w", err))
+		}
 	}
 	o, err := balancerOptions(ctx, env, f)
 	if errors.Is(err, balancer.ErrDiscovery) {
@@ -128,6 +141,9 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 		return console.Exit(console.StatusUsage, err)
 	}
 	o.Log = log
+	if f.jaas != "" {
+		o.Login = func() (user, password string) { return login.current(log) }
+	}
 	if limit := machine.FitClients(o.ClientsMax, 2); limit != o.ClientsMax { // each has a connection to a server, too
 		o.ClientsMax = limit
 		log.Info().Int("clients", limit).Int("descriptors", machine.Descriptors()).
@@ -196,7 +212,14 @@ func serversRequireTLS(ctx context.Context, o *balancer.Options) bool {
 }
 
 func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFlags) (balancer.Options, error) {
-	o := balancer.Options{Expected: f.expect, ClientsMax: f.clientsMax, ProxyProtocol: f.proxy, KeepConnections: f.keep, Encrypt: f.encrypt}
+	o := balancer.Options{
+		Expected:        f.expect,
+		ClientsMax:      f.clientsMax,
+		ProxyProtocol:   f.proxy,
+		KeepConnections: f.keep,
+		PipelineWrites:  f.pipeline,
+		Encrypt:         f.encrypt,
+	}
 	if f.nodes == "" {
 		c, err := env.Cluster.Find("")
 		if err != nil {

@@ -4,12 +4,14 @@
 // Contract.
 //
 //   - The balancer appends a Place to each connect request; an empty one for a client that has just connected. A server that takes
-//     part appends a Place to its answer. Other servers ignore the appended bytes.
+//     part appends its Terms to its answer. Other servers ignore the appended bytes.
 //   - A server that cannot continue from a Place answers as if the session had expired, and leaves the session where it is.
 //   - Otherwise the balancer repeats the client's logins, and sends one setWatches2 with the watches that the client had at the Place.
 //     Before its reply, the server sends the events and the receipts that the client lacks, in their order.
 //   - A write without a receipt was not carried out, and never will be, because the session has moved.
-//   - Only a connection whose answer had a Place gets frames with the xids of this package.
+//   - A server sends XidStay before anything that gives the connection state which no other server knows. If the notice is lost, so is
+//     its cause.
+//   - Only a connection whose answer had Terms gets frames with the xids of this package.
 package carry
 
 import (
@@ -23,7 +25,17 @@ import (
 const (
 	XidReceipt  int32 = -20 // the reply to a write of an earlier connection; its body begins with the write's Fingerprint
 	XidPosition int32 = -21 // all replies to writes and all events up to its zxid have been sent
-	XidStay     int32 = -22 // the server is about to close the connection, and the client must learn of that
+	XidStay     int32 = -22 // the client must learn of the end of this connection; the place of the zxid has the Cause
+)
+
+// Cause says why a connection must stay on its server. Balancers take one that they do not know for Closing.
+type Cause int64
+
+// The causes. After a refusal, the server closes the connection once the client can succeed, so that its recipes start again.
+const (
+	Closing Cause = iota
+	RefusedByRule
+	RefusedAtLimit
 )
 
 // Place says where a connection is in the history of the cluster.
@@ -50,6 +62,24 @@ func Decode(rest []byte) (p Place, found bool) {
 	p.Position = r.Long()
 	p.Attached = r.Long()
 	return p, r.OK()
+}
+
+// Terms is what a server that takes part appends to its answer.
+type Terms struct {
+	Place
+	// NamesState is false for servers of 0.7.0, which send XidStay only when they close the connection.
+	NamesState bool
+}
+
+// Append appends the terms to the answer to a connect request.
+func (t Terms) Append(dst []byte) []byte { return wire.AppendBool(t.Place.Append(dst), t.NamesState) }
+
+// DecodeTerms reads the bytes after the read-only byte of an answer.
+func DecodeTerms(rest []byte) (t Terms, found bool) {
+	const placeBytes = len(tag) + 16
+	t.Place, found = Decode(rest)
+	t.NamesState = found && len(rest) > placeBytes && rest[placeBytes] != 0
+	return t, found
 }
 
 // AppendNotice appends a frame that has only a header.

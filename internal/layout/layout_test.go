@@ -32,7 +32,8 @@ var allowedImports = map[string][]string{
 	"internal/refusal":            {},
 	"internal/catchup":            {"wire"},
 	"internal/carry":              {"wire"},
-	"internal/ledger":             {"internal/carry", "wire"},
+	"internal/ledger":             {"internal/carry", "internal/sasl", "wire"},
+	"internal/steering":           {},
 	"node/internal/results":       {"internal/carry", "tree", "wire", "zab/zxid"},
 	"internal/memberlist":         {"wire"},
 	"internal/role":               {},
@@ -64,7 +65,7 @@ var allowedImports = map[string][]string{
 }
 
 // pure packages hold no clock, goroutine, lock, I/O, logger or global random.
-var pure = []string{"internal/access", "internal/carry", "internal/ledger", "node/internal/results", "internal/memberlist", "internal/deviation", "internal/leaderport", "zab", "zab/zxid", "zab/record", "zab/quorum", "zab/internal/nodetable", "election", "tree", "wire", "wire/zookeeper", "node/internal/digests", "node/internal/flow", "node/internal/roster", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
+var pure = []string{"internal/access", "internal/carry", "internal/ledger", "internal/steering", "node/internal/results", "internal/memberlist", "internal/deviation", "internal/leaderport", "zab", "zab/zxid", "zab/record", "zab/quorum", "zab/internal/nodetable", "election", "tree", "wire", "wire/zookeeper", "node/internal/digests", "node/internal/flow", "node/internal/roster", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
 
 // stepped packages run in the simulator as they are: what goroutines do is cut into steps,
 // and bytes, time and randomness come from outside (package worker).

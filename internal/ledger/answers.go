@@ -82,7 +82,7 @@ func (l *Ledger) answer(frame []byte) (forClient []byte, end Reason) {
 	h.Decode(&r)
 	switch {
 	case h.Xid == carry.XidStay:
-		l.stay(ServerDecided)
+		l.stay(reasonFor(carry.Cause(h.Zxid)))
 		return nil, None
 	case h.Xid == carry.XidPosition:
 		return nil, l.advance(h.Zxid)
@@ -93,7 +93,7 @@ func (l *Ledger) answer(frame []byte) (forClient []byte, end Reason) {
 	case h.Xid == carry.XidReceipt:
 		return l.receipt(h, frame)
 	case l.Moving():
-		return nil, l.ownReply(h)
+		return nil, l.ownReply(h, frame)
 	}
 	return l.reply(h, frame)
 }
@@ -108,7 +108,11 @@ func (l *Ledger) reply(h wire.ReplyHeader, frame []byte) (forClient []byte, end 
 		return nil, end
 	}
 	l.requests.remove(request)
-	l.noteEffects(request, h.Err)
+	if opOf(request) == wire.OpSASL {
+		l.noteLogin(request, h.Err, frame)
+	} else {
+		l.noteEffects(request, h.Err)
+	}
 	l.renewing = false
 	return frame, None
 }

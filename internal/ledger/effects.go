@@ -7,9 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// This file has all that the ledger knows about single operations.
+// This file has all that the ledger knows about single operations, except for SASL.
 
-// known reports whether noteEffects knows all that an operation can do to a connection.
+// known reports whether the ledger knows all that an operation can do to a connection.
 func known(op wire.OpCode) bool {
 	switch op {
 	case wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateParents, wire.OpDelete,
@@ -20,7 +20,7 @@ func known(op wire.OpCode) bool {
 		return true
 	case wire.OpAddWatch, wire.OpCheckWatches, wire.OpRemoveWatches, wire.OpSetWatches, wire.OpSetWatches2:
 		return true
-	case wire.OpPing, wire.OpAuth, wire.OpWhoAmI, wire.OpSetReplyLimit:
+	case wire.OpPing, wire.OpAuth, wire.OpSASL, wire.OpWhoAmI, wire.OpSetReplyLimit:
 		return true
 	}
 	return false
@@ -37,8 +37,8 @@ func (l *Ledger) noteEffects(request []byte, code wire.ErrorCode) {
 		inner.Decode(&r)
 		op, body = inner.Op, inner.Body
 	}
-	if code == wire.ErrMarshalling || code == wire.ErrQuotaExceeded {
-		l.stay(Limit) // the server may mean to close the connection once it has memory again (decision 32)
+	if !l.terms.NamesState && (code == wire.ErrMarshalling || code == wire.ErrQuotaExceeded) {
+		l.stay(Limit) // such a server may mean to close the connection once it has memory again (decision 32)
 		return
 	}
 	watchesMissingZnode := op == wire.OpExists && code == wire.ErrNoNode

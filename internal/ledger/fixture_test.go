@@ -34,7 +34,7 @@ type connection struct {
 func open(t *testing.T) *connection {
 	t.Helper()
 	c := &connection{t: t, shared: limitedMemory{limit: 64 << 20}}
-	c.Ledger, _ = Open(wire.ConnectRequest{}, greeting(opened), &c.shared, 0)
+	c.Ledger, _ = Open(wire.ConnectRequest{}, greeting(opened), Options{Memory: &c.shared}, 0)
 	require.NotNil(t, c.Ledger)
 	t.Cleanup(func() {
 		c.Close()
@@ -45,7 +45,8 @@ func open(t *testing.T) *connection {
 
 func greeting(attached int64) []byte {
 	answer := wire.ConnectResponse{TimeoutMs: timeoutMs, SessionID: opened, HasReadOnly: true}
-	return wire.EndFrame(carry.Place{Position: attached, Attached: attached}.Append(answer.Append(wire.BeginFrame(nil))), 0)
+	terms := carry.Terms{Place: carry.Place{Position: attached, Attached: attached}, NamesState: true}
+	return wire.EndFrame(terms.Append(answer.Append(wire.BeginFrame(nil))), 0)
 }
 
 func request(xid int32, op wire.OpCode, body []byte) []byte {

@@ -4,8 +4,8 @@
 // Contract.
 //
 //   - The client gets frames that an unbroken connection could have given it, or else the connection must end. No answer is guessed.
-//   - An operation that the ledger does not know prevents a move. So whoever adds state to a server's connection must either teach the
-//     ledger about it, or use a new operation.
+//   - An operation that the ledger does not know prevents a move. So does a server's notice that the connection has state which
+//     only it knows.
 //   - The ledger neither answers nor sends a ping, so the timers of both sides stay true. It hides the loss of a server so briefly that
 //     the client is still disconnected before its session can expire.
 //   - The caller guards a Ledger with a lock. Each direction may have its own goroutine.
@@ -16,17 +16,28 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
+// Options are what a balancer gives a ledger.
+type Options struct {
+	Memory      Memory
+	Credentials Credentials // nil if a SASL login prevents a move
+	// PipelineWrites sends a write although earlier reads are unanswered. If the server carries it out and is then lost, no other one can
+	// answer those reads, and the connection ends.
+	PipelineWrites bool
+}
+
 // Ledger is the state of one connection.
 type Ledger struct {
-	session  wire.ConnectRequest // continues the session
-	attached int64               // see carry.Place
-	memory   account
+	session wire.ConnectRequest // continues the session
+	terms   carry.Terms         // of the latest server
+	options Options
+	memory  account
 
 	progress progress
 	requests requests
 	input    input
 	watches  watches
 	setup    setup
+	login    login
 	renewing bool // the client has got some events of the oldest request, a setWatches
 
 	stalled bool  // see NoteStall
@@ -47,28 +58,31 @@ func hello(request wire.ConnectRequest, from carry.Place) []byte {
 
 // Open takes the server's answer to Offer, and returns the answer for the client. The ledger is nil if the server does not take part; the
 // connection then needs none.
-func Open(request wire.ConnectRequest, frame []byte, memory Memory, nowMs int64) (_ *Ledger, forClient []byte) {
-	answer, place, accepted := decodeAnswer(frame)
+func Open(request wire.ConnectRequest, frame []byte, o Options, nowMs int64) (_ *Ledger, forClient []byte) {
+	answer, terms, accepted := decodeAnswer(frame)
 	answer.HasReadOnly = request.HasReadOnly
 	forClient = wire.EndFrame(answer.Append(wire.BeginFrame(nil)), 0)
 	if !accepted {
 		return nil, forClient
 	}
-	l := &Ledger{attached: place.Attached, memory: account{shared: memory}, heardMs: nowMs}
+	l := &Ledger{terms: terms, options: o, memory: account{shared: o.Memory}, heardMs: nowMs}
 	l.session = wire.ConnectRequest{TimeoutMs: answer.TimeoutMs, SessionID: answer.SessionID, Password: answer.Password[:]}
-	l.progress.position = place.Position
+	l.progress.position = terms.Position
 	return l, forClient
 }
 
-func decodeAnswer(frame []byte) (answer wire.ConnectResponse, place carry.Place, accepted bool) {
+func decodeAnswer(frame []byte) (answer wire.ConnectResponse, terms carry.Terms, accepted bool) {
 	r := wire.NewReader(frame[wire.FrameHeaderBytes:])
 	answer.Decode(&r)
-	place, accepted = carry.Decode(r.Rest())
-	return answer, place, accepted && r.OK()
+	terms, accepted = carry.DecodeTerms(r.Rest())
+	return answer, terms, accepted && r.OK()
 }
 
 // Close gives back the ledger's memory.
 func (l *Ledger) Close() { l.memory.close() }
+
+// Stays returns why the connection can never move again; None if it can.
+func (l *Ledger) Stays() Reason { return l.stays }
 
 // stay prevents further moves.
 func (l *Ledger) stay(why Reason) {

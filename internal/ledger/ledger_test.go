@@ -14,13 +14,13 @@ import (
 
 func TestClientGetsTheAnswerInItsOwnForm(t *testing.T) {
 	plain := wire.ConnectResponse{TimeoutMs: timeoutMs, SessionID: opened}
-	l, forClient := Open(wire.ConnectRequest{}, greeting(opened), &limitedMemory{}, 0)
+	l, forClient := Open(wire.ConnectRequest{}, greeting(opened), Options{Memory: &limitedMemory{}}, 0)
 	require.NotNil(t, l)
 	require.Equal(t, wire.EndFrame(plain.Append(wire.BeginFrame(nil)), 0), forClient)
 
 	plain.HasReadOnly = true
 	ofOlderServer := wire.EndFrame(plain.Append(wire.BeginFrame(nil)), 0)
-	l, forClient = Open(wire.ConnectRequest{HasReadOnly: true}, ofOlderServer, &limitedMemory{}, 0)
+	l, forClient = Open(wire.ConnectRequest{HasReadOnly: true}, ofOlderServer, Options{Memory: &limitedMemory{}}, 0)
 	require.Nil(t, l)
 	require.Equal(t, ofOlderServer, forClient)
 }
@@ -160,12 +160,16 @@ func TestWhatPreventsAMove(t *testing.T) {
 			c.pass(reply(1, 101, code, nil))
 		}
 	}
+	notice := func(cause carry.Cause) func(*connection) {
+		return func(c *connection) { c.expect(nil, carry.AppendNotice(nil, carry.XidStay, int64(cause))) }
+	}
 	for why, act := range map[Reason]func(*connection){
 		SASL:          answered(request(1, wire.OpSASL, nil), wire.OK),
 		Operation:     answered(request(1, 4711, nil), wire.OK),
-		Limit:         answered(write(1, ""), wire.ErrQuotaExceeded),
+		Limit:         notice(carry.RefusedAtLimit),
+		AccessRule:    notice(carry.RefusedByRule),
 		SessionClosed: answered(request(1, wire.OpCloseSession, nil), wire.OK),
-		ServerDecided: func(c *connection) { c.expect(nil, carry.AppendNotice(nil, carry.XidStay, 0)) },
+		ServerDecided: notice(carry.Closing),
 		OutOfMemory: func(c *connection) {
 			c.shared.limit = 0
 			answered(watchingRead(1, wire.OpGetData, "/a"), wire.OK)(c)
@@ -190,7 +194,7 @@ func TestEveryOperationIsKnownOrPreventsAMove(t *testing.T) {
 			unknown = append(unknown, op)
 		}
 	}
-	require.ElementsMatch(t, []wire.OpCode{wire.OpReconfig, wire.OpSASL, wire.OpMirror}, unknown)
+	require.ElementsMatch(t, []wire.OpCode{wire.OpReconfig, wire.OpMirror}, unknown)
 }
 
 func TestTimesOfAMove(t *testing.T) {
@@ -257,4 +261,30 @@ func TestUnansweredRequestsAreBounded(t *testing.T) {
 	require.True(t, waits)
 	c.pass(ok(1, 101))
 	c.send(long)
+}
+
+func TestOnlyAnOlderServerMayHideStateBehindAQuota(t *testing.T) {
+	current := greeting(opened)
+	for why, answer := range map[Reason][]byte{None: current, Limit: current[:len(current)-1]} {
+		c := open(t)
+		c.Ledger, _ = Open(wire.ConnectRequest{}, answer, c.options, 0)
+		c.send(write(1, ""))
+		c.pass(reply(1, 101, wire.ErrQuotaExceeded, nil))
+		require.Equal(t, why, c.lose())
+	}
+}
+
+func TestPipelinedWriteNeverShowsInAnEarlierRead(t *testing.T) {
+	c := open(t)
+	c.options.PipelineWrites = true
+	both := slices.Concat(watchingRead(1, wire.OpGetData, "/a"), write(2, "b"))
+	c.send(both)
+	c.moveOn()
+	c.expect(nil, caughtUp(110))
+	require.Equal(t, both, c.Unsent(), "the write was not carried out")
+
+	c.moveOn()
+	got, end := c.receive(receipt(111, "b", ""))
+	require.Empty(t, got)
+	require.Equal(t, OutOfStep, end)
 }

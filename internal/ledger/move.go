@@ -1,9 +1,8 @@
 package ledger
 
 import (
-	"slices"
-
 	"github.com/zabkeeper/zabkeeper/internal/carry"
+	"github.com/zabkeeper/zabkeeper/internal/sasl"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -12,9 +11,10 @@ import (
 
 // move is the state of the present move, and the history of earlier ones.
 type move struct {
-	searching bool   // no server has the session yet
-	unsent    []byte // the ledger's own requests
-	awaited   int    // replies to those
+	searching bool                    // no server has the session yet
+	unsent    []byte                  // the ledger's own requests
+	awaited   int                     // replies to those
+	login     sasl.ClientConversation // nil unless the next reply belongs to the ledger's own login
 
 	count    int
 	latestMs [2]int64 // when the last two began, the older first
@@ -31,55 +31,95 @@ const (
 // Moving reports whether a move is under way.
 func (l *Ledger) Moving() bool { return l.move.searching || l.move.awaited > 0 }
 
-// Lose notes that the connection to the server has ended. It returns until when another server may take the session, or else why the client
-// must be disconnected.
-func (l *Ledger) Lose(nowMs int64) (untilMs int64, end Reason) {
-	timeoutMs := int64(l.session.TimeoutMs)
+// Waits reports whether the server owes an answer, as far as the ledger still follows the requests.
+func (l *Ledger) Waits() bool { return l.Moving() || !l.passing && l.requests.oldest() != nil }
+
+// MayMove reports whether Lose would try a move now.
+func (l *Ledger) MayMove(nowMs int64) bool { return l.obstacle(nowMs) == None }
+
+// AtRest reports whether this is a good moment for a move that nothing forces: the client is alive, and no request is under way.
+func (l *Ledger) AtRest(nowMs int64) bool {
+	alive := nowMs-l.heardMs < int64(l.session.TimeoutMs)/2
+	return alive && l.MayMove(nowMs) && !l.Waits()
+}
+
+func (l *Ledger) obstacle(nowMs int64) Reason {
 	m := &l.move
 	switch {
 	case l.stays != None:
-		return 0, l.stays
-	case l.renewing, l.input.streaming > 0:
-		return 0, Interrupted
-	case nowMs-l.heardMs > timeoutMs: // each move restarts the session's timeout, which must not keep a dead client alive
-		return 0, Silent
+		return l.stays
+	case l.renewing, l.input.streaming > 0, l.login == challenged:
+		return Interrupted
+	case nowMs-l.heardMs > int64(l.session.TimeoutMs): // each move restarts the session's timeout, which must not keep a dead client alive
+		return Silent
 	case m.count >= len(m.latestMs) && nowMs-m.latestMs[0] < unstableMs:
-		return 0, Unstable
+		return Unstable
 	}
+	return None
+}
+
+// Lose notes that the connection to the server has ended. It returns until when another server may take the session, or else why the client
+// must be disconnected.
+func (l *Ledger) Lose(nowMs int64) (untilMs int64, end Reason) {
+	if why := l.obstacle(nowMs); why != None {
+		return 0, why
+	}
+	m := &l.move
 	*m = move{searching: true, count: m.count + 1, latestMs: [2]int64{m.latestMs[1], nowMs}}
 	l.input = input{}
 	l.progress.rewind()
 	l.watches.rewind()
 	l.requests.sendAgain()
-	return nowMs + timeoutMs/patienceShare, None
+	return nowMs + int64(l.session.TimeoutMs)/patienceShare, None
 }
 
 // Hello returns the connect request that continues the connection.
 func (l *Ledger) Hello() []byte {
 	request := l.session
-	request.LastZxidSeen = max(l.progress.position, l.attached)
-	return hello(request, carry.Place{Position: l.progress.position, Attached: l.attached})
+	request.LastZxidSeen = max(l.progress.position, l.terms.Attached)
+	return hello(request, carry.Place{Position: l.progress.position, Attached: l.terms.Attached})
 }
 
 // Greet takes a server's answer to Hello, and reports whether that server has the session now. If not, it is useless to ask it again.
 func (l *Ledger) Greet(frame []byte) (accepted bool) {
-	answer, place, accepted := decodeAnswer(frame)
+	answer, terms, accepted := decodeAnswer(frame)
 	if !accepted || answer.SessionID != l.session.SessionID || answer.TimeoutMs != l.session.TimeoutMs {
 		return false
 	}
-	l.attached = place.Attached
-	b := slices.Concat(l.setup.requests...)
-	start := len(b)
-	b = wire.RequestHeader{Xid: wire.XidSetWatches, Op: wire.OpSetWatches2}.Append(wire.BeginFrame(b))
-	renewal := l.watches.renewal(l.progress.position)
-	l.move.unsent = wire.EndFrame(renewal.AppendPersistent(b), start)
-	l.move.awaited = len(l.setup.requests) + 1
+	l.terms = terms
 	l.move.searching = false
+	if l.login == confirmed {
+		l.beginLogin() // first, because a server may demand it before anything else
+	} else {
+		l.sendSetup()
+	}
 	return true
 }
 
-// ownReply handles the reply to one of the requests that Greet has prepared. The last one follows all that the client had missed.
-func (l *Ledger) ownReply(h wire.ReplyHeader) (end Reason) {
+// sendSetup repeats the requests that have changed the connection, and asks for what the client has missed.
+func (l *Ledger) sendSetup() {
+	for _, request := range l.setup.requests {
+		l.move.send(xidOf(request), opOf(request), request[requestHeadBytes:])
+	}
+	renewal := l.watches.renewal(l.progress.position)
+	l.move.send(wire.XidSetWatches, wire.OpSetWatches2, renewal.AppendPersistent(nil))
+}
+
+// send adds a request of the ledger's own.
+func (m *move) send(xid int32, op wire.OpCode, body []byte) {
+	b := wire.RequestHeader{Xid: xid, Op: op}.Append(wire.BeginFrame(m.unsent))
+	m.unsent = wire.EndFrame(append(b, body...), len(m.unsent))
+	m.awaited++
+}
+
+// HasOwnRequests reports whether a move needs the caller to send Unsent, although the client has sent nothing.
+func (l *Ledger) HasOwnRequests() bool { return len(l.move.unsent) > 0 }
+
+// ownReply handles the reply to one of the ledger's own requests. The last one follows all that the client had missed.
+func (l *Ledger) ownReply(h wire.ReplyHeader, frame []byte) (end Reason) {
+	if l.move.login != nil {
+		return l.continueLogin(h.Err, frame)
+	}
 	if h.Err != wire.OK {
 		return Refused
 	}

@@ -13,7 +13,14 @@ import (
 func (c *Conn) noteOffer(rest []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.carried = handover.New(rest, handover.Parts{State: c.s.state, Who: &c.who, Out: &c.out, Feed: &c.feed, Watcher: &c.watcher})
+	c.carried = handover.New(rest, handover.Parts{
+		State:   c.s.state,
+		Who:     &c.who,
+		Out:     &c.out,
+		Feed:    &c.feed,
+		Watcher: &c.watcher,
+		Owed:    &c.reconnect,
+	})
 }
 
 // refuseContinuation answers a balancer that this server cannot continue its connection, and reports whether it did.

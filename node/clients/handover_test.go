@@ -151,3 +151,40 @@ func TestWriteWithoutAReplyPreventsAMove(t *testing.T) {
 
 	require.Equal(t, []string{"1:0", "2:0", "-22:0"}, p.replies())
 }
+
+func TestSessionsPasswordAloneGetsNoResult(t *testing.T) {
+	srv := newServerWithResults(t)
+	old, session, from := srv.carry(wire.ConnectResponse{}, carry.Place{})
+	old.expect(wire.OpAuth, (&wire.AuthPacket{Scheme: []byte("digest"), Auth: []byte("anna:secret")}).Append(nil), wire.OK)
+	old.expect(wire.OpCreate, create("/a", 0), wire.OK)
+
+	next, _, _ := srv.carry(session, from)
+	require.Equal(t, []string{"-22:0"}, next.catchUp(from))
+}
+
+func TestNoticePrecedesTheStateThatItNames(t *testing.T) {
+	for name, test := range map[string]struct {
+		trial  bool
+		cause  func(*sharedServer, *peer)
+		frames []string
+	}{
+		"a refused read": {false, func(_ *sharedServer, p *peer) { p.write(1, wire.OpGetData, get("/t/a")) }, []string{"-22:0", "1:-102", "2:0"}},
+		"a trial":        {true, func(_ *sharedServer, p *peer) { p.write(1, wire.OpGetData, get("/t/a")) }, []string{"1:0", "2:0"}},
+		"a limit":        {false, func(_ *sharedServer, p *peer) { p.conn.reconnectBelow(PartTree, 1) }, []string{"-22:0", "2:0"}},
+		"a withheld event": {false, func(srv *sharedServer, p *peer) {
+			p.expect(wire.OpAddWatch, (&wire.PathModeRequest{Path: []byte("/t/a")}).Append(nil), wire.OK)
+			srv.loggedInAs("a", "pw").expect(wire.OpSetData, set("/t/a"), wire.OK)
+		}, []string{"-22:0", "2:0"}},
+	} {
+		srv := newSharedServer(t, func(o *Options) { o.ResultHistoryBytes = 1 << 20 })
+		rule := ruleFor("/t/a", "a")
+		rule.Trial = test.trial
+		srv.setRules(rule)
+		p, _, _ := srv.carry(wire.ConnectResponse{}, carry.Place{})
+		test.cause(srv, p)
+		p.write(2, wire.OpGetData, get("/t/b"))
+		srv.settle()
+		require.Equal(t, test.frames, p.replies(), name)
+		p.expect(wire.OpGetData, get("/t/b"), wire.OK)
+	}
+}

@@ -112,6 +112,9 @@ func (c *Conn) attach() worker.State {
 func (c *Conn) requestSession() {
 	s := c.s
 	wanted := localsession.Request{Session: c.attempt.Wanted(), Mode: c.attempt.Mode(), NewIsLocal: s.door.NewSessionsAreLocal(c.attempt.Mode())}
+	if c.carried != nil && s.opt.ResultHistoryBytes > 0 && s.opt.LocalSessions.Upgrade && wanted.Mode != state.ReadOnly {
+		wanted.NewIsLocal = false // only a global session can move, and any client could get one by an ephemeral znode
+	}
 	outcome, session := s.locals.Attach(c, wanted, c.socket.Wake)
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -137,6 +137,9 @@ func (c *Conn) sendNext() (accepted bool) {
 	if len(b) == 0 {
 		return c.out.Accepted(0)
 	}
+	if c.carried != nil {
+		b = c.carried.Bind(b)
+	}
 	c.out.Count()
 	c.mu.Unlock()
 	n, err := c.socket.Send(b)

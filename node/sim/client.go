@@ -348,6 +348,9 @@ func (c *client) onReply(r *wire.Reader) {
 	c.answeredCalls++
 	c.w.check.answers++
 	z := zxid.Zxid(h.Zxid)
+	if req.kind == loggingIn { // its reply has no zxid
+		z = c.lastZxid
+	}
 	if z < c.lastZxid {
 		c.w.fail("client %d saw %s after %s (never-backwards)", c.n, z, c.lastZxid)
 	}

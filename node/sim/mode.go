@@ -87,6 +87,7 @@ type parameters struct {
 	unreadBytesMax                   int64 // 0 for no limit
 	replays                          replays
 	sidecars                         sidecars
+	tenants                          tenants
 	throttle                         clients.Throttle
 
 	timing

@@ -93,7 +93,7 @@ func (s *server) options() engine.Options {
 		MinSession: minSessionMs * time.Millisecond, SnapshotRecords: s.w.params.snapshotEvery, SnapshotBytes: 1 << 30,
 		ScrubPause: 2 * time.Second, Fail: s.onFatalError, Observer: s,
 		Replica: replica.Options{ElectionTiming: election.DefaultTiming(), ExpiryGranule: 50, ApplyCostMax: s.w.params.applyCost,
-			Random: random, Reconfig: replica.Reconfig{Enabled: true}, Settings: tree.SettingExtendedTypes,
+			Random: random, Reconfig: replica.Reconfig{Enabled: true}, Settings: treeSettings, Reaping: s.w.params.tenants.reaping(),
 			Zab: zab.Options{Self: s.id, Incarnation: zab.Incarnation(s.disk.Identity().Incarnation),
 				Table: s.table, TableHash: s.tableHash(), TableRewritten: s.w.params.rewritesTables,
 				Timing: zab.DefaultTiming(), FoundAlone: 1000,
@@ -185,14 +185,14 @@ func (s *server) start() {
 const minSessionMs = 2000
 
 func (s *server) clientOptions() clients.Options {
-	providers, err := auth.New(auth.Options{})
+	providers, err := auth.New(s.w.params.tenants.authOptions())
 	if err != nil {
 		s.w.fail("authentication: %v", err)
 	}
 	boot := s.disk.Boot()
 	return clients.Options{Server: s.id, IDs: clients.LocalIDs(s.id, s.disk.Identity().Incarnation, boot),
 		Auth:     providers,
-		Settings: tree.SettingExtendedTypes,
+		Settings: treeSettings,
 		Limits: clients.Limits{MinSessionMs: minSessionMs, MaxSessionMs: 60_000, HandshakeTimeout: 2 * time.Second,
 			FrameBytesMax: wire.FrameBytesMax, OutstandingMax: s.w.params.outstanding, RequestsPerClient: s.w.params.requests,
 			Throttle: s.w.params.throttle, ReplayEvents: s.w.params.replays.byDefault, UnreadBytesMax: s.w.params.unreadBytesMax,

@@ -23,6 +23,7 @@ type sidecar struct {
 	movedAt int64  // when a server last accepted a move
 
 	breaksIn int // its connection breaks after so many more bytes of the server
+	course
 	carriedHistory
 }
 
@@ -44,6 +45,14 @@ type ledgerMemory struct{ bytes int }
 func (m *ledgerMemory) Add(bytes int) (fits bool) {
 	m.bytes += bytes
 	return m.bytes <= sidecarMemoryBytes
+}
+
+func (c *client) ledgerOptions() ledger.Options {
+	o := ledger.Options{Memory: &ledgerMemory{}, PipelineWrites: c.w.params.sidecars.pipelineWrites}
+	if t, isTenant := c.user.(*tenant); isTenant {
+		o.Credentials = credentialsOf(t.team)
+	}
+	return o
 }
 
 // offer begins a connection of a client that has a sidecar.
@@ -85,6 +94,7 @@ func (sc *sidecar) forward() {
 	if len(unsent) == 0 || sc.sock == nil {
 		return
 	}
+	sc.beginWait()
 	n, breaks := sc.requestBytesUntilBreak(len(unsent))
 	sc.sock.write(unsent[:n])
 	if breaks {
@@ -94,6 +104,7 @@ func (sc *sidecar) forward() {
 
 // onBytes handles bytes from the server.
 func (sc *sidecar) onBytes(sock *socket, b []byte) {
+	sc.waitsSinceMs = 0
 	if sc.ledger == nil || sc.search != nil {
 		sc.answer = append(sc.answer, b...)
 		if len(sc.answer) < wire.FrameHeaderBytes {
@@ -124,7 +135,7 @@ func (sc *sidecar) onBytes(sock *socket, b []byte) {
 // open handles the answer to the client's connect request. If the server takes no part, the client gets the socket for itself.
 func (sc *sidecar) open(frame, rest []byte) {
 	c := sc.c
-	l, answer := ledger.Open(sc.request, frame, &ledgerMemory{}, sc.nowMs())
+	l, answer := ledger.Open(sc.request, frame, c.ledgerOptions(), sc.nowMs())
 	if l == nil {
 		sc.sock.reader = c
 		sc.sock = nil
@@ -133,8 +144,9 @@ func (sc *sidecar) open(frame, rest []byte) {
 		return
 	}
 	sc.ledger = l
+	sc.home = sc.sock.s
 	c.onBytes(c.conn, answer)
-	sc.probe(0)
+	sc.inspect()
 	sc.provoke()
 }
 
@@ -159,26 +171,6 @@ func (sc *sidecar) relayAnswers(b []byte) {
 	}
 }
 
-// probesMissedMax is how many probes, one a second, a server must miss until the sidecar leaves it.
-const probesMissedMax = 3
-
-// probe leaves a server that hangs.
-func (sc *sidecar) probe(missed int) {
-	sc.c.w.sched.after(1_000_000, func() {
-		switch {
-		case sc.ended:
-		case sc.sock == nil || !sc.sock.s.paused():
-			sc.probe(0)
-		case missed+1 < probesMissedMax:
-			sc.probe(missed + 1)
-		default:
-			sc.sock.hangUp()
-			sc.onDisconnect(sc.sock)
-			sc.probe(0)
-		}
-	})
-}
-
 // onDisconnect handles the end of the connection to a server.
 func (sc *sidecar) onDisconnect(sock *socket) {
 	c := sc.c
@@ -199,6 +191,8 @@ func (sc *sidecar) onDisconnect(sock *socket) {
 		}
 		c.w.check.droppedConns = append(c.w.check.droppedConns, droppedConn{sock: sock, session: c.session})
 	}
+	sc.lost = sock.s
+	sc.lostByDrain = sock.s.drainResult != nil
 	sc.lostLate = sock.endsLate()
 	sc.release()
 	sc.move()
@@ -233,11 +227,7 @@ func (sc *sidecar) move() {
 
 func (sc *sidecar) askNextServer() {
 	w, s := sc.c.w, sc.search
-	for _, i := range w.sidecarRand.Perm(len(w.servers)) {
-		to := w.servers[i]
-		if slices.Contains(s.tried, to) || slices.Contains(s.refused, to) || !sc.mayAsk(to) {
-			continue
-		}
+	for to := sc.choose(); to != nil; to = sc.choose() {
 		s.tried = append(s.tried, to)
 		if sock := sc.c.dial(to); sock != nil {
 			sc.use(sock, sc.ledger.Hello())
@@ -276,6 +266,7 @@ func (sc *sidecar) greet(frame []byte) {
 	c.w.trace("the sidecar of client %d moves to server %d", c.n, sock.s.id)
 	sc.search = nil
 	sc.movedAt = c.w.sched.now
+	sc.beginCalm()
 	if sc.hasClient() {
 		c.conn = sock
 		c.w.check.sessionMoved(c, c.w.check.committed.zxid)

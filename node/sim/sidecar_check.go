@@ -22,10 +22,11 @@ type carriedHistory struct {
 	lastWrite  zxid.Zxid
 	unanswered []carriedWrite // the writes that were carried out, in order
 
-	holdsLock bool // the client has seen on this connection that it holds the lock, and has not begun to release it
-	lostLate  bool // see socket.endsLate
-	outlives  bool // its session has expired, and its server has an excuse for not having closed the connection
-	mustLast  bool // a single fault must not end it
+	holdsLock   bool // the client has seen on this connection that it holds the lock, and has not begun to release it
+	lostLate    bool // see socket.endsLate
+	lostByDrain bool
+	outlives    bool // its session has expired, and its server has an excuse for not having closed the connection
+	mustLast    bool // a single fault must not end it
 }
 
 // carriedWrite is a successful write.
@@ -62,6 +63,9 @@ func (ch *checker) noteAttach(s *server, session uint64, connection request) {
 // checkMove checks a move that is complete. The client of another connection may rely on this one's writes being dead.
 func (sc *sidecar) checkMove() {
 	sc.c.w.check.moves++
+	if sc.hasClient() && sc.c.tenancy().refused {
+		sc.c.w.fail("client %d moves, although a rule has refused it, and its server owes it a reconnect (moves-are-invisible)", sc.c.n)
+	}
 	if sc.regained != 0 {
 		sc.c.w.fail("a sidecar of client %d continues its connection from %s, although another one has got the session in %s "+
 			"(moves-are-invisible)", sc.c.n, sc.regained, sc.replaced)
@@ -137,8 +141,12 @@ func (sc *sidecar) checkGivingUp(why ledger.Reason) {
 	c := sc.c
 	switch {
 	case c.closing:
+	case why == ledger.Limit, why == ledger.LoginRefused, (why == ledger.AccessRule || why == ledger.SASL) && !c.tenancy().trespasses:
+		c.w.fail("client %d has given no cause, but is disconnected, because %s (moves-are-invisible)", c.n, why)
 	case why == ledger.OutOfStep:
-		if !c.mayHaveRefusedWrite() {
+		orderly := sc.mustLast && sc.lostByDrain
+		mayHaveOvertaken := c.w.params.sidecars.pipelineWrites && !orderly
+		if !c.mayHaveRefusedWrite() && !mayHaveOvertaken {
 			c.w.fail("client %d is disconnected, because %s (moves-are-invisible)", c.n, why)
 		}
 	case sc.mustLast:
@@ -148,7 +156,8 @@ func (sc *sidecar) checkGivingUp(why ledger.Reason) {
 
 // mayHaveRefusedWrite reports whether a server may have refused an unanswered write without a transaction. That leaves no receipt.
 func (c *client) mayHaveRefusedWrite() bool {
-	return c.w.params.throttle.RefuseWait > 0 || slices.ContainsFunc(c.calls, func(q call) bool { return q.kind == malformedCreate })
+	return c.w.params.throttle.RefuseWait > 0 || c.tenancy().trespasses ||
+		slices.ContainsFunc(c.calls, func(q call) bool { return q.kind == malformedCreate })
 }
 
 // requireHiddenRestart gives one server of a healthy cluster a fault. The clients that have sidecars and long sessions must get all their
@@ -159,7 +168,7 @@ func (w *World) requireHiddenRestart(r *rand.Rand) {
 	}
 	patient := slices.DeleteFunc(slices.Concat(w.clients, w.others), func(c *client) bool {
 		renews := slices.ContainsFunc(c.calls, func(q call) bool { return q.kind == renewal })
-		return !c.isCarried() || c.timeoutMs < patientTimeoutMs || c.closing || renews
+		return !c.isCarried() || c.timeoutMs < patientTimeoutMs || c.closing || renews || c.tenancy().mayStay()
 	})
 	if len(patient) == 0 {
 		return
@@ -195,7 +204,7 @@ func (w *World) requireHiddenRestart(r *rand.Rand) {
 	}
 }
 
-// takeAway ends a server as SIGKILL or SIGTERM does, perhaps after it has hung until all sidecars have noticed.
+// takeAway ends a server as SIGKILL or SIGTERM does, perhaps after it has hung until the sidecars of busy clients have noticed.
 func (w *World) takeAway(s *server, r *rand.Rand) {
 	kind := r.IntN(4)
 	w.trace("server %d is taken away, kind %d", s.id, kind)
@@ -208,7 +217,7 @@ func (w *World) takeAway(s *server, r *rand.Rand) {
 			w.run(10_000)
 		}
 	case 1:
-		const hungUs = (probesMissedMax + 1) * 1_000_000
+		const hungUs = 4_000_000
 		s.pause(w.sched.now + hungUs)
 		w.run(hungUs - 100_000)
 	}

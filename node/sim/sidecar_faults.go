@@ -9,14 +9,15 @@ import (
 
 // sidecars are the settings of a run for clients with sidecars. The zero value is a run without them.
 type sidecars struct {
-	resultBytes int64
-	forgetful   int // the number of a server that keeps no results; 0 for none
-	breakBytes  int // a connection breaks after at most so many bytes of its server
+	resultBytes    int64
+	forgetful      int // the number of a server that keeps no results; 0 for none
+	breakBytes     int // a connection breaks after at most so many bytes of its server
+	pipelineWrites bool
 }
 
 const (
 	// Histories of these sizes last for the whole of a move.
-	ampleResultBytes  = 64_000
+	ampleResultBytes  = 128_000
 	ampleHistoryBytes = 100_000
 
 	// sidecarDriftMax is the error of clocks for which a move leaves room. A slow server disconnects at up to 4/5 + 1/32 of the timeout,
@@ -36,13 +37,13 @@ func (w *World) chooseSidecars() {
 	p.replays = replays{historyBytes: ampleHistoryBytes, byDefault: r.IntN(2) == 0}
 	switch r.IntN(8) {
 	case 0:
-		p.sidecars.resultBytes = 600
+		p.sidecars.resultBytes = 1_200
 	case 1:
 		p.replays.historyBytes = 3_000
 	case 2:
 		p.sidecars.forgetful = 1 + r.IntN(p.servers)
 	}
-	p.localSessions = p.localSessions && r.IntN(4) == 0 // those cannot move
+	p.sidecars.pipelineWrites = r.IntN(4) == 0
 	p.driftMax = min(p.driftMax, sidecarDriftMax)
 }
 

@@ -5,15 +5,20 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // idleSidecars returns a cluster of three servers. Each has an idle client behind a sidecar, which waits for answers without a timer.
-func idleSidecars(t *testing.T, seed uint64) *World {
+func idleSidecars(t *testing.T, seed uint64, change ...func(*parameters)) *World {
 	t.Helper()
 	w := busyCluster(t, seed, 3, sessionTimeoutMs, func(p *parameters) {
 		p.localSessions = false
 		p.sidecars = sidecars{resultBytes: ampleResultBytes, breakBytes: 1 << 30}
 		p.replays = replays{historyBytes: ampleHistoryBytes}
+		for _, f := range change {
+			f(p)
+		}
 	})
 	w.clientsIdle = true
 	for _, c := range w.clients {
@@ -87,4 +92,77 @@ func TestCutOffHolderLeavesBeforeTheNextOneGetsTheLock(t *testing.T) {
 		awaitNextHolder()
 		require.False(t, holders[0].hasSession, "seed %d: the first holder is still connected", seed)
 	}
+}
+
+// patientSidecar returns an idle client with a long session, whose connection to a follower must last.
+func patientSidecar(t *testing.T) (*World, *client) {
+	t.Helper()
+	w := idleSidecars(t, 1)
+	w.faulty = false
+	c := w.clients[int(w.leader().id)%len(w.clients)]
+	c.timeoutMs = patientTimeoutMs
+	c.session = 0
+	c.forgetSession()
+	c.moveTo(c.home)
+	w.awaitIdle(t, c)
+	c.sidecar.mustLast = true
+	return w, c
+}
+
+func TestSidecarLeavesAHungServerAndReturns(t *testing.T) {
+	w, c := patientSidecar(t)
+	c.home.pause(w.sched.now + c.timeoutUs()/2)
+	c.readBank()
+	tookUs := w.await(t, "an answer", func() bool { return len(c.calls) == 0 })
+	require.Less(t, tookUs, c.timeoutUs()/3, "an idle client would have given up")
+	require.True(t, c.conn.s != c.home)
+
+	w.faulty = true
+	w.await(t, "the connection is back", func() bool { return c.conn.s == c.home })
+}
+
+func TestSidecarOutlastsAnOutageOfItsNetwork(t *testing.T) {
+	w, c := patientSidecar(t)
+	before := c.conn
+	c.cutOffUntil = w.sched.now + c.timeoutUs()/2
+	c.conn.delayReplies(c.timeoutUs() * 6 / 10) // TCP sends again only after new connections work
+	c.readBank()
+	w.awaitIdle(t, c)
+	require.True(t, c.conn == before, "it has left its server")
+}
+
+// Rule moves-are-invisible: each kind of request is carried out, and loses its reply.
+func TestTenantsMoveWithEveryRequest(t *testing.T) {
+	w := idleSidecars(t, 1, func(p *parameters) {
+		p.tenants.present = true
+		p.localSessions = true
+	})
+	w.startTenants()
+	c := w.others[0]
+	c.hasSidecar = true
+	user := c.user.(*tenant)
+	w.faulty = false
+	w.await(t, "the tenants have their znodes", func() bool {
+		return !slices.ContainsFunc(w.others, func(o *client) bool { return !o.hasSession || o.tenancy().logsIn })
+	})
+	sc := c.sidecar
+	loseReplies := func() {
+		sock := c.conn
+		sock.clientGone = true
+		w.run(100_000)
+		sc.onDisconnect(sock)
+		w.run(500_000)
+		require.NoError(t, w.err)
+	}
+	for _, request := range slices.Repeat(user.requests(), 4) {
+		request()
+		loseReplies()
+		require.False(t, sc.ended, "the tenant was disconnected")
+	}
+
+	user.trespasses = true
+	user.use(areas+teams[1], wire.OpGetData, getBody(areas+teams[1], false), nil)
+	w.await(t, "a rule refuses the tenant", func() bool { return user.refused })
+	loseReplies()
+	require.True(t, sc.ended, "the tenant has moved")
 }

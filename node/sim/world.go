@@ -106,9 +106,13 @@ func Run(seed uint64, o Options) Result {
 	w.params.longBytes = []int{0, 48}[w.randomStream(62).IntN(2)]
 	w.params.replays = w.randomReplays()
 	w.chooseSidecars()
+	w.chooseTenants()
 	w.build()
 	if w.params.replays.historyBytes > 0 {
 		w.startListeners()
+	}
+	if w.params.tenants.present {
+		w.startTenants()
 	}
 	if w.params.sidecars.resultBytes > 0 {
 		w.startSidecars()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/operate/balancer/routes"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/ledger"
 )
 
 var (
@@ -40,7 +42,8 @@ type Options struct {
 	// Expected is how many servers must be healthy before the router serves clients;
 	// 0 means a majority.
 	Expected int
-	// ProbeInterval is the time between two probes of a server; 0 means 500 ms.
+	// ProbeInterval is the time between two probes of a server; 0 means 500 ms. With KeepConnections, it is far longer
+	// unless a client waits.
 	// ProbeTimeout is how long a nearby server may take to answer; 0 means 1 s. Slow ones get up to eight times that.
 	ProbeInterval, ProbeTimeout time.Duration
 	// HandshakeTimeout is how long a client may take to send its first frame; 0 means 10 s.
@@ -57,7 +60,13 @@ type Options struct {
 	Encrypt bool
 	// KeepConnections moves clients to another server without disconnecting them, if the servers keep results.
 	KeepConnections bool
-	Log             zerolog.Logger
+	// PipelineWrites lets the write of a kept connection pass without waiting for the answers to earlier reads. A crash of its server may
+	// then disconnect the client.
+	PipelineWrites bool
+	// Login returns the application's SASL credentials, and is called for each new connection that is to be kept. A client that logs in
+	// with exactly these can move. It may be nil.
+	Login func() (user, password string)
+	Log   zerolog.Logger
 }
 
 // Balancer routes client connections. New creates it, and Serve runs it.
@@ -74,11 +83,13 @@ type Balancer struct {
 	mu       sync.Mutex
 	backends []*backend    // by number
 	version  uint64        // of the configuration that the backends come from
-	changed  chan struct{} // closed and replaced when a server's health or the membership changes
+	changed  chan struct{} // closed and replaced when there is news of a server
 	sessions routes.Sessions
 	serving  bool
 	refused  uint64 // connections that could not be routed
 	counts   moveCounts
+	random   *rand.Rand
+	warnedAt [ledger.Reasons]time.Time // of a client that cannot move
 }
 
 // New checks o and starts to probe the servers.
@@ -106,6 +117,7 @@ func New(o Options) (*Balancer, error) {
 		changed: make(chan struct{}), started: time.Now()}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.version = o.ConfigVersion
+	b.random = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	for _, s := range o.Servers {
 		if b.find(s.ID) != nil || s.Address == "" {
 			b.cancel()
@@ -116,6 +128,7 @@ func New(o Options) (*Balancer, error) {
 	for _, s := range b.backends {
 		b.goroutines.Go(func() { b.probeLoop(s) })
 	}
+	b.goroutines.Go(b.surveyLoop)
 	return b, nil
 }
 
@@ -213,7 +226,7 @@ func (b *Balancer) find(id uint32) *backend {
 	return nil
 }
 
-// notifyChange wakes AwaitExpected. The caller holds b.mu.
+// notifyChange wakes those who wait for news of a server. The caller holds b.mu.
 func (b *Balancer) notifyChange() {
 	close(b.changed)
 	b.changed = make(chan struct{})

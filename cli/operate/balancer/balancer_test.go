@@ -169,9 +169,10 @@ func TestSessionStays(t *testing.T) {
 	for range 5 { // so that the two fakes do not hand out the same session IDs
 		dial(t, b.row.Address)
 	}
-	c := dial(t, addr)     // on 1
-	dial(t, addr)          // on 2
-	other := dial(t, addr) // on 1
+	require.NoError(t, router.Drain(t.Context(), 2))
+	c, other := dial(t, addr), dial(t, addr) // on 1
+	require.NoError(t, router.Undrain(2))
+	dial(t, addr) // on 2
 	id := c.SessionID()
 	for i := range 5 {
 		a.Drop()
@@ -312,6 +313,7 @@ func TestStatusPage(t *testing.T) {
 	o := options(a.row, b.row)
 	o.Expected = 2
 	router, addr := start(t, o)
+	dial(t, addr)
 	dial(t, addr)
 	page := httptest.NewServer(router.Handler())
 	defer page.Close()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"net"
 	"syscall"
 	"testing"
@@ -18,6 +19,7 @@ import (
 // newIdleBalancer returns a balancer without goroutines: it only does what the test calls.
 func newIdleBalancer(servers ...Server) *Balancer {
 	b := &Balancer{ctx: context.Background(), log: zerolog.Nop(), changed: make(chan struct{}), started: time.Now()}
+	b.random = rand.New(rand.NewPCG(1, 1))
 	for _, s := range servers {
 		b.backends = append(b.backends, b.newBackend(s))
 	}
@@ -42,7 +44,7 @@ func isClosed(c net.Conn) bool {
 }
 
 // TestServerGoesDown: a single unanswered probe may be a short pause, but a refused one is
-// certain. The clients of a server that is down are disconnected at once, unless it can do that itself.
+// certain. No probe ends a connection.
 func TestServerGoesDown(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -65,7 +67,7 @@ func TestServerGoesDown(t *testing.T) {
 			}
 			b.update(s, health{err: c.err})
 		}
-		if s.healthy || isClosed(client) == errors.Is(c.err, errNotServing) {
+		if s.healthy || isClosed(client) {
 			t.Errorf("%s: not down after %d probes", c.name, c.probes)
 		}
 	}
@@ -161,11 +163,12 @@ func TestOrderOfServersForAMove(t *testing.T) {
 	b.markDown(b.backends[2], errTimeout)
 	b.backends[3].keepsResults = false
 	addConnection(t, b.backends[4])
+	addConnection(t, b.backends[6])
 	b.update(b.backends[6], health{err: errTimeout})
 
 	var order []uint32
 	tried := map[*backend]bool{}
-	for s := b.chooseForMove(lost, tried, nil); s != nil; s = b.chooseForMove(lost, tried, nil) {
+	for s := b.chooseForMove(lost, nil, tried, nil); s != nil; s = b.chooseForMove(lost, nil, tried, nil) {
 		tried[s] = true
 		order = append(order, s.id)
 	}

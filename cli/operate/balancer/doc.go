@@ -11,10 +11,9 @@
 // with a different number than the table has for it, the router refuses it: it is not
 // the server that the table means. If conf is not allowed, the router trusts the table.
 //
-// When a server ends or stops answering probes, the router closes all connections to it.
-// The clients reconnect through the router and resume their sessions on other servers.
-// A server that has no leader or is stopping gets no new clients, and closes its connections itself.
-// Draining a server is gentle too: it gets no new clients, and the router closes
+// A server that is not healthy gets no new clients, but keeps its connections. The router closes one only if its
+// own request stays unanswered (package steering). The client then resumes its session on another server.
+// Draining a server is gentle: it gets no new clients, and the router closes
 // each connection while it is idle.
 //
 // With Options.KeepConnections, each connection has a ledger, which decides whether it can continue on another server (package
@@ -25,7 +24,7 @@
 // for all servers that are not known to be ZooKeepers. Only top is passed on, over a marked
 // connection, where the server answers only the super user.
 //
-// Goroutines: one accepts, two relay each connection, one probes each server;
+// Goroutines: one accepts, two relay each connection, one probes each server, one runs surveys;
 // Balancer.mu guards everything they share. Connections are bounded by
 // Options.ClientsMax, and so are the sessions that package routes remembers.
 package balancer

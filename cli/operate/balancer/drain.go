@@ -41,8 +41,8 @@ func (b *Balancer) Drain(ctx context.Context, id uint32) error {
 		}
 		now := time.Now()
 		for r := range s.conns {
-			if r.carried && r.session == 0 {
-				continue // a move that loses the answer to its connect request cannot go on
+			if r.attaching() {
+				continue
 			}
 			if now.After(deadline) || now.UnixNano()-r.lastActive.Load() > int64(idleTime) {
 				r.close()

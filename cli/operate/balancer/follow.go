@@ -47,6 +47,10 @@ func (o *Options) Discover(ctx context.Context, addresses []string) error {
 				}
 			}
 		}
+		if len(addresses) == 1 && !errors.Is(err, errTimeout) && o.isStandalone(ctx, a, self) {
+			o.Servers, o.ConfigVersion = []Server{{ID: max(self.number, 1), Address: a}}, self.version
+			return nil
+		}
 		if err == nil {
 			err = errors.New("it does not name the other servers' client ports; use a node table instead")
 		}
@@ -55,12 +59,22 @@ func (o *Options) Discover(ctx context.Context, addresses []string) error {
 	return fmt.Errorf("%w: %w", ErrDiscovery, errors.Join(problems...))
 }
 
+// isStandalone reports whether a server that names no members is the only one. self is empty for a ZooKeeper.
+func (o *Options) isStandalone(ctx context.Context, address string, self selfAnswer) bool {
+	if self.standalone {
+		return true
+	}
+	answer, err := o.sendWord(ctx, address, "srvr", discoverTimeout)
+	return err == nil && parseServer(answer).role == "standalone"
+}
+
 // selfAnswer is what a server says about itself and its cluster.
 type selfAnswer struct {
 	number       uint32
 	version      uint64
 	members      []Server
 	keepsResults bool
+	standalone   bool
 }
 
 func (o *Options) askSelf(ctx context.Context, address string, timeout time.Duration) (selfAnswer, error) {
@@ -73,7 +87,13 @@ func (o *Options) askSelf(ctx context.Context, address string, timeout time.Dura
 		return selfAnswer{}, err
 	}
 	version, _ := strconv.ParseUint(answer.Config, 16, 64) // 0 if there is no configuration yet
-	return selfAnswer{answer.Number, version, serversIn(strings.Join(answer.Members, "\n")), answer.KeepsResults}, nil
+	return selfAnswer{
+		number:       answer.Number,
+		version:      version,
+		members:      serversIn(strings.Join(answer.Members, "\n")),
+		keepsResults: answer.KeepsResults,
+		standalone:   answer.Mode == "standalone",
+	}, nil
 }
 
 // serversIn returns the servers of a configuration that have a client address, sorted by

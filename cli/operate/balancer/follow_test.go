@@ -95,3 +95,13 @@ func TestWrongNumberIsRefused(t *testing.T) {
 	b, _ := start(t, func() balancer.Options { o := options(one.row, two.row); o.Expected = 1; return o }())
 	awaitState(t, b, 2, "refused")
 }
+
+func TestSingleServerIsTheOnlyMember(t *testing.T) {
+	alone := newFake(t, 1, "standalone")
+	servers, _, err := balancer.Discover(t.Context(), []string{alone.row.Address})
+	require.NoError(t, err)
+	require.Equal(t, []balancer.Server{alone.row}, servers)
+
+	_, _, err = balancer.Discover(t.Context(), []string{newFake(t, 1, "follower").row.Address})
+	require.ErrorIs(t, err, balancer.ErrDiscovery)
+}

@@ -34,7 +34,9 @@ func TestDrainMovesAKeptConnection(t *testing.T) {
 	o := options(balancer.Server{ID: 1, Address: c.Servers[0].Client}, balancer.Server{ID: 2, Address: c.Servers[1].Client})
 	o.KeepConnections = true
 	b, address := start(t, o)
+	require.NoError(t, b.Drain(t.Context(), 2))
 	zk := dial(t, address)
+	require.NoError(t, b.Undrain(2))
 	_, err := zk.Create(t.Context(), "/a", nil, client.CreateOptions{Mode: client.ModeEphemeral})
 	require.NoError(t, err)
 

@@ -1,5 +1,7 @@
 package balancer
 
+import "github.com/zabkeeper/zabkeeper/internal/ledger"
+
 // ServerStatus is the status of one server.
 type ServerStatus struct {
 	ID       uint32 `json:"id"`
@@ -23,10 +25,20 @@ type Status struct {
 	Sessions int            `json:"sessions"` // sessions whose server the router remembers
 	Refused  uint64         `json:"refused"`  // connections that could not be routed
 	Servers  []ServerStatus `json:"servers"`
+	// CannotMove counts the connected clients that KeepConnections cannot move, by reason.
+	CannotMove map[string]int `json:"cannot_move,omitempty"`
 }
 
-// Status returns the current status.
+// Status returns the current status. With KeepConnections, it first probes the servers whose last probe is old.
 func (b *Balancer) Status() Status {
+	if b.o.KeepConnections {
+		b.refresh()
+	}
+	return b.knownStatus()
+}
+
+// knownStatus returns the status as of the last probes.
+func (b *Balancer) knownStatus() Status {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	st := Status{Serving: b.serving, Expected: b.o.Expected, Sessions: b.sessions.Count(), Refused: b.refused}
@@ -35,7 +47,7 @@ func (b *Balancer) Status() Status {
 		row := ServerStatus{ID: s.id, Address: s.address, State: s.state(), Role: s.role, Zxid: s.zxid,
 			Clients: len(s.conns), Routed: s.routed, Failures: s.failures, Problem: s.problem}
 		if b.o.KeepConnections && s.healthy && !s.keepsResults {
-			row.Problem = "it remembers no results, so its clients cannot move; set result_history_bytes"
+			row.Problem = "it remembers no results, so its clients cannot move; " + resultsAdvice
 		}
 		st.Clients += row.Clients
 		if s.healthy {
@@ -47,7 +59,22 @@ func (b *Balancer) Status() Status {
 		}
 		st.Servers = append(st.Servers, row)
 	}
+	if b.o.KeepConnections {
+		st.CannotMove = b.countStaying()
+	}
 	return st
+}
+
+func (b *Balancer) countStaying() map[string]int {
+	counts := map[string]int{}
+	for _, s := range b.backends {
+		for r := range s.conns {
+			if r.stays != ledger.None {
+				counts[r.stays.Name()]++
+			}
+		}
+	}
+	return counts
 }
 
 func (s *backend) state() string {

@@ -82,6 +82,11 @@ func writeText(out io.Writer, st Status) {
 	} else {
 		_, _ = fmt.Fprintln(out, "No leader is known.")
 	}
+	for why := range ledger.Reasons {
+		if n := st.CannotMove[why.Name()]; n > 0 {
+			_, _ = fmt.Fprintf(out, "Clients that cannot move: %d. For each, %s.\n", n, why)
+		}
+	}
 }
 
 func (b *Balancer) serveJSON(w http.ResponseWriter, _ *http.Request) {
@@ -137,7 +142,7 @@ func (b *Balancer) Describe(descriptions chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (b *Balancer) Collect(metrics chan<- prometheus.Metric) {
-	st := b.Status()
+	st := b.knownStatus() // the scrapes of hundreds of sidecars must not reach the servers
 	add := func(kind prometheus.ValueType, name, help string, value uint64, server ...string) {
 		d := prometheus.NewDesc(metricPrefix+name, help, []string{"server", "address"}[:len(server)], nil)
 		metrics <- prometheus.MustNewConstMetric(d, kind, float64(value), server...)

@@ -96,5 +96,5 @@ func TestALostAnswerKeepsAServerFitForMoves(t *testing.T) {
 
 	b.update(s, b.probe(s))
 	require.Empty(t, answers)
-	require.Same(t, s, b.chooseForMove(nil, nil, nil))
+	require.Same(t, s, b.chooseForMove(nil, nil, nil, nil))
 }

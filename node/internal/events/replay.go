@@ -59,6 +59,10 @@ func (f *Feed) Replay(req *Replay, sessionBegan zxid.Zxid, dst []byte) []byte {
 	if sessionBegan > req.absence.Since {
 		return dst
 	}
+	// Earlier rules, of this server or another one, may have hidden znodes and events from the client.
+	if req.exact && f.who.Guard() != nil {
+		return dst
+	}
 	if req.exact && !f.eventsSuffice(req.absence.Since) {
 		return dst
 	}
@@ -82,10 +86,6 @@ func (f *Feed) Replay(req *Replay, sessionBegan zxid.Zxid, dst []byte) []byte {
 
 // eventsSuffice reports whether the events after z are all that a client lacks. Otherwise it must read everything again.
 func (f *Feed) eventsSuffice(z zxid.Zxid) bool {
-	// Earlier rules, of this server or another one, may have hidden znodes and events from the client.
-	if f.who.Guard() != nil {
-		return false
-	}
 	// If the disks were rolled back, the client may have seen transactions that no longer exist.
 	return slices.ContainsFunc(f.hub.state.Current().Spans, func(s record.Span) bool { return s.Epoch == z.Epoch() && s.Last >= z.Counter() })
 }

@@ -5,6 +5,7 @@
 //
 //   - A connection is continued exactly, or not at all. No third connection may have had its session in between, because that one's
 //     client may rely on the earlier writes being dead.
+//   - A session's password is no login. A connection gets the result of a write only if it has all identities of the writer.
 //   - The caller guards a Conn with the lock of its output, and sends what the methods add to that. Unless a method says otherwise, the
 //     caller has also locked the state.
 package handover
@@ -16,6 +17,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/events"
 	"github.com/zabkeeper/zabkeeper/node/internal/identity"
 	"github.com/zabkeeper/zabkeeper/node/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/internal/results"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 	"github.com/zabkeeper/zabkeeper/node/internal/watches"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -30,6 +33,7 @@ type Parts struct {
 	Out     *output.Output
 	Feed    *events.Feed
 	Watcher *watches.Watcher
+	Owed    *usage.Reconnect
 }
 
 // Conn is a connection that a balancer has offered to carry.
@@ -38,6 +42,7 @@ type Conn struct {
 	from     carry.Place // where the client is; empty for a new one, and once it has caught up
 	accepted bool        // the balancer knows that this server takes part
 	stays    bool        // it was told not to move the connection
+	bound    bool        // it was told so ahead of the output; see Bind
 
 	told   zxid.Zxid // the latest position that the balancer was told
 	toldAt time.Duration
@@ -71,7 +76,7 @@ func (c *Conn) MayAttach(wanted tree.Session) bool {
 
 // receipts returns the receipts that the client lacks, if the connection can be continued. previous is the transaction that gave the
 // session to the last connection before this one.
-func (c *Conn) receipts(session uint64, previous zxid.Zxid) (frames [][]byte, complete bool) {
+func (c *Conn) receipts(session uint64, previous zxid.Zxid) (receipts []results.Receipt, complete bool) {
 	position := zxid.Zxid(c.from.Position)
 	if previous > zxid.Zxid(c.from.Attached) || !c.parts.Feed.CanContinue(session, position) {
 		return nil, false
@@ -82,12 +87,12 @@ func (c *Conn) receipts(session uint64, previous zxid.Zxid) (frames [][]byte, co
 // Accept extends the frame that gives the client a global session, if this server takes part.
 func (c *Conn) Accept(frame []byte) []byte {
 	current := c.parts.State.Current()
-	if current.Results == nil || c.parts.Who.Guard() != nil { // no other server could tell what access rules have withheld here
+	if current.Results == nil {
 		return frame
 	}
 	c.accepted = true
 	here := carry.Place{Position: int64(current.Zxid), Attached: int64(current.Zxid)}
-	return wire.EndFrame(here.Append(frame), 0)
+	return wire.EndFrame(carry.Terms{Place: here, NamesState: true}.Append(frame), 0)
 }
 
 // CatchUp sets the watches in the body of a setWatches2, and sends what the client lacks. It reports whether it could.
@@ -102,10 +107,14 @@ func (c *Conn) CatchUp(body []byte) (complete bool) {
 	session := c.parts.Who.Session()
 	_, before := c.parts.State.Current().Results.Attached(session)
 	receipts, complete := c.receipts(session, before)
-	if !complete || c.exceedsReplyLimit(receipts) {
+	if !complete {
 		return false
 	}
-	c.parts.Feed.Continue(c.parts.Watcher.Continue(&req), receipts)
+	frames, allowed := results.Frames(receipts, c.parts.Who.Reader().Identities)
+	if !allowed || c.exceedsReplyLimit(frames) {
+		return false
+	}
+	c.parts.Feed.Continue(c.parts.Watcher.Continue(&req), frames)
 	c.from = carry.Place{}
 	return true
 }
@@ -153,6 +162,29 @@ func (c *Conn) Stay() (told bool) {
 		return false
 	}
 	c.stays = true
-	c.parts.Out.AddEvents(carry.AppendNotice(nil, carry.XidStay, 0))
+	c.parts.Out.AddEvents(carry.AppendNotice(nil, carry.XidStay, int64(carry.Closing)))
 	return true
+}
+
+// Bind takes the bytes that the socket is about to get, and returns what it gets instead. If the connection has state that only this server
+// knows, they begin with the notice to stay, which therefore precedes whatever has caused that state. It needs no lock on the state.
+func (c *Conn) Bind(next []byte) []byte {
+	if !c.accepted || c.bound {
+		return next
+	}
+	if cause, found := c.ownState(); found {
+		next, c.bound = c.parts.Out.PutFirst(carry.AppendNotice(nil, carry.XidStay, int64(cause)))
+	}
+	return next
+}
+
+// ownState looks for state that neither another server nor the balancer could restore. Whoever adds such state must list it here.
+func (c *Conn) ownState() (cause carry.Cause, found bool) {
+	switch {
+	case c.parts.Who.RefusedByRules():
+		return carry.RefusedByRule, true
+	case *c.parts.Owed != usage.Reconnect{}:
+		return carry.RefusedAtLimit, true
+	}
+	return 0, false
 }

@@ -104,6 +104,9 @@ func (c *Client) MaySee(ev *tree.Event) bool {
 	return allowed
 }
 
+// RefusedByRules reports whether rules have refused the client something, not counting those on trial.
+func (c *Client) RefusedByRules() bool { return c.access.refusedBy != nil }
+
 // RefusedByOtherRules reports whether the client has been refused by rules that are no longer in force. A recipe that has got an error,
 // or whose event was withheld, waits until its client reconnects.
 func (c *Client) RefusedByOtherRules(current *access.Rules) bool {

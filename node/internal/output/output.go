@@ -201,6 +201,19 @@ func (o *Output) Next() []byte {
 	return o.sending.bytes
 }
 
+// PutFirst inserts frames before the result of Next, and returns the new result. It cannot if that is the shared body of a reply.
+func (o *Output) PutFirst(frames []byte) (next []byte, inserted bool) {
+	p := &o.sending
+	if p.pins != nil {
+		return p.bytes, false
+	}
+	more := sizes{length: len(frames), own: len(frames), events: len(frames)}
+	p.add(more, 1)
+	o.closed.add(more, 1)
+	p.bytes = slices.Insert(p.bytes, 0, frames...)
+	return p.bytes, true
+}
+
 // Sending reports whether the socket has bytes from Next. That ends early if the output is dropped.
 func (o *Output) Sending() bool { return o.sending.bytes != nil }
 

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/carry"
@@ -9,28 +10,60 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// writes has the requests whose replies every server can compute. The result of any other prevents a move.
+// Receipt is the result of a write.
+type Receipt struct {
+	zxid    zxid.Zxid
+	op      tree.Op // or fingerprinted
+	code    wire.ErrorCode
+	writer  []byte // its encoded identities
+	request []byte
+	reply   []byte
+}
+
+// Frames returns the frames of the receipts, if the client has every identity that their writers had. ACLs and access rules have shown
+// those results to these identities, and not to whoever knows the session's password.
+func Frames(receipts []Receipt, client tree.Identities) (frames [][]byte, allowed bool) {
+	has := map[tree.Identity]bool{}
+	for _, id := range client.List() {
+		has[id] = true
+	}
+	lacks := func(id tree.Identity) bool { return !has[id] }
+	checked := client.Encoded()
+	for _, r := range receipts {
+		if !bytes.Equal(r.writer, checked) {
+			writer, ok := tree.DecodeIdentities(r.writer)
+			if !ok || slices.ContainsFunc(writer.List(), lacks) {
+				return nil, false
+			}
+			checked = r.writer
+		}
+		frames = append(frames, r.frame())
+	}
+	return frames, true
+}
+
+// frame returns the receipt as the balancer gets it.
+func (r *Receipt) frame() []byte {
+	b := make([]byte, 0, wire.FrameHeaderBytes+wire.ReplyHeaderBytes+carry.FingerprintBytes+len(r.reply))
+	b = wire.ReplyHeader{Xid: carry.XidReceipt, Zxid: int64(r.zxid), Err: r.code}.Append(wire.BeginFrame(b))
+	if r.op == fingerprinted {
+		b = append(b, r.request...)
+	} else {
+		b = wire.AppendLong(b, carry.Fingerprint(writes[r.op], r.request))
+	}
+	return wire.EndFrame(append(b, r.reply...), 0)
+}
+
+// writes has the requests whose replies every server can compute, and 0 for the others. The result of any other prevents a move.
 var writes = byTransaction(wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateParents,
 	wire.OpDelete, wire.OpDeleteRecursive, wire.OpSetData, wire.OpSetACL, wire.OpMulti)
 
-func byTransaction(requests ...wire.OpCode) map[tree.Op]wire.OpCode {
-	table := map[tree.Op]wire.OpCode{}
+func byTransaction(requests ...wire.OpCode) (table [256]wire.OpCode) {
 	for _, request := range requests {
 		op, _ := tree.OpFor(request)
 		table[op] = request
 	}
 	return table
-}
-
-// appendReceipt appends the frame of a receipt, if this server knows the reply.
-func appendReceipt(dst []byte, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) (_ []byte, known bool) {
-	op, known := writes[txn.Op]
-	if !known || res.Failed() && dependsOnClient(txn, res) {
-		return dst, false
-	}
-	b := wire.ReplyHeader{Xid: carry.XidReceipt, Zxid: int64(z), Err: res.Err}.Append(wire.BeginFrame(dst))
-	b = wire.AppendLong(b, carry.Fingerprint(op, txn.Body))
-	return wire.EndFrame(res.AppendReply(b, op), len(dst)), true
 }
 
 // dependsOnClient reports whether the client's own server would shape a failure for the client's library; see package dialect.

@@ -4,14 +4,14 @@
 // Contract.
 //
 //   - A History is only in memory, and not part of the replicated state. It must be told of every transaction after its floor.
-//   - Receipts returns all results that are asked for, or none.
+//   - Receipts returns all results that are asked for, or none. Only Frames opens them, for a client that has the writer's identities.
 //   - A nil History remembers nothing. The lock of the state guards a History.
 package results
 
 import (
-	"encoding/binary"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/carry"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -23,14 +23,23 @@ const (
 	sessionBytes     = 80
 )
 
-// History is a ring of entries. Each has a link to the previous entry of its session, and the frame of a receipt.
+// History is a ring of entries. Each has a link to the previous entry of its session.
 type History struct {
 	floor    zxid.Zxid
-	ring     []byte
-	end      int64 // of the newest entry; it counts on when the ring wraps
 	sessions map[uint64]*session
-	scratch  []byte
+
+	ring          []byte
+	next          int   // where the next entry begins
+	lap           int64 // the position of the ring's first byte; positions count on when the ring wraps
+	entryBytesMax int   // one long reply must not push out those of all other sessions
+	fingerprint   [carry.FingerprintBytes]byte
+
+	// The writes of a session often come in a row.
+	latest   *session
+	latestID uint64 // 0 for none
 }
+
+func (h *History) end() int64 { return h.lap + int64(h.next) }
 
 // session is what has happened to a session after the floor; a zxid is 0 for what has not.
 type session struct {
@@ -54,7 +63,12 @@ func New(bytes int64, floor zxid.Zxid) *History {
 	if bytes == 0 {
 		return nil
 	}
-	return &History{floor: floor, ring: make([]byte, bytes), sessions: map[uint64]*session{}}
+	return &History{
+		floor:         floor,
+		sessions:      map[uint64]*session{},
+		ring:          make([]byte, bytes),
+		entryBytesMax: int(min(bytes, receiptsBytesMax) / 4),
+	}
 }
 
 // Bytes returns its memory.
@@ -70,6 +84,7 @@ func (h *History) Forget(z zxid.Zxid) {
 	if h != nil {
 		h.floor = z
 		clear(h.sessions)
+		h.latestID = 0
 	}
 }
 
@@ -80,6 +95,7 @@ func (h *History) Note(z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
 		h.Forget(z)
 	case txn.Op == tree.OpCloseSession:
 		delete(h.sessions, txn.Session)
+		h.latestID = 0
 	case txn.Op == tree.OpCreateSession, txn.Op == tree.OpAttachSession:
 		if !res.Failed() {
 			s := h.session(res.Session.ID)
@@ -88,37 +104,27 @@ func (h *History) Note(z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
 		}
 	case txn.Session == 0, txn.Settings&tree.SettingLocalSession != 0:
 	case res.Err == wire.ErrSessionMoved, res.Err == wire.ErrSessionExpired: // it came from a connection that no longer has the session
+	case writes[txn.Op] == 0, res.Failed() && dependsOnClient(txn, res):
+		h.session(txn.Session).lastWrite = link{zxid: z, at: notKept}
 	default:
-		s := h.session(txn.Session)
-		s.lastWrite = link{zxid: z, at: h.keep(s.lastWrite, z, txn, res)}
+		h.keep(h.session(txn.Session), z, txn, res)
 	}
 }
 
 func (h *History) session(id uint64) *session {
-	s := h.sessions[id]
-	if s == nil {
-		s = &session{}
-		h.sessions[id] = s
+	if id != h.latestID {
+		h.lookUp(id)
 	}
-	return s
+	return h.latest
 }
 
-// keep adds an entry, and returns where it is.
-func (h *History) keep(previous link, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) (at int64) {
-	entry := wire.AppendLong(wire.AppendLong(h.scratch[:0], int64(previous.zxid)), previous.at)
-	entry, known := appendReceipt(entry, z, txn, res)
-	size := int64(len(h.ring))
-	// One long reply must not push out those of all other sessions.
-	if !known || int64(len(entry)) > min(size/4, receiptsBytesMax/4) {
-		return notKept
+func (h *History) lookUp(id uint64) {
+	h.latestID = id
+	h.latest = h.sessions[id]
+	if h.latest == nil {
+		h.latest = &session{}
+		h.sessions[id] = h.latest
 	}
-	h.scratch = entry
-	if left := size - h.end%size; left < int64(len(entry)) {
-		h.end += left
-	}
-	at = h.end
-	h.end += int64(copy(h.ring[at%size:], entry))
-	return at
 }
 
 // Attached returns the transactions that gave a session to its connection and to the previous one; 0 for those up to the floor.
@@ -129,8 +135,8 @@ func (h *History) Attached(id uint64) (latest, before zxid.Zxid) {
 	return h.sessions[id].attached, h.sessions[id].attachedBefore
 }
 
-// Receipts returns the frames for a session's writes after z, the oldest first. They are valid until the next call of Note.
-func (h *History) Receipts(id uint64, z zxid.Zxid) (frames [][]byte, complete bool) {
+// Receipts returns the receipts for a session's writes after z, the oldest first. They are valid until the next call of Note.
+func (h *History) Receipts(id uint64, z zxid.Zxid) (receipts []Receipt, complete bool) {
 	if h == nil || z < h.floor {
 		return nil, false
 	}
@@ -141,17 +147,14 @@ func (h *History) Receipts(id uint64, z zxid.Zxid) (frames [][]byte, complete bo
 	size := int64(len(h.ring))
 	bytes := 0
 	for next := s.lastWrite; next.zxid > z; {
-		if next.at == notKept || h.end-next.at > size || bytes > receiptsBytesMax {
+		if next.at == notKept || h.end()-next.at > size || bytes > receiptsBytesMax {
 			return nil, false
 		}
-		r := wire.NewReader(h.ring[next.at%size:])
-		next.zxid = zxid.Zxid(r.Long())
-		next.at = r.Long()
-		frame := r.Rest()
-		frame = frame[:wire.FrameHeaderBytes+binary.BigEndian.Uint32(frame)]
-		frames = append(frames, frame)
-		bytes += len(frame)
+		var r Receipt
+		r, next = h.read(next)
+		receipts = append(receipts, r)
+		bytes += headBytes + len(r.reply)
 	}
-	slices.Reverse(frames)
-	return frames, true
+	slices.Reverse(receipts)
+	return receipts, true
 }

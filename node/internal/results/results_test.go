@@ -19,8 +19,9 @@ func noteCreate(h *History, z zxid.Zxid, session uint64, path string) {
 }
 
 // createdPaths decodes the receipts of noteCreate.
-func createdPaths(t *testing.T, frames [][]byte) (paths []string) {
+func createdPaths(t *testing.T, receipts []Receipt) (paths []string) {
 	t.Helper()
+	frames, _ := Frames(receipts, tree.Identities{})
 	for _, frame := range frames {
 		var header wire.ReplyHeader
 		r := wire.NewReader(frame[wire.FrameHeaderBytes:])
@@ -46,8 +47,8 @@ func TestReceiptsAreAllOrNothingWhileTheRingWraps(t *testing.T) {
 		own = append(own, path)
 		for back := range len(own) {
 			frames, complete := h.Receipts(1, z-zxid.Zxid(2*back))
-			require.True(t, complete || back > 4, "the last %d results are missing at %d", back, z)
-			require.False(t, complete && back > 10, "%d results cannot fit", back)
+			require.True(t, complete || back > 3, "the last %d results are missing at %d", back, z)
+			require.False(t, complete && back > 14, "%d results cannot fit", back)
 			if complete && back > 0 {
 				require.Equal(t, own[len(own)-back:], createdPaths(t, frames))
 			}
@@ -107,4 +108,39 @@ func TestNoHistoryHasNoReceipts(t *testing.T) {
 	_, complete := h.Receipts(1, 11)
 	require.False(t, complete)
 	require.Zero(t, h.Bytes())
+}
+
+func TestShortAndLongRequestsHaveTheirFingerprints(t *testing.T) {
+	h := New(10_000, floor)
+	paths := []string{strings.Repeat("x", requestBytesMax), strings.Repeat("x", requestBytesMax+1)}
+	noteCreate(h, 11, 1, paths[0])
+	noteCreate(h, 12, 1, paths[1])
+	receipts, _ := h.Receipts(1, floor)
+	require.Equal(t, paths, createdPaths(t, receipts))
+}
+
+func TestEveryWriteHasAReceipt(t *testing.T) {
+	for code := range wire.OpCode(20_000) {
+		if op, _ := tree.OpFor(code); code.Class() == wire.ClassWrite && code != wire.OpMirror {
+			require.Equal(t, code, writes[op])
+		}
+	}
+}
+
+func TestOnlyTheWriterGetsAResult(t *testing.T) {
+	here, there := tree.Identity{Scheme: "ip", ID: "192.0.2.1"}, tree.Identity{Scheme: "ip", ID: "192.0.2.2"}
+	anna, bert := tree.Identity{Scheme: "sasl", ID: "anna"}, tree.Identity{Scheme: "sasl", ID: "bert"}
+	h := New(1000, floor)
+	for i, writer := range [][]tree.Identity{{here}, {here, anna}, {here}} {
+		h.Note(zxid.Zxid(11+i), &tree.Transaction{Op: tree.OpSetData, Session: 1, Identities: tree.NewIdentities(writer)}, &tree.Result{})
+	}
+	receipts, _ := h.Receipts(1, floor)
+	allows := func(client ...tree.Identity) bool {
+		_, allowed := Frames(receipts, tree.NewIdentities(client))
+		return allowed
+	}
+	require.True(t, allows(here, bert, anna))
+	require.False(t, allows(here))
+	require.False(t, allows(here, bert))
+	require.False(t, allows(there, anna))
 }

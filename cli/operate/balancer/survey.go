@@ -1,0 +1,202 @@
+package balancer
+
+import (
+	"errors"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/ledger"
+	"github.com/zabkeeper/zabkeeper/internal/steering"
+)
+
+// This file collects what package steering needs to decide whether a connection leaves its server.
+
+const (
+	// inspectInterval is how often the balancer looks at its connections.
+	inspectInterval = 100 * time.Millisecond
+	// returnsMax limits the connections that go back to their first servers after one survey.
+	returnsMax = 32
+)
+
+// answers is the result of a survey.
+type answers map[*backend]steering.Answer
+
+// surveyLoop runs a survey whenever a connection needs one, until the balancer is closed.
+func (b *Balancer) surveyLoop() {
+	for pause := inspectInterval; ; {
+		select {
+		case <-time.After(pause):
+		case <-b.ctx.Done():
+			return
+		}
+		pause = inspectInterval
+		limit, needed := b.planSurvey()
+		if !needed {
+			continue
+		}
+		began := time.Now()
+		got := b.survey(limit)
+		b.leaveSilentServers(got)
+		for _, c := range b.dueToReturn(got) {
+			c.recall()
+		}
+		pause = limit - time.Since(began)
+	}
+}
+
+// planSurvey reports whether a connection needs a survey, and how long that may take.
+func (b *Balancer) planSurvey() (limit time.Duration, needed bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := time.Now()
+	limitMs := int64(math.MaxInt64)
+	var slowest time.Duration
+	for _, s := range b.backends {
+		if s.healthy {
+			slowest = max(slowest, s.answerTime)
+		}
+		for r := range s.conns {
+			w := r.wait(now)
+			limitMs = min(limitMs, w.SurveyMs()) // of all connections, because any may begin to wait meanwhile
+			needed = needed || w.NeedsSurvey() || r.absence(s, now).NeedsSurvey()
+		}
+	}
+	if !needed {
+		return 0, false
+	}
+	return max(time.Duration(limitMs)*time.Millisecond, 3*slowest), true
+}
+
+// survey probes all servers at the same moment.
+func (b *Balancer) survey(limit time.Duration) answers {
+	b.mu.Lock()
+	servers := b.backends
+	b.mu.Unlock()
+	got := answers{}
+	var probes sync.WaitGroup
+	for _, s := range servers {
+		probes.Go(func() {
+			h := b.askRole(s, limit)
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			got[s] = s.judge(h, limit)
+			s.overdue = got[s] == steering.Silent
+			if serves := h.err == nil; serves != s.healthy {
+				s.probeSoon()
+			}
+			if h.err == nil {
+				s.answerTime = h.took
+			}
+		})
+	}
+	probes.Wait()
+	return got
+}
+
+func (s *backend) judge(h health, limit time.Duration) steering.Answer {
+	switch {
+	case h.err == nil && h.took <= limit/2 && s.healthy && !s.draining:
+		return steering.Ready
+	case reacted(h.err), errors.Is(h.err, errNotServing):
+		return steering.Alive
+	}
+	return steering.Silent
+}
+
+func (b *Balancer) leaveSilentServers(got answers) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	best, movesPossible := steering.Silent, false
+	for s, answer := range got {
+		best = max(best, answer)
+		movesPossible = movesPossible || answer == steering.Ready && s.keepsResults
+	}
+	now := time.Now()
+	for s, own := range got {
+		left := 0
+		for r := range s.conns {
+			w := r.wait(now)
+			if r.carried && !movesPossible {
+				w.MayMove = false
+			}
+			if w.Leaves(own, best) {
+				r.close()
+				left++
+			}
+		}
+		if left > 0 {
+			b.log.Warn().Uint32("server", s.id).Int("connections", left).Msg("leaving a server that answers neither requests nor probes")
+		}
+	}
+}
+
+// dueToReturn returns the connections that should go back to their first servers now. Those that do not go wait for another delay.
+func (b *Balancer) dueToReturn(got answers) (due []*carrier) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := time.Now()
+	gain := map[*backend]int{}
+	for s, own := range got {
+		for r := range s.conns {
+			a := r.absence(s, now)
+			if !a.NeedsSurvey() || len(due) == returnsMax {
+				continue
+			}
+			r.away.since = now
+			home := r.away.home
+			a.Surplus += gain[s] - gain[home]
+			if a.Returns(own, got[home]) {
+				due = append(due, r.carrier)
+				gain[s]--
+				gain[home]++
+			}
+		}
+	}
+	return due
+}
+
+// wait describes how long the connection has waited for its server. The caller holds Balancer.mu.
+func (r *relay) wait(now time.Time) steering.Wait {
+	w := steering.Wait{TimeoutMs: r.timeoutMs}
+	since := r.waitsSince.Load()
+	if since == 0 || r.attaching() {
+		return w
+	}
+	w.SilentMs = (now.Sub(processStart) - time.Duration(since)).Milliseconds()
+	w.MayMove = r.session == 0 || r.carrier != nil && r.carrier.mayMove()
+	return w
+}
+
+// processStart is the origin of relay.waitsSince, which must not follow changes of the wall clock.
+var processStart = time.Now()
+
+// beginWait notes that the server owes an answer, unless it did so before.
+func (r *relay) beginWait() {
+	if r.waitsSince.Load() == 0 {
+		r.waitsSince.Store(int64(time.Since(processStart)))
+	}
+}
+
+func (r *relay) endWait() { r.waitsSince.Store(0) }
+
+// away describes a connection that is not on its first server.
+type away struct {
+	home    *backend // nil if it is
+	since   time.Time
+	delayMs int64
+}
+
+// absence describes a connection to s. It is empty unless the connection could go back. The caller holds Balancer.mu.
+func (r *relay) absence(s *backend, now time.Time) steering.Absence {
+	home := r.away.home
+	if home == nil || !home.healthy || home.draining || !home.keepsResults || r.stays != ledger.None {
+		return steering.Absence{}
+	}
+	return steering.Absence{
+		TimeoutMs: r.timeoutMs,
+		CalmMs:    min(now.Sub(r.away.since), now.Sub(home.upSince)).Milliseconds(),
+		DelayMs:   r.away.delayMs,
+		Surplus:   s.load() - home.load(),
+	}
+}

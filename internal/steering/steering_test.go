@@ -1,0 +1,54 @@
+package steering
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestTiesAreBrokenAtRandom(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	candidates := []Candidate{{}, {}, {}, {Connections: 1}, {Doubtful: true, Home: true}, {Lost: true}}
+	chosen := make([]int, len(candidates))
+	for range 300 {
+		chosen[Choose(candidates, random)]++
+	}
+	require.InDeltaSlice(t, []int{100, 100, 100}, chosen[:3], 30)
+	require.Equal(t, []int{0, 0, 0}, chosen[3:])
+	require.Equal(t, 1, Choose([]Candidate{{}, {Home: true, Connections: 1}}, random))
+}
+
+func TestWhenAConnectionLeaves(t *testing.T) {
+	for name, test := range map[string]struct {
+		wait      Wait
+		own, best Answer
+		leaves    bool
+	}{
+		"its server hangs":             {Wait{6000, 1000, true}, Silent, Ready, true},
+		"it has only begun to wait":    {Wait{6000, 999, true}, Silent, Ready, false},
+		"its timeout is long":          {Wait{60_000, 3000, true}, Silent, Ready, true},
+		"only probes fail":             {Wait{6000, 0, true}, Silent, Ready, false},
+		"its server is slow or full":   {Wait{6000, 5000, true}, Alive, Ready, false},
+		"the network is out":           {Wait{6000, 5000, true}, Silent, Silent, false},
+		"there is no leader":           {Wait{6000, 5000, true}, Silent, Alive, false},
+		"a direct client still waits":  {Wait{6000, 3999, false}, Silent, Ready, false},
+		"a direct client has given up": {Wait{6000, 4000, false}, Silent, Ready, true},
+	} {
+		require.Equal(t, test.leaves, test.wait.Leaves(test.own, test.best), name)
+	}
+}
+
+func TestWhenAConnectionReturns(t *testing.T) {
+	due := Absence{TimeoutMs: 30_000, CalmMs: 15_000, DelayMs: 15_000, Surplus: 1}
+	require.True(t, due.Returns(Ready, Ready))
+	require.False(t, due.Returns(Alive, Ready))
+	require.False(t, due.Returns(Ready, Alive))
+	short, early, even := due, due, due
+	short.TimeoutMs = 6000
+	early.CalmMs--
+	even.Surplus = 0
+	for _, a := range []Absence{short, early, even} {
+		require.False(t, a.Returns(Ready, Ready), a)
+	}
+}

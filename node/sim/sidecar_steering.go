@@ -1,0 +1,113 @@
+package sim
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/steering"
+)
+
+// course is what a sidecar tells package steering about its connection.
+type course struct {
+	home, lost    *server
+	waitsSinceMs  int64 // 0 if its server owes no answer
+	calmSinceMs   int64
+	returnDelayMs int64
+}
+
+const inspectIntervalUs = 100_000
+
+// choose returns the next server of a search, or nil.
+func (sc *sidecar) choose() *server {
+	servers := slices.DeleteFunc(slices.Clone(sc.c.w.servers), func(s *server) bool {
+		return slices.Contains(sc.search.tried, s) || slices.Contains(sc.search.refused, s) || !sc.mayAsk(s)
+	})
+	var candidates []steering.Candidate
+	for _, s := range servers {
+		candidates = append(candidates, steering.Candidate{Lost: s == sc.lost, Home: s == sc.home})
+	}
+	if i := steering.Choose(candidates, sc.c.w.sidecarRand); i >= 0 {
+		return servers[i]
+	}
+	return nil
+}
+
+func (sc *sidecar) beginWait() {
+	if sc.waitsSinceMs == 0 {
+		sc.waitsSinceMs = sc.nowMs()
+	}
+}
+
+func (sc *sidecar) beginCalm() {
+	sc.calmSinceMs = sc.nowMs()
+	sc.returnDelayMs = steering.ReturnDelayMs(sc.c.w.sidecarRand)
+}
+
+func (sc *sidecar) wait() steering.Wait {
+	w := steering.Wait{TimeoutMs: int64(sc.c.timeoutMs), MayMove: sc.ledger.MayMove(sc.nowMs())}
+	if sc.waitsSinceMs != 0 {
+		w.SilentMs = sc.nowMs() - sc.waitsSinceMs
+	}
+	return w
+}
+
+// inspect looks at the connection again and again.
+func (sc *sidecar) inspect() {
+	sc.c.w.sched.after(inspectIntervalUs, func() {
+		if sc.ended {
+			return
+		}
+		if sc.ledger.Waits() {
+			sc.beginWait()
+		}
+		switch {
+		case sc.searches():
+		case sc.wait().NeedsSurvey():
+			sc.survey()
+			return
+		case sc.sock.s != sc.home && sc.c.w.faulty: // a trial must know which clients its server has
+			sc.considerReturn()
+		}
+		sc.inspect()
+	})
+}
+
+// answerOf returns how a server reacts to a probe now.
+func (sc *sidecar) answerOf(s *server) steering.Answer {
+	switch {
+	case !s.up || s.paused() || sc.c.isCutOff():
+		return steering.Silent
+	case s.serving():
+		return steering.Ready
+	}
+	return steering.Alive
+}
+
+func (sc *sidecar) survey() {
+	sock := sc.sock
+	own, best := sc.answerOf(sock.s), steering.Silent
+	for _, s := range sc.c.w.servers {
+		best = max(best, sc.answerOf(s))
+	}
+	sc.c.w.sched.after(sc.wait().SurveyMs()*1000, func() {
+		if sc.sock == sock && sc.wait().Leaves(max(own, sc.answerOf(sock.s)), best) {
+			sc.leave()
+		}
+		sc.inspect()
+	})
+}
+
+func (sc *sidecar) considerReturn() {
+	if !sc.home.up {
+		sc.calmSinceMs = sc.nowMs()
+	}
+	a := steering.Absence{TimeoutMs: int64(sc.c.timeoutMs), CalmMs: sc.nowMs() - sc.calmSinceMs, DelayMs: sc.returnDelayMs, Surplus: 1}
+	if a.Returns(sc.answerOf(sc.sock.s), sc.answerOf(sc.home)) && sc.ledger.AtRest(sc.nowMs()) {
+		sc.leave()
+	}
+}
+
+func (sc *sidecar) leave() {
+	sc.c.w.trace("the sidecar of client %d leaves server %d", sc.c.n, sc.sock.s.id)
+	sc.sock.hangUp()
+	sc.onDisconnect(sc.sock)
+}

@@ -40,7 +40,7 @@ func (c *Config) validateWatchHistory(p *Problems) {
 		p.add("", 0, "replay_watch_events", "there are no events to replay, because watch_history_bytes is 0",
 			"remove one of the two settings")
 	}
-	if c.ResultHistoryBytes > 0 && c.WatchHistoryBytes == 0 {
+	if c.WatchHistoryBytes == 0 && c.ResultHistoryBytes > 0 && c.ResultHistoryBytes != Defaults().ResultHistoryBytes {
 		p.add("", 0, "result_history_bytes", "no connection can move without its events, and watch_history_bytes is 0",
 			"remove one of the two settings")
 	}

@@ -11,7 +11,7 @@ var memoryKeys = []string{"tree_bytes_max", "watches_bytes_max", "sessions_bytes
 func zooMemory() (keys []zooKey) {
 	for _, name := range memoryKeys {
 		preset := "0"
-		if name == "watch_history_bytes" {
+		if name == "watch_history_bytes" || name == "result_history_bytes" {
 			preset = "8388608"
 		}
 		keys = append(keys, zooKey{name, ownKey, inFileOrFlag, anyTextRule, preset, "not in ZooKeeper", handledBy("`" + name + "`")})

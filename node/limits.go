@@ -22,6 +22,9 @@ const (
 
 // applyMachineLimits adapts the options to this machine's memory and its limit of open files.
 func (n *Node) applyMachineLimits() {
+	if n.opt.HistoryBytes == 0 { // no connection can move without its events
+		n.opt.ResultHistoryBytes = 0
+	}
 	n.limitMemory(machine.Memory())
 	if limit := machine.FitClients(n.opt.ClientsMax, 1); limit != n.opt.ClientsMax {
 		n.opt.ClientsMax = limit

@@ -126,9 +126,7 @@ func TestSecuredCluster(t *testing.T) {
 			}
 		}
 	}
-	must(`ssh root@10.0.0.1 'echo "# only on this server" >>/etc/zabkeeper/server.toml'`)
 	follow("sidecar")
-	must(`ssh root@10.0.0.1 'grep "only on this server" /etc/zabkeeper/server.toml'`)
 	must(watchBehindSidecar)
 	r.page = firstCluster
 	r.read(section(t, tutorial, "The first upgrade"))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -37,6 +38,7 @@ func startSecured(t *testing.T, size int, settings string) *securedCluster {
 	dir := newAuthority(t)
 	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "client.pem", Name: "application"}}))
 	ca := filepath.Join(dir, "ca.pem")
+	settings += "[sasl.users]\nbert = \"secret\"\n"
 	settings += fmt.Sprintf("[x509]\nenabled = true\n[tls]\nrequired = true\ncertificate = %q\ntrusted = %q\n", filepath.Join(dir, "server.pem"), ca)
 	c := &securedCluster{
 		Cluster:  processes.Prepare(t, processes.Loopback(t, size), settings),
@@ -111,6 +113,7 @@ func startCounterUser(t *testing.T, address string) *counterUser {
 	u.session = processes.Connect(t, client.Options{
 		Servers:        []string{address},
 		Digest:         &client.Digest{User: "anna", Password: "secret"},
+		SASL:           &client.SASL{User: "bert", Password: "secret"},
 		SessionTimeout: 40 * time.Second,
 		OnState: func(change client.StateChange) {
 			if change.Err != nil {
@@ -173,8 +176,11 @@ func (u *counterUser) check(t *testing.T) {
 
 func TestSidecarHidesRestarts(t *testing.T) {
 	t.Parallel()
-	c := startSecured(t, 3, "result_history_bytes = 8388608\n")
-	s := c.startSidecar(t, "--keep-connections")
+	rules, jaas := filepath.Join(t.TempDir(), "access.toml"), filepath.Join(t.TempDir(), "jaas.conf")
+	require.NoError(t, os.WriteFile(rules, []byte("['/']\nwrite = ['sasl:bert']\n"), 0o600))
+	require.NoError(t, os.WriteFile(jaas, []byte(`Client { DigestLoginModule required username="bert" password="secret"; };`), 0o600))
+	c := startSecured(t, 3, fmt.Sprintf("access_file = %q\n[local_sessions]\nenabled = true\nupgrade = true\n", rules))
+	s := c.startSidecar(t, "--keep-connections", "--jaas", jaas)
 	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 		for _, role := range []string{"leader", "follower"} {
 			t.Logf("the %s is %v", role, signal)
@@ -206,9 +212,10 @@ func TestSidecarHidesRestarts(t *testing.T) {
 
 func TestSidecarWarnsOfServersThatRememberNothing(t *testing.T) {
 	t.Parallel()
-	s := startSecured(t, 1, "").startSidecar(t, "--keep-connections")
+	s := startSecured(t, 1, "result_history_bytes = 0\n").startSidecar(t, "--keep-connections")
 	u := startCounterUser(t, s.address)
 	u.awaitWrites(t)
+	assert.Contains(t, s.page(t, "/"), "Clients that cannot move: 1.")
 	u.check(t)
 	assert.Contains(t, s.page(t, "/"), "set result_history_bytes")
 	assert.Regexp(t, `(?m)^zabkeeper_balancer_not_kept_total 1$`, s.page(t, "/metrics"))
@@ -223,6 +230,7 @@ func TestBalanceRefusesWrongEncryption(t *testing.T) {
 		"listen on 127.0.0.1, or add --allow-remote-clients": append([]string{"--encrypt", "--listen", ":0"}, c.tlsFlags...),
 		"--encrypt needs --ca":                               {"--encrypt"},
 		"the servers require TLS; add --encrypt":             c.tlsFlags,
+		"have no effect without --keep-connections":          {"--pipeline-writes"},
 		"has no effect without --encrypt":                    {"--allow-remote-clients"},
 	} {
 		output, err := processes.Run(append([]string{"balance", "--nodes", table, "--listen", "127.0.0.1:0"}, flags...)...)

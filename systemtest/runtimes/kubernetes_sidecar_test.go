@@ -17,7 +17,7 @@ func TestKubernetesSidecar(t *testing.T) {
 	r := newRelease(t, "sidecar")
 	classPath := processes.Compile(t, processes.NeedJavaClients(t), "testdata/CuratorWriters.java")
 	r.run(r.makeCertificate())
-	r.write("sidecar.yaml", "settings: |\n  "+fromManual(t, "balance.md", "result_history_bytes = ")+"\n  tls.required = true")
+	r.write("sidecar.yaml", "settings: |\n  tls.required = true")
 	r.install("tls.secret=zabkeeper-tls -f sidecar.yaml")
 	r.run(fromManual(t, "balance.md", "kubectl create secret"))
 	image := r.run("kubectl get pod zabkeeper-0 -o jsonpath={.spec.containers[0].image}")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/clients"
@@ -94,6 +95,9 @@ func start(id zxid.ServerID) *server {
 		Limits: clients.Limits{MinSessionMs: 4000, MaxSessionMs: 40_000, HandshakeTimeout: 10 * time.Second, FrameBytesMax: 0xFFFFF,
 			OutstandingMax: 20_000, RequestsPerClient: 8192, UnreadBytesMax: 1 << 30, WatchesBytesMax: 1 << 30}}
 	setIfKnown(&served, "CostlySteps", 2)
+	if setting := reflect.ValueOf(*config.Defaults()).FieldByName("ResultHistoryBytes"); setting.IsValid() {
+		setIfKnown(&served, "ResultHistoryBytes", setting.Int()) // each version with its own default
+	}
 	s.clients = clients.New(served, s.engine, s.state, s)
 	s.loop = &task{worker: s.engine, woken: true}
 	tasks = append(tasks, s.loop)

@@ -12,6 +12,7 @@ import (
 const (
 	authToLocalKey  = "security.auth_to_local"
 	keepUnmappedKey = "kerberos.keepUnmappedNames"
+	trustedRealms   = "clients of every realm that the KDC trusts can log in"
 	authToLocalFix  = "write rules like RULE:[1:$1@$0](.*@EXAMPLE.ORG)s/@.*// DEFAULT"
 )
 
@@ -29,12 +30,16 @@ func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 	}
 	s.KeepUnmappedNames = z.isOn(keepUnmappedKey)
 	rules, err := authtolocal.Parse(s.AuthToLocal)
-	if err != nil {
+	switch {
+	case err != nil && z.has(keepUnmappedKey): // no file for an earlier version has that key
+		z.problem(written.property, err.Error(), authToLocalFix)
+	case err != nil:
 		z.warn(written.property, "all rules are ignored, and clients of other realms are refused: "+err.Error(), authToLocalFix)
-		return
-	}
-	if len(rules) > 0 && s.AuthToLocal != authtolocal.Default && !z.has(keepUnmappedKey) {
-		z.warn(written.property, "unlike in ZooKeeper, a client of the server's realm also keeps the rights of its unmapped name",
+	case written.key == nil:
+		z.warn(z.values[jaasKey].property, trustedRealms+", as in ZooKeeper",
+			"write "+authToLocalKey+"=DEFAULT to confirm that, or give that key an empty value to admit only the server's realm")
+	case len(rules) > 0 && s.AuthToLocal != authtolocal.Default && !z.has(keepUnmappedKey):
+		z.warn(written.property, trustedRealms+"; unlike in ZooKeeper, those of the server's realm also keep the rights of their unmapped names",
 			"write "+keepUnmappedKey+"=false, or true if zabkeeper 0.7.0 or earlier has stored such names in ACLs")
 	}
 	z.checkDefaultRealm(read)

@@ -14,7 +14,8 @@ func TestKerberosNamesInZooCfg(t *testing.T) {
 		keep         bool
 		warning      string
 	}{
-		{"", "DEFAULT", true, ""},
+		{"", "DEFAULT", true, "every realm that the KDC trusts"},
+		{"security.auth_to_local=DEFAULT", "DEFAULT", true, ""},
 		{"security.auth_to_local=", "", true, ""},
 		{"security.auth_to_local=" + rule, rule, true, "unmapped name"},
 		{"security.auth_to_local=" + rule + "\nkerberos.keepUnmappedNames=false", rule, false, ""},
@@ -31,4 +32,9 @@ func TestKerberosNamesInZooCfg(t *testing.T) {
 			require.ErrorContains(t, Problems(warnings), test.warning)
 		}
 	}
+}
+
+func TestUnreadableRulesDoNotRestoreUnmappedNames(t *testing.T) {
+	_, _, err := parseZooCfgWith(jaasKey + "=etc/krb.conf\nsecurity.auth_to_local=x\nkerberos.keepUnmappedNames=false\n")
+	require.ErrorContains(t, err, "cannot read a rule")
 }

@@ -91,7 +91,8 @@ func (im serverImport) connect(ctx context.Context, from *cluster.Cluster, abort
 	}
 	for _, login := range im.logins {
 		scheme, credentials, _ := strings.Cut(login, ":")
-		if old.AddAuth(ctx, scheme, []byte(credentials)) != nil {
+		err := old.AddAuth(ctx, scheme, []byte(credentials))
+		if err != nil || credentials == "" { // servers accept any digest
 			cluster.Close(old)
 			return nil, console.Failed(errors.New("a login of --source-auth failed; write digest:USER:PASSWORD or sasl:USER:PASSWORD"))
 		}
@@ -152,7 +153,7 @@ func (im serverImport) report(out io.Writer, s source.Summary) {
 		_, _ = fmt.Fprintln(out, "ClickHouse Keeper does not show its next sequence numbers, so some are skipped.")
 	}
 	if !s.Kinds {
-		_, _ = fmt.Fprintln(out, "The old server does not show which nodes are containers or have a TTL, so these become persistent.")
+		_, _ = fmt.Fprintln(out, "Containers and TTL nodes that the old server does not show as such become persistent.")
 	}
 	format := "%s, up to transaction 0x%x\nThe cluster now serves clients. They need new sessions.\n"
 	if im.dryRun {

@@ -69,3 +69,9 @@ func TestCounter(t *testing.T) {
 		require.Equal(t, test.want, counter(client.Stat{Cversion: test.cversion, NumChildren: test.children}, test.keeper), test.name)
 	}
 }
+
+func TestOnlyEphemeralsAreLeftOut(t *testing.T) {
+	require.True(t, isEphemeral(client.Stat{EphemeralOwner: -7}), "a session of a server with a high number")
+	require.False(t, isEphemeral(client.Stat{EphemeralOwner: containerOwner}))
+	require.False(t, isEphemeral(client.Stat{EphemeralOwner: -7, NumChildren: 1}))
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -47,7 +48,7 @@ type znode struct {
 func (r *Reader) readNode(ctx context.Context, path string) (znode, error) {
 	data, stat, err := r.client.Get(ctx, path)
 	n := znode{stat: stat}
-	if err != nil || stat.EphemeralOwner != 0 {
+	if err != nil || isEphemeral(stat) {
 		return n, err
 	}
 	// This only spares the wait for checkUnchanged. Restored data can have zxids that its server has not reached.
@@ -66,6 +67,9 @@ func (r *Reader) readNode(ctx context.Context, path string) (znode, error) {
 		Aversion: stat.Aversion,
 		Created:  counter(stat, r.summary.Keeper),
 	}
+	if stat.EphemeralOwner == containerOwner {
+		n.record.Kind = wire.NodeContainer
+	}
 	if n.record.ACL, err = r.readACL(ctx, path); err != nil {
 		return n, err
 	}
@@ -74,6 +78,14 @@ func (r *Reader) readNode(ctx context.Context, path string) (znode, error) {
 	}
 	n.children, err = r.readChildren(ctx, path, stat)
 	return n, err
+}
+
+// containerOwner is the owner that Keeper shows for a container.
+const containerOwner = math.MinInt64
+
+// isEphemeral reports whether a znode ends with a session. One with children never does, whatever its owner stands for.
+func isEphemeral(stat client.Stat) bool {
+	return stat.EphemeralOwner != 0 && stat.EphemeralOwner != containerOwner && stat.NumChildren == 0
 }
 
 // counter returns the number of a znode's next sequential child, which no server shows.

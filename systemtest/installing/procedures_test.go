@@ -38,8 +38,12 @@ func proceduresOfManual(t *testing.T) map[string]string {
 }
 
 // routineProcedures are followed in this order while a client writes. The restores come after them.
-var routineProcedures = []string{"scripts", "add a row", "join", "replace a joined disk", "leave", "weights", "remove a row",
-	"replace a machine", "move", "secrets", "passwords", "revoke tokens"}
+var routineProcedures = []string{"scripts", "add a row", "remove a row", "join", "replace a joined disk", "leave", "move",
+	"replace a machine", "weights", "secrets", "passwords", "revoke tokens"}
+
+// wayBack exchanges the two hosts of server 3. Both its move and its replacement start from the tutorial's host, so the test uses the
+// second to undo the first.
+var wayBack = strings.NewReplacer("10.0.0.3", "10.0.0.4", "10.0.0.4", "10.0.0.3")
 
 func TestEveryProcedureIsFollowed(t *testing.T) {
 	followed := append([]string{"sidecar", "any moment", "new cluster"}, routineProcedures...)
@@ -131,6 +135,7 @@ func TestSecuredCluster(t *testing.T) {
 	r.page = firstCluster
 	r.read(section(t, tutorial, "The first upgrade"))
 	must(sidecarHasHiddenRestarts)
+	procedures["replace a machine"] = wayBack.Replace(procedures["replace a machine"])
 	for _, name := range routineProcedures {
 		follow(name)
 	}

@@ -25,22 +25,26 @@ func checkTarget(env *cluster.Environment, c *cobra.Command, args, line []string
 	switch name := strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" "); {
 	case slices.Contains(mutatingCommands, name):
 		env.Cluster.NameGuess(env.Stderr)
-		empty = cmp.Or(emptyname.InFlags(c), emptyArgument(args))
+		empty = emptyTarget(c, args)
 	case name == "node invite", name == "lead":
-		empty = cmp.Or(emptyname.InFlags(c), emptyArgument(args))
+		empty = emptyTarget(c, args)
 	case (name == "lock" || name == "elect") && len(args) > 1: // without a command to run, they only list
-		empty = cmp.Or(emptyname.InFlags(c), emptyname.InPath(args[0]))
+		empty = cmp.Or(emptyname.InFlagsOrEnvironment(c), emptyname.InPath(args[0]))
 	case name == "create", name == "cli" && !slices.Contains(line, "zkCli.sh"):
 		return checkContainerFlag(line)
 	}
 	return empty.WarnOrRefuse(env.Stderr)
 }
 
-func emptyArgument(args []string) emptyname.Finding {
-	if slices.Contains(args, "") {
+// emptyTarget checks a command that may have the address of its cluster among its arguments.
+func emptyTarget(c *cobra.Command, args []string) emptyname.Finding {
+	switch {
+	case slices.Contains(args, ""):
 		return "an argument is empty"
+	case slices.ContainsFunc(args, cluster.NamesServer):
+		return emptyname.InFlags(c)
 	}
-	return ""
+	return emptyname.InFlagsOrEnvironment(c)
 }
 
 // containerFlag matches -c, also after other flags of create that take no value.

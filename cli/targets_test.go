@@ -82,6 +82,20 @@ func TestStrictNames(t *testing.T) {
 	}
 }
 
+func TestEmptyNameInTheEnvironment(t *testing.T) {
+	_, address := newServer(t)
+	t.Setenv("ZABKEEPER_STRICT_NAMES", "1")
+	for servers, line := range map[string]string{"": "import", address + "/": "set / x"} {
+		t.Setenv("ZABKEEPER_SERVERS", servers)
+		_, stderr := runUnset("", line)
+		require.Contains(t, stderr, unsetHint)
+		for _, named := range []string{"--server " + address + " set / x", "cli " + address + " set / x"} {
+			status, stderr := runUnset("", named)
+			require.Zero(t, status, stderr)
+		}
+	}
+}
+
 func TestRestoreNeverReplacesTheDefaultClusterForAnEmptyName(t *testing.T) {
 	_, address := newServer(t)
 	t.Chdir(t.TempDir())

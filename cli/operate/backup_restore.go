@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -104,15 +103,13 @@ the damage, and says what is lost. It does not change the directory.`,
 
 // checkClusterName keeps --replace from deleting the default cluster because the name of another one is empty.
 func (r *restorer) checkClusterName(c *cobra.Command, args []string) error {
-	named := len(args) > 1 || c.Flag("server").Value.String() != "" || c.Flag("cluster").Value.String() != ""
-	if !r.replace || named {
+	if !r.replace || len(args) > 1 || emptyname.NamedByFlags(c) {
 		return nil
 	}
-	empty := emptyname.InFlags(c)
-	if servers, set := os.LookupEnv("ZABKEEPER_SERVERS"); empty == "" && set && servers == "" {
-		empty = "$ZABKEEPER_SERVERS is empty"
+	if empty := emptyname.InFlagsOrEnvironment(c); empty == emptyname.EmptyEnvironment {
+		return empty.Refuse()
 	}
-	return empty.Refuse()
+	return emptyname.InFlags(c).Refuse()
 }
 
 // checkFlags also refuses empty values, which come from unset variables: the command would do much more than was meant.

@@ -93,7 +93,7 @@ command line, 3 if no server could be reached.`,
 			if sh.cluster, err = sh.flags.Find(address); err != nil {
 				return err
 			}
-			sh.emptyCluster = emptyname.InFlags(cmd)
+			sh.emptyCluster = emptyname.InFlagsOrEnvironment(cmd)
 			if address != "" || len(args) > 0 && args[0] == "" {
 				sh.emptyCluster = emptyname.InAddress(address)
 			}
@@ -185,7 +185,7 @@ func topLevelCommand(sh *shell, c *command) *cobra.Command {
 			if sh.cluster, err = sh.flags.Find(""); err != nil {
 				return err
 			}
-			sh.emptyCluster = emptyname.InFlags(cmd)
+			sh.emptyCluster = emptyname.InFlagsOrEnvironment(cmd)
 			sh.mode, sh.bare = oneCommand, true
 			return sh.runSingleCommand(cmd.Context(), c, func() error { return sh.finish(cmd.Context(), c, in, nil) })
 		},

@@ -11,7 +11,7 @@ import (
 )
 
 // setbacksNamed is how many znodes a warning names.
-const setbacksNamed = 5
+const setbacksNamed = 20
 
 // setbacks finds the counters that will be lower after an import. A counter counts all children that were ever created, and an export
 // has only those that remain. Servers do not tell whether the others were sequential.
@@ -74,6 +74,6 @@ func (s *setbacks) warning() string {
 	return text.String()
 }
 
-const setbackHarm = `New sequential znodes there would get numbers that were used before. Locks and
+const setbackHarm = `If programs create sequential znodes there, numbers will be used again. Locks and
 queues still work, but programs that use the numbers as ids get duplicates, and
 ClickHouse loses inserts. For those, make an exact copy: 'zabkeeper help import'.`

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,8 +18,13 @@ import (
 
 const strictVariable = "ZABKEEPER_STRICT_NAMES"
 
+var clusterFlags = []string{"server", "cluster"}
+
 // Finding says which name is empty. It is "" if none is.
 type Finding string
+
+// EmptyEnvironment says that the variable for the default cluster is set, but empty.
+const EmptyEnvironment Finding = "$ZABKEEPER_SERVERS is empty"
 
 // InPath checks the path of a znode.
 func InPath(path string) Finding {
@@ -39,7 +45,7 @@ func InAddress(address string) Finding {
 // InFlags checks the flags that name a cluster, before and after the command's name.
 func InFlags(c *cobra.Command) Finding {
 	for ; c != nil; c = c.Parent() {
-		for _, name := range []string{"server", "cluster"} {
+		for _, name := range clusterFlags {
 			if !c.Flags().Changed(name) {
 				continue
 			}
@@ -53,6 +59,29 @@ func InFlags(c *cobra.Command) Finding {
 		}
 	}
 	return ""
+}
+
+// InFlagsOrEnvironment checks how a command without an address argument names its cluster.
+func InFlagsOrEnvironment(c *cobra.Command) Finding {
+	if empty := InFlags(c); empty != "" || NamedByFlags(c) {
+		return empty
+	}
+	servers, set := os.LookupEnv("ZABKEEPER_SERVERS")
+	switch {
+	case !set:
+		return ""
+	case servers == "":
+		return EmptyEnvironment
+	}
+	return InAddress(servers)
+}
+
+// NamedByFlags reports whether a flag has the name or the address of a cluster.
+func NamedByFlags(c *cobra.Command) bool {
+	return slices.ContainsFunc(clusterFlags, func(name string) bool {
+		flag := c.Flag(name) // it shares its value with the flag before the command
+		return flag != nil && flag.Value.String() != ""
+	})
 }
 
 // Refuse returns the error of a command that does not accept an empty name; nil if there is none.

@@ -87,7 +87,7 @@ var Catalogue = []Entry{
 	{TwoClusters, Critical, "a-server-does-not-serve-clients", "The servers belong to different clusters, so their clients see different trees.",
 		"Check the node table and the data directory with which each server was started. Stop the one that does not belong."},
 	{TreesDiffer, Critical, "the-trees-differ", "The servers have different trees, so their clients get different answers.",
-		"Stop the server that differs from the majority. Once the others have a leader, move its data away, keep that, and start it again."},
+		"If 'zabkeeper status' names a majority, stop the server that differs, move its data away once the others have a leader, and start it. Otherwise stop no server."},
 
 	{FaultsInjected, Warning, "requests-are-slow", "A server is slowed down or cut off on purpose.",
 		"When the test is over, run 'zabkeeper fault ADDRESS none'."},

@@ -84,7 +84,7 @@ func (s *State) apply(r *record.Record, sink tree.EventSink) (*tree.Transaction,
 	case record.Transaction:
 		if err := tree.DecodeTransaction(r.Body(), &s.txn); err != nil {
 			if formats.IsUnknown(err) {
-				s.haltAt(previous, previousChain, err)
+				s.haltAfter(previous, previousChain, err)
 				return nil, nil
 			}
 			// Leaders never propose a malformed transaction. If one exists anyway, every replica skips it.
@@ -94,7 +94,7 @@ func (s *State) apply(r *record.Record, sink tree.EventSink) (*tree.Transaction,
 		s.Tree.Apply(r.Zxid, &s.txn, s.Watches, sink, &s.res)
 		if s.res.Err != wire.OK {
 			if err := s.txn.CheckKnown(); err != nil {
-				s.haltAt(previous, previousChain, err)
+				s.haltAfter(previous, previousChain, err)
 				return nil, nil
 			}
 		}
@@ -114,9 +114,9 @@ func (s *State) apply(r *record.Record, sink tree.EventSink) (*tree.Transaction,
 	return nil, nil
 }
 
-// haltAt takes the state back to the record before an unknown transaction, which has not changed the tree. Otherwise a snapshot could
+// haltAfter takes the state back to the record before an unknown transaction, which has not changed the tree. Otherwise a snapshot could
 // claim to contain that transaction.
-func (s *State) haltAt(z zxid.Zxid, chain uint64, why error) {
+func (s *State) haltAfter(z zxid.Zxid, chain uint64, why error) {
 	s.unknown = fmt.Errorf("record %s: %w", s.Zxid, why)
 	s.Zxid = z
 	s.Chain = chain

@@ -2,7 +2,7 @@
 //
 // A leader names a record, and gathers in a Round the digest that each server has after it. If they are not all equal, the result is a
 // Mismatch. It blames a server only if more than half of all voters agree on another digest, because an operator will discard that
-// server's data. The leader's own digest has no special weight.
+// server's data. The leader has one vote, like every voter.
 //
 // The package does no I/O, and has no clock. Package node/replica sends the messages.
 package digests

@@ -11,4 +11,21 @@
 // docs/internals/rules.md that was broken. At the end the faults stop, and the cluster must
 // elect a leader, catch up, answer every client, and get through a drain and one final test with a single fault. In mode Lasting it must do so while distance,
 // narrow links and slow or hung disks remain.
+//
+// The faults are these:
+//
+//   - Processes: power cuts, even during a write or a start, and aimed at promises, truncations and changes of members; kills
+//     while writes are still in the page cache; pauses; one worker that stalls while the others run, even the event loop; clocks
+//     that jump, or run up to 5 % fast or slow.
+//   - Networks: partitions of seven shapes, in one or both directions, for one port or both; connections that break, break
+//     without one end noticing, hang, or lose records; flapping links; links on which only pings get through; lost, delayed and
+//     duplicated election messages.
+//   - Disks: slow, frozen and full disks; failed syncs; too few file descriptors; flipped bits; lost and swapped data
+//     directories; files that are deleted, emptied or cut short under a running server.
+//   - Members: servers that are added, removed, promoted and demoted; empty servers of another cluster with an overlapping node
+//     table; servers that behave like an earlier release; a voter that is replaced while it runs, so that its address leads to
+//     two machines in turns; copies of one disk or of all, started as a staging cluster, also as pods or with 0.0.0.0 in their
+//     rows; a clone beside its original.
+//   - Leaders: hand-overs, drains, orderly stops and requested elections; epoch counters that are used up after 300 writes;
+//     breaks aimed at barriers; a leader that renews its epoch while another one leads.
 package sim

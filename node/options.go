@@ -20,6 +20,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/faults"
+	"github.com/zabkeeper/zabkeeper/node/internal/snapshotrule"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -149,8 +150,8 @@ func (o Options) WithDefaults() Options {
 	setDefault(&o.FrameBytesMax, 0xFFFFF)
 	setDefault(&o.OutstandingMax, 20_000)
 	setDefault(&o.RequestsPerClient, 8192)
-	setDefault(&o.SnapshotRecords, 400_000)
-	setDefault(&o.SnapshotBytes, 64<<20)
+	setDefault(&o.SnapshotRecords, snapshotrule.DefaultRecords)
+	setDefault(&o.SnapshotBytes, snapshotrule.DefaultBytes)
 	setDefault(&o.SnapshotsKept, 3)
 	setDefault(&o.SegmentBytes, 64<<20)
 	setDefault(&o.finalSnapshotRecords, 100_000)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/internal/snapshotrule"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -18,14 +19,11 @@ type snapshots struct {
 	// start.
 	multiSteps int64
 
-	// jitter is a random number of extra records before the next snapshot, so that servers do not write theirs at the
-	// same time. It is 0 until it has been chosen at random.
-	jitter int
+	// jitter is chosen at random for each snapshot, and 0 until then.
+	jitter int64
 
-	// nodes and dataBytes are the number of znodes and their bytes when the last snapshot began. They are 0 before the first
-	// one since the start.
-	nodes     int64
-	dataBytes int64
+	// saved is the size of the tree when the last snapshot began. It is zero before the first one since the start.
+	saved snapshotrule.Tree
 
 	// countedAt is when snapshotIfQuiet last counted the log's records, and counted is how many there were.
 	countedAt time.Duration
@@ -39,16 +37,6 @@ type snapshots struct {
 	// receiveFailures counts the failures to store a snapshot from another server, for the log.
 	receiveFailures backoff
 }
-
-// A snapshot of a large tree is expensive, so it waits for more records. But a restart replays about a million records
-// in a second, or a gigabyte, and must not take long whatever the size of the tree.
-const (
-	// nodeCostBytes is the number of log bytes that cost as much as writing one node to a snapshot, with a safety
-	// factor of two.
-	nodeCostBytes    = 512
-	replayRecordsMax = 2_000_000
-	replayBytesMax   = 2 << 30
-)
 
 // snapshotRetry is the wait after a failed snapshot.
 const snapshotRetry = time.Minute
@@ -73,26 +61,36 @@ func (e *Engine) considerSnapshot() {
 		// A restart also replays what is logged while the snapshot is written, so that must not become too much.
 		records := logged.Records - snapshots.writer.covers.Records
 		bytes := logged.Bytes - snapshots.writer.covers.Bytes
-		if records > replayRecordsMax/4 || bytes > replayBytesMax/4 {
+		if records > snapshotrule.RecordsMax/4 || bytes > snapshotrule.BytesMax/4 {
 			snapshots.writer.urgent.Store(true)
 		}
 		return
 	}
-	if e.host.Now() < snapshots.retryAt {
-		return
-	}
 	if snapshots.jitter == 0 {
-		snapshots.jitter = 1 + e.opt.Random.IntN(e.opt.SnapshotRecords/2+1)
+		snapshots.jitter = 1 + int64(e.opt.Random.IntN(snapshotrule.JitterMax))
 	}
-	// The cost of a snapshot grows with the tree. To keep the cost per write constant, a large tree waits for
-	// twice as many records as it has nodes, or for half as many bytes as it has, plus a share for each node.
-	// The tree's size at the last snapshot counts, because a tree that grows with every record would
-	// otherwise never reach the limit.
-	recordsMin := max(int64(e.opt.SnapshotRecords/2+snapshots.jitter), min(2*snapshots.nodes, replayRecordsMax))
-	bytesMin := max(e.opt.SnapshotBytes, min(snapshots.dataBytes/2+snapshots.nodes*nodeCostBytes, replayBytesMax))
-	if logged.Records-snapshots.covered.Records >= recordsMin || logged.Bytes-snapshots.covered.Bytes >= bytesMin {
+	if e.snapshotDue(logged, false) && e.host.Now() >= snapshots.retryAt {
 		e.startSnapshot()
 	}
+}
+
+// snapshotDue reports whether the log since the last snapshot has reached its limit.
+func (e *Engine) snapshotDue(logged disk.Logged, quiet bool) bool {
+	snapshots := &e.snapshots
+	rule := snapshotrule.State{
+		Settings: snapshotrule.Log{Records: int64(e.opt.SnapshotRecords), Bytes: e.opt.SnapshotBytes},
+		Saved:    snapshots.saved,
+		Current:  e.treeSize(),
+		Quiet:    quiet,
+		Jitter:   snapshots.jitter,
+	}
+	limit := rule.Limit()
+	return logged.Records-snapshots.covered.Records >= limit.Records || logged.Bytes-snapshots.covered.Bytes >= limit.Bytes
+}
+
+func (e *Engine) treeSize() snapshotrule.Tree {
+	t := e.state.Current().Tree
+	return snapshotrule.Tree{Nodes: int64(t.NodeCount()), Bytes: t.DataBytes()}
 }
 
 // A quiet period is a second in which the server logs fewer than quietRecords. Writes are then hardly batched, so each costs far more
@@ -120,7 +118,7 @@ func (e *Engine) snapshotIfQuiet() {
 	if snapshots.writer != nil || snapshots.neededRetry.failures > 0 {
 		return // after a failure, only a snapshot that is due is worth another attempt
 	}
-	if e.Uncovered() >= int64(e.opt.SnapshotRecords/2+snapshots.jitter)+snapshots.nodes/4 {
+	if e.snapshotDue(e.replaySize(), true) {
 		e.startSnapshot()
 	}
 }
@@ -142,8 +140,7 @@ func (e *Engine) startSnapshot() {
 	snapshots.jitter = 0
 	e.state.Lock()
 	t := e.state.Current().Tree
-	snapshots.nodes = int64(t.NodeCount())
-	snapshots.dataBytes = t.DataBytes()
+	snapshots.saved = e.treeSize()
 	snapshots.writer = &snapshotWriter{
 		e:        e,
 		snapshot: e.disk.BeginSnapshot(e.state.Current()),

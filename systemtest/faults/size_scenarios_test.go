@@ -28,7 +28,7 @@ var (
 func sizeScenarios() []scenario {
 	return []scenario{
 		{number: 17, name: "large snapshots while the leader dies", tier: 2, voters: 3,
-			settings: "snapshots_kept = 1\n", run: bigState},
+			settings: "snapshots_kept = 1\nsnapshot_bytes = 33554432\n", run: bigState},
 		{number: 18, name: "many clients reconnect at once", tier: 2, voters: 3, run: reconnectStorm},
 	}
 }

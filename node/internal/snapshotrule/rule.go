@@ -1,0 +1,84 @@
+// Package snapshotrule says how much a server may log before it takes a snapshot: what its settings say, or more if that would
+// not pay for a snapshot of its tree (decision 73).
+//
+// Contract. The rule is a pure function. Only a setting can make its result exceed RecordsMax or BytesMax.
+package snapshotrule
+
+// The defaults of snapshot_count and snapshot_bytes.
+const (
+	DefaultRecords = 400_000
+	DefaultBytes   = 64 << 20
+)
+
+// A restart replays about a million records in a second, or a gigabyte, and must not take long whatever the size of the tree.
+const (
+	RecordsMax = 2_000_000
+	BytesMax   = 2 << 30
+)
+
+const (
+	// recordBytes is what a record or a znode costs apart from its bytes. Up to this length, a value hardly adds to that.
+	recordBytes = 256
+	// recordsPerNode is how many records pay for one znode in a snapshot.
+	recordsPerNode = 2
+	// bytesPerValueByte is how many bytes of log pay for one byte of longer values.
+	bytesPerValueByte = 8
+	// valueBytesMax bounds that, because a server keeps three such logs, and a start checks all of them.
+	valueBytesMax = 1 << 30
+)
+
+// JitterMax is the highest value of State.Jitter.
+const JitterMax = 1000
+
+// Log is an amount of log.
+type Log struct{ Records, Bytes int64 }
+
+// Tree is the size of a tree.
+type Tree struct{ Nodes, Bytes int64 }
+
+// State is what the rule depends on.
+type State struct {
+	Settings Log
+	// Saved is the tree when the last snapshot began. Znodes count only once they are saved, because a tree that gains one with each
+	// record would never reach its limit.
+	Saved Tree
+	// Current is the tree now. Long values count at once, because they load from the log as fast as from a snapshot.
+	Current Tree
+	Quiet   bool  // the server has time to spare
+	Jitter  int64 // random for each snapshot, so that servers do not take theirs together
+}
+
+// Limit returns the amount of log at which a snapshot is due, by either measure.
+func (s *State) Limit() Log {
+	worth := s.worth()
+	return Log{
+		Records: max(s.spread(s.Settings.Records, 2), s.spread(worth.Records, 4)), // ZooKeeper spreads its snapCount over a half
+		Bytes:   s.spread(max(s.Settings.Bytes, worth.Bytes), 4),
+	}
+}
+
+// worth returns the amount of log that pays for a snapshot of the tree.
+func (s *State) worth() Log {
+	records := recordsPerNode * s.Saved.Nodes
+	bytes := records*recordBytes + s.Saved.Bytes/2
+	if s.Quiet {
+		records = min(records, s.Settings.Records+s.Saved.Nodes/4) // decision 47
+	}
+
+	// An operator who has changed a setting has sized a disk or a restart by it, so long values stretch only the defaults.
+	longValues := s.Current.Bytes - s.Current.Nodes*recordBytes
+	forValues := min(bytesPerValueByte*longValues, valueBytesMax)
+	if s.Settings.Records == DefaultRecords {
+		records = max(records, forValues/recordBytes)
+	}
+	if s.Settings.Bytes == DefaultBytes {
+		bytes = max(bytes, forValues)
+	}
+	return Log{Records: min(records, RecordsMax), Bytes: min(bytes, BytesMax)}
+}
+
+// spread lowers a limit by up to one of this many parts.
+func (s *State) spread(limit, parts int64) int64 {
+	early := float64(JitterMax-s.Jitter) / JitterMax
+	return limit - int64(early*float64(limit/parts))
+}

@@ -1,0 +1,40 @@
+package snapshotrule
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/config"
+)
+
+func TestLimit(t *testing.T) {
+	defaults := Log{int64(config.Defaults().SnapshotCount), config.Defaults().SnapshotBytes}
+	manyNodes, longValues := Tree{1_000_000, 120e6}, Tree{300, 60e6 + 300*recordBytes}
+	for _, test := range []struct {
+		name     string
+		settings Log
+		tree     Tree
+		quiet    bool
+		want     Log
+	}{
+		{"a small tree", defaults, Tree{1000, 100_000}, true, defaults},
+		{"many znodes", defaults, manyNodes, false, Log{2_000_000, 572e6}},
+		{"many znodes, quiet", defaults, manyNodes, true, Log{650_000, 572e6}},
+		{"long values", defaults, longValues, true, Log{1_875_000, 480e6}},
+		{"a changed count", Log{1000, DefaultBytes}, longValues, false, Log{1000, 480e6}},
+		{"changed bytes", Log{DefaultRecords, 100e6}, longValues, false, Log{1_875_000, 100e6}},
+		{"many long values", defaults, Tree{1000, 700e6}, false, Log{RecordsMax, 1 << 30}},
+		{"a huge tree", defaults, Tree{50e6, 20e9}, false, Log{RecordsMax, BytesMax}},
+		{"the highest settings", Log{1 << 31, 1 << 40}, manyNodes, true, Log{1 << 31, 1 << 40}},
+	} {
+		s := State{Settings: test.settings, Saved: test.tree, Current: test.tree, Quiet: test.quiet, Jitter: JitterMax}
+		require.Equal(t, test.want, s.Limit(), test.name)
+
+		s.Jitter = 0
+		earliest := s.Limit()
+		require.Equal(t, test.want.Bytes/4*3, earliest.Bytes, test.name)
+		require.LessOrEqual(t, earliest.Records, test.want.Records/4*3, test.name)
+		require.GreaterOrEqual(t, earliest.Records, test.want.Records/2, test.name)
+	}
+}

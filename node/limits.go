@@ -47,13 +47,14 @@ func (n *Node) limitMemory(memory machine.MemoryLimit) {
 	o := &n.opt.Limits
 	n.limitHistory(&o.HistoryBytes, "watch events", "watch_history_bytes", memory)
 	n.limitHistory(&o.ResultHistoryBytes, "results", "result_history_bytes", memory)
-	alone := len(n.opt.Members) <= 1 && n.opt.Joining.ID == 0
-	setDefaultLimits(o, memory, alone)
+	setDefaultLimits(o, memory, n.startsAlone())
 	n.log.Info().Int64("memory_mb", memory.Bytes>>20).Str("source", memory.Source).
 		Int64("tree_mb", o.TreeBytesMax>>20).Int64("watches_mb", o.WatchesBytesMax>>20).
 		Int64("sessions_mb", o.SessionsBytesMax>>20).Int64("unread_mb", o.UnreadBytesMax>>20).
 		Msg("the memory of this machine or container (GOMEMLIMIT) decides the default limits")
 }
+
+func (n *Node) startsAlone() bool { return len(n.opt.Members) <= 1 && n.opt.Joining.ID == 0 }
 
 func (n *Node) limitHistory(bytes *int64, of, setting string, memory machine.MemoryLimit) {
 	if limit := memory.Bytes / historyShare; *bytes > limit {
@@ -95,8 +96,7 @@ func withoutMargin(memory int64) int64 {
 }
 
 // sharedMemory returns the amount of memory from which the default limits are computed. It includes what a soft limit
-// tolerates. Exceeding a soft limit kills no process, so the soft limit need not cover two trees, or all parts of the state
-// at their limits. It is enough that a leak in one part is stopped below it.
+// tolerates. Exceeding a soft limit can nearly stop a server, but stored trees rely on these defaults, so watchSoftLimit only warns.
 func sharedMemory(memory machine.MemoryLimit) int64 {
 	return memory.Bytes + min(memory.Tolerated, memory.Bytes)
 }

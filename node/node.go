@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/clients"
@@ -82,6 +83,7 @@ func Open(o Options) (*Node, error) {
 		n.closeFiles()
 		return nil, err
 	}
+	n.limitSockets(machine.Memory())
 	n.createEngine(recovered)
 	clientEncryption := plain
 	if t := &o.TLS; t.Config != nil && t.Required {
@@ -102,6 +104,9 @@ func Open(o Options) (*Node, error) {
 	}
 	if !o.Helper {
 		n.wg.Go(func() { n.untilStopped(n.top.Adopt) })
+	}
+	if memory := machine.Memory(); memory.Tolerated > 0 && !o.Helper {
+		n.wg.Go(func() { n.watchSoftLimit(memory) })
 	}
 	if n.ports.clients != nil {
 		n.wg.Go(func() { n.accept(n.ports.clients, clientEncryption) })

@@ -7,7 +7,16 @@ import (
 	"strings"
 )
 
-const softLimitFile = "memory.high"
+// The limits of version 2.
+const (
+	hardLimitFile = "memory.max"
+	softLimitFile = "memory.high"
+)
+
+// countsSockets reports whether the limit in this file includes the buffers of sockets.
+func countsSockets(file string) bool {
+	return path.Base(file) == hardLimitFile || path.Base(file) == softLimitFile
+}
 
 // mount is a place where a hierarchy of control groups, or a part of it, is visible.
 type mount struct {
@@ -51,7 +60,7 @@ func groupLimits(root fs.FS, onLimit func(bytes int64, file string)) (readable b
 // hierarchies returns both versions, with the mounts that the kernel lists and the usual ones.
 func hierarchies(root fs.FS) (v1, v2 *hierarchy) {
 	v1 = &hierarchy{defaultDir: "/sys/fs/cgroup/memory", limitFiles: []string{"memory.limit_in_bytes"}}
-	v2 = &hierarchy{defaultDir: "/sys/fs/cgroup", limitFiles: []string{"memory.max", softLimitFile}}
+	v2 = &hierarchy{defaultDir: "/sys/fs/cgroup", limitFiles: []string{hardLimitFile, softLimitFile}}
 	for line := range strings.Lines(read(root, "/proc/self/mountinfo")) {
 		before, after, _ := strings.Cut(line, " - ")
 		mountFields := strings.Fields(before) // id, parent, device, root, mount point, options

@@ -16,8 +16,10 @@ type MemoryLimit struct {
 	Bytes  int64  // 0 if no limit can be read
 	Source string // the file or setting that has the limit
 	// Tolerated is how much more the process can take before it is killed. It is 0 unless Bytes is a soft limit (memory.high),
-	// beyond which the kernel only slows the process down.
+	// beyond which the kernel makes the process sleep when it takes more.
 	Tolerated int64
+	// WithSockets is the lowest limit that also counts the buffers of sockets, as version 2 of control groups does; 0 for none.
+	WithSockets int64
 	// GroupHidden is set if Bytes is the memory of the whole machine, but the process is in a control group whose limits it
 	// cannot read.
 	GroupHidden bool
@@ -51,7 +53,10 @@ func memory(root fs.FS, runtimeLimit int64) (lowest MemoryLimit) {
 			hard = min(hard, bytes)
 		}
 		if lowest.Bytes == 0 || bytes < lowest.Bytes {
-			lowest = MemoryLimit{Bytes: bytes, Source: source}
+			lowest.Bytes, lowest.Source = bytes, source
+		}
+		if countsSockets(source) && (lowest.WithSockets == 0 || bytes < lowest.WithSockets) {
+			lowest.WithSockets = bytes
 		}
 	}
 	const meminfo = "/proc/meminfo"

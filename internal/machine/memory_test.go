@@ -73,6 +73,19 @@ func TestOnlyASoftLimitToleratesMore(t *testing.T) {
 	}
 }
 
+func TestOnlyVersion2CountsSockets(t *testing.T) {
+	for group, want := range map[string]int64{"0::/\n": 900, "4:memory:/\n": 0} {
+		root := fstest.MapFS{
+			"proc/self/cgroup":                           {Data: []byte(group)},
+			"sys/fs/cgroup/memory.max":                   {Data: []byte("900\n")},
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": {Data: []byte("900\n")},
+		}
+		if got := memory(root, 800); got.WithSockets != want || got.Bytes != 800 {
+			t.Errorf("%q: got %+v, want %d with sockets", group, got, want)
+		}
+	}
+}
+
 func TestHiddenControlGroup(t *testing.T) {
 	root := fstest.MapFS{
 		"proc/meminfo":     {Data: []byte("MemTotal: 8000000 kB\n")},

@@ -1,0 +1,74 @@
+package node
+
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
+)
+
+// What a server does about version 2 of control groups (decision 73).
+
+const (
+	// socketShare lets 400 full buffers fit into the tenth of the memory that the collector leaves free.
+	socketShare = 4096
+	// socketBytesMin holds the largest packet.
+	socketBytesMin = 64 << 10
+	// socketBytesMax is the share of a server so large that the kernel's own limit will do.
+	socketBytesMax = 2 << 20
+)
+
+// socketBytes returns the limit for each buffer of a client's socket; 0 to leave it to the kernel.
+func socketBytes(memory machine.MemoryLimit) int {
+	bytes := memory.WithSockets / socketShare
+	if bytes == 0 || bytes >= socketBytesMax {
+		return 0
+	}
+	return int(max(bytes, socketBytesMin))
+}
+
+// limitSockets keeps the requests that the server does not read yet in their clients, if they would count as its memory.
+func (n *Node) limitSockets(memory machine.MemoryLimit) {
+	bytes := socketBytes(memory)
+	for _, l := range []*socket.Listener{n.ports.clients, n.ports.secured} {
+		if l == nil || bytes == 0 {
+			continue
+		}
+		granted, err := l.LimitBuffers(bytes)
+		if err != nil {
+			n.log.Warn().Err(err).Stringer("address", l.Addr()).
+				Msg("cannot limit the buffers of clients' sockets; allow several MiB of memory for each client that writes large values")
+			continue
+		}
+		n.log.Info().Stringer("address", l.Addr()).Int("receive_kb", granted>>10).
+			Msg("the buffers of clients' sockets are limited, because the control group counts them as this server's memory")
+	}
+}
+
+// softLimitInterval is how often the tree is compared with memory.high.
+const softLimitInterval = 5 * time.Second
+
+// watchSoftLimit warns whenever the tree becomes too large for memory.high, which its default limit allows. It returns when the
+// server stops.
+func (n *Node) watchSoftLimit(memory machine.MemoryLimit) {
+	fits := withoutMargin(memory.Bytes)
+	if !n.startsAlone() {
+		fits /= 2
+	}
+	warned := false
+	for running := true; running; running = wait.For(softLimitInterval, n.stop) {
+		n.state.RLock()
+		bytes := n.state.Current().Tree.Bytes()
+		n.state.RUnlock()
+		switch {
+		case bytes > fits && !warned:
+			warned = true
+			n.log.Warn().Int64("tree_mb", bytes>>20).Int64("fits_mb", fits>>20).Str("source", memory.Source).
+				Msg("the tree is too large for memory.high (MemoryHigh=), so the kernel can nearly stop this server, above all " +
+					"when it needs a snapshot from the leader: raise that limit to four times the tree, or delete znodes")
+		case bytes < fits-fits/8:
+			warned = false
+		}
+	}
+}

@@ -1,0 +1,37 @@
+package node
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/tree"
+)
+
+func TestSocketBuffersFollowTheControlGroup(t *testing.T) {
+	for mib, kib := range map[int64]int{0: 0, 128: 64, 512: 128, 2048: 512, 8192: 0} {
+		require.Equal(t, kib<<10, socketBytes(machine.MemoryLimit{Bytes: 100 << 20, WithSockets: mib << 20}), "%d MiB", mib)
+	}
+}
+
+func TestWarningOfATreeTooLargeForTheSoftLimit(t *testing.T) {
+	current := &replica.State{Tree: tree.New()}
+	for _, test := range []struct {
+		members int
+		trees   int64 // that fit into the limit
+		warns   bool
+	}{{3, 4, false}, {3, 2, true}, {1, 2, false}, {1, 1, true}} {
+		var log strings.Builder
+		n := &Node{log: zerolog.New(&log), state: state.New(current), stop: make(chan struct{})}
+		n.opt.Members = make([]engine.Member, test.members)
+		close(n.stop)
+		n.watchSoftLimit(machine.MemoryLimit{Bytes: test.trees * current.Tree.Bytes()})
+		require.Equal(t, test.warns, strings.Contains(log.String(), "too large for memory.high"), "%+v", test)
+	}
+}

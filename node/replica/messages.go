@@ -69,7 +69,8 @@ func (r *Replica) Submit(txn []byte) {
 		r.propose(txn)
 		return
 	}
-	if len(r.forward)+len(txn) > forwardBytesMax {
+	// A long transaction needs a new buffer, into which the earlier ones would have to be copied.
+	if len(txn) > forwardChunkBytes || len(r.forward)+len(txn) > forwardBytesMax {
 		r.sendForward()
 	}
 	if need := len(r.forward) + tree.FramedBytes(txn); need > cap(r.forward) {

@@ -81,8 +81,12 @@ func (r *Replica) SubmitAwaited(framed []byte) {
 
 // add appends transactions. It reuses the space of applied ones before it enlarges the buffer.
 func (o *outbox) add(framed []byte) {
-	if len(o.framed)+len(framed) > cap(o.framed) && o.head > len(o.framed)/2 {
-		o.framed = o.framed[:copy(o.framed, o.framed[o.head:])]
+	if len(o.framed)+len(framed) > cap(o.framed) {
+		unapplied, space := o.framed[o.head:], o.framed[:0]
+		if need := 2*len(unapplied) + len(framed); need > cap(space) {
+			space = make([]byte, 0, need) // append would add only a quarter, and so copy large values many times
+		}
+		o.framed = append(space, unapplied...)
 		o.sentIndex = o.sentIndex[:copy(o.sentIndex, o.sentIndex[o.next:])]
 		o.sent -= o.head
 		o.head = 0

@@ -66,7 +66,7 @@ func (g *dataset) fill(c *connection) error {
 		for i := range g.paths {
 			g.paths[i] = fmt.Appendf(nil, "%s/n%07d", g.directory(i/nodesPerDirectory), i)
 		}
-		return g.createAll(c, o.Nodes, g.value, func(i int) string { return string(g.paths[i]) })
+		return g.createAll(c, o.Nodes, g.newValues(), func(i int) string { return string(g.paths[i]) })
 	case List:
 		return g.createAll(c, o.Nodes, nil, func(i int) string { return fmt.Sprintf("%s/child-%06d", g.root, i) })
 	case Create, Failover:
@@ -80,9 +80,9 @@ func (g *dataset) fill(c *connection) error {
 // nodesPerDirectory nodes, or the nodes of one connection.
 func (g *dataset) directory(i int) string { return fmt.Sprintf("%s/d%05d", g.root, i) }
 
-func (g *dataset) createAll(c *connection, n int, data []byte, path func(i int) string) error {
+func (g *dataset) createAll(c *connection, n int, data *values, path func(i int) string) error {
 	return c.pipeline(n, wire.OpCreate, func(i int) frames.Record {
-		return &wire.CreateRequest{Path: []byte(path(i)), Data: data, ACL: openACL}
+		return &wire.CreateRequest{Path: []byte(path(i)), Data: data.next(), ACL: openACL}
 	}, func(i int, code wire.ErrorCode, _ []byte) error {
 		if code != wire.OK {
 			return fmt.Errorf("create %s: %w", path(i), code)

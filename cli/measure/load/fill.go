@@ -54,7 +54,7 @@ func (g *dataset) fillDirectory(c *connection, dir int) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("create %s: %w", g.directory(dir), err)
 	}
-	return n, g.createAll(c, n, g.value, func(k int) string {
+	return n, g.createAll(c, n, g.newValues(), func(k int) string {
 		return fmt.Sprintf("%s/n%07d", g.directory(dir), first+k)
 	})
 }

@@ -10,6 +10,7 @@ import (
 type generator struct {
 	workload    Workload
 	data        *dataset
+	values      *values
 	rng         *rand.Rand
 	first       int // the connection writes to nodes first, first+step, ...
 	step        int
@@ -24,6 +25,7 @@ const createDigits = 10
 func newGenerator(data *dataset, i int) *generator {
 	o := data.o
 	n := &generator{workload: o.Workload, data: data, rng: rand.New(rand.NewPCG(uint64(i), 7)), step: o.Connections, readShare: o.Reads}
+	n.values = data.newValues()
 	if len(data.paths) > 0 {
 		n.first = i % len(data.paths)
 		n.writeIndex = n.first
@@ -52,7 +54,7 @@ func (n *generator) append(dst []byte, xid int32) (out []byte, read bool) {
 }
 
 func (n *generator) set(dst []byte, xid int32) []byte {
-	request := wire.SetDataRequest{Path: n.data.paths[n.writeIndex], Data: n.data.value, Version: -1}
+	request := wire.SetDataRequest{Path: n.data.paths[n.writeIndex], Data: n.values.next(), Version: -1}
 	if n.writeIndex += n.step; n.writeIndex >= len(n.data.paths) {
 		n.writeIndex = n.first
 	}
@@ -71,7 +73,7 @@ func (n *generator) list(dst []byte, xid int32) []byte {
 
 func (n *generator) create(dst []byte, xid int32) []byte {
 	increment(n.lastCreated[len(n.lastCreated)-createDigits:])
-	request := wire.CreateRequest{Path: n.lastCreated, Data: n.data.value, ACL: openACL}
+	request := wire.CreateRequest{Path: n.lastCreated, Data: n.values.next(), ACL: openACL}
 	return request.Append(wire.RequestHeader{Xid: xid, Op: wire.OpCreate}.Append(dst))
 }
 

@@ -48,6 +48,7 @@ type Options struct {
 	Rate           int // requests per second over all connections; 0 for a closed loop
 	Nodes          int // nodes to use, or children to list
 	ValueBytes     int
+	EqualValues    bool          // all writes have the same text, instead of random bytes
 	Reads          float64       // Mixed: the share of reads
 	Warmup         time.Duration // load before the measurement
 	Duration       time.Duration // length of the measurement

@@ -101,7 +101,7 @@ func (w *watchers) round(data *dataset, trigger *connection, untilLast, perEvent
 	if err := w.await("watches to be set", data.o.RequestTimeout); err != nil {
 		return err
 	}
-	change := wire.SetDataRequest{Path: []byte(data.root), Data: data.value, Version: -1}
+	change := wire.SetDataRequest{Path: []byte(data.root), Data: data.newValues().next(), Version: -1}
 	begin := now()
 	if _, err := trigger.call(wire.OpSetData, &change); err != nil {
 		return fmt.Errorf("%s: change the watched node: %w", trigger.address, err)

@@ -34,7 +34,7 @@ func (w *writer) write(ctx context.Context, n uint32) error {
 			return err
 		}
 	}
-	_, err := w.c.call(wire.OpCreate, &wire.CreateRequest{Path: w.path(n), Data: w.data.value, ACL: openACL})
+	_, err := w.c.call(wire.OpCreate, &wire.CreateRequest{Path: w.path(n), Data: w.data.newValues().next(), ACL: openACL})
 	if err == nil {
 		w.acked = append(w.acked, n)
 	} else if _, refused := errors.AsType[wire.ErrorCode](err); !refused {

@@ -25,7 +25,7 @@ QUIETLY = 2>&1 | grep --line-buffered -vE '^=== (RUN|PAUSE|CONT)'
 SECONDS ?= 5
 ONLY ?=
 GROUP ?=
-PEERS ?= zabkeeper,zookeeper,etcd,floor
+PEERS ?= zabkeeper,zookeeper,floor
 OUT ?=
 faults cycles failover: ROUNDS ?= 1
 migrations: ROUNDS ?= 20
@@ -162,7 +162,7 @@ cost: ## count the instructions of a request, and compare them with the last rel
 bench: ## run the Go benchmarks of the hot paths, with allocations
 	go test -run '^$$' -bench . -benchmem ./zab/... ./tree/... ./wire/... ./node/storage/wal/... ./node/peer/...
 
-bench-compare: ## measure ZooKeeper, etcd and zabkeeper in turn; writes docs/reference/benchmarks.md (needs Debian; about two hours)
+bench-compare: ## measure ZooKeeper and zabkeeper in turn; writes docs/reference/benchmarks.md (needs Debian; about two hours)
 	./tools/compare/install_servers.sh
 	go run ./tools/compare --rounds $(ROUNDS) --seconds $(SECONDS) --only "$(ONLY)" --peers "$(PEERS)" $(if $(WARM),--warm $(WARM)) $(if $(OUT),--out "$(OUT)")
 

@@ -106,8 +106,5 @@ part_clusters() {
 
 part_system() {
   system_test -p 2 $(go list ./systemtest/... ./tools/... | grep -vE "systemtest/($system_packages)$")
-  local module
-  for module in tools/etcdload tools/manifests; do
-    (cd $module && go vet ./... && system_test ./...)
-  done
+  (cd tools/manifests && go vet ./... && system_test ./...)
 }

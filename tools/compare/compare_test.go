@@ -18,7 +18,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
-	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -34,7 +33,7 @@ func TestOneRoundWithRealServers(t *testing.T) {
 	out, data := t.TempDir(), t.TempDir()
 	var output strings.Builder
 	err := runMain(ctx, []string{"--rounds", "1", "--seconds", "1", "--warm", "200ms", "--only",
-		"set,get,idle,set-tls,herd-caches,beside-replays,beside-slow", "--scale", "0.2", "--peers", zabkeeper + "," + floor,
+		"set,get,idle,set-tls,herd-caches", "--scale", "0.2", "--peers", zabkeeper + "," + floor,
 		"--out", out, "--data", data}, &output)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, output.String())
@@ -42,7 +41,7 @@ func TestOneRoundWithRealServers(t *testing.T) {
 	b, err := os.ReadFile(filepath.Join(out, "benchmarks", "latest.json"))
 	require.NoError(t, err)
 	var p report
-	if err := json.Unmarshal(b, &p); err != nil || len(p.Runs) != 9 {
+	if err := json.Unmarshal(b, &p); err != nil || len(p.Runs) != 7 {
 		t.Fatalf("%v: %s", err, b)
 	}
 	for _, id := range []string{"set", "set-p99", "cpu-write", "disk-write", "get", "cpu-read"} {
@@ -50,8 +49,7 @@ func TestOneRoundWithRealServers(t *testing.T) {
 			t.Errorf("%s: there %v, %+v", id, ok, s)
 		}
 	}
-	for _, id := range []string{"idle", "set-tls", "herd-caches-cpu", "herd-caches-wait", "herd-caches-memory", "beside-replays",
-		"beside-slow", "beside-slow-served"} {
+	for _, id := range []string{"idle", "set-tls", "herd-caches-cpu", "herd-caches-wait", "herd-caches-memory"} {
 		if s, ok := p.row(id); !ok || s.Medians[zabkeeper] <= 0 {
 			t.Errorf("%s: there %v, %+v", id, ok, s)
 		}
@@ -62,22 +60,6 @@ func TestOneRoundWithRealServers(t *testing.T) {
 	}
 	if left, err := os.ReadDir(data); err != nil || len(left) > 0 {
 		t.Errorf("%v: the servers left %v behind", err, left)
-	}
-}
-
-// TestBurstNeedsTheFarFollower takes two rounds, because the second has to start the stopped follower again.
-func TestBurstNeedsTheFarFollower(t *testing.T) {
-	network.Need(t)
-	out := t.TempDir()
-	var output strings.Builder
-	err := runMain(t.Context(), []string{"--rounds", "2", "--seconds", "0.5", "--warm", "0", "--only", "burst", "--scale", "0.05",
-		"--peers", zabkeeper, "--out", out, "--data", t.TempDir()}, &output)
-	require.NoError(t, err, output.String())
-	results, err := readReport(filepath.Join(out, "benchmarks", "latest.json"))
-	require.NoError(t, err)
-	require.Len(t, results.Runs, 2, output.String())
-	for _, entry := range results.Runs { // the network sets this lower bound, however fast the machine is
-		require.GreaterOrEqual(t, entry.Values["burst"], millis(burstRoundTrips*farRoundTrip), output.String())
 	}
 }
 

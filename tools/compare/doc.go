@@ -1,4 +1,4 @@
-// Program compare measures zabkeeper, ZooKeeper, etcd and floor in one run on one machine, with three
+// Program compare measures zabkeeper, ZooKeeper and floor in one run on one machine, with three
 // servers of each on loopback. It writes:
 //
 //	benchmarks/latest.json   every run, the medians, and the machine
@@ -7,7 +7,7 @@
 //
 // A measure is an experiment that produces values for one or more rows of the table. A measure with a setup runs in
 // rounds on ensembles that stay up: plain, idle, distant, with large values, with TLS, or for crowds (thousands of clients that
-// act at the same moment). A peer is one of the four systems. The peers take turns, so that disturbances affect all of them.
+// act at the same moment). A peer is one of the three systems. The peers take turns, so that disturbances affect all of them.
 // Other measures start their own ensembles, for one peer after the other. If a measure fails on a peer, the failure is recorded
 // and the comparison continues. Measures that do not run again keep their results from latest.json, with their commit, if the
 // machine is the same. With --keep they also stay if it is not, and the page names their machine.
@@ -15,7 +15,7 @@
 // zabkeeper and ZooKeeper read the same zoo.cfg, and both sync a write on a majority before they acknowledge it.
 // ZooKeeper's warm-up is ten times as long as that of the others. It uses TLS or large values if the measures do.
 //
-// The load generator for etcd, tools/etcdload, is a module of its own, so that zabkeeper does not depend on etcd.
+// The imitations of programs are in the folder programs, and use ZooKeeper's Java client. --only programs selects all of them.
 // Distance and slow disks come from the packages below systemtest/faults; distance needs root.
 // Servers with slow disks sync in the foreground, because only system calls can be delayed.
 //

@@ -38,6 +38,7 @@ type options struct {
 	roundTrip time.Duration
 	tls       bool // for the load generator and between servers
 	memoryMiB int  // of each server; 0 for no limit
+	largeTree bool // ZooKeeper needs more than its usual heap, and gets Java's default
 }
 
 // ensemble is a cluster of one peer's servers.

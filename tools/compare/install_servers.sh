@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# Installs Debian's packages for 'make bench-compare': Java and Maven for ZooKeeper, etcd, and the tools for
+# Installs Debian's packages for 'make bench-compare': Java and Maven for ZooKeeper, and the tools for
 # network namespaces. Skips what is installed already. Starts no services, because
 # the comparison runs its own servers.
 set -euo pipefail
 wanted=()
-command -v java >/dev/null || wanted+=(default-jre-headless)
+command -v javac >/dev/null || wanted+=(default-jdk-headless)
 command -v mvn >/dev/null || wanted+=(maven)
-command -v etcd >/dev/null || wanted+=(etcd-server)
 command -v ip >/dev/null && command -v nft >/dev/null || wanted+=(iproute2 nftables)
 [ ${#wanted[@]} -gt 0 ] || exit 0
 if ! command -v apt-get >/dev/null || [ "$(id -u)" != 0 ]; then

@@ -1,17 +1,12 @@
 package main
 
 import (
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -19,7 +14,6 @@ import (
 const (
 	zabkeeper = "zabkeeper"
 	zooKeeper = "zookeeper"
-	etcd      = "etcd"
 	floor     = "floor" // tools/floor: what no replicated server can avoid
 )
 
@@ -27,7 +21,7 @@ const (
 const zooKeeperVersion = "3.9.6"
 
 // peerNames lists all peers in the order of the table.
-var peerNames = []string{zabkeeper, zooKeeper, etcd, floor}
+var peerNames = []string{zabkeeper, zooKeeper, floor}
 
 // kind says how to start and query the servers of a peer.
 type kind struct {
@@ -53,10 +47,11 @@ func (l *lab) kinds() map[string]*kind {
 				flags := []string{"-Djava.awt.headless=true"}
 				if mib := e.options.memoryMiB; mib > 0 {
 					flags = append(flags, fmt.Sprintf("-Xmx%dm", mib*3/4)) // the rest is for the JVM itself
+				} else if !e.options.largeTree {
+					flags = append(flags, "-Xmx1000m") // as in ZooKeeper's zkEnv.sh
 				}
 				return s.ZooKeeperArgs(l.zooKeeperJars, flags...), err
 			}},
-		etcd: {name: etcd, role: etcdRole, probe: probeEtcd, command: etcdCommand},
 		floor: {name: floor, role: func(*processes.Server) string { return floor }, probe: probeZooKeeper,
 			command: func(e *ensemble, s *processes.Server) ([]string, error) {
 				leader := fmt.Sprintf("127.0.0.1:%d", e.servers[0].Ports[1])
@@ -79,54 +74,5 @@ func writeZooCfg(e *ensemble, s *processes.Server) error {
 	return errors.Join(s.WriteZooCfg(text), s.WriteMyID())
 }
 
-// etcdQuotaBytes is enough for a million keys and their history.
-const etcdQuotaBytes = 8 << 30
-
-func etcdCommand(e *ensemble, s *processes.Server) ([]string, error) {
-	var cluster []string
-	for _, other := range e.servers {
-		cluster = append(cluster, fmt.Sprintf("m%d=http://127.0.0.1:%d", other.ID, other.Ports[1]))
-	}
-	client, peer := "http://"+s.Client, fmt.Sprintf("http://127.0.0.1:%d", s.Ports[1])
-	return []string{"etcd", "--name", fmt.Sprintf("m%d", s.ID), "--data-dir", s.Data,
-		"--listen-client-urls", client, "--advertise-client-urls", client,
-		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-		"--initial-cluster", strings.Join(cluster, ","), "--initial-cluster-state", "new",
-		"--quota-backend-bytes", strconv.Itoa(etcdQuotaBytes), "--logger", "zap", "--log-level", "warn"}, nil
-}
-
 // queryTimeout is how long a query to a server may take.
 const queryTimeout = 2 * time.Second
-
-var queryClient = &http.Client{Timeout: queryTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
-
-func etcdRole(s *processes.Server) string {
-	r, err := queryClient.Get("http://" + s.Client + "/metrics")
-	if err != nil {
-		return ""
-	}
-	defer func() { _ = r.Body.Close() }()
-	b, _ := io.ReadAll(r.Body)
-	switch text := string(b); {
-	case client.Line(text, "etcd_server_is_leader ") == "1":
-		return "leader"
-	case client.Line(text, "etcd_server_has_leader ") == "1":
-		return "follower"
-	}
-	return ""
-}
-
-// probeEtcd writes a key through the HTTP gateway, which needs no client library.
-func probeEtcd(s *processes.Server) error {
-	key := base64.StdEncoding.EncodeToString([]byte("probe"))
-	r, err := queryClient.Post("http://"+s.Client+"/v3/kv/put", "application/json",
-		strings.NewReader(fmt.Sprintf(`{"key":%q}`, key)))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = r.Body.Close() }()
-	if r.StatusCode != http.StatusOK {
-		return fmt.Errorf("a put returned %s", r.Status)
-	}
-	return nil
-}

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -27,10 +28,10 @@ import (
 type lab struct {
 	plan           plan
 	dir            string
-	zabkeeper      string // path of the program
-	etcdLoad       string // path of the program
-	floor          string // path of the program
-	zooKeeperJars  string // the class path
+	zabkeeper      string                 // path of the program
+	floor          string                 // path of the program
+	zooKeeperJars  string                 // the class path
+	programClasses func() (string, error) // the class path of the imitations, which the first call compiles
 	kindByPeer     map[string]*kind
 	loaded         map[string]*ensemble // the ensembles that stay up, by peer
 	ensembleCount  int                  // how many were created
@@ -44,16 +45,14 @@ func openLab(ctx context.Context, p plan, out io.Writer) (*lab, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &lab{plan: p, dir: dir, zabkeeper: filepath.Join(dir, "zabkeeper"), etcdLoad: filepath.Join(dir, "etcdload"),
+	l := &lab{plan: p, dir: dir, zabkeeper: filepath.Join(dir, "zabkeeper"),
 		floor: filepath.Join(dir, "floor"), loaded: map[string]*ensemble{}, out: out}
 	l.kindByPeer = l.kinds()
+	l.programClasses = sync.OnceValues(func() (string, error) { return l.compilePrograms(ctx) })
 	if p.program != "" {
 		l.zabkeeper = p.program
 	} else {
 		err = build(ctx, p.root, l.zabkeeper)
-	}
-	if err == nil && slices.Contains(p.peers, etcd) {
-		err = build(ctx, filepath.Join(p.root, "tools", "etcdload"), l.etcdLoad)
 	}
 	if err == nil && slices.Contains(p.peers, floor) {
 		err = build(ctx, filepath.Join(p.root, "tools", "floor"), l.floor)
@@ -125,9 +124,6 @@ func (l *lab) inRounds(add func(values), take func() (values, error)) error {
 
 // loadCommand returns the command of the load generator for an ensemble.
 func (l *lab) loadCommand(e *ensemble) []string {
-	if e.kind.name == etcd {
-		return []string{l.etcdLoad}
-	}
 	command := []string{l.zabkeeper, "bench", "--output=json"}
 	if e.options.tls {
 		command = append(command, e.tlsFlags()...)

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -60,14 +61,9 @@ func describe(ctx context.Context, p *plan, data string) (machine, error) {
 		m.Commit, m.Versions["go"] = originOf(p.program)
 	}
 	m.Versions[zabkeeper] = m.Commit
-	for _, peer := range p.peers {
-		switch peer {
-		case zooKeeper:
-			m.Versions[zooKeeper] = zooKeeperVersion
-			m.Versions["java"] = firstLine(ctx, p.root, "java", "-version")
-		case etcd:
-			m.Versions[etcd] = strings.TrimPrefix(firstLine(ctx, p.root, "etcd", "--version"), "etcd Version: ")
-		}
+	if slices.Contains(p.peers, zooKeeper) {
+		m.Versions[zooKeeper] = zooKeeperVersion
+		m.Versions["java"] = firstLine(ctx, p.root, "java", "-version")
 	}
 	var err error
 	m.SyncMs, err = syncTime(data)

@@ -85,7 +85,7 @@ func parse(ctx context.Context, args []string, out io.Writer) (plan, error) {
 	var seconds float64
 	flags := flag.NewFlagSet("compare", flag.ContinueOnError)
 	flags.SetOutput(out)
-	flags.StringVar(&only, "only", "", "measures or rows, separated by commas: "+strings.Join(measureIDs(),
+	flags.StringVar(&only, "only", "", "measures or rows, separated by commas: programs, "+strings.Join(measureIDs(),
 		", ")+" (default all)")
 	flags.StringVar(&peers, "peers", strings.Join(peerNames, ","), "servers to measure")
 	flags.IntVar(&p.rounds, "rounds", 5, "number of rounds")

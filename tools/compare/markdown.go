@@ -52,9 +52,9 @@ func writeSection(b *strings.Builder, s *section, results *report) {
 	b.WriteString(strings.Join(lines, "|\n") + "|\n")
 }
 
-// runsOf says how many runs a row has, of which version, and whether they are from another machine.
+// runsOf says how many runs a row has, of which commit, and whether they are from another machine.
 func runsOf(s *summary) string {
-	text := fmt.Sprintf("%d of %s", s.Runs, s.Version)
+	text := fmt.Sprintf("%d of commit `%s`", s.Runs, s.Commit)
 	if s.Machine != "" {
 		text += " on an earlier machine"
 	}
@@ -127,11 +127,8 @@ func writeConditions(b *strings.Builder, results *report) {
 	fmt.Fprintf(b, "Measured by `make bench-compare` on %s, at most %d open files for a process.\n", m.String(), m.Files)
 	fmt.Fprintf(b, "Versions: zabkeeper built with %s", m.Versions["go"])
 	if v := m.Versions[zooKeeper]; v != "" {
-		fmt.Fprintf(b, "; ZooKeeper %s with its default heap on %s", v,
+		fmt.Fprintf(b, "; ZooKeeper %s on %s", v,
 			strings.ReplaceAll(m.Versions["java"], `"`, ""))
-	}
-	if v := m.Versions[etcd]; v != "" {
-		fmt.Fprintf(b, "; etcd %s (Debian), reads linearizable, with its own client", v)
 	}
 	b.WriteString(".\n")
 	if slices.Contains(results.peers(), floor) {
@@ -145,26 +142,28 @@ func writeConditions(b *strings.Builder, results *report) {
 }
 
 const methodText = `
-Three servers of each kind and the load generator share the machine. zabkeeper and ZooKeeper use the same settings: the defaults, but no limit
+Three servers of each kind and the load generator share the machine. zabkeeper and ZooKeeper each have their own defaults, but no limit
 on connections. Values have 100 bytes unless a row says otherwise. Memory is that of the server that uses the most.
 
 A cell has the median of the runs, and below it the lowest and the highest. A ratio is zabkeeper's figure divided by the other one, run by
-run: more is better for rates, and less for time and memory. Unless a row says otherwise, its runs are %s. These builds were
-measured:
+run: more is better for rates, and less for time and memory. Runs of each row, unless it names others: %s.
+These builds were measured:
 
 `
 
 // writeCommit says when and how a commit was measured.
 func writeCommit(b *strings.Builder, commit string, runs []run) {
-	var version, earlierMachine string
+	var version, earlierMachine, caveat string
 	day, seconds, others := "", 0.0, -1.0
 	for _, entry := range runs {
 		if entry.Commit != commit {
 			continue
 		}
 		version, earlierMachine = entry.Version, cmp.Or(earlierMachine, entry.Machine)
+		caveat = cmp.Or(caveat, entry.Caveat)
 		day, seconds = max(day, entry.At), max(seconds, entry.Seconds)
-		if m, _ := measureOf(entry.Measure); m.setup != nil { // other measures kill servers, whose CPU time is then unknown
+		// Other measures kill servers, whose CPU time is then unknown. Those without 'zabkeeper bench' do not record it.
+		if m, _ := measureOf(entry.Measure); m.setup != nil && entry.Others > 0 {
 			others = max(others, entry.Others)
 		}
 	}
@@ -172,6 +171,9 @@ func writeCommit(b *strings.Builder, commit string, runs []run) {
 	fmt.Fprintf(b, "- %s at commit `%s`: %s, loads of up to %g s.", version, commit, day, seconds)
 	if others >= 0 {
 		fmt.Fprintf(b, " Other processes used at most %.0f %% of the machine.", 100*others)
+	}
+	if caveat != "" {
+		fmt.Fprintf(b, " **%s**", caveat)
 	}
 	if earlierMachine != "" {
 		fmt.Fprintf(b, " The earlier machine: %s.", earlierMachine)

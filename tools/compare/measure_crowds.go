@@ -86,7 +86,7 @@ func (r herd) childPaths() (paths []string) {
 
 // create makes the znodes of the herd, unless an earlier round has done so.
 func (r herd) create(ctx context.Context, c *client.Client) error {
-	_, err := c.Create(ctx, r.path(), make([]byte, r.valueBytes), client.CreateOptions{})
+	_, err := c.Create(ctx, r.path(), randomValue(r.valueBytes), client.CreateOptions{})
 	if errors.Is(err, client.ErrNodeExists) {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (r herd) measure(ctx context.Context, c *clients, act func() error) (values
 	}
 	pids := c.ensemble.pids()
 	cpuBefore := cpuOf(pids)
-	before, err := c.sessions[0].Set(ctx, r.path(), make([]byte, r.valueBytes), -1)
+	before, err := c.sessions[0].Set(ctx, r.path(), randomValue(r.valueBytes), -1)
 	if err != nil {
 		return nil, err
 	}

@@ -58,16 +58,14 @@ var (
 	largeValues = []string{"--connections", "4", "--in-flight", "1", "--nodes", "4", "--value", "200000"}
 )
 
-var measures = append([]measure{
+var measures = slices.Concat(programMeasures(), []measure{
 	{id: "set", title: "set, 50 connections x 10 in flight", setup: plain, peers: withFloor, take: underLoad(writeValues, "set")},
 	{id: "set-deep", title: "set, 50 x 100", setup: plain, peers: withFloor,
-		take: underLoad(withCPUTime("set-deep", "cpu-write-deep"), "set", "--in-flight", "100")},
+		take: underLoad(perSecond("set-deep"), "set", "--in-flight", "100")},
 	{id: "set-1k", title: "set of 1 KiB, 50 x 10", setup: plain, peers: withFloor,
 		take: underLoad(perSecond("set-1k"), "set", "--value", "1024")},
 	{id: "create", title: "create, 200 x 10", setup: plain, peers: zooKeepers, take: underLoad(perSecond("create"), "create")},
 	{id: "get", title: "get, 50 x 10", setup: plain, peers: withFloor, take: underLoad(readValues, "get")},
-	{id: "get-wide", title: "get, 200 x 100", setup: plain, peers: withFloor,
-		take: underLoad(withCPUTime("get-wide", "cpu-read-wide"), "get", "--connections", "200", "--in-flight", "100")},
 	{id: "list", title: "list of 100 children, 50 x 10", setup: plain, peers: zooKeepers, take: underLoad(perSecond("list"), "list")},
 	{id: "mixed", title: "90 % get, 10 % set, 50 x 10", setup: plain, take: underLoad(perSecond("mixed"), "mixed")},
 	{id: "set-single", title: "set, 200 x 1", setup: plain, peers: zooKeepers,
@@ -95,11 +93,7 @@ var measures = append([]measure{
 	{id: "catch-up", title: "a follower that missed 1,000,000 transactions", peers: zabkeeperOnly, take: onFresh(takeCatchUp)},
 	{id: "five", title: "five servers against three", peers: zabkeeperOnly, take: onOwnEnsemble(takeFive)},
 	{id: "start-alone", title: "start of one server with 10,000,000 znodes", peers: zooKeepers, take: takeStartAlone},
-	{id: "start-after", title: "start of one server after snapshots and multis", peers: zooKeepers, take: takeStartAfter},
-	{id: "beside-replays", title: "a client beside 200 replays", setup: replaying, peers: zooKeepers, take: takeBesideReplays},
-	{id: "beside-slow", title: "a client beside slow readers", setup: replaying, peers: zooKeepers, take: takeBesideSlowReaders},
-	{id: "burst", title: "a burst after the near follower has stopped", peers: zooKeepers, take: takeBurst},
-}, crowdMeasures()...)
+}, crowdMeasures())
 
 // supports reports whether the measure can be taken on a peer.
 func (m *measure) supports(peer string) bool {
@@ -114,6 +108,12 @@ func selectMeasures(ids []string) ([]measure, error) {
 	}
 	wanted := map[string]bool{}
 	for _, id := range ids {
+		if id == "programs" {
+			for _, p := range programs {
+				wanted[p.id] = true
+			}
+			continue
+		}
 		if i := slices.IndexFunc(rows(), func(r tableRow) bool { return r.id == id }); i >= 0 {
 			id = rows()[i].measure
 		}

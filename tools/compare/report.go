@@ -24,6 +24,7 @@ type run struct {
 	Values  values  `json:"values,omitempty"` // by row
 	Error   string  `json:"error,omitempty"`
 	Machine string  `json:"machine,omitempty"` // where it ran; empty for the machine of the report
+	Caveat  string  `json:"caveat,omitempty"`  // how its method differs from the one that the page describes
 }
 
 // summary summarizes all runs for a row.

@@ -144,7 +144,7 @@ func TestRunsOfMeasuresThatAreNotTakenAgainAreKept(t *testing.T) {
 	if s, _ := kept.row("get"); s.Medians[zabkeeper] != 5 || s.Failed != nil {
 		t.Errorf("get has runs of both: %+v", s)
 	}
-	for _, want := range []string{"| 10x |  |\n", "| get 50x10 | 5/s |  |  | 1 of 1.2.4 |\n", "ZooKeeper 3.8"} {
+	for _, want := range []string{"| 10x |  |\n", "| get 50x10 | 5/s |  |  | 1 of commit `new` |\n", "ZooKeeper 3.8"} {
 		if text := markdown(&kept, nil); !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
@@ -168,9 +168,9 @@ func TestKeptRunsNameTheirMachine(t *testing.T) {
 	now.mergeEarlier(earlier)
 	now.summarize()
 	text := markdown(now, nil)
-	require.Contains(t, text, "its runs are 3 of 1.2.3 on an earlier machine.")
+	require.Contains(t, text, "names others: 3 of commit `abc` on an earlier machine.")
 	require.Contains(t, text, "The earlier machine: "+first.String())
-	require.Contains(t, text, "| get 50x10 | 5/s |  |  | 1 of 1.2.4 |\n")
+	require.Contains(t, text, "| get 50x10 | 5/s |  |  | 1 of commit `new` |\n")
 }
 
 // TestRowsAndMeasuresMatch checks the declarations of rows and measures.

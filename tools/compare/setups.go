@@ -37,13 +37,13 @@ var (
 	// crowded does the same for crowds. small is one server with as little memory as a small container has.
 	crowded = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings}}
 	small   = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings, size: 1, memoryMiB: 512}}
-	// replaying is like small, but zabkeeper replays missed events. ZooKeeper ignores that setting.
-	replaying = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings + "replayWatchEvents=true\n", size: 1,
-		memoryMiB: 512}}
+	// forPrograms and acrossZones are for the imitations of programs.
+	forPrograms = &setup{warmWith: mixedLoad}
+	acrossZones = &setup{warmWith: mixedLoad, idles: true, options: options{roundTrip: 5 * time.Millisecond}}
 )
 
 // setups lists all setups in the order in which they run.
-var setups = []*setup{plain, idling, distant, forLargeValues, encrypted, crowded, small, replaying}
+var setups = []*setup{forPrograms, acrossZones, plain, idling, distant, forLargeValues, encrypted, crowded, small}
 
 // prepare starts and warms up an ensemble of each of the peers, and returns the errors by peer.
 func (l *lab) prepare(ctx context.Context, s *setup, peers []string) map[string]error {

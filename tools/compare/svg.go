@@ -26,10 +26,10 @@ text{font:12px system-ui,sans-serif;fill:#1f2328}
 .page{fill:#fff}
 .title{font-size:14px;font-weight:600}
 .faint{fill:#59636e}
-.zabkeeper{fill:#0969da}.zookeeper{fill:#bc6c00}.etcd{fill:#6e7781}.floor{fill:#c8ccd1}
+.zabkeeper{fill:#0969da}.zookeeper{fill:#bc6c00}.floor{fill:#c8ccd1}
 @media (prefers-color-scheme:dark){
 .page{fill:#0d1117}text{fill:#e6edf3}.faint{fill:#9198a1}
-.zabkeeper{fill:#4493f8}.zookeeper{fill:#db9a3c}.etcd{fill:#9aa4af}.floor{fill:#4f5761}
+.zabkeeper{fill:#4493f8}.zookeeper{fill:#db9a3c}.floor{fill:#4f5761}
 }
 </style>
 `

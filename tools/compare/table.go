@@ -29,6 +29,8 @@ const (
 )
 
 var sections = []section{
+	{"Imitations of programs: time", "programs", programRows("")},
+	{"Imitations of programs: CPU time of all servers", "programs-cpu", programRows("-cpu")},
 	{"Operations per second (connections x requests in flight)", "throughput", []tableRow{
 		{id: "set", measure: "set", title: "set 50x10", unit: perSecondUnit},
 		{id: "set-deep", measure: "set-deep", title: "set 50x100", unit: perSecondUnit},
@@ -38,7 +40,6 @@ var sections = []section{
 		{id: "set-tls", measure: "set-tls", title: "set 50x10, TLS", unit: perSecondUnit},
 		{id: "create", measure: "create", title: "create 200x10", unit: perSecondUnit},
 		{id: "get", measure: "get", title: "get 50x10", unit: perSecondUnit},
-		{id: "get-wide", measure: "get-wide", title: "get 200x100", unit: perSecondUnit},
 		{id: "get-single", measure: "get-single", title: "get 200x1", unit: perSecondUnit},
 		{id: "get-tls", measure: "get-tls", title: "get 50x10, TLS", unit: perSecondUnit},
 		{id: "list", measure: "list", title: "list of 100 children 50x10", unit: perSecondUnit},
@@ -60,10 +61,8 @@ var sections = []section{
 	}},
 	{"What an operation costs, all servers together", "cost", []tableRow{
 		{id: "cpu-write", measure: "set", title: "CPU of a write, set 50x10", unit: "µs", digits: 2, lowerIsBetter: true},
-		{id: "cpu-write-deep", measure: "set-deep", title: "CPU of a write, set 50x100", unit: "µs", digits: 2, lowerIsBetter: true},
 		{id: "cpu-write-large", measure: "set-large", title: "CPU of a write, set 4x1, 200 KB", unit: "µs", lowerIsBetter: true},
 		{id: "cpu-read", measure: "get", title: "CPU of a read, get 50x10", unit: "µs", digits: 2, lowerIsBetter: true},
-		{id: "cpu-read-wide", measure: "get-wide", title: "CPU of a read, get 200x100", unit: "µs", digits: 2, lowerIsBetter: true},
 		{id: "disk-write", measure: "set", title: "disk bytes of a 100-byte write", unit: "B", lowerIsBetter: true},
 		{id: "idle", measure: "idle", title: "no operations: share of one core", unit: "%", digits: 2, lowerIsBetter: true},
 	}},
@@ -74,6 +73,8 @@ var sections = []section{
 	}},
 	{"Start and failover", "time", []tableRow{
 		{id: "start-empty", measure: "start", title: "cold start to first write, empty", unit: "s", digits: 3, lowerIsBetter: true},
+		{id: "start-alone", measure: "start-alone", title: "one server after kill -9, 10,000,000 znodes", unit: "s", digits: 1,
+			lowerIsBetter: true},
 		{id: "gap", measure: "gap", title: "gap after kill -9 of the leader", unit: "s", digits: 3, lowerIsBetter: true},
 		{id: "gap-million", measure: "growth", title: "gap after kill -9 of the leader, 1,000,000 znodes", unit: "s",
 			digits: 3, lowerIsBetter: true},
@@ -81,16 +82,9 @@ var sections = []section{
 	{"Many sessions", "sessions", []tableRow{
 		{id: "sessions-open", measure: "idle-sessions", title: "sessions open", unit: ""},
 		{id: "sessions-rate", measure: "sessions", title: "sessions opened", unit: perSecondUnit},
-		{id: "sessions-share", measure: "sessions", title: "set 50x10 with them, to without", unit: ratioUnit},
+		{id: "sessions-share", measure: "sessions", title: "share of set 50x10 that is left beside them", unit: ratioUnit},
 	}},
 	{"Many clients at the same moment", "crowds", crowdRows()},
-	{"How long a healthy client waits", "bystanders", []tableRow{
-		{id: "beside-replays", measure: "beside-replays", title: "100 watches renewed beside 200 replays", unit: "ms", lowerIsBetter: true},
-		{id: "beside-slow", measure: "beside-slow", title: "longest set and get beside slow readers", unit: "ms", lowerIsBetter: true},
-		{id: "beside-slow-served", measure: "beside-slow", title: "slow readers that stay connected, of 3"},
-		{id: "burst", measure: "burst", title: "first burst without the near follower", unit: "ms", lowerIsBetter: true},
-	}},
-	{"Start of one server after kill -9, by the number of znodes", "alone", startRows()},
 	{"How cost grows with the number of znodes", "growth", growthRows()},
 	{"Five servers, and catching up", "others", []tableRow{
 		{id: "five-set", measure: "five", title: "set 50x10, five servers to three", unit: ratioUnit},

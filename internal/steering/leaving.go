@@ -18,6 +18,7 @@ type Wait struct {
 	TimeoutMs int64 // of its session
 	SilentMs  int64 // for how long it has waited without getting a byte
 	MayMove   bool  // its client would lose nothing if another server took it
+	Plain     bool  // its balancer moves no connections
 }
 
 // Idle clients give up if a ping is unanswered for a third of their timeout. A twelfth passes before the survey, a twelfth during it, and the
@@ -42,6 +43,9 @@ func (w Wait) Leaves(own, best Answer) bool {
 	}
 	if w.MayMove {
 		return w.SilentMs >= 2*w.SurveyMs()
+	}
+	if w.Plain { // as an idle client would; that leaves time to reconnect through the same address
+		return w.SilentMs >= w.TimeoutMs/3
 	}
 	return w.SilentMs >= w.TimeoutMs*2/3
 }

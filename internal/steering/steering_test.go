@@ -25,15 +25,15 @@ func TestWhenAConnectionLeaves(t *testing.T) {
 		own, best Answer
 		leaves    bool
 	}{
-		"its server hangs":             {Wait{6000, 1000, true}, Silent, Ready, true},
-		"it has only begun to wait":    {Wait{6000, 999, true}, Silent, Ready, false},
-		"its timeout is long":          {Wait{60_000, 3000, true}, Silent, Ready, true},
-		"only probes fail":             {Wait{6000, 0, true}, Silent, Ready, false},
-		"its server is slow or full":   {Wait{6000, 5000, true}, Alive, Ready, false},
-		"the network is out":           {Wait{6000, 5000, true}, Silent, Silent, false},
-		"there is no leader":           {Wait{6000, 5000, true}, Silent, Alive, false},
-		"a direct client still waits":  {Wait{6000, 3999, false}, Silent, Ready, false},
-		"a direct client has given up": {Wait{6000, 4000, false}, Silent, Ready, true},
+		"its server hangs":             {Wait{TimeoutMs: 6000, SilentMs: 1000, MayMove: true}, Silent, Ready, true},
+		"it has only begun to wait":    {Wait{TimeoutMs: 6000, SilentMs: 999, MayMove: true}, Silent, Ready, false},
+		"its timeout is long":          {Wait{TimeoutMs: 60_000, SilentMs: 3000, MayMove: true}, Silent, Ready, true},
+		"only probes fail":             {Wait{TimeoutMs: 6000, SilentMs: 0, MayMove: true}, Silent, Ready, false},
+		"its server is slow or full":   {Wait{TimeoutMs: 6000, SilentMs: 5000, MayMove: true}, Alive, Ready, false},
+		"the network is out":           {Wait{TimeoutMs: 6000, SilentMs: 5000, MayMove: true}, Silent, Silent, false},
+		"there is no leader":           {Wait{TimeoutMs: 6000, SilentMs: 5000, MayMove: true}, Silent, Alive, false},
+		"a direct client still waits":  {Wait{TimeoutMs: 6000, SilentMs: 3999}, Silent, Ready, false},
+		"a direct client has given up": {Wait{TimeoutMs: 6000, SilentMs: 4000}, Silent, Ready, true},
 	} {
 		require.Equal(t, test.leaves, test.wait.Leaves(test.own, test.best), name)
 	}

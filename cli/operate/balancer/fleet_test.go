@@ -144,7 +144,7 @@ func TestFailedProbesEndNoConnection(t *testing.T) {
 	}
 }
 
-func TestPlainBalancerLeavesAHungServerWhenAClientWould(t *testing.T) {
+func TestPlainBalancerLeavesAHungServerWhenAnIdleClientWould(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c pipeCluster
 		b := c.balancer(t, false)
@@ -152,7 +152,8 @@ func TestPlainBalancerLeavesAHungServerWhenAClientWould(t *testing.T) {
 		c[serverOfClient(b)].hangs.Store(true)
 		time.Sleep(2 * fleetTimeout)
 		require.Equal(t, -1, serverOfClient(b))
-		require.GreaterOrEqual(t, time.Duration(longest.Load()), fleetTimeout*2/3)
+		require.GreaterOrEqual(t, time.Duration(longest.Load()), fleetTimeout/3)
+		require.Less(t, time.Duration(longest.Load()), fleetTimeout/2)
 	})
 }
 

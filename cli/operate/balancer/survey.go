@@ -117,6 +117,7 @@ func (b *Balancer) leaveSilentServers(got answers) {
 		left := 0
 		for r := range s.conns {
 			w := r.wait(now)
+			w.Plain = !b.o.KeepConnections
 			if r.carried && !movesPossible {
 				w.MayMove = false
 			}

@@ -149,9 +149,9 @@ func (a *addresses) directoryAt(address string) zab.Incarnation {
 }
 
 // reachedAt returns a server's host if the node table with which this server was started has an outdated one; "" otherwise. That
-// is the host in the edited file, or the member's if the data directory has answered there, as after 'node replace'.
+// is the host at which the data directory has answered: the one in the edited file, or the member's, as after 'node replace'.
 func (a *addresses) reachedAt(inc zab.Incarnation) string {
-	if a.edited.dialable != "" {
+	if n := len(a.answers); n > 0 && a.answers[n-1] == (answer{a.edited.dialable, inc}) {
 		return a.edited.server.Host
 	}
 	if !a.listedWasInForce || slices.Contains(a.answers, answer{a.listed.dialable, inc}) {
@@ -280,7 +280,7 @@ func (r *Roster) memberContacts() (contacts contactList) {
 }
 
 // isForeign reports whether nothing but the data directory leads to a configuration: the node table has none of its addresses, and
-// no member has called from one. The originals of a copy may run there, so it is not dialled (rule settings-lead-to-a-cluster).
+// no member has announced one. The originals of a copy may run there, so it is not dialled (rule settings-lead-to-a-cluster).
 func (r *Roster) isForeign(cfg *zab.Configuration) bool {
 	if r.foundCluster && cfg.Member(r.opt.Self) == nil {
 		return false // new members do not call a guest, so it follows them wherever they go

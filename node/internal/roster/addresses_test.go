@@ -122,3 +122,18 @@ func TestTableOfAnotherMemberGivesData(t *testing.T) {
 		t.Errorf("want data, but no vote: %+v, %v", v, err)
 	}
 }
+
+// The files may be edited long before the server moves.
+func TestServerLearnsTheEditedHostOnlyThere(t *testing.T) {
+	for _, host := range []string{"a2", "c2"} {
+		r, cfg := runningRoster()
+		r.NoteFile(2, "server.2=c2:1:2")
+		call := runOf(cfg, "0.0.0.0", 2)
+		_, err := r.Greet(call)
+		require.ErrorContains(t, err, "has not answered yet")
+		greet(t, r, answerOf(call, host+":2"))
+		verdict, err := r.Greet(call)
+		require.NoError(t, err)
+		require.Equal(t, host, verdict.ReachedAt)
+	}
+}

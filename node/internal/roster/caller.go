@@ -51,6 +51,9 @@ func (c *caller) isNewDirectory() bool {
 	return c.record.relation.isMember() && c.record.boundDirectory() != c.Incarnation
 }
 
+// asksForHost reports whether the caller has a host such as 0.0.0.0 in its own line, and learns the real one from the answer.
+func (c *caller) asksForHost() bool { return c.claimed.valid && c.claimed.dialable == "" }
+
 // belongsAt reports whether a configuration or a node table has this address for the server. A member without addresses belongs
 // anywhere.
 func (s *server) belongsAt(address string) bool {

@@ -105,7 +105,7 @@ func (r *Roster) decide(c *caller) (verdict Verdict, pass *Pass, err error) {
 	if !c.record.relation.isMember() {
 		pass, err = r.passFor(c)
 	}
-	if err == nil && c.claimed.valid && c.claimed.dialable == "" {
+	if err == nil && c.asksForHost() {
 		verdict.ReachedAt = c.addresses.reachedAt(c.Incarnation)
 	}
 	return verdict, pass, err
@@ -165,7 +165,7 @@ func (r *Roster) checkCluster(h *Hello) error {
 // that has data was admitted before, perhaps by a configuration that this server has missed.
 func (r *Roster) checkAddress(c *caller) error {
 	if !c.isNewDirectory() {
-		return nil
+		return c.checkHostIsKnown()
 	}
 	// Founders greet each other at once. They have found each other by the time one of them follows.
 	founding := len(r.inForce) == 0 && !c.Follows
@@ -179,6 +179,17 @@ func (r *Roster) checkAddress(c *caller) error {
 			c.Server, c.Address, c.addresses.lineOf(voter).dialable)
 	}
 	return nil
+}
+
+// checkHostIsKnown lets a member that asks for its host wait while it may be at either of two. It asks only once in a run, and
+// an edited file does not say whether it has moved yet.
+func (c *caller) checkHostIsKnown() error {
+	edited := c.addresses.edited.dialable
+	if !c.asksForHost() || !c.record.relation.isMember() || edited == "" || c.runsAtAddress {
+		return nil
+	}
+	return fmt.Errorf("server %d has not answered yet, neither at its former address nor at %s, where the edited node table has it",
+		c.Server, edited)
 }
 
 // wrongAddress is the reason to refuse a server that has not answered where it belongs.

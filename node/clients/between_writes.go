@@ -48,8 +48,17 @@ func (c *Conn) replyLength(r *pipeline.Request) int {
 		return wire.ReplyHeaderBytes
 	}
 	length := wire.ReplyHeaderBytes + c.s.state.Current().Tree.ReplyLength(q.op, q.body, c.who.Reader(), pipeline.BetweenBytesMax)
-	if q.op != wire.OpGetData && q.op != wire.OpExists {
-		length += c.window.Bytes() / growthDiscount // each of the client's writes in flight may add to each of its lists
+	return length + c.possibleGrowth(q.op)/growthDiscount
+}
+
+// possibleGrowth returns how much the client's own writes in flight may add to a reply. mu is held.
+func (c *Conn) possibleGrowth(op wire.OpCode) int {
+	switch op {
+	case wire.OpExists:
+		return 0
+	case wire.OpGetData:
+		return min(c.window.LongBytes(), wire.FrameBytesMax) // a value comes from one write, and short ones cannot fill the output
+	default:
+		return c.window.Bytes()
 	}
-	return length
 }

@@ -75,3 +75,18 @@ func TestListsThatGrowByTheClientsOwnWritesHoldBackTheNext(t *testing.T) {
 	client.stepAll()
 	require.Equal(t, 30, client.conn.queue.Writes())
 }
+
+func TestValueThatGrowsByTheClientsOwnWriteHoldsBackTheNext(t *testing.T) {
+	srv := newServer(t)
+	client := srv.connected()
+	client.write(1, wire.OpCreate, create("/a", 100_000))
+	client.pipeline(200, "/a")
+	client.write(2, wire.OpSetData, set("/"))
+	client.stepAll()
+	require.Equal(t, 202, client.conn.queue.Len())
+	require.False(t, client.conn.window.Full())
+	require.Equal(t, 1, client.conn.queue.Writes())
+	srv.settle()
+	require.Len(t, client.replies(), 202)
+	require.Zero(t, client.conn.window.LongBytes())
+}

@@ -27,12 +27,13 @@ const (
 
 // Window is the window of one connection.
 type Window struct {
-	baseline *Baseline
-	sizeMin  int
-	size     int // the limit in bytes; 0 before the first write
-	bytes    int // in flight
-	writes   int // in flight
-	sample   sample
+	baseline  *Baseline
+	sizeMin   int
+	size      int // the limit in bytes; 0 before the first write
+	bytes     int // in flight
+	longBytes int // of those writes in flight that are longer than sizeMin
+	writes    int // in flight
+	sample    sample
 }
 
 // sample is the write in flight whose latency is being measured.
@@ -52,6 +53,9 @@ func (w *Window) Full() bool { return w.writes > 0 && w.bytes >= w.size }
 // Bytes returns the length of the writes in flight.
 func (w *Window) Bytes() int { return w.bytes }
 
+// LongBytes is Bytes for the writes that are longer than the narrowest window.
+func (w *Window) LongBytes() int { return w.longBytes }
+
 // BelowLowWater reports whether a connection that waits for its window may continue.
 func (w *Window) BelowLowWater() bool { return w.bytes <= w.size/4*3 }
 
@@ -60,6 +64,9 @@ func (w *Window) BelowLowWater() bool { return w.bytes <= w.size/4*3 }
 func (w *Window) Add(bodyBytes int) (timed bool) {
 	w.bytes += bodyBytes + writeOverhead
 	w.writes++
+	if bodyBytes > w.sizeMin {
+		w.longBytes += bodyBytes
+	}
 	return w.sample.position == 0 || w.Full() && w.sample.bytes < w.size
 }
 
@@ -76,6 +83,9 @@ func (w *Window) Time(now time.Duration, applied zxid.Zxid) {
 func (w *Window) Complete(bodyBytes int, now time.Duration, z zxid.Zxid) {
 	w.bytes -= bodyBytes + writeOverhead
 	w.writes--
+	if bodyBytes > w.sizeMin {
+		w.longBytes -= bodyBytes
+	}
 	if w.sample.position == 0 {
 		return
 	}

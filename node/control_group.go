@@ -21,7 +21,7 @@ const (
 
 // socketBytes returns the limit for each buffer of a client's socket; 0 to leave it to the kernel.
 func socketBytes(memory machine.MemoryLimit) int {
-	bytes := memory.WithSockets / socketShare
+	bytes := min(memory.Bytes, memory.WithSockets) / socketShare // a lower GOMEMLIMIT thus makes room for more clients
 	if bytes == 0 || bytes >= socketBytesMax {
 		return 0
 	}

@@ -16,8 +16,9 @@ import (
 
 func TestSocketBuffersFollowTheControlGroup(t *testing.T) {
 	for mib, kib := range map[int64]int{0: 0, 128: 64, 512: 128, 2048: 512, 8192: 0} {
-		require.Equal(t, kib<<10, socketBytes(machine.MemoryLimit{Bytes: 100 << 20, WithSockets: mib << 20}), "%d MiB", mib)
+		require.Equal(t, kib<<10, socketBytes(machine.MemoryLimit{Bytes: 16 << 30, WithSockets: mib << 20}), "%d MiB", mib)
 	}
+	require.Equal(t, 128<<10, socketBytes(machine.MemoryLimit{Bytes: 512 << 20, WithSockets: 8 << 30}), "with GOMEMLIMIT")
 }
 
 func TestWarningOfATreeTooLargeForTheSoftLimit(t *testing.T) {

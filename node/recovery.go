@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/node/internal/snapshotrule"
 	"github.com/zabkeeper/zabkeeper/node/monitor"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
@@ -102,6 +104,9 @@ func (n *Node) createEngine(rec zab.Recovered) {
 		JoinWithoutToken: o.JoinWithoutToken && !o.hasNoTable(), TableHash: o.TableHash, TableDiffers: o.TableDiffers, ReadTable: o.ReadTable,
 		Replica: n.replicaOptions(random), SnapshotRecords: o.SnapshotRecords, SnapshotBytes: o.SnapshotBytes, Random: random,
 		Log: o.Log, Fail: n.fail, NoBootstrap: o.NoBootstrap, MinSession: time.Duration(o.MinSessionMs) * time.Millisecond}
+	_, logDir := n.disk.Dirs()
+	free, _ := machine.DiskSpace(logDir)
+	e.SnapshotStretch = snapshotrule.Stretch(free, o.SnapshotsKept)
 	if o.ReadOnly {
 		e.ReadOnlyAfter = max(2*time.Second, time.Duration(o.TickMs)*time.Millisecond)
 	}

@@ -94,6 +94,8 @@ type Options struct {
 
 	SnapshotRecords int
 	SnapshotBytes   int64
+	// SnapshotStretch is how many bytes of log may lie between two snapshots because the tree has long values.
+	SnapshotStretch int64
 	// ScrubPause is the shortest time between two checks of all stored files for damage; 0 for the default.
 	ScrubPause time.Duration
 

@@ -79,6 +79,7 @@ func (e *Engine) snapshotDue(logged disk.Logged, quiet bool) bool {
 	snapshots := &e.snapshots
 	rule := snapshotrule.State{
 		Settings: snapshotrule.Log{Records: int64(e.opt.SnapshotRecords), Bytes: e.opt.SnapshotBytes},
+		Stretch:  e.opt.SnapshotStretch,
 		Saved:    snapshots.saved,
 		Current:  e.treeSize(),
 		Quiet:    quiet,

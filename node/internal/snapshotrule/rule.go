@@ -23,9 +23,15 @@ const (
 	recordsPerNode = 2
 	// bytesPerValueByte is how many bytes of log pay for one byte of longer values.
 	bytesPerValueByte = 8
-	// valueBytesMax bounds that, because a server keeps three such logs, and a start checks all of them.
-	valueBytesMax = 1 << 30
+	// keptBytesMax bounds all the log that a server keeps for that reason, because a start checks it.
+	keptBytesMax = 3 << 30
 )
+
+// Stretch returns how long a log may become because of long values, on a disk with this much free space. A server keeps one such log
+// for each snapshot, but even with fewer than three, the replay must stay short.
+func Stretch(freeBytes int64, snapshotsKept int) int64 {
+	return min(freeBytes/4, keptBytesMax) / int64(max(snapshotsKept, 3))
+}
 
 // JitterMax is the highest value of State.Jitter.
 const JitterMax = 1000
@@ -39,6 +45,7 @@ type Tree struct{ Nodes, Bytes int64 }
 // State is what the rule depends on.
 type State struct {
 	Settings Log
+	Stretch  int64 // see the function of that name
 	// Saved is the tree when the last snapshot began. Znodes count only once they are saved, because a tree that gains one with each
 	// record would never reach its limit.
 	Saved Tree
@@ -67,7 +74,7 @@ func (s *State) worth() Log {
 
 	// An operator who has changed a setting has sized a disk or a restart by it, so long values stretch only the defaults.
 	longValues := s.Current.Bytes - s.Current.Nodes*recordBytes
-	forValues := min(bytesPerValueByte*longValues, valueBytesMax)
+	forValues := min(bytesPerValueByte*longValues, s.Stretch)
 	if s.Settings.Records == DefaultRecords {
 		records = max(records, forValues/recordBytes)
 	}

@@ -28,7 +28,7 @@ func TestLimit(t *testing.T) {
 		{"a huge tree", defaults, Tree{50e6, 20e9}, false, Log{RecordsMax, BytesMax}},
 		{"the highest settings", Log{1 << 31, 1 << 40}, manyNodes, true, Log{1 << 31, 1 << 40}},
 	} {
-		s := State{Settings: test.settings, Saved: test.tree, Current: test.tree, Quiet: test.quiet, Jitter: JitterMax}
+		s := State{Settings: test.settings, Stretch: 1 << 30, Saved: test.tree, Current: test.tree, Quiet: test.quiet, Jitter: JitterMax}
 		require.Equal(t, test.want, s.Limit(), test.name)
 
 		s.Jitter = 0
@@ -37,4 +37,10 @@ func TestLimit(t *testing.T) {
 		require.LessOrEqual(t, earliest.Records, test.want.Records/4*3, test.name)
 		require.GreaterOrEqual(t, earliest.Records, test.want.Records/2, test.name)
 	}
+}
+
+func TestKeptLogsFitTheDisk(t *testing.T) {
+	require.EqualValues(t, 1<<30, Stretch(100<<30, 1))
+	require.EqualValues(t, 256<<20, Stretch(100<<30, 12))
+	require.EqualValues(t, DefaultBytes, Stretch(768<<20, 3))
 }

@@ -70,8 +70,8 @@ func (p Place) Owner() (Owner, error) {
 	}
 	switch own, reopened := exists(filepath.Join(p.Data, datadir.IdentityFile)), len(found) > 0 && p.isUnfenced(); {
 	case own && reopened:
-		return NoOwner, fmt.Errorf("%w: ZooKeeper's files were fenced, and the fence has been removed. To take ZooKeeper's "+
-			"place again, copy the directory aside, because that drops zabkeeper's data, and remove %s. To continue with zabkeeper's "+
+		return NoOwner, fmt.Errorf("%w: ZooKeeper's files were fenced, and the fence has been removed, or dataLogDir has changed. "+
+			"To take ZooKeeper's place again, copy the directory aside, because that drops zabkeeper's data, and remove %s. To continue with zabkeeper's "+
 			"data, move %s aside. The dates of the log files show which has the newest writes", ErrBoth,
 			filepath.Join(p.Data, datadir.IdentityFile), strings.Join(found, " and "))
 	case own || p.joined():

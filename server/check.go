@@ -51,6 +51,7 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 	if err != nil || textOnly {
 		return t, "", warnings, err
 	}
+	p.keepDataDirectory()
 	if skipped := p.skipUnusableLine(ctx); skipped != nil {
 		warnings = append(warnings, *skipped)
 	}

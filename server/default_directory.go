@@ -57,9 +57,28 @@ func (p *Plan) alternativeDirectories() (all []places.Alternative) {
 		own = withTable
 	}
 	for _, kind := range []startKind{alone, withTable, joined, withSettings} {
-		if dir, err := defaultDirectory(kind, c.ID); err == nil {
-			all = append(all, places.Alternative{Dir: dir, SameServer: !isNamed && (kind == own || kind == withSettings)})
+		dir, err := defaultDirectory(kind, c.ID)
+		if err != nil {
+			continue
 		}
+		other := places.Alternative{Dir: dir, Then: places.Warn}
+		switch {
+		case isNamed, own == joined:
+		case p.Settings != "" && kind == own: // the same start with a first settings file
+			other.Then = places.Continue
+		case own == withTable && kind == withSettings: // the dropped file may have protected the data
+			other.Then = places.Refuse
+		}
+		all = append(all, other)
 	}
 	return all
+}
+
+// keepDataDirectory lets a server stay with its data when a first settings file changes the default. It also sets the flag, so that
+// a reload resolves to the same directory.
+func (p *Plan) keepDataDirectory() {
+	if dir := places.DataDirectory(p.placeSettings()); dir != p.Config.Data {
+		p.Data = dir
+		p.Config.Data = dir
+	}
 }

@@ -110,6 +110,7 @@ func resolveToStart(ctx context.Context, f Flags) (*Plan, error) {
 	if err := p.refuseZooKeeperData(); err != nil {
 		return p, err
 	}
+	p.keepDataDirectory()
 	switch {
 	case p.Table == nil:
 		return p.join(ctx)

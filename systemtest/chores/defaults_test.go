@@ -17,14 +17,14 @@ func TestDefaultDirectories(t *testing.T) {
 	for _, test := range []struct {
 		first, second string
 		data          string // where the first start keeps its data
-		refuses       bool
+		outcome       string
 	}{
-		{"", "--config server.toml", "/var/lib/home/.zabkeeper", true},
-		{"--config server.toml", "", "/var/lib/zabkeeper", true},
-		{"--nodes nodes.txt", "--nodes nodes.txt --config server.toml", "/var/lib/zabkeeper/1", true},
-		{"--nodes nodes.txt --config server.toml", "--nodes nodes.txt", "/var/lib/zabkeeper", true},
-		{"", "--nodes nodes.txt", "/var/lib/home/.zabkeeper", false},
-		{"", "--config sample.toml", "/var/lib/home/.zabkeeper", false},
+		{"", "--config server.toml", "/var/lib/home/.zabkeeper", "continues"},
+		{"--nodes nodes.txt", "--nodes nodes.txt --config server.toml", "/var/lib/zabkeeper/1", "continues"},
+		{"--nodes nodes.txt --config server.toml", "--nodes nodes.txt", "/var/lib/zabkeeper", "refuses"},
+		{"--config server.toml", "", "/var/lib/zabkeeper", "warns"},
+		{"", "--nodes nodes.txt", "/var/lib/home/.zabkeeper", "warns"},
+		{"", "--config sample.toml", "/var/lib/home/.zabkeeper", "warns"},
 	} {
 		t.Run(test.first+" then "+test.second, func(t *testing.T) {
 			t.Parallel()
@@ -49,14 +49,17 @@ func TestDefaultDirectories(t *testing.T) {
 			cause := test.data + " has the data"
 			if test.second != "" {
 				out, err := m.Cmd(slices.Concat(private, []string{"config check --id 1 " + test.second})...).CombinedOutput()
-				require.Equal(t, test.refuses, err != nil, string(out))
+				require.Equal(t, test.outcome == "refuses", err != nil, string(out))
 				require.Contains(t, string(out), cause)
 			}
-			require.Equal(t, test.refuses, !starts(test.second), m.ReadLog())
+			require.Equal(t, test.outcome == "refuses", !starts(test.second), m.ReadLog())
 			require.Contains(t, m.ReadLog(), cause)
 			m.stop(false)
 
-			require.True(t, starts(test.second+" --data "+test.data), m.ReadLog())
+			if test.outcome != "continues" {
+				test.second += " --data " + test.data
+			}
+			require.True(t, starts(test.second), m.ReadLog())
 			m.readAndWrite([]string{"zookeeper", "kept"}, "more")
 		})
 	}

@@ -12,27 +12,57 @@ import (
 // Alternative is a data directory that a slightly different start would use.
 type Alternative struct {
 	Dir string
-	// SameServer says that such a start differs only by --config, which no operator adds or drops to get another server.
-	SameServer bool
+	// Then says what a start does if Dir has its server's data, and its own directory has none.
+	Then Reaction
+}
+
+// Reaction is what a start does about data in an Alternative.
+type Reaction int
+
+// The reactions.
+const (
+	Warn Reaction = iota
+	Refuse
+	Continue // it uses that directory
+)
+
+// DataDirectory returns the directory with which a server starts. One that is in use stays in use. Pass it to Find.
+func DataDirectory(settings Settings) string {
+	s := newSearch(settings)
+	for _, other := range s.Alternatives {
+		if other.Then == Continue && s.isUnused() && s.isIdleServer(other.Dir) {
+			return other.Dir
+		}
+	}
+	return s.Data
+}
+
+// isUnused reports whether the data directory has never served. A start that has failed at its ports may have created it.
+func (s *search) isUnused() bool { return isNew(s.Data) || s.dir != nil && s.dir.Fresh() }
+
+// isIdleServer reports whether another directory has the data of a server with this number, which is not running.
+func (s *search) isIdleServer(other string) bool {
+	dir, err := datadir.Inspect(vfs.OS{}, other)
+	if err != nil || dir.Fresh() || dir.Identity().Server != s.Server {
+		return false
+	}
+	return !files.Same(other, s.Data) && !isRunning(other)
 }
 
 // checkAlternatives keeps a server from serving an empty tree in silence while its data is in another default directory.
-// A directory that is in use stays in use.
 func (s *search) checkAlternatives() error {
 	const fix = "name the right directory with --data or the setting data (dataDir in a zoo.cfg)"
 	for _, other := range s.Alternatives {
-		dir, err := datadir.Inspect(vfs.OS{}, other.Dir)
-		if err != nil || dir.Identity().Server != s.Server || files.Same(other.Dir, s.Data) || isRunning(other.Dir) {
-			continue
-		}
 		fact := fmt.Sprintf("%s has the data of a server %d", other.Dir, s.Server)
 		switch {
-		case !isNew(s.Data):
+		case other.Then == Continue && other.Dir == s.Data:
+			s.warn("%s, so this server continues there, although --config has another default; %s", fact, fix)
+		case !s.isIdleServer(other.Dir):
+		case !s.isUnused():
 			s.warn("%s too, but this server uses %s; %s, or move the other one aside", fact, s.Data, fix)
 		case !mayHaveZnodes(other.Dir):
-		case other.SameServer:
-			return fmt.Errorf("%s, but this start would begin with an empty tree in %s, because --config changes the default; %s",
-				fact, s.Data, fix)
+		case other.Then == Refuse:
+			return fmt.Errorf("%s, but without --config it would begin with an empty tree in %s; %s", fact, s.Data, fix)
 		default:
 			s.caveat("%s, but this server begins without it in %s; if you meant to keep it, %s", fact, s.Data, fix)
 		}

@@ -115,13 +115,20 @@ func (f *memberFlags) addressLeadsTo(ctx context.Context, member, line *wire.Ens
 
 // awaitService waits until the server at address is up to date, and the leader counts it as healthy.
 func (f *memberFlags) awaitService(ctx context.Context, env *cluster.Environment, address string, member *wire.EnsembleServer) error {
+	explained := false
 	for {
 		self, err := f.awaitUpToDate(ctx, env, address, member.Number)
 		if err != nil {
 			return err
 		}
-		if inService(f.askLeader(ctx, self), member) {
+		leader := f.askLeader(ctx, self)
+		if inService(leader, member) {
 			return nil
+		}
+		if leader == nil && !explained {
+			explained = true
+			_, _ = fmt.Fprintf(env.Stderr, "server %d has all data; waiting for its leader, server %d, which does not answer at its address; "+
+				"if that server has moved too, run 'zabkeeper node replace' for it\n", member.Number, self.Leader)
 		}
 		select {
 		case <-ctx.Done():

@@ -111,3 +111,27 @@ func TestWaitOutlastsARestartOfTheNewServer(t *testing.T) {
 	_, err = f.awaitUpToDate(t.Context(), env, l.Addr().String(), 4)
 	assert.NoError(t, err)
 }
+
+// A leader that has moved is not at the address that the members have for it, so nobody can confirm the vote.
+func TestReplaceSaysThatTheLeaderDoesNotAnswer(t *testing.T) {
+	t.Parallel()
+	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = l.Close() })
+	go func() {
+		phase := "discovery"
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			_, _ = io.ReadFull(c, make([]byte, len("self")))
+			_ = json.NewEncoder(c).Encode(wire.ServerStatus{Number: 4, Row: "server.4=d:1:2", Leader: 2, Phase: phase, Cluster: "c"})
+			phase = "broadcast"
+			_ = c.Close()
+		}
+	}()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	out := &twoLines{end: cancel}
+	env := &cluster.Environment{Streams: console.Streams{Stderr: out}}
+	f := memberFlags{target: new(cluster.Cluster)}
+	require.Error(t, f.awaitService(ctx, env, l.Addr().String(), &wire.EnsembleServer{Number: 4}))
+	assert.Contains(t, out.text.String(), "server 2, which does not answer")
+}

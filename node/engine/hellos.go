@@ -83,7 +83,10 @@ func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
 // PeerHello implements peer.Handler. Greet has already decided about the server.
 func (e *Engine) PeerHello(h peer.Hello) {
 	if h.Refused != nil && h.Dialled {
-		e.members.roster.change(func(r *roster.Roster) { r.Answered(h.Server, h.Incarnation, h.ServerAddress) })
+		e.members.roster.change(func(r *roster.Roster) {
+			r.Answered(h.Server, h.Incarnation, h.ServerAddress)
+			r.NoteRefusedRun(h.Server, h.Boot, h.ServerAddress)
+		})
 		e.stopIfCopy(&h)
 		e.stopIfOtherCluster(&h)
 	}

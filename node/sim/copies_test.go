@@ -85,6 +85,43 @@ func TestCopiedPodDoesNotReplaceItsOriginal(t *testing.T) {
 	w.await(t, "all servers serve", w.allServe)
 }
 
+// Releases before 0.8.0 call the stored addresses, whatever their node table says.
+func TestCopyThatCallsDoesNotReplaceItsOriginal(t *testing.T) {
+	t.Parallel()
+	w := threeServers(4)
+	original := w.aFollower()
+	w.shutDown(original)
+	c := w.copyDisk(original, w.stagingTable(w.servers, w.servers...), w.randomStream(84))
+	c.startCopy()
+	w.run(1_000_000)
+	for _, s := range w.servers {
+		if s != original {
+			require.False(t, s.transport.acceptsFrom(c, s.row().ElectionAddress()))
+		}
+	}
+	require.False(t, c.gone)
+	original.start()
+	w.await(t, "all servers serve", w.allServe)
+}
+
+// Each node table is right only about its own server, so each server refuses the first call of the others.
+func TestMembersWithOutdatedTablesFindEachOther(t *testing.T) {
+	t.Parallel()
+	w := threeServers(11)
+	for _, s := range w.servers {
+		w.shutDown(s)
+	}
+	for _, s := range w.servers {
+		for _, other := range w.servers {
+			if other != s {
+				s.table = s.table.withHost(other.id, "former-"+s.row().Host)
+			}
+		}
+		s.start()
+	}
+	w.await(t, "all servers serve", w.allServe)
+}
+
 func TestMovedServerLearnsItsNewHost(t *testing.T) {
 	t.Parallel()
 	w := threeServers(9)

@@ -79,7 +79,7 @@ func (r *Roster) checkIdentity(c *caller) error {
 	if c.Server == r.opt.Self {
 		return fmt.Errorf("another server was started with this server's number, %d; give each server its own", c.Server)
 	}
-	return cmp.Or(r.checkCluster(c.Hello), r.checkOlderCopy(c), c.checkSecondRun())
+	return cmp.Or(r.checkCluster(c.Hello), r.checkForeignTable(c), r.checkOlderCopy(c), c.checkSecondRun())
 }
 
 // decide returns the verdict for a server that has passed checkIdentity, and its pass if it is a guest. It changes nothing.

@@ -79,6 +79,8 @@ type server struct {
 	heartbeatDirectory zab.Incarnation
 	// replaced is a machine that was refused lately, because its vote has gone to another data directory.
 	replaced replacedMachine
+	// refusedRun is set by NoteRefusedRun.
+	refusedRun uint64
 	// tableHash is that of the node table with which a member was started.
 	tableHash uint64
 	// otherCluster is the cluster of a server in the node table, if it is not this server's.

@@ -1,0 +1,53 @@
+package roster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// checkForeignTable refuses a member if neither its settings lead here, nor this server's to it (rule settings-lead-to-a-cluster).
+// Copies call in spite of that rule if they run a release before 0.8.0, or have met a copy with the original settings.
+func (r *Roster) checkForeignTable(c *caller) error {
+	if c.empty() || c.TableText == "" || !c.record.relation.isMember() {
+		return nil
+	}
+	answered := c.runsAtAddress || c.Run == c.record.refusedRun
+	followed := slices.ContainsFunc(r.inForce, func(cfg *zab.Configuration) bool { return cfg.Table == c.TableHash })
+	if answered || followed || r.listsAnotherMember(c.Hello) {
+		return nil
+	}
+	return fmt.Errorf("server %d has not answered at its address, and its node table has no address of another member, as in a "+
+		"staging cluster; if it has moved, run 'zabkeeper node replace' with its new address", c.Server)
+}
+
+// listsAnotherMember reports whether the node table of a hello has this server or a third member where this server has it. The
+// sender's own row does not count, because it may have learned that host from a copy.
+func (r *Roster) listsAnotherMember(h *Hello) bool {
+	for line := range strings.Lines(h.TableText) {
+		var id zxid.ServerID
+		var given wire.EnsembleServer
+		// A missing port is "-", and stays 0.
+		_, _ = fmt.Sscan(line, &id, &given.Host, &given.ElectionPort, &given.QuorumPort, &given.ClientPort)
+		s := r.find(id)
+		isThis := id == r.opt.Self && s.announced.isSameServer(&given)
+		known := append(s.expected(), s.edited.dialable)
+		isMember := s.relation.isMember() && slices.Contains(known, given.ElectionAddress())
+		if id != h.Server && (isThis || isMember) {
+			return true
+		}
+	}
+	return false
+}
+
+// NoteRefusedRun notes the run that has answered a dial which ended in a refusal. Otherwise two members with outdated node tables
+// would each wait for the other to accept it first.
+func (r *Roster) NoteRefusedRun(id zxid.ServerID, run uint64, address string) {
+	if s := r.servers[id]; s != nil && s.belongsAt(address) {
+		s.refusedRun = run
+	}
+}

@@ -134,6 +134,10 @@ func (e *Engine) stopIfOtherCluster(h *peer.Hello) {
 
 func (e *Engine) noteConnection(h *peer.Hello) {
 	e.members.roster.use(func(r *roster.Roster) { r.Connected(endpointOf(h)) })
+	if h.Dialled {
+		// That server may move at once, and asks for its host only once. It must not get rows that were read for this run.
+		e.members.tableFile.Store(nil)
+	}
 	if h.Dialled || h.Cluster != [16]byte{} { // an empty caller may belong to another cluster
 		e.noteRow(h.Server, h.Row)
 	}

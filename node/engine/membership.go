@@ -24,7 +24,7 @@ type membership struct {
 
 	vote ownVote
 
-	tableFile     atomic.Pointer[tableFile] // nil until readTable has read it
+	tableFile     atomic.Pointer[tableFile] // the cache of readTable; nil if it is empty
 	seeking       atomic.Bool               // a tableReader runs
 	progress      atomic.Uint64             // see Engine.Progress
 	stoppedAsCopy atomic.Bool               // by stopIfCopy

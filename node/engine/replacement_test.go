@@ -8,6 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
@@ -41,5 +42,21 @@ func TestReplacementIsNoticedAmongUnknownServers(t *testing.T) {
 	}
 	if reads != 1 {
 		t.Errorf("the file was read %d times at one moment, want once", reads)
+	}
+}
+
+// A server may move within a second after it has connected. Callers must not be able to cause reads that way.
+func TestFileIsReadAgainAfterAServerHasAnswered(t *testing.T) {
+	var inFile uint64
+	m := bootMachine(t, vfs.NewMemory(), func(o *Options) {
+		o.ReadTable = func() ([]Member, uint64) { return nil, inFile }
+	}, tableRow(1), tableRow(2))
+	m.e.readTable()
+	inFile = 7
+	for _, dialled := range []bool{false, true} {
+		m.e.noteConnection(&peer.Hello{Server: 2, Dialled: dialled})
+		if fresh := m.e.readTable().hash == inFile; fresh != dialled {
+			t.Errorf("dialled: %v, but read again: %v", dialled, fresh)
+		}
 	}
 }

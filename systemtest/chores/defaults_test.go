@@ -1,8 +1,10 @@
 package chores_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"testing"
 
@@ -61,6 +63,12 @@ func TestDefaultDirectories(t *testing.T) {
 			}
 			require.True(t, starts(test.second), m.ReadLog())
 			m.readAndWrite([]string{"zookeeper", "kept"}, "more")
+
+			again := slices.Concat(private, []string{"serve --id 1 --client-address " + m.Client + " " + test.second})
+			_, err := m.Cmd(again...).Output()
+			refusal, ok := errors.AsType[*exec.ExitError](err)
+			require.True(t, ok, err)
+			require.Contains(t, string(refusal.Stderr), test.data+"/lock", "a second start must not take another directory")
 		})
 	}
 }

@@ -30,7 +30,8 @@ const (
 func DataDirectory(settings Settings) string {
 	s := newSearch(settings)
 	for _, other := range s.Alternatives {
-		if other.Then == Continue && s.isUnused() && s.isIdleServer(other.Dir) {
+		// If that server still runs, it may be shutting down, so this start must fail at its lock.
+		if other.Then == Continue && s.isUnused() && s.hasThisServer(other.Dir) {
 			return other.Dir
 		}
 	}
@@ -40,13 +41,13 @@ func DataDirectory(settings Settings) string {
 // isUnused reports whether the data directory has never served. A start that has failed at its ports may have created it.
 func (s *search) isUnused() bool { return isNew(s.Data) || s.dir != nil && s.dir.Fresh() }
 
-// isIdleServer reports whether another directory has the data of a server with this number, which is not running.
-func (s *search) isIdleServer(other string) bool {
+// hasThisServer reports whether another directory has the data of a server with this number.
+func (s *search) hasThisServer(other string) bool {
 	dir, err := datadir.Inspect(vfs.OS{}, other)
 	if err != nil || dir.Fresh() || dir.Identity().Server != s.Server {
 		return false
 	}
-	return !files.Same(other, s.Data) && !isRunning(other)
+	return !files.Same(other, s.Data)
 }
 
 // checkAlternatives keeps a server from serving an empty tree in silence while its data is in another default directory.
@@ -57,7 +58,7 @@ func (s *search) checkAlternatives() error {
 		switch {
 		case other.Then == Continue && other.Dir == s.Data:
 			s.warn("%s, so this server continues there, although --config has another default; %s", fact, fix)
-		case !s.isIdleServer(other.Dir):
+		case !s.hasThisServer(other.Dir), isRunning(other.Dir):
 		case !s.isUnused():
 			s.warn("%s too, but this server uses %s; %s, or move the other one aside", fact, s.Data, fix)
 		case !mayHaveZnodes(other.Dir):

@@ -134,6 +134,8 @@ func (c *Config) assignAll(name string, text []byte) (lines map[string]int, prob
 	}
 	c.Numbered = c.Numbered || lines["id"] > 0
 	c.DataSet = c.DataSet || flat["data"] != nil
+	c.SnapshotCountSet = c.SnapshotCountSet || flat["snapshot_count"] != nil
+	c.SnapshotBytesSet = c.SnapshotBytesSet || flat["snapshot_bytes"] != nil
 	c.TLS.ClientsSet = c.TLS.ClientsSet || flat["tls.clients"] != nil // lines lacks the keys of inline tables
 	return lines, problems, nil
 }

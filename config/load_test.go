@@ -48,6 +48,8 @@ func TestEverySettingHasAKey(t *testing.T) {
 	// only a zoo.cfg sets the first five
 	reached := map[any]bool{&c.DataLogDir: true, &c.PurgeInterval: true, &c.DynamicFile: true, &c.DynamicText: true, &c.ServerZero: true, &c.Numbered: true}
 	reached[&c.DataSet] = true
+	reached[&c.SnapshotCountSet] = true
+	reached[&c.SnapshotBytesSet] = true
 	for _, s := range c.settings() {
 		reached[s.field] = true
 	}
@@ -222,6 +224,8 @@ func parse(name string, text []byte) (*Config, error) {
 	}
 	c.Numbered, c.TLS.ClientsSet = false, false
 	c.DataSet = false
+	c.SnapshotCountSet = false
+	c.SnapshotBytesSet = false
 	return c, nil
 }
 

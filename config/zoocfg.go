@@ -136,6 +136,8 @@ const readBytesMax = 1 << 30
 // applyBasicKeys handles keys that need more than a value.
 func (z *zooCfg) applyBasicKeys() {
 	z.config.Data, z.config.DataLogDir = z.text("dataDir"), z.text("dataLogDir")
+	z.config.SnapshotCountSet = z.has("snapCount")
+	z.config.SnapshotBytesSet = z.has("snapSizeLimitInKb")
 	z.config.PurgeInterval, _ = z.values["autopurge.purgeInterval"].parsed.(time.Duration)
 	if !z.isOn("standaloneEnabled") {
 		z.config.VotersMin = 1

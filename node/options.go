@@ -87,6 +87,9 @@ type Options struct {
 	SnapshotBytes   int64
 	SnapshotsKept   int
 	SegmentBytes    int64
+	// SnapshotRecordsSet and SnapshotBytesSet say that the limit was chosen, even if it equals its default.
+	SnapshotRecordsSet bool
+	SnapshotBytesSet   bool
 	// finalSnapshotRecords is how many records must have been logged since the last snapshot for a stopping server to write
 	// a final one. A start replays fewer than that in a tenth of a second.
 	finalSnapshotRecords int64
@@ -159,6 +162,19 @@ func (o Options) WithDefaults() Options {
 	setDefault(&o.ElectionTiming, election.DefaultTiming())
 	setDefault(&o.CounterLimit, zab.DefaultCounterLimit)
 	return o
+}
+
+// snapshotStretch returns how far long values may raise the limits of the log. They do not raise one that an operator has chosen,
+// because a disk or a restart was sized by it.
+func (o *Options) snapshotStretch(freeBytes int64) snapshotrule.Log {
+	stretch := snapshotrule.Stretch(freeBytes, o.SnapshotsKept)
+	if o.SnapshotRecordsSet || o.SnapshotRecords != snapshotrule.DefaultRecords {
+		stretch.Records = 0
+	}
+	if o.SnapshotBytesSet || o.SnapshotBytes != snapshotrule.DefaultBytes {
+		stretch.Bytes = 0
+	}
+	return stretch
 }
 
 func setDefault[T comparable](v *T, d T) {

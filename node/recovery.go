@@ -9,7 +9,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/engine"
-	"github.com/zabkeeper/zabkeeper/node/internal/snapshotrule"
 	"github.com/zabkeeper/zabkeeper/node/monitor"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
@@ -106,7 +105,7 @@ func (n *Node) createEngine(rec zab.Recovered) {
 		Log: o.Log, Fail: n.fail, NoBootstrap: o.NoBootstrap, MinSession: time.Duration(o.MinSessionMs) * time.Millisecond}
 	_, logDir := n.disk.Dirs()
 	free, _ := machine.DiskSpace(logDir)
-	e.SnapshotStretch = snapshotrule.Stretch(free, o.SnapshotsKept)
+	e.SnapshotStretch = o.snapshotStretch(free)
 	if o.ReadOnly {
 		e.ReadOnlyAfter = max(2*time.Second, time.Duration(o.TickMs)*time.Millisecond)
 	}

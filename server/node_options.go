@@ -78,6 +78,8 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 		Operators:  config.Networks(c.Operators), NoOperatorProof: !c.OperatorProof, Proxies: config.Networks(c.Proxies),
 		Reconfig: replica.Reconfig{Enabled: c.ReconfigEnabled, VotersMin: c.VotersMin}, ServerZero: c.ServerZero, JoinWithoutToken: c.JoinWithoutToken,
 		Version: p.announcedVersion(), Program: p.Version, Log: log}
+	o.SnapshotRecordsSet = c.SnapshotCountSet
+	o.SnapshotBytesSet = c.SnapshotBytesSet
 	o.Timing, o.ElectionTiming = timing(&c.Timing)
 	if own := t.Row(c.ID); own != nil {
 		o.Priority = uint8(own.Priority)

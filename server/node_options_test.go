@@ -70,3 +70,13 @@ func TestClientHosts(t *testing.T) {
 		}
 	}
 }
+
+func TestSnapshotLimitThatEqualsItsDefaultIsSet(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "server.toml")
+	require.NoError(t, os.WriteFile(file, []byte("snapshot_bytes = 67108864\n"), 0o600))
+	c, err := config.Load(file)
+	require.NoError(t, err)
+	o := (&Plan{Config: c, Table: config.Standalone(1)}).nodeOptions(zerolog.Nop())
+	require.True(t, o.SnapshotBytesSet)
+	require.False(t, o.SnapshotRecordsSet)
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
+	"github.com/zabkeeper/zabkeeper/node/internal/snapshotrule"
 	"github.com/zabkeeper/zabkeeper/node/internal/window"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -94,8 +95,8 @@ type Options struct {
 
 	SnapshotRecords int
 	SnapshotBytes   int64
-	// SnapshotStretch is how many bytes of log may lie between two snapshots because the tree has long values.
-	SnapshotStretch int64
+	// SnapshotStretch is how much log may lie between two snapshots because the tree has long values.
+	SnapshotStretch snapshotrule.Log
 	// ScrubPause is the shortest time between two checks of all stored files for damage; 0 for the default.
 	ScrubPause time.Duration
 

@@ -29,8 +29,9 @@ const (
 
 // Stretch returns how long a log may become because of long values, on a disk with this much free space. A server keeps one such log
 // for each snapshot, but even with fewer than three, the replay must stay short.
-func Stretch(freeBytes int64, snapshotsKept int) int64 {
-	return min(freeBytes/4, keptBytesMax) / int64(max(snapshotsKept, 3))
+func Stretch(freeBytes int64, snapshotsKept int) Log {
+	bytes := min(freeBytes/4, keptBytesMax) / int64(max(snapshotsKept, 3))
+	return Log{Records: bytes / recordBytes, Bytes: bytes}
 }
 
 // JitterMax is the highest value of State.Jitter.
@@ -45,7 +46,7 @@ type Tree struct{ Nodes, Bytes int64 }
 // State is what the rule depends on.
 type State struct {
 	Settings Log
-	Stretch  int64 // see the function of that name
+	Stretch  Log // see the function of that name; 0 where long values must not count
 	// Saved is the tree when the last snapshot began. Znodes count only once they are saved, because a tree that gains one with each
 	// record would never reach its limit.
 	Saved Tree
@@ -72,15 +73,9 @@ func (s *State) worth() Log {
 		records = min(records, s.Settings.Records+s.Saved.Nodes/4) // decision 47
 	}
 
-	// An operator who has changed a setting has sized a disk or a restart by it, so long values stretch only the defaults.
-	longValues := s.Current.Bytes - s.Current.Nodes*recordBytes
-	forValues := min(bytesPerValueByte*longValues, s.Stretch)
-	if s.Settings.Records == DefaultRecords {
-		records = max(records, forValues/recordBytes)
-	}
-	if s.Settings.Bytes == DefaultBytes {
-		bytes = max(bytes, forValues)
-	}
+	forValues := bytesPerValueByte * (s.Current.Bytes - s.Current.Nodes*recordBytes)
+	records = max(records, min(forValues/recordBytes, s.Stretch.Records))
+	bytes = max(bytes, min(forValues, s.Stretch.Bytes))
 	return Log{Records: min(records, RecordsMax), Bytes: min(bytes, BytesMax)}
 }
 

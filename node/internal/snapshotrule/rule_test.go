@@ -22,13 +22,18 @@ func TestLimit(t *testing.T) {
 		{"many znodes", defaults, manyNodes, false, Log{2_000_000, 572e6}},
 		{"many znodes, quiet", defaults, manyNodes, true, Log{650_000, 572e6}},
 		{"long values", defaults, longValues, true, Log{1_875_000, 480e6}},
-		{"a changed count", Log{1000, DefaultBytes}, longValues, false, Log{1000, 480e6}},
-		{"changed bytes", Log{DefaultRecords, 100e6}, longValues, false, Log{1_875_000, 100e6}},
 		{"many long values", defaults, Tree{1000, 700e6}, false, Log{RecordsMax, 1 << 30}},
 		{"a huge tree", defaults, Tree{50e6, 20e9}, false, Log{RecordsMax, BytesMax}},
 		{"the highest settings", Log{1 << 31, 1 << 40}, manyNodes, true, Log{1 << 31, 1 << 40}},
 	} {
-		s := State{Settings: test.settings, Stretch: 1 << 30, Saved: test.tree, Current: test.tree, Quiet: test.quiet, Jitter: JitterMax}
+		s := State{
+			Settings: test.settings,
+			Stretch:  Stretch(100<<30, 3),
+			Saved:    test.tree,
+			Current:  test.tree,
+			Quiet:    test.quiet,
+			Jitter:   JitterMax,
+		}
 		require.Equal(t, test.want, s.Limit(), test.name)
 
 		s.Jitter = 0
@@ -40,7 +45,7 @@ func TestLimit(t *testing.T) {
 }
 
 func TestKeptLogsFitTheDisk(t *testing.T) {
-	require.EqualValues(t, 1<<30, Stretch(100<<30, 1))
-	require.EqualValues(t, 256<<20, Stretch(100<<30, 12))
-	require.EqualValues(t, DefaultBytes, Stretch(768<<20, 3))
+	require.EqualValues(t, 1<<30, Stretch(100<<30, 1).Bytes)
+	require.EqualValues(t, 256<<20, Stretch(100<<30, 12).Bytes)
+	require.EqualValues(t, DefaultBytes, Stretch(768<<20, 3).Bytes)
 }

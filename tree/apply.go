@@ -252,7 +252,9 @@ func (t *Tree) setData(c *change, req *Step, res *OpResult) wire.ErrorCode {
 		return wire.ErrBadVersion
 	}
 	c.cost += (len(req.Data) + n.dataBytes()) >> 10
-	c.recordUndo(t, undo{kind: undoSetData, node: n, data: n.data(), revision: r})
+	if c.undoable { // spares a single write the work of filling in the record
+		c.recordUndo(t, undo{kind: undoSetData, node: n, data: n.data(), revision: r})
+	}
 	t.changeData(c, n, req.Path, req.Data, r.version+1)
 	n.putStat(&res.Stat)
 	return wire.OK
@@ -263,9 +265,10 @@ func (t *Tree) setData(c *change, req *Step, res *OpResult) wire.ErrorCode {
 func (t *Tree) changeData(c *change, n *znode, path, data []byte, version int32) {
 	t.rememberPathHash(n, path)
 	t.beginChange(n)
-	n.revise(revision{c.zxid, c.timeMs, version})
+	r := revision{c.zxid, c.timeMs, version}
+	n.revise(r)
 	t.noteVersion(version)
-	t.endChange(n)
+	t.digest += t.statTermAt(n, t.pathHash(n), r) // endChange, without reading r back
 	t.replaceData(n, data, !c.undoable)
 	t.addDataEvent(c, n, path)
 }

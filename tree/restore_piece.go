@@ -103,7 +103,7 @@ func (p *part) decode(t *Tree, acls map[uint32]*acl) {
 		}
 		n.acl = acls[n.acl].id
 		path := hashPath(imagePath(b))
-		p.digest += t.statTermAt(n, &path) + dataTermAt(n, &path)
+		p.digest += t.statTermAt(n, &path, n.revision()) + dataTermAt(n, &path)
 		p.count++
 	}
 	p.valid = true

@@ -244,8 +244,10 @@ func (n *znode) data() []byte {
 	if n.dataLen < 0 {
 		return nil
 	}
-	size := int(n.nameLen) + int(n.dataLen)
-	return unsafe.Slice((*byte)(n.start()), size)[n.nameLen:size:size]
+	if n.dataLen == 0 { // a pointer beyond the name could point into another object
+		return []byte{}
+	}
+	return unsafe.Slice((*byte)(unsafe.Add(n.start(), n.nameLen)), n.dataLen)
 }
 
 func (n *znode) dataBytes() int { return max(int(n.dataLen), 0) }

@@ -211,10 +211,15 @@ func hashPath(path []byte) pathHash {
 // pathHash remembers the last node, because a change to one needs up to four terms.
 func (t *Tree) pathHash(n *znode) *pathHash {
 	if t.hashed != n {
-		var buffer [pathStackBytes]byte
-		t.rememberPathHash(n, n.appendPath(buffer[:0]))
+		t.hashPathOf(n)
 	}
 	return &t.lastHash
+}
+
+// hashPathOf is separate so that pathHash can be inlined.
+func (t *Tree) hashPathOf(n *znode) {
+	var buffer [pathStackBytes]byte
+	t.rememberPathHash(n, n.appendPath(buffer[:0]))
 }
 
 func (t *Tree) rememberPathHash(n *znode, path []byte) {
@@ -224,10 +229,10 @@ func (t *Tree) rememberPathHash(n *znode, path []byte) {
 
 // statTerm is a node's contribution to the digest without its data, so that a new child does not
 // rehash its parent's data.
-func (t *Tree) statTerm(n *znode) uint64 { return t.statTermAt(n, t.pathHash(n)) }
+func (t *Tree) statTerm(n *znode) uint64 { return t.statTermAt(n, t.pathHash(n), n.revision()) }
 
-func (t *Tree) statTermAt(n *znode, path *pathHash) uint64 {
-	r := n.revision()
+// statTermAt is statTerm for a caller that has n's path hash and revision at hand.
+func (t *Tree) statTermAt(n *znode, path *pathHash, r revision) uint64 {
 	pzxid, created, owner, aversion := n.czxid, int64(0), uint64(0), int32(0)
 	if extra := n.extra(); extra != nil {
 		pzxid, created, owner, aversion = extra.pzxid, extra.created, extra.owner, extra.aversion

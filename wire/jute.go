@@ -74,10 +74,13 @@ func (r *Reader) take(n int) []byte {
 
 // Int reads a 4-byte signed integer.
 func (r *Reader) Int() int32 {
-	if b := r.take(4); b != nil {
-		return int32(binary.BigEndian.Uint32(b))
+	b := r.rest
+	if len(b) < 4 {
+		r.Fail()
+		return 0
 	}
-	return 0
+	r.rest = b[4:]
+	return int32(binary.BigEndian.Uint32(b))
 }
 
 // Long reads an 8-byte signed integer.

@@ -187,8 +187,8 @@ func (c *Core) sendRecords(l *link, records []record.Record) {
 // limitBytes returns the first records that fit into bytesMax. It keeps at least one, however large.
 func limitBytes(records []record.Record, bytesMax int) []record.Record {
 	bytes := 0
-	for i, r := range records {
-		bytes += len(r.Raw)
+	for i := range records {
+		bytes += len(records[i].Raw)
 		if bytes > bytesMax && i > 0 {
 			return records[:i]
 		}
@@ -199,12 +199,13 @@ func limitBytes(records []record.Record, bytesMax int) []record.Record {
 // runs returns the bytes of the records, without a copy. Records that are adjacent in memory share one slice.
 func runs(records []record.Record) [][]byte {
 	var out [][]byte
-	for _, r := range records {
+	for i := range records {
+		raw := records[i].Raw
 		last := len(out) - 1
-		if last >= 0 && adjacent(out[last], r.Raw) {
-			out[last] = out[last][:len(out[last])+len(r.Raw)]
+		if last >= 0 && adjacent(out[last], raw) {
+			out[last] = out[last][:len(out[last])+len(raw)]
 		} else {
-			out = append(out, r.Raw)
+			out = append(out, raw)
 		}
 	}
 	return out

@@ -28,7 +28,7 @@ func (c *Core) appendRecord(r record.Record) {
 
 // noteConfiguration remembers the configuration that r carries, if any.
 func (c *Core) noteConfiguration(r record.Record) {
-	if !hasConfiguration(r) {
+	if !hasConfiguration(&r) {
 		return
 	}
 	cfg, err := DecodeConfiguration(r.Body())
@@ -52,11 +52,12 @@ func (c *Core) appendProposal(m *Message, limit zxid.Zxid) bool {
 		if err != nil {
 			return false
 		}
-		for _, r := range c.decoded {
+		for i := range c.decoded {
+			r := &c.decoded[i]
 			if !c.mayAppend(r, limit) {
 				return false
 			}
-			c.appendRecord(r)
+			c.appendRecord(*r)
 		}
 	}
 	return true
@@ -64,7 +65,7 @@ func (c *Core) appendProposal(m *Message, limit zxid.Zxid) bool {
 
 // mayAppend reports whether r, which another server has sent, may be the next record of this log. limit is the last
 // record that the sender can have.
-func (c *Core) mayAppend(r record.Record, limit zxid.Zxid) bool {
+func (c *Core) mayAppend(r *record.Record, limit zxid.Zxid) bool {
 	if !r.Zxid.Follows(c.last) {
 		return false // rule no-gaps
 	}
@@ -82,7 +83,7 @@ func (c *Core) mayAppend(r record.Record, limit zxid.Zxid) bool {
 }
 
 // hasConfiguration reports whether r is a configuration record, or the epoch record that founds a cluster.
-func hasConfiguration(r record.Record) bool {
+func hasConfiguration(r *record.Record) bool {
 	return r.Kind != record.Transaction && len(r.Body()) > 0
 }
 

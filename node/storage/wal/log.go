@@ -121,7 +121,8 @@ func (l *Log) append(recs []record.Record, syncNext bool) error {
 		return nil
 	}
 	last, chain, size := l.last, l.chain, int64(0)
-	for _, r := range recs {
+	for i := range recs {
+		r := &recs[i]
 		if !r.Zxid.Follows(last) {
 			return fmt.Errorf("%w: record %v after %v", ErrGap, r.Zxid, last)
 		}
@@ -148,8 +149,8 @@ func (l *Log) append(recs []record.Record, syncNext bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.noteWritten(s)
-	for _, r := range recs {
-		l.spans = record.ExtendSpans(l.spans, r.Zxid)
+	for i := range recs {
+		l.spans = record.ExtendSpans(l.spans, recs[i].Zxid)
 	}
 	l.last, l.chain, l.sealed = last, chain, false
 	l.stats.Batches++
@@ -214,8 +215,8 @@ func (l *Log) encodeFrame(s *segment, recs []record.Record, durable int64) {
 	off := s.end + int64(start)
 	var headerSpace [frameHeader]byte
 	l.buf = append(l.buf, headerSpace[:]...)
-	for _, r := range recs {
-		l.buf = append(l.buf, r.Raw...)
+	for i := range recs {
+		l.buf = append(l.buf, recs[i].Raw...)
 	}
 	l.frames = append(l.frames, bufferedFrame{indexEntry{recs[0].Zxid, off}, int64(len(l.buf) - start)})
 	h := frame{durable: durable, committed: l.committed, count: uint32(len(recs))}

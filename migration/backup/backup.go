@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/formats"
+	"github.com/zabkeeper/zabkeeper/internal/stamps"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
@@ -123,6 +124,9 @@ func LoadCommitted(dir string) (Loaded, error) {
 
 // loadDirectory reads the newest state of a server's data directory.
 func loadDirectory(dir string, onlyCommitted bool) (Loaded, error) {
+	if err := stamps.CheckLog(dir); err != nil {
+		return Loaded{}, err
+	}
 	c, err := disk.Read(vfs.OS{}, dir, onlyCommitted)
 	if err != nil {
 		return Loaded{}, fmt.Errorf("%s: %w", dir, err)
@@ -165,6 +169,9 @@ func (l *Loaded) Complete() error {
 // load is Load, but accepts a time after the last transaction.
 func (s source) load(until moment) (result Loaded, times timeline, err error) {
 	dir := s.dir
+	if err := stamps.CheckLog(dir); err != nil {
+		return result, times, err
+	}
 	folder := filepath.Join(dir, snapshotDir)
 	list, err := snapshot.List(vfs.OS{}, folder)
 	if err != nil {

@@ -3,9 +3,11 @@ package chores_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -110,4 +112,41 @@ func (s *site) runOnce(program string, crash bool) {
 	require.True(s.t, m.launch(program), m.ReadLog())
 	s.readAndWrite()
 	m.stop(crash)
+}
+
+// TestTrialGivesTheLogBack: a copy has taken the original's log over, and then gets other settings, as its warning advises.
+func TestTrialGivesTheLogBack(t *testing.T) {
+	s, m := siteWithLogDir(t)
+	s.runOnce(processes.Binary, false)
+	original := m.Data
+	m.transferData(m, "cp", "-a")
+	s.runOnce(processes.Binary, false)
+	for _, m.logDir = range []string{m.newPlace(), ""} {
+		require.False(t, m.tryStart())
+		require.Contains(t, m.LastLines(1), "belongs to the data directory "+original)
+	}
+}
+
+// TestKeptDataDoesNotReadItsSuccessorsLog: otherwise it would seem to have no write that the new server lacks.
+func TestKeptDataDoesNotReadItsSuccessorsLog(t *testing.T) {
+	s, m := siteWithLogDir(t)
+	s.runOnce(processes.Binary, false)
+	before, err := backup.Load(m.Data, time.Time{})
+	require.NoError(t, err)
+	kept, keptLog := m.newPlace(), m.newPlace()
+	m.command("mv", m.Data, kept)
+	m.command("mv", m.logDir, keptLog)
+	m.command("mkdir", m.Data)
+	require.True(t, m.tryStart())
+	m.stop(false)
+
+	_, err = backup.Load(kept, time.Time{})
+	require.ErrorContains(t, err, "the log of another data directory")
+	_, _, err = backup.Salvage(kept)
+	require.ErrorContains(t, err, "the log of another data directory")
+
+	m.command("ln", "-sfn", keptLog+"/zabkeeper/log", kept+"/log")
+	after, err := backup.Load(kept, time.Time{})
+	require.NoError(t, err)
+	require.Equal(t, before.Zxid, after.Zxid)
 }

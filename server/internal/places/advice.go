@@ -89,6 +89,9 @@ func (s *search) aboutWanted() string {
 		return fmt.Sprintf(" Do not use the log in dataLogDir instead, which would lose writes: %v.", why)
 	}
 	relink := command("ln -sfn %s %s", wanted, s.link)
+	if exists(s.link) && linkTarget(s.link) == "" { // mv leaves a mount point behind, and ln would put the link into it
+		return fmt.Sprintf(" If you moved the log to dataLogDir after the server ended, unmount %s, and remove that empty folder.", s.link)
+	}
 	if s.wasContinued(s.link) {
 		return fmt.Sprintf(" The log in dataLogDir lacks the later writes. To go on without them, as for a trial, run '%s'.", relink)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/zabkeeper/zabkeeper/internal/stamps"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -72,7 +73,7 @@ func (s *search) isProvenCurrent(log string) bool {
 		return !s.wasContinued(s.link) // otherwise both directories are outdated copies
 	}
 	last, err := s.lastRecord(log)
-	if err != nil || readStamp(log).Start != s.stamp.Start {
+	if err != nil || stamps.Read(log).Start != s.stamp.Start {
 		return false
 	}
 	linked, err := s.lastRecord(s.link)
@@ -88,7 +89,7 @@ func (s *search) whyNotCurrent(log string) error {
 	if err != nil {
 		return err
 	}
-	if readStamp(log).Start < s.stamp.Start {
+	if stamps.Read(log).Start < s.stamp.Start {
 		return errOlderCopy
 	}
 	if accepted := s.dir.Meta().Accepted; s.stamp.Start == 0 && last.zxid.Epoch() < accepted {

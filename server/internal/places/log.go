@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/stamps"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 )
 
@@ -77,7 +78,8 @@ func (s *search) chooseLog() error {
 func (s *search) chooseNewLog(wanted string) error {
 	if isNew(s.Data) && holdsLog(wanted) { // a link to it would come back each time that the operator empties the data directory
 		return fmt.Errorf("%s has the log of a server, but %s has none of that server's other data. If that is a disk of its own, "+
-			"mount it. To start without the data, move the content of %s away, too, and keep it: it may be the only copy of some writes",
+			"mount it. To start without the data, move the content of %s away, too, and keep it: it may be the only copy of some writes. "+
+			"The old data can be read once its link 'log' leads there",
 			wanted, s.Data, s.LogDir)
 	}
 	s.found.Target = wanted
@@ -125,8 +127,8 @@ func (s *search) lockFile() string {
 
 // checkLog returns an error if a log is another server's (rule 2), or outdated (rule 3).
 func (s *search) checkLog(log string) error {
-	stamp := readStamp(log)
-	if stamp.isUnrelatedTo(s.stamp) {
+	stamp := stamps.Read(log)
+	if stamp.IsUnrelatedTo(s.stamp) {
 		return s.lost(log, fmt.Errorf("it is that of another server, whose data directory was %s", stamp.Directory))
 	}
 	if stamp.Start != 0 && stamp.Start < s.stamp.Start && !s.endsAtLastStop(log) {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/zabkeeper/zabkeeper/internal/stamps"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
@@ -78,23 +79,27 @@ func relink(data, target string) error {
 // writeStamps records this start. A directory that has never had a link needs no stamps.
 func writeStamps(data string) error {
 	log, snap := filepath.Join(data, "log"), filepath.Join(data, "snap")
-	own, ofLog := readStamp(data), readStamp(log)
+	own, ofLog := stamps.Read(data), stamps.Read(log)
 	if own.Start == 0 && linkTarget(log) == "" && linkTarget(snap) == "" {
 		return nil
 	}
 	if isNew(data) && holdsLog(log) {
 		return nil // the log is not known to be this directory's
 	}
-	next := stamp{
+	next := stamps.Stamp{
 		Directory: resolved(data),
+		Former:    ofLog.Former,
 		Series:    cmp.Or(own.Series, ofLog.Series, rand.Text()),
 		Start:     max(own.Start, ofLog.Start) + 1,
+	}
+	if ofLog.Directory != next.Directory {
+		next.Former = ofLog.Directory
 	}
 	for _, dir := range []string{log, snap, data} { // the data directory comes last, or a crash would make its log look outdated
 		if !exists(dir) || dir == snap && linkTarget(snap) == "" {
 			continue
 		}
-		err := next.write(dir)
+		err := writeStamp(dir, next)
 		if vfs.LacksSpace(err) {
 			return nil // a server must start on a full disk
 		}

@@ -5,61 +5,41 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/zabkeeper/zabkeeper/internal/stamps"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// stampFile has the same content in a data directory and in the folders to which it links. Versions before 0.8.0 ignore it.
-const stampFile = "used-by"
-
-const stampBytesMax = 16 << 10
-
-// stamp says which start of which data directory has used a folder last. The zero value is a missing stamp.
-type stamp struct {
-	Directory string `json:"directory"`
-	Series    string `json:"series"` // random; copies and moves of a directory keep it
-	Start     uint64 `json:"start"`  // counts only the starts that write a stamp, so a rollback outdates none
-}
-
-func readStamp(dir string) stamp {
-	var s stamp
-	text, err := vfs.ReadFile(vfs.OS{}, filepath.Join(dir, stampFile), stampBytesMax)
-	if err != nil || json.Unmarshal(text, &s) != nil {
-		return stamp{}
-	}
-	return s
-}
-
-func (s stamp) write(dir string) error {
+func writeStamp(dir string, s stamps.Stamp) error {
 	text, err := json.Marshal(s)
 	if err != nil {
 		return err
 	}
-	return vfs.WriteFile(vfs.OS{}, filepath.Join(dir, stampFile), append(text, '\n'))
-}
-
-func (s stamp) isUnrelatedTo(other stamp) bool {
-	return s.Series != "" && other.Series != "" && s.Series != other.Series
+	return vfs.WriteFile(vfs.OS{}, filepath.Join(dir, stamps.File), append(text, '\n'))
 }
 
 // otherOwner returns the other data directory that has used a folder last, and still has it under that name; "" for none.
 func (s *search) otherOwner(folder, name string) string {
-	owner := readStamp(folder).Directory
-	if owner == "" || files.Same(owner, s.Data) || isNew(owner) || !files.Same(filepath.Join(owner, name), folder) {
-		return ""
+	if owner := stamps.Read(folder).Directory; s.isOtherUser(owner, folder, name) {
+		return owner
 	}
-	return owner
+	return ""
+}
+
+// isOtherUser reports whether dir is another data directory that has a folder under this name.
+func (s *search) isOtherUser(dir, folder, name string) bool {
+	return dir != "" && !files.Same(dir, s.Data) && !isNew(dir) && files.Same(filepath.Join(dir, name), folder)
 }
 
 func (s *search) belongsToAnother(log string) bool {
 	inUse := isLocked(filepath.Join(filepath.Dir(log), "lock"))
-	return inUse || s.otherOwner(log, "log") != "" || readStamp(log).isUnrelatedTo(s.stamp)
+	return inUse || s.otherOwner(log, "log") != "" || stamps.Read(log).IsUnrelatedTo(s.stamp)
 }
 
 // checkOwner applies rule 2 to a linked log. Settings that name the log can give it to a current copy of its data directory, because
 // that is how operators move only dataDir.
 func (s *search) checkOwner(log string) error {
-	stamp := readStamp(log)
+	stamp := stamps.Read(log)
 	owner := s.otherOwner(log, "log")
 	isNamed := s.LogDir != "" && s.agrees(log) && !passesThrough(s.LogDir, s.link)
 	isAhead := stamp.Start > s.stamp.Start && !files.Same(stamp.Directory, s.Data) && !s.endsAtLastStop(log)
@@ -70,12 +50,14 @@ func (s *search) checkOwner(log string) error {
 		return s.sharedWith(owner, "log")
 	case owner != "":
 		s.warn("this data directory takes the log in %s over from %s, and so changes that one's data; "+
-			"for a trial, give the copy its own dataLogDir", log, owner)
+			"for a trial, stop this server, and remove dataLogDir from its settings", log, owner)
 	case isNamed && isAhead:
 		s.caveat("the log in %s was last used with the data directory %s, so the tree has that server's writes", log, stamp.Directory)
 	case isNamed:
 	case isAhead, stamp.Start == 0 && s.wasContinued(log):
 		return s.continuedBy("the server of another data directory", log)
+	case s.isOtherUser(stamp.Former, log, "log"): // only the setting gave it the log
+		return s.sharedWith(stamp.Former, "log")
 	case !files.Same(stamp.Directory, s.Data):
 		s.warn("the log in %s belongs to %s from now on; if that directory is a copy, its server writes to the original's log", log, s.Data)
 	}

@@ -17,6 +17,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/zabkeeper/zabkeeper/internal/stamps"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -55,7 +56,7 @@ type search struct {
 	found Found
 	link  string       // the path of "log" in the data directory
 	dir   *datadir.Dir // nil for a new server, and if the directory cannot be read
-	stamp stamp        // that of the data directory
+	stamp stamps.Stamp // that of the data directory
 }
 
 // Find decides where a server keeps its log, or returns why it must not start.
@@ -74,7 +75,7 @@ func newSearch(settings Settings) *search {
 	s := &search{Settings: settings, link: filepath.Join(settings.Data, "log")}
 	if dir, err := datadir.Inspect(vfs.OS{}, s.Data); err == nil { // the node reports damage
 		s.dir = dir
-		s.stamp = readStamp(s.Data)
+		s.stamp = stamps.Read(s.Data)
 	}
 	return s
 }
@@ -120,7 +121,7 @@ func (s *search) checkNames() error {
 func (s *search) warnOfOtherFiles() {
 	entries, _ := os.ReadDir(s.link) // others report why it cannot be read
 	for _, e := range entries {
-		if name := e.Name(); e.Type().IsRegular() && name != "lock" && name != stampFile && !datadir.IsOwn(name) {
+		if name := e.Name(); e.Type().IsRegular() && name != "lock" && name != stamps.File && !datadir.IsOwn(name) {
 			s.warn("%q: the server keeps its transactions here, beside other files such as %s; "+
 				"make sure that no clean-up of old logs deletes its files log.* and spare.*", s.link, name)
 			return

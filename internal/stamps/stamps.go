@@ -1,0 +1,51 @@
+// Package stamps reads the files that say to which data directory a linked folder belongs (decision 70).
+//
+// Contract. It only reads. A stamp that is missing or damaged proves nothing, and so causes no error.
+package stamps
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
+)
+
+// File has the same content in a data directory and in the folders to which it links. Versions before 0.8.0 ignore it.
+const File = "used-by"
+
+const bytesMax = 16 << 10
+
+// Stamp says which start of which data directory has used a folder last. The zero value is a missing stamp.
+type Stamp struct {
+	Directory string `json:"directory"`
+	Former    string `json:"former,omitempty"` // the directory from which Directory has taken the log over
+	Series    string `json:"series"`           // random; copies and moves of a directory keep it
+	Start     uint64 `json:"start"`            // counts only the starts that write a stamp, so a rollback outdates none
+}
+
+// Read returns the stamp in a folder.
+func Read(dir string) Stamp {
+	var s Stamp
+	text, err := textfile.ReadBytes(filepath.Join(dir, File), bytesMax)
+	if err != nil || json.Unmarshal(text, &s) != nil {
+		return Stamp{}
+	}
+	return s
+}
+
+// IsUnrelatedTo reports whether two stamps are known to be those of different servers.
+func (s Stamp) IsUnrelatedTo(other Stamp) bool {
+	return s.Series != "" && other.Series != "" && s.Series != other.Series
+}
+
+// CheckLog returns an error if a data directory links to another server's log. One that was moved aside links to its successor's.
+func CheckLog(data string) error {
+	link := filepath.Join(data, "log")
+	ofLog := Read(link)
+	if !ofLog.IsUnrelatedTo(Read(data)) {
+		return nil
+	}
+	return fmt.Errorf("%s leads to the log of another data directory, %s. If you have moved this one's dataLogDir to KEPT, "+
+		"correct the link with 'ln -sfn KEPT/zabkeeper/log %[1]s'; if its log is lost, remove the link", link, ofLog.Directory)
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -219,11 +220,14 @@ func byCode(all []diagnosis.Finding) (groups [][]diagnosis.Finding) {
 	return groups
 }
 
+// unbreakable matches a word, or a chain of shell commands in quotes. Pasted with a line break, only a part of the chain would run.
+var unbreakable = regexp.MustCompile(`'[^']* && [^']*'\S*|\S+`)
+
 // wrap breaks a text between words, and indents the further lines. A word that is longer than a line stays whole.
 func wrap(text string, width int) (lines []string) {
 	const indent = "    "
 	line := text[:len(text)-len(strings.TrimLeft(text, " "))]
-	for i, word := range strings.Fields(text) {
+	for i, word := range unbreakable.FindAllString(text, -1) {
 		switch {
 		case i == 0:
 			line += word

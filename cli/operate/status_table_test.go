@@ -122,3 +122,8 @@ func TestJournalAdviceIsOnlyForTheInstalledService(t *testing.T) {
 		t.Errorf("a service: %s", next)
 	}
 }
+
+func TestWrapKeepsAChainOfCommandsWhole(t *testing.T) {
+	lines := wrap("as the server's user run 'test ! -e b && mv a b', and start it", 20)
+	require.Equal(t, []string{"as the server's user", "    run", "    'test ! -e b && mv a b',", "    and start it"}, lines)
+}

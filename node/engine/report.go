@@ -147,11 +147,15 @@ func (e *Engine) noteMissing() {
 	e.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("why", joinReasons(e.why, e.whyNotCalling())).Msg(advice)
 }
 
+// StartedElsewhere reports whether this server avoids the stored addresses of the members (rule settings-lead-to-a-cluster).
+func (e *Engine) StartedElsewhere() (elsewhere bool) {
+	e.members.roster.use(func(r *roster.Roster) { elsewhere = r.StartedElsewhere() })
+	return elsewhere
+}
+
 // whyNotCalling explains that a server without a leader avoids the stored addresses of the members; "" if it does not.
 func (e *Engine) whyNotCalling() string {
-	var elsewhere bool
-	e.members.roster.use(func(r *roster.Roster) { elsewhere = r.StartedElsewhere() })
-	if !elsewhere || len(e.replica.Election().Unheard()) == 0 {
+	if !e.StartedElsewhere() || len(e.replica.Election().Unheard()) == 0 {
 		return ""
 	}
 	return "its node table has none of the members' stored addresses, so it does not call those; if it has moved ahead of the others, " +

@@ -150,6 +150,7 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 			}
 		}
 	}
+	d.Elsewhere = len(d.Members) > 1 && m.engine.StartedElsewhere() // a lone member has nobody to avoid
 	if core.IsLeader() {
 		d.Margin, _ = r.Margin(0)
 		for _, f := range core.Followers() {

@@ -69,3 +69,34 @@ func TestJoinedServerMoves(t *testing.T) {
 		return err == nil
 	})
 }
+
+// TestCommandsStayWithTheCopies: until all copies have run, their members have the addresses of the originals.
+func TestCommandsStayWithTheCopies(t *testing.T) {
+	t.Parallel()
+	hosts := newHosts(t, 6)
+	originals, copies := hosts[:3], hosts[3:]
+	production := &trio{one: originals[0], two: originals[1], three: originals[2]}
+	production.foundWithLists()
+	for i, h := range originals {
+		h.Kill()
+		require.NoError(t, os.CopyFS(copies[i].Data, os.DirFS(h.Data)))
+	}
+	production.foundWithLists()
+	for i, h := range copies[:2] {
+		h.serve(fmt.Sprint("--id=", i+1), h.nodesFlag(copies...))
+	}
+	copies[0].awaitServing()
+
+	status, _ := processes.Run("status", "--server", copies[0].Client)
+	require.Contains(t, status, copies[0].Client)
+	require.NotContains(t, status, originals[2].Client)
+
+	_, err := processes.Run("node", "remove", "--server", copies[0].Client, "3")
+	require.NoError(t, err)
+	ofCopies, err := processes.Run("get", "--server", copies[0].Client, "/zookeeper/config")
+	require.NoError(t, err)
+	require.NotContains(t, ofCopies, "server.3=")
+	ofOriginals, err := processes.Run("get", "--server", originals[0].Client, "/zookeeper/config")
+	require.NoError(t, err)
+	require.Contains(t, ofOriginals, "server.3=")
+}

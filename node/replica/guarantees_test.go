@@ -53,7 +53,7 @@ func TestReadsWaitForTheirIndex(t *testing.T) {
 	leader := newLoneLeader(t, zab.DefaultCounterLimit)
 	at := leader.State().Zxid
 	leader.lastReadRound = 7
-	leader.merge(zab.Ready{Grants: []zab.Grant{{Round: 5, Zxid: at}, {Round: 6, Zxid: at + 1}, {Round: 6, Zxid: at + 1}, {Round: 8, Zxid: at}}})
+	leader.merge(&zab.Ready{Grants: []zab.Grant{{Round: 5, Zxid: at}, {Round: 6, Zxid: at + 1}, {Round: 6, Zxid: at + 1}, {Round: 8, Zxid: at}}})
 	if got := leader.Ready().ReadIndex; got != 5 || len(leader.grants) != 1 {
 		t.Errorf("rounds up to %d may be answered, want 5; %d grants wait, want 1", got, len(leader.grants))
 	}

@@ -27,13 +27,13 @@ func (r *Replica) Ready() Ready {
 func (r *Replica) exchange() {
 	for {
 		fromBroadcast := r.core.Ready()
-		r.merge(fromBroadcast)
+		r.merge(&fromBroadcast)
 		r.handleEvents(fromBroadcast.Events)
 		r.refreshLocal()
 		r.election.SetLocal(r.local)
 
 		fromElection := r.election.Ready()
-		r.out.Election = append(r.out.Election, fromElection.Send...)
+		extend(&r.out.Election, fromElection.Send)
 		switch {
 		case fromElection.Suggestion != nil:
 			r.takeAdvice(fromElection.Suggestion)
@@ -59,14 +59,14 @@ func (r *Replica) takeAdvice(s *election.Suggestion) {
 }
 
 // merge adds the broadcast's outputs to the replica's.
-func (r *Replica) merge(fromBroadcast zab.Ready) {
+func (r *Replica) merge(fromBroadcast *zab.Ready) {
 	out := &r.out.Ready
-	out.Persist = append(out.Persist, fromBroadcast.Persist...)
-	out.Send = append(out.Send, fromBroadcast.Send...)
-	out.Close = append(out.Close, fromBroadcast.Close...)
-	out.ReadLog = append(out.ReadLog, fromBroadcast.ReadLog...)
-	out.SendSnapshot = append(out.SendSnapshot, fromBroadcast.SendSnapshot...)
-	out.Events = append(out.Events, fromBroadcast.Events...)
+	extend(&out.Persist, fromBroadcast.Persist)
+	extend(&out.Send, fromBroadcast.Send)
+	extend(&out.Close, fromBroadcast.Close)
+	extend(&out.ReadLog, fromBroadcast.ReadLog)
+	extend(&out.SendSnapshot, fromBroadcast.SendSnapshot)
+	extend(&out.Events, fromBroadcast.Events)
 	if fromBroadcast.Dial != 0 {
 		out.Dial = fromBroadcast.Dial
 	}
@@ -76,6 +76,13 @@ func (r *Replica) merge(fromBroadcast zab.Ready) {
 	}
 	for _, g := range fromBroadcast.Grants {
 		r.noteGrant(g)
+	}
+}
+
+// extend appends to a list. Most outputs of a step are empty, and append would still call the runtime to copy them.
+func extend[T any](list *[]T, more []T) {
+	if len(more) > 0 {
+		*list = append(*list, more...)
 	}
 }
 

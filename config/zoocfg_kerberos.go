@@ -30,6 +30,8 @@ func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 	}
 	s.KeepUnmappedNames = z.isOn(keepUnmappedKey)
 	rules, err := authtolocal.Parse(s.AuthToLocal)
+	renames := len(rules) > 0 && s.AuthToLocal != authtolocal.Default
+	lenient := z.lenientRemoval()
 	switch {
 	case err != nil && z.has(keepUnmappedKey): // no file for an earlier version has that key
 		z.problem(written.property, err.Error(), authToLocalFix)
@@ -38,11 +40,26 @@ func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 	case written.key == nil:
 		z.warn(z.values[jaasKey].property, trustedRealms+", as in ZooKeeper",
 			"write "+authToLocalKey+"=DEFAULT to confirm that, or give that key an empty value to admit only the server's realm")
-	case len(rules) > 0 && s.AuthToLocal != authtolocal.Default && !z.has(keepUnmappedKey):
+	case renames && lenient != "":
+		s.AuthToLocal = ""
+		z.warn(written.property, "all rules are ignored, and clients of other realms are refused, because ZooKeeper reads "+lenient+" as off",
+			"write exactly "+lenient+"=true, or remove that line")
+	case renames && !z.has(keepUnmappedKey):
 		z.warn(written.property, trustedRealms+"; unlike in ZooKeeper, those of the server's realm also keep the rights of their unmapped names",
 			"write "+keepUnmappedKey+"=false, or true if zabkeeper 0.7.0 or earlier has stored such names in ACLs")
 	}
 	z.checkDefaultRealm(read)
+}
+
+// lenientRemoval returns a key that shortens names here, but not in ZooKeeper; "" for none. Together with rules, it could give a client
+// of another realm the name of a local user.
+func (z *zooCfg) lenientRemoval() string {
+	for _, name := range []string{"kerberos.removeRealmFromPrincipal", "kerberos.removeHostFromPrincipal"} {
+		if v := z.values[name]; v.parsed == true && (v.prefixed || v.value != "true") {
+			return name
+		}
+	}
+	return ""
 }
 
 var defaultRealmLine = regexp.MustCompile(`(?m)^\s*default_realm\s*=\s*"?([^\s"]+)`)

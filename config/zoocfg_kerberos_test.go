@@ -20,6 +20,11 @@ func TestKerberosNamesInZooCfg(t *testing.T) {
 		{"security.auth_to_local=" + rule, rule, true, "unmapped name"},
 		{"security.auth_to_local=" + rule + "\nkerberos.keepUnmappedNames=false", rule, false, ""},
 		{"security.auth_to_local=x", "x", true, "all rules are ignored"},
+		{"zookeeper.security.auth_to_local=" + rule, "DEFAULT", true, "ignored, as in ZooKeeper"},
+		{"zookeeper.security.auth_to_local=\nsecurity.auth_to_local=" + rule, "", true, "obeys it"},
+		{"zookeeper.security.auth_to_local=DEFAULT\nsecurity.auth_to_local=", "", true, "precedence"},
+		{"zookeeper.kerberos.removeRealmFromPrincipal=true\nsecurity.auth_to_local=" + rule, "", true, "all rules are ignored"},
+		{"kerberos.removeHostFromPrincipal=True\nsecurity.auth_to_local=" + rule, "", true, "all rules are ignored"},
 		{"kerberos.removeRealmFromPrincipal=true", "DEFAULT", true, "the default realm S"},
 	} {
 		c, _, warnings, err := parseZooCfg("z", []byte("dataDir=/data\nclientPort=2181\n"+jaasKey+"=jaas.conf\n"+test.lines), files)

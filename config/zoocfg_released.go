@@ -14,7 +14,7 @@ import (
 var securitySettings = map[string]string{
 	"skipACL": "no", "allowSaslFailedClients": "false", "letAnySaslUserDoX": "", "superUser": "", "superUser.": "",
 	"DigestAuthenticationProvider.superDigest": "", "SASLAuthenticationProvider.superPassword": "", "X509AuthenticationProvider.superUser": "",
-	"sessionRequireClientSASLAuth": "true", "enforce.auth.enabled": "true",
+	"sessionRequireClientSASLAuth": "true", "enforce.auth.enabled": "true", authToLocalKey: "",
 
 	"admin.enableServer": "false", "admin.snapshot.enabled": "false", "admin.restore.enabled": "false", "admin.forceHttps": "true",
 	"admin.needClientAuth": "true", "metricsProvider.ssl.need.client.auth": "true",

@@ -100,7 +100,7 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 		return err
 	}
 	var joining []string
-	var servers []string
+	var ensemble []wire.EnsembleServer
 	for _, address := range addresses {
 		self, err := f.awaitUpToDate(ctx, env, address, 0)
 		if err != nil {
@@ -115,9 +115,9 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 		}
 		line.Observer = f.observer
 		joining = append(joining, line.Line())
-		servers = clusterOf(self, self.Ensemble())
+		ensemble = self.Ensemble()
 	}
-	text, err := f.reconfigure(ctx, servers, client.Reconfig{Joining: joining, IfConfig: client.AnyConfig},
+	text, err := f.reconfigure(ctx, ensemble, client.Reconfig{Joining: joining, IfConfig: client.AnyConfig},
 		func(current []wire.EnsembleServer) bool {
 			for _, line := range joining {
 				if !slices.ContainsFunc(current, func(s wire.EnsembleServer) bool { return s.Line() == line }) {
@@ -205,7 +205,7 @@ func (f *memberFlags) remove(ctx context.Context, env *cluster.Environment, numb
 	if numbers = slices.Compact(numbers); len(numbers) == len(ensemble) {
 		return console.Exit(console.StatusFailed, errors.New("the last member cannot be removed; stop it instead"))
 	}
-	text, err := f.reconfigure(ctx, clusterOf(self, ensemble), client.Reconfig{Leaving: numbers, IfConfig: client.AnyConfig},
+	text, err := f.reconfigure(ctx, ensemble, client.Reconfig{Leaving: numbers, IfConfig: client.AnyConfig},
 		func(current []wire.EnsembleServer) bool {
 			return !slices.ContainsFunc(current,
 				func(s wire.EnsembleServer) bool { return slices.Contains(numbers, fmt.Sprint(s.Number)) })
@@ -273,27 +273,20 @@ func memberLine(self *cluster.ServerSelf) (wire.EnsembleServer, error) {
 	return line, nil
 }
 
-// clusterOf returns the client addresses of some of a server's members, or its own if theirs may lead to another cluster.
-func clusterOf(self *cluster.ServerSelf, members []wire.EnsembleServer) (addresses []string) {
-	if self.Elsewhere {
-		return []string{self.Address}
-	}
-	for _, m := range members {
-		if a := m.ClientAddress(); a != "" {
-			addresses = append(addresses, a)
-		}
-	}
-	return addresses
-}
-
 // quorumTimeout is how long servers may take to find a newly elected leader. Until then the leader counts
 // them as down.
 const quorumTimeout = 5 * time.Second
 
 // reconfigure sends the change to the cluster until it is committed or refused. If the connection is lost,
 // for example because the leader changed, the result is unknown. Then done checks the configuration.
-func (f *memberFlags) reconfigure(ctx context.Context, servers []string,
+func (f *memberFlags) reconfigure(ctx context.Context, ensemble []wire.EnsembleServer,
 	change client.Reconfig, done func([]wire.EnsembleServer) bool) (string, error) {
+	var servers []string
+	for _, s := range ensemble {
+		if a := s.ClientAddress(); a != "" {
+			servers = append(servers, a)
+		}
+	}
 	if len(servers) == 0 {
 		servers = f.target.Servers
 	}

@@ -75,7 +75,7 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 		}
 		change := client.Reconfig{Joining: []string{line.Line()}, IfConfig: client.AnyConfig}
 		others := slices.Delete(slices.Clone(members), i, i+1) // a lost host may not even refuse connections
-		_, err := f.reconfigure(ctx, clusterOf(running, others), change, func(now []wire.EnsembleServer) bool {
+		_, err := f.reconfigure(ctx, others, change, func(now []wire.EnsembleServer) bool {
 			return slices.ContainsFunc(now, func(s wire.EnsembleServer) bool { return s.Line() == line.Line() })
 		})
 		if err != nil {

@@ -73,7 +73,7 @@ func (w *statusWatch) run(ctx context.Context) error {
 // followMembers forgets the members that the leader no longer lists at their address, and adds the new ones.
 func (w *statusWatch) followMembers(ctx context.Context) {
 	var members []wire.EnsembleServer
-	if leader := diagnosis.Leader(w.servers); leader != nil && leader.Self != nil && !leader.Self.Elsewhere {
+	if leader := diagnosis.Leader(w.servers); leader != nil && leader.Self != nil {
 		members = (&remote.Self{ServerStatus: leader.Self.ServerStatus, Address: leader.Address}).Ensemble()
 	}
 	w.departed = nil

@@ -156,7 +156,7 @@ func membersOf(servers []diagnosis.Server) []wire.EnsembleServer {
 		servers = append([]diagnosis.Server{*leader}, servers...)
 	}
 	for _, s := range servers {
-		if s.Self == nil || s.Self.Elsewhere {
+		if s.Self == nil {
 			continue
 		}
 		if members := (&Self{s.Self.ServerStatus, s.Address}).Ensemble(); len(members) > 0 {

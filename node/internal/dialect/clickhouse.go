@@ -6,7 +6,7 @@ import (
 )
 
 // All replicated tables of a ClickHouse share one session. ClickHouse ends it if the connection closes, or if the header of a reply has
-// ErrMarshalling. Other errors fail only one query.
+// ErrMarshalling. ErrBadArguments fails only one query.
 
 // SurvivesReconnect reports whether the client continues its session on a new connection.
 func (c *Client) SurvivesReconnect() bool { return !c.reader.Keeper }

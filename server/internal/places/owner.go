@@ -50,7 +50,8 @@ func (s *search) checkOwner(log string) error {
 		return s.sharedWith(owner, "log")
 	case owner != "":
 		s.warn("this data directory takes the log in %s over from %s, and so changes that one's data; "+
-			"for a trial, stop this server, and remove dataLogDir from its settings", log, owner)
+			"for a trial, stop this server, and remove dataLogDir from its settings; after a move, remove the old link %s",
+			log, owner, filepath.Join(owner, "log"))
 	case isNamed && isAhead:
 		s.caveat("the log in %s was last used with the data directory %s, so the tree has that server's writes", log, stamp.Directory)
 	case isNamed:

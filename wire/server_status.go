@@ -31,9 +31,9 @@ type ServerStatus struct {
 	TreeBytesMax int64 `json:"tree_bytes_max,omitempty"` // since 0.5.0; 0 for no limit
 	KeepsResults bool  `json:"keeps_results,omitempty"`  // it can continue the connections of other servers
 
-	// Elsewhere says that the server's settings have none of the addresses in Members; since 0.8.0. If it runs on a copy of a disk,
-	// they lead to the original cluster.
-	Elsewhere bool `json:"elsewhere,omitempty"`
+	// Elsewhere has the members as in the server's node table, if that has none of the addresses in Members; since 0.8.0. For a copy
+	// of a disk, Members lead to the original cluster.
+	Elsewhere []string `json:"elsewhere,omitempty"`
 
 	// The members' weights above 1 and their groups, by server number; since 0.8.0.
 	Weights map[uint32]uint16 `json:"weights,omitempty"`

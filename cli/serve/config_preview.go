@@ -10,7 +10,9 @@ import (
 // previewChange says what a node table would change in the cluster of a running server, and whether that can take effect: the
 // members follow a table only if a quorum of them runs with it (rule quorum-of-tables).
 func previewChange(table *config.Table, running *remote.Self) config.Problems {
-	members := running.Ensemble()
+	stored := *running
+	stored.Elsewhere = nil // the change is from the configuration, and not from the last table
+	members := stored.Ensemble()
 	changes := table.Changes(members)
 	var staying quorum.Count
 	for _, m := range members {

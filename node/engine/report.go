@@ -147,15 +147,28 @@ func (e *Engine) noteMissing() {
 	e.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("why", joinReasons(e.why, e.whyNotCalling())).Msg(advice)
 }
 
-// StartedElsewhere reports whether this server avoids the stored addresses of the members (rule settings-lead-to-a-cluster).
-func (e *Engine) StartedElsewhere() (elsewhere bool) {
+// startedElsewhere reports whether this server avoids the stored addresses of the members (rule settings-lead-to-a-cluster).
+func (e *Engine) startedElsewhere() (elsewhere bool) {
 	e.members.roster.use(func(r *roster.Roster) { elsewhere = r.StartedElsewhere() })
 	return elsewhere
 }
 
+// MembersElsewhere returns the node table's lines for the members, if this server avoids their stored addresses.
+func (e *Engine) MembersElsewhere(cfg *zab.Configuration) (lines []string) {
+	if len(cfg.Members) < 2 || !e.startedElsewhere() {
+		return nil
+	}
+	for i := range e.opt.Members {
+		if listed := &e.opt.Members[i]; cfg.Member(listed.ID) != nil {
+			lines = append(lines, listed.Line())
+		}
+	}
+	return lines
+}
+
 // whyNotCalling explains that a server without a leader avoids the stored addresses of the members; "" if it does not.
 func (e *Engine) whyNotCalling() string {
-	if !e.StartedElsewhere() || len(e.replica.Election().Unheard()) == 0 {
+	if !e.startedElsewhere() || len(e.replica.Election().Unheard()) == 0 {
 		return ""
 	}
 	return "its node table has none of the members' stored addresses, so it does not call those; if it has moved ahead of the others, " +

@@ -141,6 +141,7 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 	if cfg := core.Configuration(); cfg != nil {
 		d.Cluster, d.Config = fmt.Sprintf("%x", cfg.Cluster), fmt.Sprintf("%x", uint64(r.State().ConfigZxid))
 		d.Weights, d.Groups = votesOf(cfg)
+		d.Elsewhere = m.engine.MembersElsewhere(cfg)
 		for _, member := range cfg.Members {
 			if member.Address != "" {
 				d.Members = append(d.Members, m.engine.Line(&member))
@@ -150,7 +151,6 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 			}
 		}
 	}
-	d.Elsewhere = len(d.Members) > 1 && m.engine.StartedElsewhere() // a lone member has nobody to avoid
 	if core.IsLeader() {
 		d.Margin, _ = r.Margin(0)
 		for _, f := range core.Followers() {

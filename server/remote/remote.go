@@ -28,6 +28,9 @@ type Self struct {
 // Ensemble returns the members with their addresses. A server that was started without a node table is the only one, and
 // its clients know it by the address at which it answered.
 func (s *Self) Ensemble() []wire.EnsembleServer {
+	if len(s.Elsewhere) > 0 {
+		return s.ensembleElsewhere()
+	}
 	own, err := wire.ParseEnsembleServer(s.Row)
 	if len(s.Members) > 0 || !s.Member || err != nil {
 		return s.ServerStatus.Ensemble()
@@ -36,6 +39,18 @@ func (s *Self) Ensemble() []wire.EnsembleServer {
 		own.ClientHost = host
 	}
 	return []wire.EnsembleServer{own}
+}
+
+// ensembleElsewhere returns the members where the server's settings have them, so that no command for a copy reaches its original.
+func (s *Self) ensembleElsewhere() []wire.EnsembleServer {
+	members := (&wire.ServerStatus{Members: s.Elsewhere}).Ensemble()
+	host, _, _ := net.SplitHostPort(s.Address) // it has answered there
+	for i := range members {
+		if m := &members[i]; m.Number == s.Number && m.Addresses()[0].Anywhere() {
+			m.Host = host
+		}
+	}
+	return members
 }
 
 // Name is for messages about the server.

@@ -87,9 +87,11 @@ func TestCommandsStayWithTheCopies(t *testing.T) {
 	}
 	copies[0].awaitServing()
 
-	status, _ := processes.Run("status", "--server", copies[0].Client)
-	require.Contains(t, status, copies[0].Client)
-	require.NotContains(t, status, originals[2].Client)
+	for _, command := range [][]string{{"status"}, {"node", "list"}} {
+		shown, _ := processes.Run(append(command, "--server", copies[0].Client)...) // status fails, because a copy is down
+		require.Contains(t, shown, copies[1].Client)
+		require.NotContains(t, shown, originals[2].Client)
+	}
 
 	_, err := processes.Run("node", "remove", "--server", copies[0].Client, "3")
 	require.NoError(t, err)

@@ -38,6 +38,9 @@ func writeSection(b *strings.Builder, s *section, results *report) {
 	if _, ok := chart(s, results); ok {
 		fmt.Fprintf(b, "![%s](benchmarks/%s.svg)\n\n", s.title, s.chart)
 	}
+	if runs := takeCommonRuns(table[1:]); runs != "" {
+		fmt.Fprintf(b, "Runs: %s.\n\n", runs)
+	}
 	lines := make([]string, len(table)+1)
 	for column, head := range table[0] {
 		if !slices.ContainsFunc(table[1:], func(row []string) bool { return row[column] != "" }) {
@@ -50,6 +53,19 @@ func writeSection(b *strings.Builder, s *section, results *report) {
 		}
 	}
 	b.WriteString(strings.Join(lines, "|\n") + "|\n")
+}
+
+// takeCommonRuns empties the last column if it is the same in all rows, and returns what it said.
+func takeCommonRuns(table [][]string) string {
+	last := len(table[0]) - 1
+	runs := table[0][last]
+	if slices.ContainsFunc(table, func(row []string) bool { return row[last] != runs }) {
+		return ""
+	}
+	for _, row := range table {
+		row[last] = ""
+	}
+	return runs
 }
 
 // runsOf says how many runs a row has, of which commit, and whether they are from another machine.

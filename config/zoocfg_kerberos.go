@@ -43,7 +43,7 @@ func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 	case renames && lenient != "":
 		s.AuthToLocal = ""
 		z.warn(written.property, "all rules are ignored, and clients of other realms are refused, because ZooKeeper reads "+lenient+" as off",
-			"write exactly "+lenient+"=true, or remove that line")
+			"remove that line to get ZooKeeper's names, or write exactly "+lenient+"=true")
 	case renames && !z.has(keepUnmappedKey):
 		z.warn(written.property, trustedRealms+"; unlike in ZooKeeper, those of the server's realm also keep the rights of their unmapped names",
 			"write "+keepUnmappedKey+"=false, or true if zabkeeper 0.7.0 or earlier has stored such names in ACLs")

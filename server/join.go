@@ -362,7 +362,7 @@ func leaderOf(ctx context.Context, cluster remote.Cluster, contact *remote.Self)
 // freeNumber returns a number above those of all members and joined servers.
 func freeNumber(ctx context.Context, cluster remote.Cluster, contact *remote.Self) uint32 {
 	highest := contact.Number
-	for _, s := range contact.Ensemble() {
+	for _, s := range contact.ServerStatus.Ensemble() {
 		highest = max(highest, s.Number)
 	}
 	for _, f := range leaderOf(ctx, cluster, contact).Followers {

@@ -193,16 +193,17 @@ func (f *memberFlags) remove(ctx context.Context, env *cluster.Environment, numb
 		_, _ = fmt.Fprintln(env.Stderr, "waiting for a leader: more than half of the present voters must agree to a change")
 	}
 	ensemble := self.Ensemble()
+	known := slices.Concat(ensemble, self.ServerStatus.Ensemble()) // a copy's node table may omit members
 	for i, name := range numbers {
-		index := slices.IndexFunc(ensemble,
+		index := slices.IndexFunc(known,
 			func(s wire.EnsembleServer) bool { return fmt.Sprint(s.Number) == name || s.ClientAddress() == name })
 		if index < 0 {
 			return console.Exit(console.StatusFailed, fmt.Errorf("%s is not a member; 'zabkeeper node list' shows them", name))
 		}
-		numbers[i] = fmt.Sprint(ensemble[index].Number)
+		numbers[i] = fmt.Sprint(known[index].Number)
 	}
 	slices.Sort(numbers)
-	if numbers = slices.Compact(numbers); len(numbers) == len(ensemble) {
+	if numbers = slices.Compact(numbers); len(numbers) == max(len(ensemble), len(self.Members)) {
 		return console.Exit(console.StatusFailed, errors.New("the last member cannot be removed; stop it instead"))
 	}
 	text, err := f.reconfigure(ctx, ensemble, client.Reconfig{Leaving: numbers, IfConfig: client.AnyConfig},

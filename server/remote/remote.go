@@ -42,11 +42,21 @@ func (s *Self) Ensemble() []wire.EnsembleServer {
 }
 
 // ensembleElsewhere returns the members where the server's settings have them, so that no command for a copy reaches its original.
+// It lacks those that the settings omit.
 func (s *Self) ensembleElsewhere() []wire.EnsembleServer {
 	members := (&wire.ServerStatus{Members: s.Elsewhere}).Ensemble()
 	host, _, _ := net.SplitHostPort(s.Address) // it has answered there
+	stored := map[uint32]wire.EnsembleServer{}
+	for _, m := range s.ServerStatus.Ensemble() {
+		stored[m.Number] = m
+	}
 	for i := range members {
-		if m := &members[i]; m.Number == s.Number && m.Addresses()[0].Anywhere() {
+		m := &members[i]
+		m.Observer = stored[m.Number].Observer
+		if m.ClientPort == 0 { // a zoo.cfg may have it in a line of its own
+			m.ClientPort = stored[m.Number].ClientPort
+		}
+		if m.Number == s.Number && m.Addresses()[0].Anywhere() {
 			m.Host = host
 		}
 	}

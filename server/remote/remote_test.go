@@ -1,0 +1,30 @@
+package remote
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestCopyHasNoAddressOfItsOriginal(t *testing.T) {
+	self := Self{Address: "copy1:2181"}
+	self.Number = 1
+	self.Members = []string{
+		"server.1=live1:2888:3888:participant;2181",
+		"server.2=live2:2888:3888:participant;live2:2182",
+		"server.3=live3:2888:3888:observer;2181",
+		"server.4=live4:2888:3888:participant;2181",
+	}
+	self.Elsewhere = []string{
+		"server.1=0.0.0.0:2888:3888:participant",
+		"server.2=copy2:2888:3888:participant",
+		"server.3=copy3:2888:3888:participant;2190",
+	}
+	members := self.Ensemble()
+	var addresses []string
+	for _, m := range members {
+		addresses = append(addresses, m.ClientAddress())
+	}
+	require.Equal(t, []string{"copy1:2181", "copy2:2182", "copy3:2190"}, addresses)
+	require.True(t, members[2].Observer)
+}

@@ -223,11 +223,19 @@ func byCode(all []diagnosis.Finding) (groups [][]diagnosis.Finding) {
 // unbreakable matches a word, or a chain of shell commands in quotes. Pasted with a line break, only a part of the chain would run.
 var unbreakable = regexp.MustCompile(`'[^']* && [^']*'\S*|\S+`)
 
+// wordsOf splits a text where a line may end.
+func wordsOf(text string) []string {
+	if !strings.Contains(text, " && ") {
+		return strings.Fields(text) // far faster, and status --watch wraps every finding for each frame
+	}
+	return unbreakable.FindAllString(text, -1)
+}
+
 // wrap breaks a text between words, and indents the further lines. A word that is longer than a line stays whole.
 func wrap(text string, width int) (lines []string) {
 	const indent = "    "
 	line := text[:len(text)-len(strings.TrimLeft(text, " "))]
-	for i, word := range unbreakable.FindAllString(text, -1) {
+	for i, word := range wordsOf(text) {
 		switch {
 		case i == 0:
 			line += word

@@ -101,8 +101,12 @@ func rootCauses(all []diagnosis.Finding) []diagnosis.Finding {
 // findingsWithin returns at most height lines: the paragraphs of the most urgent findings, and one line that names the others.
 func (screen statusScreen) findingsWithin(all []diagnosis.Finding, height int) []string {
 	groups := byCode(all)
+	paragraphs := make([][]string, len(groups))
+	for i, group := range groups {
+		paragraphs[i] = screen.findings(group)
+	}
 	for detailed := len(groups); detailed >= 0; detailed-- {
-		lines := screen.findings(slices.Concat(groups[:detailed]...))
+		lines := slices.Concat(paragraphs[:detailed]...)
 		if detailed < len(groups) {
 			var codes []string
 			for _, group := range groups[detailed:] {

@@ -160,7 +160,9 @@ func (e *Engine) MembersElsewhere(cfg *zab.Configuration) (lines []string) {
 	}
 	for i := range e.opt.Members {
 		if listed := &e.opt.Members[i]; cfg.Member(listed.ID) != nil {
-			lines = append(lines, listed.Line())
+			m := zab.Member{ID: listed.ID, Address: listed.Row}
+			m.Address = e.members.roster.view.Load().Complete(&m, nil) // a stored client port may be that of a copy's original
+			lines = append(lines, m.Line())
 		}
 	}
 	return lines

@@ -53,9 +53,6 @@ func (s *Self) ensembleElsewhere() []wire.EnsembleServer {
 	for i := range members {
 		m := &members[i]
 		m.Observer = stored[m.Number].Observer
-		if m.ClientPort == 0 { // a zoo.cfg may have it in a line of its own
-			m.ClientPort = stored[m.Number].ClientPort
-		}
 		if m.Number == s.Number && m.Addresses()[0].Anywhere() {
 			m.Host = host
 		}

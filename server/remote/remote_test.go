@@ -16,8 +16,8 @@ func TestCopyHasNoAddressOfItsOriginal(t *testing.T) {
 		"server.4=live4:2888:3888:participant;2181",
 	}
 	self.Elsewhere = []string{
-		"server.1=0.0.0.0:2888:3888:participant",
-		"server.2=copy2:2888:3888:participant",
+		"server.1=0.0.0.0:2888:3888:participant;2181",
+		"server.2=live2:2889:3889:participant",
 		"server.3=copy3:2888:3888:participant;2190",
 	}
 	members := self.Ensemble()
@@ -25,6 +25,6 @@ func TestCopyHasNoAddressOfItsOriginal(t *testing.T) {
 	for _, m := range members {
 		addresses = append(addresses, m.ClientAddress())
 	}
-	require.Equal(t, []string{"copy1:2181", "copy2:2182", "copy3:2190"}, addresses)
+	require.Equal(t, []string{"copy1:2181", "", "copy3:2190"}, addresses)
 	require.True(t, members[2].Observer)
 }

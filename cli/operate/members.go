@@ -100,7 +100,7 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 		return err
 	}
 	var joining []string
-	var ensemble []wire.EnsembleServer
+	var last *cluster.ServerSelf
 	for _, address := range addresses {
 		self, err := f.awaitUpToDate(ctx, env, address, 0)
 		if err != nil {
@@ -115,9 +115,9 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 		}
 		line.Observer = f.observer
 		joining = append(joining, line.Line())
-		ensemble = self.Ensemble()
+		last = self
 	}
-	text, err := f.reconfigure(ctx, ensemble, client.Reconfig{Joining: joining, IfConfig: client.AnyConfig},
+	text, err := f.reconfigure(ctx, last.Ensemble(), client.Reconfig{Joining: joining, IfConfig: client.AnyConfig},
 		func(current []wire.EnsembleServer) bool {
 			for _, line := range joining {
 				if !slices.ContainsFunc(current, func(s wire.EnsembleServer) bool { return s.Line() == line }) {
@@ -127,9 +127,18 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 			return true
 		})
 	if err != nil {
-		return console.Exit(console.StatusFailed, err)
+		return console.Exit(console.StatusFailed, explainFormerAddresses(err, last))
 	}
 	return f.printMembers(env, text)
+}
+
+// explainFormerAddresses adds the reason why servers that were started elsewhere refuse a new address. Their reply is only a code.
+func explainFormerAddresses(err error, server *cluster.ServerSelf) error {
+	if len(server.Elsewhere) == 0 || !errors.Is(err, client.ErrBadArguments) {
+		return err
+	}
+	return fmt.Errorf("%w: the members still have their former addresses; "+
+		"first start all servers of the node table, or run 'zabkeeper node remove' for the missing ones and restart without their rows", err)
 }
 
 // A server that cannot catch up says why. The wait for it is reported after a number of polls: 2 s, and then every 30 s,

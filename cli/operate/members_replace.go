@@ -45,6 +45,9 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 	if len(members) == 0 {
 		return fmt.Errorf("%s does not know the members; name a running member with --server", running.Address)
 	}
+	if len(running.Elsewhere) > 0 && running.Leader == 0 {
+		return fmt.Errorf("%s has moved, and has no leader; name only members that have not moved with --server", running.Address)
+	}
 	// Ask the leader first. If it counts the member's vote, and the server at address is still empty after that, then the
 	// old server must still be running.
 	leader := f.askLeader(ctx, running)
@@ -79,7 +82,7 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 			return slices.ContainsFunc(now, func(s wire.EnsembleServer) bool { return s.Line() == line.Line() })
 		})
 		if err != nil {
-			return err
+			return explainFormerAddresses(err, running)
 		}
 	}
 	if err := f.awaitService(ctx, env, address, member); err != nil {

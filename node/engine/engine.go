@@ -201,6 +201,7 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 	o.Replica.Zab.TableIncomplete = ownLine.Addresses()[0].Anywhere()
 	o.Replica.Zab.Complete = e.completeAddress
 	o.Replica.Zab.AtAddress = e.atAddress
+	o.Replica.MayReconfigure = e.mayReconfigure
 	o.Replica.ReportPeriod = clock.Millis(e.sweepEvery.Milliseconds())
 	e.replica = replica.New(o.Replica, rec, shared.Current())
 	e.sending.awaits = e.replica.Core().AwaitsSnapshot

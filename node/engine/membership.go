@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -102,6 +103,23 @@ func contactsOf(table []Member) (contacts []roster.Contact) {
 // atAddress implements zab.Options.AtAddress.
 func (e *Engine) atAddress(voter *zab.Member, inc zab.Incarnation) bool {
 	return e.members.roster.view.Load().AtAddress(voter, inc)
+}
+
+// mayReconfigure implements replica.Options.MayReconfigure. Servers that were started elsewhere may be copies, and one address of their
+// own among the stored ones would make them dial their originals (rule settings-lead-to-a-cluster).
+func (e *Engine) mayReconfigure(current, next []zab.Member) bool {
+	stored := 0
+	for _, m := range next {
+		if slices.ContainsFunc(current, func(c zab.Member) bool { return c.Address == m.Address }) {
+			stored++
+		}
+	}
+	if stored == 0 || stored == len(next) || !e.startedElsewhere() {
+		return true
+	}
+	e.opt.Log.Warn().Msg("refusing a change of the members, because they still have their former addresses; " +
+		"first start all servers of the node table, or run 'zabkeeper node remove' for the missing ones and restart without their rows")
+	return false
 }
 
 // completeAddress implements zab.Options.Complete.

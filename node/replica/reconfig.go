@@ -76,6 +76,9 @@ func (r *Replica) tryReconfigure(txn *tree.Transaction) wire.ErrorCode {
 	if code := r.state.Tree.CheckReconfig(txn, r.opt.Settings); code != wire.OK {
 		return code
 	}
+	if !alone && r.opt.MayReconfigure != nil && !r.opt.MayReconfigure(current, members) {
+		return wire.ErrBadArguments
+	}
 	return reconfigCode(r.core.Reconfigure(members, txn.Origin, txn.Request))
 }
 

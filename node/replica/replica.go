@@ -25,6 +25,8 @@ type Options struct {
 	ApplyCostMax int
 	Reaping      Reaping
 	Reconfig     Reconfig
+	// MayReconfigure can refuse the members that a reconfig asks for; nil allows all.
+	MayReconfigure func(current, next []zab.Member) bool
 	// Priority makes a leader with a lower one hand over to this server.
 	Priority uint8
 	Random   *rand.Rand

@@ -70,11 +70,10 @@ func TestJoinedServerMoves(t *testing.T) {
 	})
 }
 
-// TestCommandsStayWithTheCopies: until all copies have run, their members have the addresses of the originals.
-func TestCommandsStayWithTheCopies(t *testing.T) {
-	t.Parallel()
-	hosts := newHosts(t, 6)
-	originals, copies := hosts[:3], hosts[3:]
+// startTwoCopies founds a cluster of three, and starts two of its copies with a node table of their own. Until the third has run,
+// their members have the addresses of the originals.
+func startTwoCopies(t *testing.T, originals, copies []*host) {
+	t.Helper()
 	production := &trio{one: originals[0], two: originals[1], three: originals[2]}
 	production.foundWithLists()
 	for i, h := range originals {
@@ -86,6 +85,38 @@ func TestCommandsStayWithTheCopies(t *testing.T) {
 		h.serve(fmt.Sprint("--id=", i+1), h.nodesFlag(copies...))
 	}
 	copies[0].awaitServing()
+}
+
+// TestCopiesDoNotMixAddresses: a new member among the stored addresses would dial the originals, and ban them as older copies.
+func TestCopiesDoNotMixAddresses(t *testing.T) {
+	t.Parallel()
+	hosts := newHosts(t, 7)
+	originals, copies, joining := hosts[:3], hosts[3:6], hosts[6]
+	startTwoCopies(t, originals, copies)
+	joining.serve(joining.joinFlags(copies[0])...)
+	joining.awaitAnswer()
+
+	_, err := processes.Run("node", "add", "--server", copies[0].Client, joining.Client)
+	require.ErrorContains(t, err, "first start all servers of the node table")
+
+	copies[2].serve("--id=3", copies[2].nodesFlag(copies...))
+	processes.Eventually(t, "the advice works", func() bool {
+		_, err := processes.Run("node", "add", "--server", copies[0].Client, joining.Client)
+		return err == nil
+	})
+	members, err := processes.Run("get", "--server", joining.Client, "/zookeeper/config")
+	require.NoError(t, err)
+	for _, h := range originals {
+		require.NotContains(t, members, h.Client)
+		h.awaitServing()
+	}
+}
+
+func TestCommandsStayWithTheCopies(t *testing.T) {
+	t.Parallel()
+	hosts := newHosts(t, 6)
+	originals, copies := hosts[:3], hosts[3:]
+	startTwoCopies(t, originals, copies)
 
 	for _, command := range [][]string{{"status"}, {"node", "list"}} {
 		shown, _ := processes.Run(append(command, "--server", copies[0].Client)...) // status fails, because a copy is down

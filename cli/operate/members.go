@@ -138,7 +138,7 @@ func explainFormerAddresses(err error, server *cluster.ServerSelf) error {
 		return err
 	}
 	return fmt.Errorf("%w: the members still have their former addresses; "+
-		"first start all servers of the node table, or run 'zabkeeper node remove' for the missing ones and restart without their rows", err)
+		"first start all servers of the node table, a lost one with an empty data directory", err)
 }
 
 // A server that cannot catch up says why. The wait for it is reported after a number of polls: 2 s, and then every 30 s,

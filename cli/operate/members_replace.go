@@ -46,7 +46,8 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 		return fmt.Errorf("%s does not know the members; name a running member with --server", running.Address)
 	}
 	if len(running.Elsewhere) > 0 && running.Leader == 0 {
-		return fmt.Errorf("%s has moved, and has no leader; name only members that have not moved with --server", running.Address)
+		return fmt.Errorf("%s runs at a new address, and has no leader; if it is a copy, start the other copies instead; "+
+			"if it has moved, name only members that have not with --server", running.Address)
 	}
 	// Ask the leader first. If it counts the member's vote, and the server at address is still empty after that, then the
 	// old server must still be running.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -108,18 +109,25 @@ func (e *Engine) atAddress(voter *zab.Member, inc zab.Incarnation) bool {
 // mayReconfigure implements replica.Options.MayReconfigure. Servers that were started elsewhere may be copies, and one address of their
 // own among the stored ones would make them dial their originals (rule settings-lead-to-a-cluster).
 func (e *Engine) mayReconfigure(current, next []zab.Member) bool {
-	stored := 0
-	for _, m := range next {
-		if slices.ContainsFunc(current, func(c zab.Member) bool { return c.Address == m.Address }) {
-			stored++
-		}
-	}
-	if stored == 0 || stored == len(next) || !e.startedElsewhere() {
+	if !mixesAddresses(current, next) || !e.startedElsewhere() {
 		return true
 	}
 	e.opt.Log.Warn().Msg("refusing a change of the members, because they still have their former addresses; " +
-		"first start all servers of the node table, or run 'zabkeeper node remove' for the missing ones and restart without their rows")
+		"first start all servers of the node table, a lost one with an empty data directory")
 	return false
+}
+
+// mixesAddresses reports whether next has both a new address, and one of current that can be dialled.
+func mixesAddresses(current, next []zab.Member) bool {
+	var adds, keeps bool
+	for _, m := range next {
+		if !slices.ContainsFunc(current, func(c zab.Member) bool { return c.Address == m.Address }) {
+			adds = true
+		} else if at, err := wire.ParseEnsembleServer(m.Line()); err == nil && !at.Addresses()[0].Anywhere() {
+			keeps = true
+		}
+	}
+	return adds && keeps
 }
 
 // completeAddress implements zab.Options.Complete.

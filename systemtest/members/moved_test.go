@@ -99,6 +99,7 @@ func TestCopiesDoNotMixAddresses(t *testing.T) {
 	_, err := processes.Run("node", "add", "--server", copies[0].Client, joining.Client)
 	require.ErrorContains(t, err, "first start all servers of the node table")
 
+	require.NoError(t, os.RemoveAll(copies[2].Data))
 	copies[2].serve("--id=3", copies[2].nodesFlag(copies...))
 	processes.Eventually(t, "the advice works", func() bool {
 		_, err := processes.Run("node", "add", "--server", copies[0].Client, joining.Client)

@@ -64,8 +64,10 @@ part_long() {
 
 # More seeds in each mode, and a few mutants that the simulator must catch. TestSeeds has seeds 1 to 6, and 'make test' has 7 and 8.
 part_simulator() {
+  export GOGC=off GOMEMLIMIT=1500MiB # nearly all of its heap is garbage
   go_test -count=1 -timeout 0 -run "^$long_tests\$" ./node/sim
   "$ZABKEEPER_TEST_PROGRAM" simulate --from 9 --seeds 42 # 'simulate --minutes 5' tries new ones
+  unset GOGC GOMEMLIMIT # the mutants mostly compile
   go_test -count=1 -timeout 0 -run 'TestMutants$/^M(5|16|22|27|47)$' ./node/sim -simulator-first -mutant-seeds 15
 }
 

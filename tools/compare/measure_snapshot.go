@@ -103,7 +103,7 @@ func expectSnapshot(ctx context.Context, e *ensemble) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
-	return poll(ctx, "the end of earlier snapshots", func() bool { return !slices.ContainsFunc(e.servers, writesSnapshot) })
+	return poll(ctx, "the end of earlier snapshots", func() bool { return !slices.ContainsFunc(e.servers, usesSnapshot) })
 }
 
 func (c *clients) duringSnapshot(ctx context.Context) (values, error) {
@@ -161,7 +161,7 @@ func nextSnapshot(ctx context.Context, e *ensemble) (from, to time.Time, err err
 		return from, to, err
 	}
 	from = time.Now().Add(-2 * snapshotPoll) // it began since the previous check, and a server may pause before it opens the file
-	err = poll(ctx, "the end of the snapshot", func() bool { return !writesSnapshot(e.servers[writer]) })
+	err = poll(ctx, "the end of the snapshot", func() bool { return !usesSnapshot(e.servers[writer]) })
 	return from, time.Now(), err
 }
 
@@ -176,12 +176,20 @@ func poll(ctx context.Context, what string, condition func() bool) error {
 	}
 }
 
-// writesSnapshot looks at the open files of a server, because the name of ZooKeeper's snapshot does not show that it is unfinished.
-func writesSnapshot(s *processes.Server) bool {
+// writesSnapshot ignores a server that only checks an earlier snapshot for damage.
+func writesSnapshot(s *processes.Server) bool { return hasSnapshotOpen(s, 0o200) }
+
+// usesSnapshot includes reading, with which zabkeeper completes a snapshot.
+func usesSnapshot(s *processes.Server) bool { return hasSnapshotOpen(s, 0o600) }
+
+// hasSnapshotOpen looks at the open files of a server, because the name of ZooKeeper's snapshot does not show that it is unfinished.
+// The permissions of their links say how they were opened.
+func hasSnapshotOpen(s *processes.Server, anyOf os.FileMode) bool {
 	open, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", s.PID()))
 	return slices.ContainsFunc(open, func(fd string) bool {
 		name, _ := os.Readlink(fd) // it may be closed by now
-		return strings.HasPrefix(filepath.Base(name), "snapshot.")
+		link, err := os.Lstat(fd)
+		return err == nil && link.Mode()&anyOf != 0 && strings.HasPrefix(filepath.Base(name), "snapshot.")
 	})
 }
 

@@ -77,12 +77,11 @@ func createChildren(ctx context.Context, c *client.Client, n int, path func(i in
 }
 
 func (l *lab) snapshots(ctx context.Context, e *ensemble, add func(values)) error {
-	if err := expectSnapshot(ctx, e); err != nil { // the next start must not find a long log, and take the snapshot at once
-		return err
-	}
 	return l.inRounds(add, func() (v values, err error) {
-		if err := expectSnapshot(ctx, e); err != nil {
-			return nil, err
+		for range 2 { // the first start may find a long log, and take its snapshot at once
+			if err := expectSnapshot(ctx, e); err != nil {
+				return nil, err
+			}
 		}
 		err = withClients(ctx, e, func(c *clients) error {
 			v, err = c.duringSnapshot(ctx)

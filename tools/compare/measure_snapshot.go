@@ -151,16 +151,21 @@ func (c *clients) atFixedRate(ctx context.Context, stop <-chan struct{}) (writes
 
 // nextSnapshot waits until any server begins a snapshot, and until that server has written it.
 func nextSnapshot(ctx context.Context, e *ensemble) (from, to time.Time, err error) {
-	writer := -1
+	var writer *processes.Server
+	var file string
 	err = poll(ctx, "a snapshot", func() bool {
-		writer = slices.IndexFunc(e.servers, writesSnapshot)
-		return writer >= 0
+		for _, s := range e.servers {
+			if files := openSnapshots(s, forWriting); len(files) > 0 {
+				writer, file = s, files[0]
+			}
+		}
+		return writer != nil
 	})
 	if err != nil {
 		return from, to, err
 	}
 	from = time.Now().Add(-2 * snapshotPoll) // it began since the previous check, and a server may pause before it opens the file
-	err = poll(ctx, "the end of the snapshot", func() bool { return !usesSnapshot(e.servers[writer]) })
+	err = poll(ctx, "the end of the snapshot", func() bool { return !slices.Contains(openSnapshots(writer, forAnything), file) })
 	return from, time.Now(), err
 }
 
@@ -175,21 +180,25 @@ func poll(ctx context.Context, what string, condition func() bool) error {
 	}
 }
 
-// writesSnapshot ignores a server that only checks an earlier snapshot for damage.
-func writesSnapshot(s *processes.Server) bool { return hasSnapshotOpen(s, 0o200) }
+// The permissions of an open file's link say how it was opened. zabkeeper reads a snapshot to complete it, and later to check it for damage.
+const (
+	forWriting  os.FileMode = 0o200
+	forAnything os.FileMode = 0o600
+)
 
-// usesSnapshot includes reading, with which zabkeeper completes a snapshot.
-func usesSnapshot(s *processes.Server) bool { return hasSnapshotOpen(s, 0o600) }
+func usesSnapshot(s *processes.Server) bool { return len(openSnapshots(s, forAnything)) > 0 }
 
-// hasSnapshotOpen looks at the open files of a server, because the name of ZooKeeper's snapshot does not show that it is unfinished.
-// The permissions of their links say how they were opened.
-func hasSnapshotOpen(s *processes.Server, anyOf os.FileMode) bool {
+// openSnapshots looks at the open files of a server, because the name of ZooKeeper's snapshot does not show that it is unfinished.
+func openSnapshots(s *processes.Server, purpose os.FileMode) (files []string) {
 	open, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", s.PID()))
-	return slices.ContainsFunc(open, func(fd string) bool {
+	for _, fd := range open {
 		name, _ := os.Readlink(fd) // it may be closed by now
 		link, err := os.Lstat(fd)
-		return err == nil && link.Mode()&anyOf != 0 && strings.HasPrefix(filepath.Base(name), "snapshot.")
-	})
+		if err == nil && link.Mode()&purpose != 0 && strings.HasPrefix(filepath.Base(name), "snapshot.") {
+			files = append(files, name)
+		}
+	}
+	return files
 }
 
 // snapshotValues evaluates the writes that were due between from and to.

@@ -22,7 +22,7 @@ type viewEntry struct {
 
 // View returns the present addresses of members, guests, the servers of the node table, and this server.
 func (r *Roster) View() *View {
-	v := &View{}
+	v := &View{servers: make([]viewEntry, 0, len(r.servers))}
 	for id, s := range r.servers {
 		if s.relation != Outsider || r.isPermanent(id) {
 			v.servers = append(v.servers, viewEntry{id, s.addresses})

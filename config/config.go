@@ -67,8 +67,9 @@ type Config struct {
 	SnapshotsKept int   `toml:"snapshots_kept" range:"1,1000"`
 	SegmentBytes  int64 `toml:"segment_bytes" range:"1<<20,1<<32"`
 
-	SnapshotCountSet bool // the settings file sets snapshot_count
-	SnapshotBytesSet bool // the settings file sets snapshot_bytes
+	SnapshotCountSet      bool // the settings file sets snapshot_count
+	SnapshotBytesSet      bool // the settings file sets snapshot_bytes
+	ResultHistoryBytesSet bool // the settings file sets result_history_bytes
 
 	ReapInterval      time.Duration `toml:"reap_interval" range:"0,24h"`
 	ReapMax           int           `toml:"reap_max" range:"1,1<<24"`

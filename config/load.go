@@ -136,6 +136,7 @@ func (c *Config) assignAll(name string, text []byte) (lines map[string]int, prob
 	c.DataSet = c.DataSet || flat["data"] != nil
 	c.SnapshotCountSet = c.SnapshotCountSet || flat["snapshot_count"] != nil
 	c.SnapshotBytesSet = c.SnapshotBytesSet || flat["snapshot_bytes"] != nil
+	c.ResultHistoryBytesSet = c.ResultHistoryBytesSet || flat["result_history_bytes"] != nil
 	c.TLS.ClientsSet = c.TLS.ClientsSet || flat["tls.clients"] != nil // lines lacks the keys of inline tables
 	return lines, problems, nil
 }

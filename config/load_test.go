@@ -50,6 +50,7 @@ func TestEverySettingHasAKey(t *testing.T) {
 	reached[&c.DataSet] = true
 	reached[&c.SnapshotCountSet] = true
 	reached[&c.SnapshotBytesSet] = true
+	reached[&c.ResultHistoryBytesSet] = true
 	for _, s := range c.settings() {
 		reached[s.field] = true
 	}
@@ -226,6 +227,7 @@ func parse(name string, text []byte) (*Config, error) {
 	c.DataSet = false
 	c.SnapshotCountSet = false
 	c.SnapshotBytesSet = false
+	c.ResultHistoryBytesSet = false
 	return c, nil
 }
 

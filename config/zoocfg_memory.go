@@ -20,6 +20,7 @@ func zooMemory() (keys []zooKey) {
 }
 
 func (z *zooCfg) applyMemoryLimits() {
+	z.config.ResultHistoryBytesSet = z.values["result_history_bytes"].value != ""
 	for _, s := range z.config.settings() {
 		if v := z.values[s.key]; slices.Contains(memoryKeys, s.key) && v.value != "" {
 			var value any = v.value

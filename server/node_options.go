@@ -80,6 +80,8 @@ func (p *Plan) nodeOptions(log zerolog.Logger) node.Options {
 		Version: p.announcedVersion(), Program: p.Version, Log: log}
 	o.SnapshotRecordsSet = c.SnapshotCountSet
 	o.SnapshotBytesSet = c.SnapshotBytesSet
+	// Every cluster pays for the default history, also without sidecars. An operator who sizes it counts on its capacity.
+	o.CheapResults = !c.ResultHistoryBytesSet && c.ResultHistoryBytes == config.Defaults().ResultHistoryBytes
 	o.Timing, o.ElectionTiming = timing(&c.Timing)
 	if own := t.Row(c.ID); own != nil {
 		o.Priority = uint8(own.Priority)

@@ -80,3 +80,19 @@ func TestSnapshotLimitThatEqualsItsDefaultIsSet(t *testing.T) {
 	require.True(t, o.SnapshotBytesSet)
 	require.False(t, o.SnapshotRecordsSet)
 }
+
+func TestResultHistoryThatIsSizedKeepsItsCapacity(t *testing.T) {
+	cheap := func(c *config.Config) bool {
+		return (&Plan{Config: c, Table: config.Standalone(1)}).nodeOptions(zerolog.Nop()).CheapResults
+	}
+	c := config.Defaults()
+	require.True(t, cheap(c))
+	c.ResultHistoryBytes *= 2
+	require.False(t, cheap(c), "set by a program")
+
+	file := filepath.Join(t.TempDir(), "server.toml")
+	require.NoError(t, os.WriteFile(file, []byte("result_history_bytes = 8388608\n"), 0o600))
+	c, err := config.Load(file)
+	require.NoError(t, err)
+	require.False(t, cheap(c), "written at its default")
+}

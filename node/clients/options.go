@@ -39,6 +39,8 @@ type Limits struct {
 	HistoryBytes int64
 	// ResultHistoryBytes is the memory for the replies to recent writes, with which a balancer can carry connections; 0 for none.
 	ResultHistoryBytes int64
+	// CheapResults saves processor time for each write, at the price that this memory holds about half as many replies.
+	CheapResults bool
 	// ReplayEvents sends missed events to clients that do not ask for them.
 	ReplayEvents bool
 

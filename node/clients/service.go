@@ -131,6 +131,9 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 		MemberList: o.MemberList, Log: s.log}
 
 	shared.Current().Results = results.New(o.ResultHistoryBytes, shared.Current().Zxid)
+	if o.CheapResults {
+		shared.Current().Results.CopyRequests()
+	}
 	s.initLimits()
 	s.replyCache = replycache.New(o.UnreadBytesMax)
 	s.events = events.NewHub(shared, s.log, o.ReplayEvents, s.thresholds.replayStep)

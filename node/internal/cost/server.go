@@ -62,9 +62,9 @@ func member(id zxid.ServerID) engine.Member {
 }
 
 // setIfKnown sets an option that not all versions have.
-func setIfKnown(options any, name string, value int64) {
+func setIfKnown(options any, name string, value any) {
 	if field := reflect.ValueOf(options).Elem().FieldByName(name); field.IsValid() {
-		field.SetInt(value)
+		field.Set(reflect.ValueOf(value).Convert(field.Type()))
 	}
 }
 
@@ -95,6 +95,7 @@ func start(id zxid.ServerID) *server {
 		Limits: clients.Limits{MinSessionMs: 4000, MaxSessionMs: 40_000, HandshakeTimeout: 10 * time.Second, FrameBytesMax: 0xFFFFF,
 			OutstandingMax: 20_000, RequestsPerClient: 8192, UnreadBytesMax: 1 << 30, WatchesBytesMax: 1 << 30}}
 	setIfKnown(&served, "CostlySteps", 2)
+	setIfKnown(&served, "CheapResults", true)
 	if setting := reflect.ValueOf(*config.Defaults()).FieldByName("ResultHistoryBytes"); setting.IsValid() {
 		setIfKnown(&served, "ResultHistoryBytes", setting.Int()) // each version with its own default
 	}

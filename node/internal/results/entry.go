@@ -22,7 +22,7 @@ const (
 	headBytes      = 28
 )
 
-// Copying a short request is far cheaper than computing its fingerprint. For a longer one, the entry has that instead, and no operation.
+// An entry that does not copy its request has the request's fingerprint instead, and no operation.
 const (
 	requestBytesMax         = 255
 	fingerprinted   tree.Op = 0
@@ -36,7 +36,7 @@ var order = binary.LittleEndian
 // keep adds the entry for one of writes.
 func (h *History) keep(s *session, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
 	op, request := txn.Op, txn.Body
-	if len(request) > requestBytesMax {
+	if len(request) > h.requestBytesMax {
 		request = wire.AppendLong(h.fingerprint[:0], carry.Fingerprint(writes[op], request))
 		op = fingerprinted
 	}

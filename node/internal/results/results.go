@@ -34,6 +34,8 @@ type History struct {
 	entryBytesMax int   // one long reply must not push out those of all other sessions
 	fingerprint   [carry.FingerprintBytes]byte
 
+	requestBytesMax int // the longest request that is copied
+
 	// The writes of a session often come in a row.
 	latest   *session
 	latestID uint64 // 0 for none
@@ -68,6 +70,13 @@ func New(bytes int64, floor zxid.Zxid) *History {
 		sessions:      map[uint64]*session{},
 		ring:          make([]byte, bytes),
 		entryBytesMax: int(min(bytes, receiptsBytesMax) / 4),
+	}
+}
+
+// CopyRequests makes it copy short requests. That is far cheaper than computing their fingerprints, but about half as many results fit.
+func (h *History) CopyRequests() {
+	if h != nil {
+		h.requestBytesMax = requestBytesMax
 	}
 }
 

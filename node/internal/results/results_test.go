@@ -37,6 +37,7 @@ func createdPaths(t *testing.T, receipts []Receipt) (paths []string) {
 
 func TestReceiptsAreAllOrNothingWhileTheRingWraps(t *testing.T) {
 	h := New(1000, floor)
+	h.CopyRequests()
 	var own []string
 	for z := zxid.Zxid(floor + 1); z < 200; z++ {
 		path := "/" + strings.Repeat("x", int(z%37))
@@ -112,11 +113,29 @@ func TestNoHistoryHasNoReceipts(t *testing.T) {
 
 func TestShortAndLongRequestsHaveTheirFingerprints(t *testing.T) {
 	h := New(10_000, floor)
+	h.CopyRequests()
 	paths := []string{strings.Repeat("x", requestBytesMax), strings.Repeat("x", requestBytesMax+1)}
 	noteCreate(h, 11, 1, paths[0])
 	noteCreate(h, 12, 1, paths[1])
 	receipts, _ := h.Receipts(1, floor)
 	require.Equal(t, paths, createdPaths(t, receipts))
+}
+
+func TestCapacityIsThatOfTheManual(t *testing.T) {
+	holds := func(h *History, results zxid.Zxid) bool {
+		noteCreate(h, floor+1, 1, "/first")
+		write := &tree.Transaction{Op: tree.OpSetData, Session: 2, Body: make([]byte, 130)}
+		for n := range results {
+			h.Note(floor+2+n, write, &tree.Result{})
+		}
+		_, complete := h.Receipts(1, floor)
+		return complete
+	}
+	require.True(t, holds(New(8<<20, floor), 70_000))
+	require.False(t, holds(New(8<<20, floor), 90_000))
+	copying := New(8<<20, floor)
+	copying.CopyRequests()
+	require.True(t, holds(copying, 35_000))
 }
 
 func TestEveryWriteHasAReceipt(t *testing.T) {

@@ -16,26 +16,35 @@ import (
 func TestOutdatedLog(t *testing.T) {
 	named := func(m *machine, copied string) { m.logDir = copied }
 	inPlace := func(m *machine, copied string) { m.command("mv", copied, m.logDir) }
+	unlinked := func(m *machine, copied string) {
+		m.command("unlink", m.Data+"/log")
+		named(m, copied)
+	}
+	current, earlier := processes.Binary, releases.Program(t, "0.7.0")
 	for i, test := range []struct {
-		program string
-		crash   bool
-		offer   func(m *machine, copied string)
+		before, after string // the programs that run before and after the copy
+		crash         bool
+		offer         func(m *machine, copied string)
 	}{
-		{processes.Binary, false, named},
-		{processes.Binary, true, named},
-		{processes.Binary, false, inPlace},
-		{processes.Binary, true, inPlace},
-		{releases.Program(t, "0.7.0"), false, named},
-		{releases.Program(t, "0.7.0"), true, named},
-		{releases.Program(t, "0.7.0"), false, inPlace},
+		{current, current, false, named},
+		{current, current, true, named},
+		{current, current, false, inPlace},
+		{current, current, true, inPlace},
+		{earlier, earlier, false, named},
+		{earlier, earlier, true, named},
+		{earlier, earlier, false, inPlace},
+		{earlier, current, true, named},
+		{earlier, current, true, inPlace},
+		{current, earlier, true, named},
+		{current, earlier, true, unlinked},
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			t.Parallel()
 			s, m := siteWithLogDir(t)
-			s.runOnce(test.program, test.crash)
+			s.runOnce(test.before, test.crash)
 			copied := m.newPlace()
 			m.command("cp", "-a", m.logDir, copied)
-			s.runOnce(test.program, test.crash)
+			s.runOnce(test.after, test.crash)
 			m.command("rm", "-r", m.logDir)
 			test.offer(m, copied)
 			require.False(t, m.tryStart())
@@ -43,6 +52,26 @@ func TestOutdatedLog(t *testing.T) {
 			require.Contains(t, m.ReadLog(), "--salvage")
 		})
 	}
+}
+
+// TestVolumeIsMountedLate: after a crash, the first start finds an empty folder in place of the log.
+func TestVolumeIsMountedLate(t *testing.T) {
+	s, m := siteWithLogDir(t)
+	s.runOnce(processes.Binary, true)
+	volume := m.newPlace()
+	m.command("mv", m.logDir, volume)
+	m.command("mkdir", "-p", m.logDir+"/zabkeeper/log")
+	require.False(t, m.tryStart())
+	m.command("rm", "-r", m.logDir)
+	m.command("mv", volume, m.logDir)
+	s.runOnce(processes.Binary, false)
+}
+
+func TestCurrentLogNeedsNoStamp(t *testing.T) {
+	s, m := siteWithLogDir(t)
+	s.runOnce(processes.Binary, true)
+	m.command("rm", m.Data+"/log/used-by")
+	s.runOnce(processes.Binary, false)
 }
 
 // TestNewDisksNeedNoCommand is the usual move, with a rollback before and after it. The old disks can go at once.

@@ -64,6 +64,20 @@ func (s *search) endsAtLastStop(log string) bool {
 	return err == nil && last.zxid == stopped
 }
 
+// isOlderCopy reports whether a log is known to be from before the server's last start.
+func (s *search) isOlderCopy(log string) bool {
+	start := stamps.Read(log).Start
+	if start >= s.stamp.Start || s.endsAtLastStop(log) {
+		return false
+	}
+	if start != 0 {
+		return true
+	}
+	// Either it is from before the first stamp, or only its records were moved.
+	last, err := s.lastRecord(log)
+	return err == nil && last.zxid.Epoch() < s.dir.Meta().Accepted
+}
+
 // isProvenCurrent reports whether another log than the linked one has exactly this server's records, and no other server needs it.
 func (s *search) isProvenCurrent(log string) bool {
 	if s.dir == nil || !holdsLog(log) || files.Same(log, s.link) || s.belongsToAnother(log) {
@@ -92,7 +106,7 @@ func (s *search) whyNotCurrent(log string) error {
 	if stamps.Read(log).Start < s.stamp.Start {
 		return errOlderCopy
 	}
-	if accepted := s.dir.Meta().Accepted; s.stamp.Start == 0 && last.zxid.Epoch() < accepted {
+	if accepted := s.dir.Meta().Accepted; last.zxid.Epoch() < accepted {
 		return fmt.Errorf("it ends in epoch %d, but the server has reached epoch %d", last.zxid.Epoch(), accepted)
 	}
 	return nil

@@ -131,7 +131,7 @@ func (s *search) checkLog(log string) error {
 	if stamp.IsUnrelatedTo(s.stamp) {
 		return s.lost(log, fmt.Errorf("it is that of another server, whose data directory was %s", stamp.Directory))
 	}
-	if stamp.Start != 0 && stamp.Start < s.stamp.Start && !s.endsAtLastStop(log) {
+	if s.isOlderCopy(log) {
 		return s.lost(log, errOlderCopy)
 	}
 	if s.found.Target == "" {

@@ -86,6 +86,9 @@ func writeStamps(data string) error {
 	if isNew(data) && holdsLog(log) {
 		return nil // the log is not known to be this directory's
 	}
+	if !isNew(data) && !holdsLog(log) {
+		return nil // the node refuses this start, which must not make the real log look outdated
+	}
 	next := stamps.Stamp{
 		Directory: resolved(data),
 		Former:    ofLog.Former,

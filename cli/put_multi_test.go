@@ -2,9 +2,11 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -28,6 +30,28 @@ func TestPut(t *testing.T) {
 	require.Contains(t, runAt(t, at, console.StatusUsage, "", "put /a/b/ three"), "is a variable not set?")
 	require.Contains(t, runAt(t, at, console.StatusUsage, "", "put /a/b"), "give DATA")
 	require.Equal(t, "two", runAt(t, at, 0, "", "cli read /a/b"))
+}
+
+// slowInput is an empty input that ends only after a while.
+type slowInput time.Duration
+
+func (d slowInput) Read([]byte) (int, error) {
+	<-time.After(time.Duration(d))
+	return 0, io.EOF
+}
+
+func TestTimeoutBeginsAfterTheInput(t *testing.T) {
+	at := cleanAddress(t)
+	for _, command := range []string{"put /a -", "set /a -", "create -s /b -"} {
+		withShortTimeout(t, func(timeout string) (bool, string) {
+			limit, err := time.ParseDuration(timeout)
+			require.NoError(t, err)
+			args := append(strings.Fields(command), "--server", at, "--timeout", timeout)
+			var errs strings.Builder
+			status := Execute(args, slowInput(2*limit), io.Discard, &errs)
+			return status == 0, errs.String()
+		})
+	}
 }
 
 func TestPutBesideOtherWriters(t *testing.T) {

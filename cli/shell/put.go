@@ -20,6 +20,7 @@ func putCommand() *command {
 		maxArgs:    2,
 		paths:      1,
 		mutates:    true,
+		noTimeout:  true,
 		strictPath: true,
 		topLevel:   true,
 		run:        runPut,
@@ -38,6 +39,8 @@ func runPut(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
+	ctx, cancel := sh.withTimeout(ctx) // only now, because the input may take long
+	defer cancel()
 	for {
 		stat, err := sh.client.Set(ctx, path, data, client.AnyVersion)
 		if !errors.Is(err, client.ErrNoNode) {

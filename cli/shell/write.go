@@ -23,7 +23,7 @@ const dataHelp = "If DATA is -, it is read from standard input, except in script
 func writeCommands() []*command {
 	return []*command{
 		{name: "create", args: "PATH [DATA] [ACL]", short: "Create a znode",
-			minArgs: 1, maxArgs: 3, paths: 1, mutates: true, topLevel: true, run: runCreate,
+			minArgs: 1, maxArgs: 3, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runCreate,
 			long: dataHelp + "\nACL is SCHEME:ID:PERMS[,...], such as world:anyone:r.",
 			flags: func(f *pflag.FlagSet) {
 				f.BoolP("sequential", "s", false, "append the next sequence number to the name")
@@ -34,7 +34,7 @@ func writeCommands() []*command {
 				fileFlag(f)
 			}},
 		{name: "set", args: "PATH [DATA]", short: "Replace a znode's data",
-			minArgs: 1, maxArgs: 2, paths: 1, mutates: true, topLevel: true, run: runSet,
+			minArgs: 1, maxArgs: 2, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runSet,
 			long: dataHelp,
 			flags: func(f *pflag.FlagSet) {
 				statFlag(f)
@@ -149,6 +149,8 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
+	ctx, cancel := sh.withTimeout(ctx) // only now, because the input may take long
+	defer cancel()
 	path, err := sh.create(ctx, in.args[0], data, o)
 	if err == nil && in.bool("ephemeral") {
 		sh.warnOfShortSession()
@@ -220,6 +222,8 @@ func runSet(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
+	ctx, cancel := sh.withTimeout(ctx) // only now, because the input may take long
+	defer cancel()
 	stat, err := sh.client.Set(ctx, in.args[0], data, in.version())
 	return withStat(in, "", map[string]any{"path": in.args[0], "version": stat.Version}, stat), err
 }

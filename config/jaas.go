@@ -164,8 +164,11 @@ func (p *jaasParser) option(m *jaasModule, key string) {
 	value, ok := p.properties.expand(p.token)
 	isPassword := strings.HasPrefix(key, userOption) || strings.HasPrefix(key, oldUserOption)
 	if !ok && (isPassword || slices.Contains([]string{"keyTab", "principal", "username", "password"}, key)) {
-		p.problems.add(p.file, p.line, key, "the value has a ${property} that is not defined",
-			"write the value itself, or define the property with -D on Java's command line")
+		fix := "write the value itself"
+		if p.properties != nil {
+			fix += ", or define the property with -D on Java's command line"
+		}
+		p.problems.add(p.file, p.line, key, "the value has a ${property} that is not defined", fix)
 	}
 	if _, repeated := m.options[key]; repeated {
 		m.repeated = append(m.repeated, key)

@@ -13,6 +13,7 @@ func TestReadClientLogin(t *testing.T) {
 	const other = `KafkaServer { Plain required username="broker" password="${unknown}"; };`
 	for text, problem := range map[string]string{
 		other + `Client { Digest required username="anna" password="secret"; };`: "",
+		`Client { Digest required password="${pw}"; };`:                          "write the value itself",
 		other: "no section Client",
 		`Client { Digest required username="anna"; };`:      "a username and a password",
 		`Client { Digest required password="secret`:         "closing quote",
@@ -27,5 +28,6 @@ func TestReadClientLogin(t *testing.T) {
 		}
 		require.ErrorContains(t, err, problem)
 		require.NotContains(t, err.Error(), "secret")
+		require.NotContains(t, err.Error(), "with -D", "no property is read")
 	}
 }

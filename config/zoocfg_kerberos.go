@@ -39,7 +39,7 @@ func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 		z.warn(written.property, "all rules are ignored, and clients of other realms are refused: "+err.Error(), authToLocalFix)
 	case written.key == nil:
 		z.warn(z.values[jaasKey].property, trustedRealms+", as in ZooKeeper",
-			"write "+authToLocalKey+"=DEFAULT to confirm that, or give that key an empty value to admit only the server's realm")
+			"write "+authToLocalKey+"=DEFAULT to confirm that; once no ZooKeeper reads this file, an empty value admits only the server's realm")
 	case renames && lenient != "":
 		s.AuthToLocal = ""
 		z.warn(written.property, "all rules are ignored, and clients of other realms are refused, because ZooKeeper reads "+lenient+" as off",

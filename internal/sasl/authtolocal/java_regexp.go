@@ -36,7 +36,7 @@ func newSubstitution(text string) (*substitution, error) {
 	s := &substitution{pattern: pattern, global: parts[3] == "g"}
 	// Java also replaces an empty match right after another match, and Go does not.
 	if s.global && parts[2] != "" && pattern.MatchString("") {
-		return nil, errors.New("g is not supported with a pattern that matches an empty text")
+		return nil, errors.New("g is not supported with a pattern that matches an empty text; remove the g")
 	}
 	s.template, err = toTemplate(parts[2], pattern.NumSubexp())
 	return s, err

@@ -81,6 +81,9 @@ func (n *Node) Serving() bool { return n.state.Mode() == state.ReadWrite }
 // Members returns the members of the committed configuration as server lines; empty if there is none yet.
 func (n *Node) Members() string { return n.monitor.Members() }
 
+// MembersForTable is Members, but returns "" while they must not be written over this server's node table.
+func (n *Node) MembersForTable() string { return n.monitor.MembersForTable() }
+
 // TableWaits describes a membership change that this server's node table asks for, and what that change is waiting for. It
 // returns "" if no change is pending.
 func (n *Node) TableWaits() string { return n.engine.TableWaits() }

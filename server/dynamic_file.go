@@ -28,8 +28,8 @@ var errEdited = errors.New("someone has edited it; it counts when the servers ar
 func updateDynamicFile(n *node.Node, c *config.Config, log zerolog.Logger) {
 	file := dynamicFile{c.DynamicFile, c.DynamicText, c.ServerZero}
 	for seen, lastLogged := "", ""; wait.For(membersEvery, n.Done()); {
-		now := n.Members()
-		if now == seen || now == "" || n.TableWaits() != "" { // an operator has edited the file
+		now := n.MembersForTable()
+		if now == seen || now == "" {
 			continue
 		}
 		members, err := wire.ParseEnsemble(now)

@@ -19,7 +19,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/node/worker"
-	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -197,8 +196,7 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 	}
 	e.nextLeaseCheck = e.leaseCheckInterval()
 	e.nextSweep = e.sweepEvery
-	ownLine, _ := wire.ParseEnsembleServer(o.Self.Line()) // tests have rows without addresses
-	o.Replica.Zab.TableIncomplete = ownLine.Addresses()[0].Anywhere()
+	o.Replica.Zab.TableIncomplete = o.lacksOwnHost()
 	o.Replica.Zab.Complete = e.completeAddress
 	o.Replica.Zab.AtAddress = e.atAddress
 	o.Replica.MayReconfigure = e.mayReconfigure

@@ -10,6 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/worker"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -188,6 +189,22 @@ func (e *Engine) TableWaits() string {
 		return *text
 	}
 	return ""
+}
+
+// MembersSupersedeTable reports whether the committed members may be written over this server's node table. That would undo an edit
+// which they have yet to follow, or lead a copy to its original (rule settings-lead-to-a-cluster). Only the event loop may call it.
+func (e *Engine) MembersSupersedeTable() bool {
+	core := e.replica.Core()
+	if e.opt.lacksOwnHost() && !core.Serving() {
+		return false // it asks for nothing until another server has told this one its host
+	}
+	return len(core.InForce()) == 1 && core.TableRequest() == nil && !e.startedElsewhere()
+}
+
+// lacksOwnHost reports whether this server's row has an address such as 0.0.0.0.
+func (o *Options) lacksOwnHost() bool {
+	ownLine, _ := wire.ParseEnsembleServer(o.Self.Line()) // tests have rows without addresses
+	return ownLine.Addresses()[0].Anywhere()
 }
 
 func describeTable(r *zab.TableRequest, leads bool) string {

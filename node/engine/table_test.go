@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -103,5 +105,32 @@ func TestRefusalIsLoggedWithTheLostLeader(t *testing.T) {
 	m.run(5 * time.Second)
 	if want := `"why":"leader 3 is silent","connection":"hello refused by server 3: no token"`; !strings.Contains(log.String(), want) {
 		t.Errorf("the log lacks %s:\n%s", want, &log)
+	}
+}
+
+func TestMembersDoNotSupersedeAnEditedTable(t *testing.T) {
+	at := func(host string) Member {
+		row := tableRow(1)
+		row.Row = strings.Replace(row.Row, "h:", host+":", 1)
+		return row
+	}
+	for name, test := range map[string]struct {
+		table     []Member
+		hash      uint64 // 0 asks for nothing
+		supersede bool
+	}{
+		"unchanged":           {[]Member{tableRow(1)}, 0, true},
+		"one more row":        {[]Member{tableRow(1), tableRow(2)}, 2, false},
+		"a copy":              {[]Member{at("copy")}, 0, false},
+		"a copy without host": {[]Member{at("0.0.0.0"), tableRow(2)}, 2, false},
+	} {
+		fsys := vfs.NewMemory()
+		founder := bootMachine(t, fsys, nil, tableRow(1))
+		founder.run(2 * time.Second)
+		require.NoError(t, founder.e.disk.Close(true))
+
+		m := bootMachine(t, fsys, func(o *Options) { o.Replica.Zab.TableHash = test.hash }, test.table...)
+		require.NotNil(t, m.e.replica.Core().Configuration())
+		require.Equal(t, test.supersede, m.e.MembersSupersedeTable(), name)
 	}
 }

@@ -185,22 +185,36 @@ func bufferSizes[N int | int64](last, shortest, longest N) object {
 func (m *Monitor) members() []wire.EnsembleServer {
 	self := m.status().Self
 	all := self.Ensemble()
-	m.runInLoop(func(r *replica.Replica) {
-		if cfg := r.Core().Configuration(); cfg != nil {
-			for _, member := range cfg.Members {
-				if s, err := wire.ParseEnsembleServer(member.Line()); err == nil {
-					all = append(all, s)
-				}
+	m.runInLoop(func(r *replica.Replica) { all = append(all, committedMembers(r)...) })
+	return all
+}
+
+func committedMembers(r *replica.Replica) (all []wire.EnsembleServer) {
+	if cfg := r.Core().Configuration(); cfg != nil {
+		for _, member := range cfg.Members {
+			if s, err := wire.ParseEnsembleServer(member.Line()); err == nil {
+				all = append(all, s)
 			}
 		}
-	})
+	}
 	return all
 }
 
 // Members returns the members in the format of a dynamic configuration file.
-func (m *Monitor) Members() string {
-	text := ""
-	for _, s := range m.members() {
+func (m *Monitor) Members() string { return serverLines(m.members()) }
+
+// MembersForTable is Members, but returns "" while they must not be written over this server's node table.
+func (m *Monitor) MembersForTable() (text string) {
+	m.runInLoop(func(r *replica.Replica) {
+		if m.engine.MembersSupersedeTable() {
+			text = serverLines(committedMembers(r))
+		}
+	})
+	return text
+}
+
+func serverLines(servers []wire.EnsembleServer) (text string) {
+	for _, s := range servers {
 		text += s.Line() + "\n"
 	}
 	return text

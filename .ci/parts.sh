@@ -44,7 +44,7 @@ part_race() {
   # The detector makes code ten times slower, and finds nothing in a single goroutine. The simulator runs each seed in one, and the
   # layout test only reads. The other packages that are left out come back as soon as they or their tests start a goroutine.
   local package sequential='node/sim|internal/layout'
-  for package in config election migration/files node/clients node/engine node/replica; do
+  for package in election node/clients node/engine node/replica; do
     grep -qE '^\s*go |\.Go\(|AfterFunc' $package/*.go || sequential+="|$package"
   done
   # These tests of tree are long and sequential. They only get the check of unsafe pointers that comes with the detector.

@@ -191,12 +191,12 @@ func (e *Engine) TableWaits() string {
 	return ""
 }
 
-// MembersSupersedeTable reports whether the committed members may be written over this server's node table. That would undo an edit
+// MembersSupersedeTable reports whether the committed members may be written over this server's node table. That must not undo an edit
 // which they have yet to follow, or lead a copy to its original (rule settings-lead-to-a-cluster). Only the event loop may call it.
 func (e *Engine) MembersSupersedeTable() bool {
 	core := e.replica.Core()
 	if e.opt.lacksOwnHost() && !core.Serving() {
-		return false // it asks for nothing until another server has told this one its host
+		return false // TableRequest shows no edit until another server has told this one its host
 	}
 	return len(core.InForce()) == 1 && core.TableRequest() == nil && !e.startedElsewhere()
 }

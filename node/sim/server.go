@@ -196,7 +196,7 @@ func (s *server) clientOptions() clients.Options {
 		Limits: clients.Limits{MinSessionMs: minSessionMs, MaxSessionMs: 60_000, HandshakeTimeout: 2 * time.Second,
 			FrameBytesMax: wire.FrameBytesMax, OutstandingMax: s.w.params.outstanding, RequestsPerClient: s.w.params.requests,
 			Throttle: s.w.params.throttle, ReplayEvents: s.w.params.replays.byDefault, UnreadBytesMax: s.w.params.unreadBytesMax,
-			ResultHistoryBytes: s.resultBytes(), CheapResults: s.id != 2},
+			ResultHistoryBytes: s.resultBytes(), CheapResults: s.id != 2}, // clients move between both kinds of history
 		StepBytes:     s.w.params.stepBytes,
 		LongBytes:     s.w.params.longBytes,
 		CostlySteps:   1,

@@ -12,6 +12,12 @@
 // elect a leader, catch up, answer every client, and get through a drain and one final test with a single fault. In mode Lasting it must do so while distance,
 // narrow links and slow or hung disks remain.
 //
+// Simulated clients send real bytes over their connections. They pipeline requests, read slowly, lose connections, and take their
+// sessions to other servers. They use ephemeral and sequential znodes, watches, multis and locks. Some listen with persistent
+// watches across reconnects, and all that they get is compared with the events of a watcher that is never disconnected. Some are
+// behind a sidecar, whose connections break at any byte. Some have several logins, meet ACLs, access rules and quotas, and create
+// containers and znodes with a time to live. Some clusters begin as a copy of a ZooKeeper ensemble, and then take over.
+//
 // The faults are these:
 //
 //   - Processes: power cuts, even during a write or a start, and aimed at promises, truncations and changes of members; kills

@@ -138,8 +138,8 @@ func TestOverlapsFindsErrors(t *testing.T) {
 	}
 }
 
-// TestExclusion kills and pauses random processes while workers keep entering a section. For a long run, use
-// -rounds 200.
+// TestExclusion kills and pauses random processes while workers keep entering a section. No two workers may be in it
+// together, tokens only grow, and every acknowledged record exists exactly once. For a long run, use -rounds 200 -timeout 60m.
 func TestExclusion(t *testing.T) {
 	t.Parallel()
 	cluster := processes.New(t, 3)

@@ -87,13 +87,15 @@ func (r *release) upgradeWith(values string) {
 	r.upgrade("-f values.yaml")
 }
 
-// settle waits until all pods are up to date and ready, and are the voters.
+// settle waits until all pods are up to date and ready, and are the voters, and until the service accepts connections.
 func (r *release) settle() {
 	r.t.Helper()
 	r.run("kubectl rollout status statefulset/zabkeeper --timeout 7m")
 	replicas := r.run("kubectl get statefulset zabkeeper -o jsonpath={.spec.replicas}")
 	r.await("kubectl get pods -l app.kubernetes.io/name=zabkeeper -o name | wc -l | grep -x " + replicas)
 	r.await("kubectl exec zabkeeper-0 -- zabkeeper node list | grep -c ' voter ' | grep -x " + replicas)
+	// A service refuses connections until kube-proxy has learned of a ready pod.
+	r.await("true </dev/tcp/" + strings.Replace(r.serviceAddress(), ":", "/", 1))
 }
 
 func (r *release) serviceAddress() string {

@@ -39,6 +39,7 @@ func (z *zooCfg) load(l Launch, text []byte, hosts []string, withoutStores bool)
 	e.withoutStores = withoutStores
 	e.zooCfgLines = parseProperties(text)
 	z.lenient = l.Lenient
+	z.earlierLogins = l.EarlierLogins
 	flags, warnings, mistakes := e.flags()
 	z.hosts, z.problems = hosts, mistakes
 	c, t, more, err := z.parse(text, func(other string) ([]byte, error) {
@@ -60,6 +61,7 @@ type zooCfg struct {
 	hosts    []string // names and addresses of this machine
 
 	lenient        bool // see Launch
+	earlierLogins  bool // see Launch
 	needsJavaTrust bool // certificates must be verified, but the settings name no trust store
 }
 

@@ -17,7 +17,8 @@ const (
 )
 
 // kerberosNames sets how principals become names. Versions up to 0.7.0 ignored the rules, so a server still starts with
-// unreadable ones, and its clients keep the rights of their unmapped names (decision 75).
+// unreadable ones, and its clients keep the rights of their unmapped names. An upgraded server applies the rules only once the file
+// has keepUnmappedKey, which no file for those versions has (decision 75).
 func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 	s := &z.config.SASL
 	if s.Keytab == "" {
@@ -29,21 +30,26 @@ func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 		s.AuthToLocal = written.value
 	}
 	s.KeepUnmappedNames = z.isOn(keepUnmappedKey)
+	s.EarlierLogins = z.earlierLogins && !z.has(keepUnmappedKey)
 	rules, err := authtolocal.Parse(s.AuthToLocal)
 	renames := len(rules) > 0 && s.AuthToLocal != authtolocal.Default
 	lenient := z.lenientRemoval()
 	switch {
-	case err != nil && z.has(keepUnmappedKey): // no file for an earlier version has that key
+	case err != nil && z.has(keepUnmappedKey):
 		z.problem(written.property, err.Error(), authToLocalFix)
 	case err != nil:
 		z.warn(written.property, "all rules are ignored, and clients of other realms are refused: "+err.Error(), authToLocalFix)
-	case written.key == nil:
-		z.warn(z.values[jaasKey].property, trustedRealms+", as in ZooKeeper",
-			"write "+authToLocalKey+"=DEFAULT to confirm that; once no ZooKeeper reads this file, an empty value admits only the server's realm")
 	case renames && lenient != "":
 		s.AuthToLocal = ""
 		z.warn(written.property, "all rules are ignored, and clients of other realms are refused, because ZooKeeper reads "+lenient+" as off",
 			"remove that line to get ZooKeeper's names, or write exactly "+lenient+"=true")
+	case s.EarlierLogins && len(rules) > 0:
+		z.warn(z.values[jaasKey].property, "as before the upgrade, clients of other realms are refused, and "+authToLocalKey+" changes no names",
+			"to get ZooKeeper's behaviour, upgrade all servers, write "+keepUnmappedKey+"=true, and restart them; "+
+				"to keep this one, give "+authToLocalKey+" an empty value once no ZooKeeper reads this file")
+	case written.key == nil && !z.has(keepUnmappedKey):
+		z.warn(z.values[jaasKey].property, trustedRealms+", as in ZooKeeper",
+			"write "+authToLocalKey+"=DEFAULT to confirm that; once no ZooKeeper reads this file, an empty value admits only the server's realm")
 	case renames && !z.has(keepUnmappedKey):
 		z.warn(written.property, trustedRealms+"; unlike in ZooKeeper, those of the server's realm also keep the rights of their unmapped names",
 			"write "+keepUnmappedKey+"=false, or true if zabkeeper 0.7.0 or earlier has stored such names in ACLs")

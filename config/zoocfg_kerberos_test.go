@@ -43,3 +43,30 @@ func TestUnreadableRulesDoNotRestoreUnmappedNames(t *testing.T) {
 	_, _, err := parseZooCfgWith(jaasKey + "=etc/krb.conf\nsecurity.auth_to_local=x\nkerberos.keepUnmappedNames=false\n")
 	require.ErrorContains(t, err, "cannot read a rule")
 }
+
+func TestUpgradedServerWaitsForConfirmedRules(t *testing.T) {
+	const rule = "security.auth_to_local=RULE:[1:$1]\n"
+	for _, test := range []struct {
+		lines   string
+		earlier bool
+		warning string
+	}{
+		{"", true, "as before the upgrade"},
+		{rule, true, "as before the upgrade"},
+		{"security.auth_to_local=", true, ""},
+		{"kerberos.keepUnmappedNames=true", false, ""},
+		{rule + "kerberos.keepUnmappedNames=false", false, ""},
+	} {
+		z := newZooCfg("z")
+		z.earlierLogins = true
+		text := "dataDir=/data\nclientPort=2181\n" + jaasKey + "=jaas.conf\n" + test.lines
+		c, _, warnings, err := z.parse([]byte(text), readerOf(map[string]string{"jaas.conf": krbFile}), nil)
+		require.NoError(t, err)
+		require.Equal(t, test.earlier, c.SASL.EarlierLogins, test.lines)
+		if test.warning == "" {
+			require.Empty(t, warnings, test.lines)
+		} else {
+			require.ErrorContains(t, Problems(warnings), test.warning)
+		}
+	}
+}

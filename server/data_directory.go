@@ -34,6 +34,9 @@ func (p *Plan) prepare(ctx context.Context, o *node.Options, ports *ports) (io.C
 		err = p.noteReading()
 	}
 	if err == nil {
+		err = p.noteEarlierLogins()
+	}
+	if err == nil {
 		err = p.replaceZooKeeper(ctx, o, ports)
 	}
 	if err == nil {

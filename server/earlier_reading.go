@@ -42,36 +42,48 @@ func EarlierReading(zoocfg string) string {
 	if err != nil {
 		return ""
 	}
-	if _, err := os.Stat(filepath.Join(dir, datadir.IdentityFile)); err != nil {
+	version, used := lastVersion(dir)
+	if !used {
 		return ""
 	}
-	format, err := textfile.Read(filepath.Join(dir, "format"))
-	version := writtenBy.FindSubmatch(format)
-	switch {
-	case errors.Is(err, fs.ErrNotExist): // the first versions had no such file
-		return Reading04
-	case version != nil && upTo04.Match(version[1]):
+	if upTo04.MatchString(version) {
 		return Reading04
 	}
 	if kept, _ := textfile.Read(filepath.Join(dir, ReadingFile)); string(kept) == Reading04 || string(kept) == Reading05 {
 		return string(kept)
 	}
-	if version != nil && is05.Match(version[1]) {
+	if is05.MatchString(version) {
 		return Reading05
 	}
 	return ""
 }
 
+// lastVersion reports whether a server has used a data directory, and with which version it last did. That is "" if it is not known.
+func lastVersion(dir string) (version string, used bool) {
+	if _, err := os.Stat(filepath.Join(dir, datadir.IdentityFile)); err != nil {
+		return "", false
+	}
+	format, err := textfile.Read(filepath.Join(dir, "format"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return "0.2.0", true // the last version without such a file
+	}
+	if match := writtenBy.FindSubmatch(format); match != nil {
+		return string(match[1]), true
+	}
+	return "", true
+}
+
 // loadZooCfg reads the settings. It tolerates what version 0.4.0 did not notice, if the server has never started without that.
 func (p *Plan) loadZooCfg() (err error) {
-	p.Config, p.Table, p.Warnings, err = p.Launch.LoadZooCfg(p.ZooCfg, resolver.ThisHost()...)
+	launch := p.Launch
+	launch.EarlierLogins = p.hasEarlierLogins()
+	p.Config, p.Table, p.Warnings, err = launch.LoadZooCfg(p.ZooCfg, resolver.ThisHost()...)
 	p.keptReading = p.Launch.Kept
 	if err == nil || EarlierReading(p.ZooCfg) != Reading04 {
 		return err
 	}
-	lenient := p.Launch
-	lenient.Lenient = true
-	c, t, warnings, lenientErr := lenient.LoadZooCfg(p.ZooCfg, resolver.ThisHost()...)
+	launch.Lenient = true
+	c, t, warnings, lenientErr := launch.LoadZooCfg(p.ZooCfg, resolver.ThisHost()...)
 	if lenientErr != nil {
 		return err
 	}

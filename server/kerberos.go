@@ -22,6 +22,7 @@ func newKerberos(s *config.SASL) (*kerberos.Mechanism, error) {
 		RemoveRealm:  s.RemoveRealm,
 		Rules:        rules,
 		KeepUnmapped: s.KeepUnmappedNames,
+		Unconfirmed:  s.EarlierLogins,
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -125,5 +126,43 @@ func TestNamesOfPrincipals(t *testing.T) {
 			require.Equal(t, strings.Fields(want), strings.Fields(got), "%s with\n%s", args[0], settings)
 			s.Kill()
 		}
+	}
+}
+
+// TestUpgradeKeepsNamesAndRealms: a server that has run with 0.7.0 admits the same clients under the same names, until its operator
+// confirms the rules.
+func TestUpgradeKeepsNamesAndRealms(t *testing.T) {
+	t.Parallel()
+	python := processes.NeedPython(t, "kazoo, puresasl, kerberos")
+	principals := []string{"nn@EXAMPLE.ORG", "bob@CORP.ORG"}
+	dir := t.TempDir()
+	startRealms(t, dir, []string{"127.0.0.1"}, principals...)
+	require.NoError(t, os.WriteFile(dir+"/jaas.conf", []byte(kerberosLogin(dir, "127.0.0.1")), 0o644))
+	c := processes.Empty(t)
+	s := c.Add(1, processes.Loopback(t, 1)[0])
+	settings := fmt.Sprintf("dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%d\njava.security.auth.login.config=%s/jaas.conf\n"+
+		"security.auth_to_local=RULE:[1:$1](nn)s/.*/hdfs/ DEFAULT\n", s.Data, s.Ports[2], dir)
+	const (
+		earlier = "nn@EXAMPLE.ORG refused"
+		mapped  = "hdfs@EXAMPLE.ORG bob@CORP.ORG"
+	)
+	release := releases.Program(t, "0.7.0")
+	for _, step := range []struct{ name, program, line, want string }{
+		{"0.7.0", release, "", earlier},
+		{"the upgrade", processes.Binary, "", earlier},
+		{"a restart", processes.Binary, "", earlier},
+		{"a rollback", release, "", earlier},
+		{"the second upgrade", processes.Binary, "", earlier},
+		{"the confirmation", processes.Binary, "kerberos.keepUnmappedNames=true\n", mapped},
+	} {
+		c.WriteZooCfg(s, settings+step.line)
+		s.Args = s.ZabkeeperArgs(step.program)
+		c.Start(s)
+		c.AwaitServing(s)
+		whoami := kerberized(dir, python, "kazoo_whoami.py", s.Client, dir+"/clients.keytab")
+		got, err := processes.Command("", append(whoami, principals...)...)
+		require.NoError(t, err, got)
+		require.Equal(t, strings.Fields(step.want), strings.Fields(got), step.name)
+		s.Kill()
 	}
 }

@@ -54,7 +54,7 @@ func (c *conversation) Name() (string, bool) {
 }
 
 // Alias implements sasl.Aliased.
-func (c *conversation) Alias() string { return c.names.unmapped }
+func (c *conversation) Alias() string { return c.names.alias }
 
 func (c *conversation) Respond(token []byte) (answer []byte, err error) {
 	current := c.phase
@@ -186,7 +186,7 @@ func (c *conversation) checkChosenLayer(token []byte) error {
 		return fmt.Errorf("%w: the client chose to sign or encrypt, which was not offered", sasl.ErrRefused)
 	}
 	// Users may not act for other users.
-	if actAs := string(w.Payload[4:]); actAs != "" && actAs != c.names.identity && actAs != c.names.principal && actAs != c.names.unmapped {
+	if actAs := string(w.Payload[4:]); actAs != "" && actAs != c.names.identity && actAs != c.names.principal && actAs != c.names.alias {
 		return fmt.Errorf("%w: %q asks to act as %q", sasl.ErrRefused, c.names.principal, actAs)
 	}
 	return nil

@@ -41,6 +41,8 @@ type Options struct {
 	Rules authtolocal.Rules
 	// KeepUnmapped gives a client of the server's realm an alias: the name that it would have without Rules.
 	KeepUnmapped bool
+	// Unconfirmed Rules admit no other realm, and only give a client its alias. Its name is the one that it has without them.
+	Unconfirmed bool
 }
 
 // Mechanism logs in the clients of the server's realm, and of those that it trusts.

@@ -11,7 +11,7 @@ import (
 type names struct {
 	principal string
 	identity  string
-	unmapped  string // its identity without the rules, if that differs and Options.KeepUnmapped is set
+	alias     string // a second name whose rights it has; see Options
 }
 
 // namesOf returns the names of a client with a valid ticket. Only the server's KDC can issue one, so it trusts the client's realm.
@@ -27,17 +27,27 @@ func (m *Mechanism) namesOf(components []string, realm string) (names, error) {
 	case len(m.opt.Rules) == 0 && realm != m.realm:
 		return names{}, fmt.Errorf("%w: the client's realm is %q, not %q; other realms need valid rules in auth_to_local",
 			sasl.ErrRefused, realm, m.realm)
+	case m.opt.Unconfirmed && realm != m.realm:
+		return names{}, fmt.Errorf("%w: the client's realm is %q, not %q; an upgraded server admits other realms once its zoo.cfg has "+
+			"kerberos.keepUnmappedNames", sasl.ErrRefused, realm, m.realm)
 	case len(m.opt.Rules) == 0:
 		n.identity = unmapped
 	case !mapped:
 		n.identity = n.principal // never shortened, so that it cannot pass for a user of another realm
+	case short == "" && m.opt.Unconfirmed:
+		n.identity = unmapped
 	case short == "":
 		return names{}, fmt.Errorf("%w: auth_to_local maps %q to an empty name", sasl.ErrRefused, n.principal)
 	default:
 		n.identity = m.qualify(short, components, realm)
 	}
-	if m.opt.KeepUnmapped && realm == m.realm && unmapped != n.identity {
-		n.unmapped = unmapped
+	if realm != m.realm || unmapped == n.identity {
+		return n, nil
+	}
+	if m.opt.Unconfirmed {
+		n.identity, n.alias = unmapped, n.identity
+	} else if m.opt.KeepUnmapped {
+		n.alias = unmapped
 	}
 	return n, nil
 }

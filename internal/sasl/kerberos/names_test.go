@@ -15,6 +15,8 @@ func TestMappedNames(t *testing.T) {
 	rules, err := authtolocal.Parse(`RULE:[2:$1](nn)s/.*/hdfs/ DEFAULT`)
 	require.NoError(t, err)
 	short := Options{Rules: rules, RemoveHost: true, RemoveRealm: true, KeepUnmapped: true}
+	unconfirmed := short
+	unconfirmed.Unconfirmed = true
 	for _, test := range []struct {
 		o                      Options
 		principal, name, alias string
@@ -24,6 +26,8 @@ func TestMappedNames(t *testing.T) {
 		{short, "nn/host@R", "hdfs", "nn"},
 		{short, "nn/host@S", "hdfs", ""},
 		{Options{Rules: rules}, "nn/host@R", "hdfs/host@R", ""},
+		{unconfirmed, "bob@R", "bob", ""},
+		{unconfirmed, "nn/host@R", "nn", "hdfs"},
 	} {
 		m, keys := newRealm(t, test.o)
 		client, realm, _ := strings.Cut(test.principal, "@")
@@ -42,4 +46,15 @@ func TestMappedNames(t *testing.T) {
 		_, err = logIn("alice")
 		require.ErrorIs(t, err, sasl.ErrRefused, test.principal)
 	}
+}
+
+func TestUnconfirmedRulesAdmitTheSameClientsAsNone(t *testing.T) {
+	rules, err := authtolocal.Parse(`RULE:[1:$1](bob)s/.*// DEFAULT`)
+	require.NoError(t, err)
+	m, _ := newRealm(t, Options{Rules: rules, Unconfirmed: true})
+	n, err := m.namesOf([]string{"bob"}, "R")
+	require.NoError(t, err, "the rule gives an empty name")
+	require.Equal(t, names{principal: "bob@R", identity: "bob@R"}, n)
+	_, err = m.namesOf([]string{"alice"}, "S")
+	require.ErrorIs(t, err, sasl.ErrRefused)
 }

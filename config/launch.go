@@ -18,7 +18,7 @@ type Launch struct {
 	// Kept names the earlier version whose interpretation of the files these variables preserve. It is "" if the current
 	// interpretation applies.
 	Kept string
-	// EarlierLogins is set if the server has so far accepted Kerberos logins as version 0.7.0 did; see SASL.EarlierLogins.
+	// EarlierLogins is set if the server has run with version 0.7.0 or an earlier one; see SASL.EarlierLogins.
 	EarlierLogins bool
 }
 

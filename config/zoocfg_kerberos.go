@@ -42,11 +42,11 @@ func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 	case renames && lenient != "":
 		s.AuthToLocal = ""
 		z.warn(written.property, "all rules are ignored, and clients of other realms are refused, because ZooKeeper reads "+lenient+" as off",
-			"remove that line to get ZooKeeper's names, or write exactly "+lenient+"=true")
+			"write exactly "+lenient+"=true; without that line, clients get ZooKeeper's longer names, which your ACLs must then have")
 	case s.EarlierLogins && len(rules) > 0:
-		z.warn(z.values[jaasKey].property, "as before the upgrade, clients of other realms are refused, and "+authToLocalKey+" changes no names",
-			"to get ZooKeeper's behaviour, upgrade all servers, write "+keepUnmappedKey+"=true, and restart them; "+
-				"to keep this one, give "+authToLocalKey+" an empty value once no ZooKeeper reads this file")
+		z.warn(z.values[jaasKey].property, "as before the upgrade, clients keep their names, and those of other realms are refused; "+
+			"ZooKeeper and a server with a new data directory admit trusted realms, and apply "+authToLocalKey,
+			"to do that on all servers, finish the upgrade, write "+keepUnmappedKey+"=true, and restart them")
 	case written.key == nil && !z.has(keepUnmappedKey):
 		z.warn(z.values[jaasKey].property, trustedRealms+", as in ZooKeeper",
 			"write "+authToLocalKey+"=DEFAULT to confirm that; once no ZooKeeper reads this file, an empty value admits only the server's realm")

@@ -26,9 +26,10 @@ func newKerberos(s *config.SASL) (*kerberos.Mechanism, error) {
 	})
 }
 
-// checkAuthToLocal returns an error if the server would ignore the rules for the names of principals.
+// checkAuthToLocal returns an error if the server would ignore the rules for the names of principals. An upgraded server has always
+// ignored them, so its file still passes, with the loader's warning.
 func checkAuthToLocal(s *config.SASL) error {
-	if _, err := authtolocal.Parse(s.AuthToLocal); err != nil {
+	if _, err := authtolocal.Parse(s.AuthToLocal); err != nil && !s.EarlierLogins {
 		return config.Problems{{Value: "security.auth_to_local", What: err.Error(), Fix: "correct the rule"}}
 	}
 	return nil

@@ -40,8 +40,8 @@ type AddressChecker interface {
 
 // Aliased is a Conversation whose user can also have the rights of a second name.
 type Aliased interface {
-	// Alias returns that name after a complete login, or "" if there is none.
-	Alias() string
+	// Alias returns that name after a complete login, or "" if there is none. If mayBeSuper is false, the name makes no super user.
+	Alias() (name string, mayBeSuper bool)
 }
 
 // ClientConversation is the client's side of one login.

@@ -72,12 +72,16 @@ func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byt
 	}
 	l.identified = true
 	ids := []tree.Identity{{Scheme: "sasl", ID: name}}
-	if aliased, ok := l.conversation.(sasl.Aliased); ok && aliased.Alias() != "" {
-		// This scheme gives the rights of a name, but neither whoAmI nor new ACLs show it.
-		ids = append(ids, tree.Identity{Scheme: tree.SchemeAnyUser, ID: aliased.Alias()})
-	}
 	superUsers := p.Policy().SASLSuperUsers
-	if slices.ContainsFunc(ids, func(id tree.Identity) bool { return slices.Contains(superUsers, id.ID) }) {
+	isSuper := slices.Contains(superUsers, name)
+	if aliased, ok := l.conversation.(sasl.Aliased); ok {
+		if alias, mayBeSuper := aliased.Alias(); alias != "" {
+			// This scheme gives the rights of a name, but neither whoAmI nor new ACLs show it.
+			ids = append(ids, tree.Identity{Scheme: tree.SchemeAnyUser, ID: alias})
+			isSuper = isSuper || mayBeSuper && slices.Contains(superUsers, alias)
+		}
+	}
+	if isSuper {
 		ids = append(ids, tree.Super)
 	}
 	if p.opt.SASLAnyUser != "" {

@@ -129,8 +129,8 @@ func TestNamesOfPrincipals(t *testing.T) {
 	}
 }
 
-// TestUpgradeKeepsNamesAndRealms: a server that has run with 0.7.0 admits the same clients under the same names, until its operator
-// confirms the rules.
+// TestUpgradeKeepsNamesAndRealms: a server that has run with 0.7.0 admits the same clients under the same names, and has the same super
+// users, until its operator confirms the rules.
 func TestUpgradeKeepsNamesAndRealms(t *testing.T) {
 	t.Parallel()
 	python := processes.NeedPython(t, "kazoo, puresasl, kerberos")
@@ -140,29 +140,37 @@ func TestUpgradeKeepsNamesAndRealms(t *testing.T) {
 	require.NoError(t, os.WriteFile(dir+"/jaas.conf", []byte(kerberosLogin(dir, "127.0.0.1")), 0o644))
 	c := processes.Empty(t)
 	s := c.Add(1, processes.Loopback(t, 1)[0])
-	settings := fmt.Sprintf("dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%d\njava.security.auth.login.config=%s/jaas.conf\n"+
-		"security.auth_to_local=RULE:[1:$1](nn)s/.*/hdfs/ DEFAULT\n", s.Data, s.Ports[2], dir)
+	plain := fmt.Sprintf("dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%d\n", s.Data, s.Ports[2])
+	settings := plain + "java.security.auth.login.config=" + dir + "/jaas.conf\nsuperUser=hdfs@EXAMPLE.ORG\n" +
+		"security.auth_to_local=RULE:[1:$1](nn)s/.*/hdfs/ DEFAULT\n"
 	const (
-		earlier = "nn@EXAMPLE.ORG refused"
-		mapped  = "hdfs@EXAMPLE.ORG bob@CORP.ORG"
+		earlier   = "nn@EXAMPLE.ORG refused"
+		confirmed = "hdfs@EXAMPLE.ORG, bob@CORP.ORG" // a super user has a second identity, with an empty name
 	)
 	release := releases.Program(t, "0.7.0")
-	for _, step := range []struct{ name, program, line, want string }{
-		{"0.7.0", release, "", earlier},
-		{"the upgrade", processes.Binary, "", earlier},
-		{"a restart", processes.Binary, "", earlier},
-		{"a rollback", release, "", earlier},
-		{"the second upgrade", processes.Binary, "", earlier},
-		{"the confirmation", processes.Binary, "kerberos.keepUnmappedNames=true\n", mapped},
+	for _, step := range []struct{ name, program, settings, want string }{
+		{"0.7.0", release, settings, earlier},
+		{"the upgrade, without Kerberos by mistake", processes.Binary, plain, ""},
+		{"a restart", processes.Binary, settings, earlier},
+		{"a rollback", release, settings, earlier},
+		{"the second upgrade", processes.Binary, settings, earlier},
+		{"the confirmation", processes.Binary, settings + "kerberos.keepUnmappedNames=true\n", confirmed},
 	} {
-		c.WriteZooCfg(s, settings+step.line)
+		c.WriteZooCfg(s, step.settings)
 		s.Args = s.ZabkeeperArgs(step.program)
 		c.Start(s)
 		c.AwaitServing(s)
-		whoami := kerberized(dir, python, "kazoo_whoami.py", s.Client, dir+"/clients.keytab")
-		got, err := processes.Command("", append(whoami, principals...)...)
-		require.NoError(t, err, got)
-		require.Equal(t, strings.Fields(step.want), strings.Fields(got), step.name)
+		if step.want != "" {
+			whoami := kerberized(dir, python, "kazoo_whoami.py", s.Client, dir+"/clients.keytab")
+			got, err := processes.Command("", append(whoami, principals...)...)
+			require.NoError(t, err, got)
+			require.Equal(t, strings.Fields(step.want), strings.Fields(got), step.name)
+		}
+		if step.want == earlier {
+			c.WriteZooCfg(s, settings+"security.auth_to_local=RULE:[1:$1]((?=n)nn)\n")
+			out, err := processes.Command("", step.program, "config", "check", "--zoocfg", s.ZooCfg)
+			require.NoError(t, err, "%s: a rule that is not in use fails the check: %s", step.name, out)
+		}
 		s.Kill()
 	}
 }

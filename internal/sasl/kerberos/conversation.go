@@ -54,7 +54,9 @@ func (c *conversation) Name() (string, bool) {
 }
 
 // Alias implements sasl.Aliased.
-func (c *conversation) Alias() string { return c.names.alias }
+func (c *conversation) Alias() (name string, mayBeSuper bool) {
+	return c.names.alias, !c.mechanism.opt.Unconfirmed
+}
 
 func (c *conversation) Respond(token []byte) (answer []byte, err error) {
 	current := c.phase

@@ -41,7 +41,7 @@ type Options struct {
 	Rules authtolocal.Rules
 	// KeepUnmapped gives a client of the server's realm an alias: the name that it would have without Rules.
 	KeepUnmapped bool
-	// Unconfirmed Rules admit no other realm, and only give a client its alias. Its name is the one that it has without them.
+	// Unconfirmed Rules admit no other realm, and make no super user. They give a client its alias, and leave its name as it is.
 	Unconfirmed bool
 }
 

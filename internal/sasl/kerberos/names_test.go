@@ -42,7 +42,8 @@ func TestMappedNames(t *testing.T) {
 		require.NoError(t, err)
 		name, _ := c.Name()
 		require.Equal(t, test.name, name, test.principal)
-		require.Equal(t, test.alias, c.(sasl.Aliased).Alias(), test.principal)
+		alias, _ := c.(sasl.Aliased).Alias()
+		require.Equal(t, test.alias, alias, test.principal)
 		_, err = logIn("alice")
 		require.ErrorIs(t, err, sasl.ErrRefused, test.principal)
 	}

@@ -30,8 +30,8 @@ type SASL struct {
 
 	AuthToLocal       string `toml:"auth_to_local"`
 	KeepUnmappedNames bool   `toml:"keep_unmapped_names"`
-	// EarlierLogins is set for an upgraded server whose zoo.cfg has not confirmed the rules. As in version 0.7.0, it refuses other
-	// realms, and new ACLs get unmapped names.
+	// EarlierLogins is set for an upgraded server whose zoo.cfg has not confirmed the rules. As in version 0.7.0, the server refuses
+	// other realms, and new ACLs get unmapped names.
 	EarlierLogins bool
 }
 

@@ -42,11 +42,12 @@ func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 	case renames && lenient != "":
 		s.AuthToLocal = ""
 		z.warn(written.property, "all rules are ignored, and clients of other realms are refused, because ZooKeeper reads "+lenient+" as off",
-			"write exactly "+lenient+"=true; without that line, clients get ZooKeeper's longer names, which your ACLs must then have")
+			"write exactly "+lenient+"=true; without that line, clients get ZooKeeper's longer names, and your ACLs must contain those")
 	case s.EarlierLogins && len(rules) > 0:
-		z.warn(z.values[jaasKey].property, "as before the upgrade, clients keep their names, and those of other realms are refused; "+
-			"ZooKeeper and a server with a new data directory admit trusted realms, and apply "+authToLocalKey,
-			"to do that on all servers, finish the upgrade, write "+keepUnmappedKey+"=true, and restart them")
+		z.warn(z.values[jaasKey].property, "this server has run with 0.7.0 or earlier, so it refuses other realms, unlike ZooKeeper; "+
+			"its clients keep their unmapped names, and also get the permissions of those from "+authToLocalKey,
+			"to admit trusted realms and map the names, write "+keepUnmappedKey+"=true once all servers are upgraded, and restart them; "+
+				"until then, give each new data directory an empty file earlier-logins")
 	case written.key == nil && !z.has(keepUnmappedKey):
 		z.warn(z.values[jaasKey].property, trustedRealms+", as in ZooKeeper",
 			"write "+authToLocalKey+"=DEFAULT to confirm that; once no ZooKeeper reads this file, an empty value admits only the server's realm")

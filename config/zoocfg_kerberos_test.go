@@ -51,8 +51,8 @@ func TestUpgradedServerWaitsForConfirmedRules(t *testing.T) {
 		earlier bool
 		warning string
 	}{
-		{"", true, "as before the upgrade"},
-		{rule, true, "as before the upgrade"},
+		{"", true, "refuses other realms"},
+		{rule, true, "refuses other realms"},
 		{"security.auth_to_local=", true, ""},
 		{"kerberos.keepUnmappedNames=true", false, ""},
 		{rule + "kerberos.keepUnmappedNames=false", false, ""},

@@ -150,9 +150,12 @@ func (n *Node) openForServers() (err error) {
 }
 
 func (n *Node) openForPeers(port, address string) (net.Listener, error) {
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		return nil, fmt.Errorf("cannot listen on this server's %s %s: %w", port, address, err)
+	l := n.opt.HelperPort // a helper has only one port
+	if l == nil || !n.opt.Helper {
+		var err error
+		if l, err = net.Listen("tcp", address); err != nil {
+			return nil, fmt.Errorf("cannot listen on this server's %s %s: %w", port, address, err)
+		}
 	}
 	if wrap := n.opt.PeerListener; wrap != nil {
 		l = wrap(l)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 	"time"
 
@@ -75,7 +76,15 @@ func (f *Follower) Close() error {
 	return f.Node.Close()
 }
 
-func (f Flags) openFollower(ctx context.Context, stderr io.Writer) (*node.Node, *node.Options, error) {
+// openFollower keeps the port that it chooses open for the node. Another program could otherwise take it before the node listens.
+func (f Flags) openFollower(ctx context.Context, stderr io.Writer) (_ *node.Node, _ *node.Options, err error) {
+	var port net.Listener
+	f.keepPort = func(l net.Listener) { port = l }
+	defer func() {
+		if err != nil && port != nil {
+			_ = port.Close() // the node may have closed it
+		}
+	}()
 	p, err := resolveToStart(ctx, f)
 	if err != nil {
 		return nil, nil, err
@@ -90,6 +99,11 @@ func (f Flags) openFollower(ctx context.Context, stderr io.Writer) (*node.Node, 
 		return nil, nil, err
 	}
 	o.Helper = true
+	if o.Own().ServerAddress == p.own().ServerAddress() {
+		o.HelperPort = port
+	} else if port != nil {
+		_ = port.Close() // the settings name another address to listen at
+	}
 	n, err := node.Open(o)
 	p.node.Store(n)
 	return n, &o, err

@@ -403,19 +403,23 @@ func (f Flags) chooseAddress(contact *remote.Self, own *config.Row) error {
 	if len(ports) != 3 {
 		return fmt.Errorf("--ports has %d numbers, but needs three: server_port,leader_port,client_port", len(ports))
 	}
-	return choosePorts(own, ports, len(f.Ports) > 0)
+	return choosePorts(own, ports, len(f.Ports) > 0, f.keepPort)
 }
 
 // choosePorts sets the three ports of a row. It keeps each one open until it has them all, because the system could otherwise
-// offer the same free port twice.
-func choosePorts(own *config.Row, wanted []int, required bool) error {
+// offer the same free port twice. If keep is not nil, it gets the open server_port, and must close it.
+func choosePorts(own *config.Row, wanted []int, required bool, keep func(net.Listener)) error {
 	for i, chosen := range []*uint16{&own.ServerPort, &own.LeaderPort, &own.ClientPort} {
 		l, err := listenPreferring(own.Host, wanted[i], required)
 		if err != nil {
 			return err
 		}
-		defer l.Close() //nolint:errcheck // it has accepted nothing
 		*chosen = l.Addr().(*net.TCPAddr).AddrPort().Port()
+		if chosen == &own.ServerPort && keep != nil {
+			keep(l)
+			continue
+		}
+		defer l.Close() //nolint:errcheck // it has accepted nothing
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"net"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,10 +12,19 @@ import (
 // TestChosenPortsDiffer asks for one port three times, because the system offers a free port twice only by chance.
 func TestChosenPortsDiffer(t *testing.T) {
 	own := config.Row{Host: "127.0.0.1"}
-	require.NoError(t, choosePorts(&own, []int{0, 0, 0}, false))
+	require.NoError(t, choosePorts(&own, []int{0, 0, 0}, false, nil))
 	free := int(own.ServerPort)
-	require.NoError(t, choosePorts(&own, []int{free, free, free}, false))
+	require.NoError(t, choosePorts(&own, []int{free, free, free}, false, nil))
 	if own.ServerPort == own.LeaderPort || own.ServerPort == own.ClientPort || own.LeaderPort == own.ClientPort {
 		t.Errorf("got the ports %d, %d and %d", own.ServerPort, own.LeaderPort, own.ClientPort)
 	}
+}
+
+func TestKeptPortCannotBeTaken(t *testing.T) {
+	own := config.Row{Host: "127.0.0.1"}
+	var kept net.Listener
+	require.NoError(t, choosePorts(&own, []int{0, 0, 0}, false, func(l net.Listener) { kept = l }))
+	defer kept.Close()
+	_, err := listenPreferring(own.Host, int(own.ServerPort), true)
+	require.Error(t, err)
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/fips140"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -48,6 +49,8 @@ type Flags struct {
 	ownKeys   client.Dialer     // with which a Follower reaches client ports; see UseKeysOf
 	helper    bool              // the server is a Follower
 	joined    []byte            // the node table of a joined server, instead of the stored one
+
+	keepPort func(net.Listener) // takes the server_port that a Follower has chosen; see openFollower
 }
 
 // Plan is what a server would do with its files and flags. The paths to which it writes are absolute.

@@ -46,7 +46,7 @@ type Options struct {
 	// clients, so it serves only ConnectInternal, and it never leads. It listens only on server_port, where the members tell
 	// it who the leader is.
 	Helper bool
-	// HelperPort is that port if it is open already, or else nil. The node closes it.
+	// HelperPort is that port if it is open already, or else nil. The node closes it, but the caller must if Open fails.
 	HelperPort net.Listener
 	// Token is this server's permission to join; nil for none. JoinWithoutToken allows other servers to join
 	// without one.

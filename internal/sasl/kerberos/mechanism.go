@@ -41,7 +41,8 @@ type Options struct {
 	Rules authtolocal.Rules
 	// KeepUnmapped gives a client of the server's realm an alias: the name that it would have without Rules.
 	KeepUnmapped bool
-	// Unconfirmed Rules admit no other realm, and make no super user. They give a client its alias, and leave its name as it is.
+	// Unconfirmed is set if the operator has yet to confirm Rules. Other realms are then refused, and a client keeps its unmapped
+	// name. Its mapped name is only an alias, which does not make it a super user.
 	Unconfirmed bool
 }
 

@@ -2,6 +2,7 @@ package tree
 
 import (
 	"math"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
@@ -80,8 +81,11 @@ func (img *Image) Backlogged() bool { return len(img.full) > 0 }
 func (t *Tree) preserveInImage(n *znode) {
 	if t.image != nil && n.imageMark != t.imageMark {
 		img := t.image
-		if img.pending = img.emit(img.pending, n); len(img.pending) >= imagePieceBytes {
-			img.full, img.pending = append(img.full, img.pending), nil
+		img.pending = img.emit(img.pending, n)
+		if len(img.pending) >= imagePieceBytes {
+			// The buffer is reused, because growing a new one would allocate five times its size.
+			img.full = append(img.full, slices.Clone(img.pending))
+			img.pending = img.pending[:0]
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zabkeeper/zabkeeper/internal/allocation"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -123,5 +124,26 @@ func TestImagesOfLargeNodesComeInSmallPieces(t *testing.T) {
 	}
 	if restored, err := Restore(bytes.NewReader(whole), OneByOne); err != nil || restored.Digest() != img.Digest() {
 		t.Errorf("the image does not restore the tree: %v", err)
+	}
+}
+
+// The event loop makes these copies, and their garbage can stall a server that is near its memory limit.
+func TestDeletedNodesAreAllocatedOnceForAnImage(t *testing.T) {
+	const total = 24 << 20
+	for _, size := range []int{4000, 100_000, 600_000} {
+		f := newFixture(t)
+		for i := range total / size {
+			f.mustCreate(fmt.Sprint("/", i), strings.Repeat("x", size), 0)
+		}
+		img := f.tree.BeginImage()
+		allocated := allocation.Bytes(func() {
+			for i := range total / size {
+				f.delete(fmt.Sprint("/", i), -1)
+			}
+		})
+		img.Close()
+		if allocated > 2*total {
+			t.Errorf("deleting %d bytes in nodes of %d has allocated %d", total, size, allocated)
+		}
 	}
 }

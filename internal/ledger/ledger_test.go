@@ -104,6 +104,15 @@ func TestMoveRepeatsLoginsAndTheWatchesThatAreLeft(t *testing.T) {
 	require.Equal(t, Refused, end)
 }
 
+func TestMoveRepeatsEveryLogin(t *testing.T) {
+	c := open(t)
+	anna := request(wire.XidAuth, wire.OpAuth, []byte("anna"))
+	bert := request(wire.XidAuth, wire.OpAuth, []byte("bert"))
+	c.send(anna, bert)
+	c.pass(ok(wire.XidAuth, 0), ok(wire.XidAuth, 0))
+	require.Equal(t, slices.Concat(anna, bert, renewalOf(wire.SetWatches{RelativeZxid: opened})), c.moveOn())
+}
+
 func TestEventsOfOneTransactionAreNotRepeated(t *testing.T) {
 	first, second, third := event(102, wire.EventNodeDataChanged, "/a"), event(102, wire.EventNodeCreated, "/r/x"),
 		event(102, wire.EventNodeDeleted, "/r/x")

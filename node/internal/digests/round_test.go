@@ -40,6 +40,15 @@ func TestWhoIsBlamed(t *testing.T) {
 	}
 }
 
+func TestHalfOfTheVotersAreNoMajority(t *testing.T) {
+	voters := servers{1, 2, 3, 4}
+	round := NewRound(7, voters, voters)
+	round.Add(1, 7, 'a')
+	round.Add(2, 7, 'a')
+	round.Add(3, 7, 'b')
+	require.Equal(t, &Mismatch{At: 7, Suspects: servers{1, 2, 3}}, round.Mismatch())
+}
+
 func TestOnlyAnswersToTheQuestionCount(t *testing.T) {
 	round := NewRound(7, servers{1, 2}, servers{1, 2, 3})
 	round.Add(1, 7, 'a')

@@ -17,7 +17,7 @@ unit_packages() { go list ./... | grep -vE '/(systemtest|tools)/'; }
 
 # long_tests matches the unit tests that compute for seconds. 'make test' skips them, and .ci/run runs them in other parts.
 long_names=(
-  SeedsThatFailed Seeds Determinism HealthyClientNeverWaitsForOthers DamagedMinorityHeals LateReportOfAFailedSync # node/sim
+  Seeds Determinism HealthyClientNeverWaitsForOthers DamagedMinorityHeals LateReportOfAFailedSync # node/sim
   MoreChildrenThanAReplyHolds ImportKeepsTheOrderOfALongUsedQueue # cli
   Faults IdlePathsDoNotAccumulate                                 # client/recipes
   AllReadersAgree Damage                                          # migration

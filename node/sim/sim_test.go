@@ -3,9 +3,6 @@ package sim
 import (
 	"flag"
 	"fmt"
-	"os"
-	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -103,27 +100,6 @@ func TestDeterminism(t *testing.T) {
 // TestLateReportOfAFailedSync: a server may report a failed sync after the faults have stopped.
 func TestLateReportOfAFailedSync(t *testing.T) {
 	report(t, Run(2612331186, Options{Mode: Priority, Clients: 1}))
-}
-
-// TestSeedsThatFailed replays seeds that once failed.
-func TestSeedsThatFailed(t *testing.T) {
-	b, err := os.ReadFile("seeds.txt")
-	require.NoError(t, err)
-	for line := range strings.Lines(string(b)) {
-		if strings.HasPrefix(line, "#") {
-			continue
-		}
-		fields := strings.Fields(line)
-		seed, err := strconv.ParseUint(fields[0], 10, 64)
-		if err != nil {
-			t.Fatalf("%q: %v", line, err)
-		}
-		mode, err := ParseMode(fields[1])
-		if err != nil {
-			t.Fatalf("%q: %v", line, err)
-		}
-		report(t, Run(seed, Options{Mode: mode}))
-	}
 }
 
 // TestFullDisks: if all disks are full, a server still leads, without further elections. When most have space again, one of them

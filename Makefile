@@ -114,8 +114,8 @@ try: build ## start three servers, use them, kill the leader, and leave the clus
 test: ## run the quick tests that need only Go and make: unit tests, simulator seeds, the scripts, real clusters
 	./tools/tests.sh
 
-test-all: ## run what CI runs; as root on Debian, it installs ZooKeeper, Java, Kerberos, a browser and more (840 MB)
-	./.ci/run
+test-all: ## qualify a release with all tests; as root on Debian, it installs ZooKeeper, Java, Kerberos, a browser and more
+	./.ci/run --full
 
 $(TOOLS)/gotestsum:
 	$(GO_INSTALL) gotest.tools/gotestsum@$(GOTESTSUM_VERSION)

@@ -2,6 +2,7 @@
 # servers on free ports, whose data is removed at the end.
 work=$(mktemp -d)
 export DATA=$work/data
+export ZABKEEPER=${ZABKEEPER:-$PWD/bin/zabkeeper} # the tests build it once
 table=$work/nodes
 failed() { echo "FAILED: $*" >&2; tail -n 5 "$DATA"/*.log >&2 || true; exit 1; }
 cleanup() { ./test_scripts/kill.sh all KILL >/dev/null 2>&1 || true; rm -rf "$work"; }

@@ -11,7 +11,7 @@ mkdir -p "$folder/bin" "$work/path"
 cp -R test_scripts "$folder"
 cp bin/zabkeeper "$folder/bin"
 cp "$table" "$folder/test_scripts/nodes3.txt" # free ports
-for program in bash basename cat cut dirname env grep head mkdir mv rm sed sleep sort tail tr; do
+for program in bash basename cat cksum cut dirname env grep head mkdir mv rm sed sleep sort tail tr; do
   ln -s "$(command -v $program)" "$work/path"
 done
 DATA=$folder/run # for the fixture, which ends the servers

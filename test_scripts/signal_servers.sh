@@ -6,7 +6,9 @@ set -euo pipefail
 unset CDPATH
 here=$(cd "$(dirname "$0")" && pwd)
 data=$1 which=${2:-all}
-[ $# -le 3 ] || { echo "usage: kill.sh [NUMBER | leader | all] [KILL | TERM | STOP | CONT]" >&2; exit 2; }
+usage="usage: [DATA=DIR] kill.sh [NUMBER | leader | all] [KILL | TERM | STOP | CONT]"
+[ $# -le 3 ] || { echo "$usage" >&2; exit 2; }
+case $which in -h | --help) echo "$usage"; exit ;; esac
 case $which in all | leader) ;; *[!0-9]*) echo "$which: use a server number, leader or all" >&2; exit 2 ;; esac
 [ -d "$data" ] || { echo "no servers were started in $data; set DATA to their directory" >&2; exit 1; }
 data=$(cd "$data" && pwd)

@@ -1,98 +1,244 @@
 #!/usr/bin/env bash
-# Starts the servers of a node table in the background, waits until they serve, and
-# prints their status. Builds the binary if it is missing.
+# Does the work of run3.sh and run5.sh. With numbers, it starts only those servers, and leaves the others as they are.
 #
 #   start_servers.sh NODE_TABLE DATA_DIR [NUMBER...]
 #
-# With numbers, only those servers are started. Servers that are already running are left
-# alone, unless they run with another table: then they restart one by one, and the members
-# of the cluster follow the new table. Process IDs are in DATA_DIR/N.pid, logs in DATA_DIR/N.log. ZABKEEPER_FLAGS can
-# have additional flags for the servers.
+# Beside the files that usage names, DATA_DIR has:
+#
+#   table      the path of table.copy, which is the servers' copy of the node table
+#   members    the rows that the cluster follows; empty while that is unknown
+#   N.table    the program and the rows with which server N was started
+#   source/    a data directory whose tree the servers have yet to get
 set -euo pipefail
 unset CDPATH
 here=$(cd "$(dirname "$0")" && pwd)
-[ $# -ge 2 ] || { sed -n '2,/^set /{/^#/s/^# \{0,1\}//p;}' "$0" >&2; exit 2; }
-table=$1 data=$2
-shift 2
-[ -f "$table" ] || { echo "node table $table does not exist" >&2; exit 2; }
 . "$here/processes.sh"
-[ -x "$binary" ] || make -C "$here/.." --no-print-directory build >&2
-"$binary" config check --nodes "$table" >&2
-mkdir -p "$data"
-data=$(cd "$data" && pwd)
-table=$(cd "$(dirname "$table")" && pwd)/$(basename "$table")
-# servers TABLE: their numbers. The program reads tables from spreadsheets, too. It gets no time to ask the servers,
-# which would add the members that the table lacks.
-servers() { { "$binary" status --nodes "$1" --timeout 1ns -o json 2>/dev/null || true; } | grep -o '"number":[0-9]*' | cut -d: -f2 | sort -nu; }
-echo "$table" >"$data/table"
+. "$here/tables.sh"
+
+usage() {
+  cat <<'USAGE'
+usage: run3.sh [NODE_TABLE [DATA_DIR]]
+       run5.sh [NODE_TABLE [DATA_DIR]]
+
+Builds the program, runs exactly the servers of the node table on this machine,
+and prints their status. The znodes stay if the table changes. kill.sh stops
+the servers.
+
+NODE_TABLE is test_scripts/nodes3.txt or nodes5.txt by default. Each row is:
+  number IP server_port leader_port client_port
+
+DATA_DIR is $DATA, or run by default. It gets:
+  env              source it to point your shell to these servers
+  N, N.log, N.pid  the data, the log and the process ID of server N
+  retired          the latest data directories that are no longer in use
+
+$ZABKEEPER_FLAGS has more flags for the servers that this run starts.
+$ZABKEEPER names a program to run instead of building one.
+USAGE
+}
+
+fail() {
+  printf '%s\n' "$@" >&2
+  exit 1
+}
+
+build() {
+  [ -z "${ZABKEEPER:-}" ] || return 0
+  if [ -x "$binary" ] && ! { [ -e "$here/../go.mod" ] && command -v go && command -v make; } >/dev/null; then
+    echo "using bin/zabkeeper as it is, because Go, make or the source is missing" >&2
+    return
+  fi
+  [ -x "$binary" ] || echo "building bin/zabkeeper, which takes a minute or two the first time" >&2
+  make -s -C "$here/.." --no-print-directory build >&2
+}
 
 running() { pid "$1" >/dev/null; }
+stop() { bash "$here/signal_servers.sh" "$data" "$1" TERM; }
 
-# need_port N ends the script if another program has the client port of server N. Its answers could pass for those of our server.
-need_port() {
-  local address
-  address=$({ "$binary" status --nodes "$table" --timeout 1ns 2>/dev/null || true; } | sed -n "s/^$1 \(127[.0-9:]*\) .*/\1/p")
-  if [ -n "$address" ] && (: <"/dev/tcp/${address%:*}/${address#*:}") 2>/dev/null; then
-    echo "server $1 cannot start, because $address is in use; stop the program that has it, or name a node table with other ports" >&2
-    exit 1
+# known prints the numbers of the servers that this script has started, and that have a data directory.
+known() {
+  local file
+  for file in "$data"/*.table; do
+    if [ -d "${file%.table}" ]; then basename "$file" .table; fi
+  done
+}
+
+# started_with N prints N.table. Up to 0.8.0, that file had the path of the table.
+started_with() {
+  local text
+  text=$(cat "$data/$1.table")
+  if [ -f "$text" ]; then rows "$text"; else echo "$text"; fi
+}
+
+# is_own_port PORT: a server of this directory has that port.
+is_own_port() {
+  local n
+  for n in $(known); do
+    if running "$n" && grep -qE "^$n .*[ =]$1( |\$)" <<<"$(started_with "$n")"; then return; fi
+  done
+  return 1
+}
+
+# check_addresses N ends the script unless server N can listen. Another program's answers could pass for those of our server.
+check_addresses() {
+  local report address
+  if ! report=$("$binary" config check --nodes "$given" --id "$1" --data "$data/unused" 2>&1) || grep -q 'its own name' <<<"$report"; then
+    fail "$(grep -vE '^OK|even number' <<<"$report")" "server $1 cannot run on this machine, so nothing was changed; correct its row in $given"
+  fi
+  while read -r address; do
+    if [ -z "$address" ] || is_own_port "${address##*:}"; then continue; fi
+    grep -qw "admin=${address##*:}" <<<"$new_rows" ||
+      fail "server $1 cannot start, because $address is in use; stop the program that has it, or name a node table with other ports"
+    echo "warning: server $1 gets no web page, because $address is in use" >&2
+  done <<<"$(sed -n 's/.*"\(.*\)": the port is in use.*/\1/p' <<<"$report")"
+}
+
+# is_current N: server N runs with this program and this table.
+is_current() { running "$1" && [ "$(cat "$data/$1.table" 2>/dev/null)" = "$wanted" ]; }
+
+# members prints the rows that the cluster follows, or nothing if they are unknown.
+members() {
+  local path
+  if [ -e "$data/members" ]; then
+    cat "$data/members"
+  elif path=$(cat "$data/table" 2>/dev/null) && [ -f "$path" ] && [ ! "$path" -nt "$data/table" ]; then
+    rows "$path" # 0.8.0, or a run with numbers, has left only that
   fi
 }
 
+# retire NAME moves a data directory out of the way.
+retire() {
+  mkdir -p "$data/retired"
+  rm -rf "$data/retired/$1" "$data/$1.table"
+  mv "$data/$1" "$data/retired"
+}
+
+# choose_source renames the data directory with the highest zxid, which has every acknowledged write.
+choose_source() {
+  local n report zxid highest=0 newest=
+  for n in $(known); do
+    report=$("$binary" backup verify "$data/$n" -o json 2>&1) || grep -q 'holds no state' <<<"$report" ||
+      fail "$report" "cannot read $data/$n; to go on with the data of the other servers, remove it, and run this again"
+    zxid=$(sed -n 's/.*"zxid":"\([^"]*\)".*/\1/p' <<<"$report")
+    if ((zxid > highest)); then highest=$zxid newest=$n; fi
+  done
+  [ -z "$newest" ] || mv "$data/$newest" "$data/source"
+}
+
+# prepare_change stops the servers of another table. If their cluster cannot follow the new one, it makes room for a new cluster.
+# A run that is interrupted anywhere leaves what the next one needs to finish the change.
+prepare_change() {
+  local old n
+  old=$(members)
+  if [ ! -d "$data/source" ] && [ "$old" = "$new_rows" ]; then return; fi
+  stop all
+  if [ -d "$data/source" ] || ! can_follow "$old" "$new_rows"; then
+    [ -d "$data/source" ] || choose_source
+    for n in $(known); do retire "$n"; done
+  fi
+  if [ -n "$(known)" ]; then : >"$data/members"; else echo "$new_rows" >"$data/members"; fi
+}
+
+# finish_change is for a cluster whose members are those of the table.
+finish_change() {
+  local n report
+  if [ -d "$data/source" ]; then
+    report=$("$binary" backup restore --sessions "$data/source" "$addresses" 2>&1) ||
+      fail "$report" "the new servers did not get the znodes, which are safe in $data/source; stop all clients, and run this again"
+    retire source
+    echo "the table differs too much for a change of members, so a new cluster has taken over the znodes and sessions"
+    await_service
+  fi
+  for n in $(known); do
+    if grep -q "^$n " <<<"$listed"; then continue; fi
+    if running "$n"; then stop "$n"; fi
+    retire "$n"
+  done
+  echo "$new_rows" >"$data/members"
+}
+
 start() {
-  need_port "$1"
-  echo "$table" >"$data/$1.table"
+  echo "$wanted" >"$data/$1.table"
   # shellcheck disable=SC2086
   launch "$1" "$binary" serve --id "$1" --nodes "$table" --data "$data/$1" ${ZABKEEPER_FLAGS:-}
   echo "server $1 started (process $(cat "$data/$1.pid" "$data/$1.ended" 2>/dev/null), log $data/$1.log)"
 }
 
-# await WHAT N...: waits until WHAT is true for the answer of 'zabkeeper status' and these servers.
-await() {
-  local what=$1 n i
-  shift
-  for ((i = 0; i < 300; i++)); do
-    status=$("$binary" status --nodes "$table" 2>/dev/null) || true # the leader may be no longer in the table
-    if "$what" "$@"; then return; fi
-    for n in "$@"; do
-      if ! running "$n"; then
-        echo "server $n has ended; the last lines of its log:" >&2
-        tail -n 5 "$data/$n.log" >&2
-        exit 1
-      fi
+# is_settled: according to $status, the servers serve, and the members are those of the table.
+is_settled() {
+  local n
+  for n in $numbers; do
+    grep -qE "^$n +[^ ]+ +(leader|follower|observer|standalone)" <<<"$status" || return 1
+  done
+  grep -q "leads epoch" <<<"$status" && ! grep -q "node table" <<<"$status"
+}
+
+# check_members ends the script if a command has removed one of the servers. An unchanged table does not undo that.
+check_members() {
+  local n leader list
+  leader=$(sed -n 's/ leads epoch .*//p' <<<"$status")
+  [ -n "$leader" ] && [ "$(members)" = "$new_rows" ] && list=$("$binary" node list --server "$leader" 2>/dev/null) || return 0
+  for n in $numbers; do
+    grep -qE "^$n +[^ ]+ +(voter|observer)" <<<"$list" ||
+      fail "server $n was removed from the cluster; run this without its row, and then with it if you want it back"
+  done
+}
+
+# await_service waits until the cluster is settled, and leaves its report in $status.
+await_service() {
+  local n began=$SECONDS
+  while ((SECONDS - began < 60)); do
+    status=$("$binary" status --nodes "$table" 2>/dev/null) || true
+    for n in $numbers; do
+      running "$n" || fail "server $n has ended; the last lines of its log:" "$(tail -n 5 "$data/$n.log")"
     done
+    if is_settled; then return; fi
+    if ((SECONDS - began > 2)); then check_members; fi
     sleep 0.1
   done
-  echo "not ready after 30 s; see $data/*.log" >&2
-  echo "$status" >&2
-  exit 1
+  fail "$status" "not ready after 60 s; see $data/*.log, or run this again"
 }
 
-serving() {
-  local n
-  for n in "$@"; do
-    grep -qE "^$n .*(leader|follower|observer|standalone)" <<<"$status" || return 1
-  done
-}
+case " ${1:-} ${2:-} " in *" --help "* | *" -h "*) usage; exit ;; esac
+[ $# -ge 2 ] || { usage >&2; exit 2; }
+given=$1 directory=$2
+shift 2
+[ -f "$given" ] || { echo "node table $given does not exist; see --help" >&2; exit 2; }
+build
+binary=$(command -v "$binary") || fail "\$ZABKEEPER does not name a program"
+"$binary" config check --nodes "$given" >&2
+mkdir -p "$directory"
+data=$(cd "$directory" && pwd)
+table=$data/table.copy
+listed=$(servers "$given")
+numbers=${*:-$(cut -d' ' -f1 <<<"$listed")}
+addresses=$(cut -d' ' -f2 <<<"$listed" | tr '\n' ,)
+addresses=${addresses%,}
+new_rows=$(rows "$given")
+wanted=$(echo "program $(cksum <"$binary")" && echo "$new_rows")
 
-# settled: the members are those of the table, too.
-settled() { serving "$@" && grep -q "leads epoch" <<<"$status" && ! grep -q "node table" <<<"$status"; }
+if grep -q ':0$' <<<"$listed"; then fail "a row of $given has no client_port; this script needs one for each server"; fi
+for n in $numbers; do is_current "$n" || check_addresses "$n"; done
 
-numbers=("$@")
-if [ $# -eq 0 ]; then read -ra numbers <<<"$(servers "$table" | tr '\n' ' ')"; fi
-for n in "${numbers[@]}"; do
-  if running "$n" && [ "$(cat "$data/$n.table" 2>/dev/null)" = "$table" ]; then
-    echo "server $n is already running (process $(cat "$data/$n.pid"))"
-  elif running "$n"; then
-    bash "$here/signal_servers.sh" "$data" "$n" TERM
-    start "$n"
-    await serving "$n"
+# Servers that lack the znodes must not keep running, or clients would take their empty tree for the real one.
+trap '[ ! -d "$data/source" ] || stop all' EXIT
+if [ $# -eq 0 ]; then prepare_change; fi
+for n in $numbers; do
+  if running "$n" && ! is_current "$n"; then stop "$n"; fi
+done
+cat "$given" >"$table.new"
+mv "$table.new" "$table"
+echo "$table" >"$data/table"
+printf 'export PATH=%q:"$PATH" ZABKEEPER_SERVERS=%s\n' "$(cd "$(dirname "$binary")" && pwd)" "'$addresses'" >"$data/env"
+for n in $numbers; do
+  if process=$(pid "$n"); then
+    kill -CONT "$process" # kill.sh may have frozen it
+    echo "server $n is already running (process $process)"
   else
     start "$n"
   fi
 done
-await settled "${numbers[@]}"
-for f in "$data"/*.pid; do
-  n=$(basename "$f" .pid)
-  if ! servers "$table" | grep -qx "$n"; then bash "$here/signal_servers.sh" "$data" "$n" TERM; fi # it is no longer a member
-done
+await_service
+if [ $# -eq 0 ]; then finish_change; fi
+printf 'to point your shell to these servers: . %q\n' "$directory/env"
 echo "$status"

@@ -8,16 +8,18 @@ table=test_scripts/nodes3.txt
 say() { printf '\n== %s\n' "$*"; }
 
 # Use other ports if another program, such as ZooKeeper, uses 2181.
-if ! ls "$DATA"/*.pid >/dev/null 2>&1 && (exec 3<>/dev/tcp/127.0.0.1/2181) 2>/dev/null; then
-  say "port 2181 is in use, so these servers use other ports"
+port=$(awk '/^[0-9]/ { print $5; exit }' "$table")
+is_our_port() { ls "$DATA"/*.pid && grep -w "$port" "$(cat "$DATA/table")"; } >/dev/null 2>&1
+if ! is_our_port && (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null; then
+  say "port $port is in use, so these servers use other ports"
   mkdir -p "$DATA"
   awk '/^[0-9]/ { print $1, $2, $3 + 20000, $4 + 20000, $5 + 20000, "admin=2808" $1 }' "$table" >"$DATA/nodes.txt"
 fi
 if [ -e "$DATA/nodes.txt" ]; then table=$DATA/nodes.txt; fi
-servers=$(awk '/^[0-9]/ { printf "%s%s:%s", sep, $2, $5; sep = "," }' "$table")
 
 say "three servers"
 ./test_scripts/run3.sh "$table" "$DATA"
+servers=$(. "$DATA/env" && echo "$ZABKEEPER_SERVERS")
 
 say "the client runs an input file"
 printf 'deleteall notes\n' | bin/zabkeeper cli $servers >/dev/null 2>&1 || true
@@ -39,11 +41,8 @@ printf 'append notes written after the leader died\nread notes\n' | bin/zabkeepe
 say "the killed server restarts"
 ./test_scripts/run3.sh "$table" "$DATA" | tail -n 5
 
-# The README's commands use this file, so that they never reach another server on port 2181.
-printf 'export PATH=%q:"$PATH" ZABKEEPER_SERVERS=%s\n' "$PWD/bin" "${servers%%,*}" >"$DATA/env"
-
 say "the cluster is still running"
 printf 'commands: %-33s (then zabkeeper ls /, and so on)\n' ". $DATA/env"
 echo "connect:  bin/zabkeeper cli $servers        (or any ZooKeeper client)"
-echo "web page: http://localhost:$(sed -n 's/^1 .*admin=//p' "$table")"
+sed -n 's|^1 .*admin=\([0-9]*\).*|web page: http://localhost:\1|p' "$table"
 echo "stop:     . ./test_scripts/kill.sh          (the data stays in $DATA/)"

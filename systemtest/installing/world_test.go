@@ -120,6 +120,7 @@ func (r *reader) start() {
 		m.run(installPackageFiles)
 	}
 	r.session = m.open("/root/zabkeeper", "HOME=/root", "EDITOR=sed -i s/8/9/",
+		"ZABKEEPER=/root/zabkeeper/bin/zabkeeper", // or run3.sh would link the program again for each page
 		"PATH=/usr/local/go/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin")
 	if r.ordinary {
 		r.session.dropRoot()

@@ -1,0 +1,210 @@
+// Package launcher tests run3.sh and its neighbours with seeded sequences of what a user does: starts, kills, edits of the node
+// table, and input files. After each start, exactly the table's servers must serve, with everything that was written.
+package launcher
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+var (
+	firstSeed = flag.Uint64("first", 1, "the first seed")
+	seeds     = flag.Uint64("seeds", 3, "the number of seeds; one with -short")
+)
+
+func TestMain(m *testing.M) { processes.Main(m) }
+
+type row struct {
+	number int
+	ports  []int // server_port, leader_port and client_port
+	words  string
+}
+
+func (r row) address() string { return fmt.Sprintf("127.0.0.1:%d", r.ports[2]) }
+
+// user has a copy of the scripts, whose tables have free ports.
+type user struct {
+	*testing.T
+	dir     string
+	five    []row  // nodes5.txt, of which nodes3.txt has the first three
+	rows    []row  // the table that was started last
+	written string // the data of /log
+}
+
+func newUser(t *testing.T) *user {
+	u := &user{T: t, dir: t.TempDir()}
+	processes.Must(t, "cp", "-R", "../../test_scripts", u.dir)
+	require.NoError(t, os.Symlink(filepath.Dir(processes.Binary), filepath.Join(u.dir, "bin")))
+	for number := 1; number <= 5; number++ {
+		u.five = append(u.five, row{number: number, ports: processes.FreePorts(t, 3)})
+	}
+	u.writeTable("test_scripts/nodes3.txt", u.five[:3])
+	u.writeTable("test_scripts/nodes5.txt", u.five)
+	t.Cleanup(func() { u.try("test_scripts/kill.sh all KILL") })
+	u.start("test_scripts/run3.sh && . run/env && zabkeeper create /log", u.five[:3])
+	return u
+}
+
+func (u *user) try(line string) (string, error) {
+	cmd := exec.Command("bash", "-c", line)
+	cmd.Dir = u.dir
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + u.dir}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func (u *user) do(line string) string {
+	u.Helper()
+	out, err := u.try(line)
+	require.NoError(u, err, "%s\n%s", line, out)
+	return out
+}
+
+func (u *user) writeTable(name string, rows []row) {
+	var text []byte
+	for _, r := range rows {
+		text = fmt.Appendf(text, "%d 127.0.0.1 %d %d %d %s\n", r.number, r.ports[0], r.ports[1], r.ports[2], r.words)
+	}
+	require.NoError(u, os.WriteFile(filepath.Join(u.dir, name), text, 0o600))
+}
+
+// start runs a line that starts the servers of these rows, checks them, and runs an input file.
+func (u *user) start(line string, rows []row) {
+	u.Log(line, rows)
+	began := time.Now()
+	u.do(line)
+	u.Log("took", time.Since(began).Round(time.Second))
+	u.rows = rows
+	u.check()
+	text := fmt.Sprintf("line at %d", len(u.written))
+	u.do(". run/env && echo append log " + text + " >input.txt && zabkeeper cli <input.txt")
+	u.written += text + "\n"
+}
+
+func (u *user) check() {
+	var addresses []string
+	for _, r := range u.rows {
+		addresses = append(addresses, r.address())
+	}
+	require.ElementsMatch(u, addresses, strings.Split(u.do(`. run/env && printf %s "$ZABKEEPER_SERVERS"`), ","))
+	require.Len(u, strings.Fields(u.do("ls run/*.pid")), len(u.rows))
+	for _, r := range u.rows {
+		require.Equal(u, u.written, u.do("bin/zabkeeper cli "+r.address()+" read log"))
+		self, err := remote.AskSelf(u.Context(), r.address())
+		require.NoError(u, err)
+		require.EqualValues(u, r.number, self.Number)
+		require.Equal(u, r.words != "role=observer", self.Voter)
+		require.Len(u, self.Members, len(u.rows))
+	}
+}
+
+// edit returns a table that differs in one respect. Its first row stays a voter.
+func (u *user) edit(random *rand.Rand, rows []row) []row {
+	rows = slices.Clone(rows)
+	last := &rows[len(rows)-1]
+	other := &rows[random.IntN(len(rows))]
+	switch random.IntN(8) {
+	case 0:
+		rows = append(rows, row{number: last.number + 1, ports: processes.FreePorts(u, 3)})
+	case 1:
+		rows = rows[:1+random.IntN(len(rows))]
+	case 2:
+		other.ports = processes.FreePorts(u, 3)
+	case 3:
+		last.ports, other.ports = other.ports, last.ports
+	case 4:
+		last.number++
+	case 5:
+		other.words = []string{"", "role=observer", "weight=3", "priority=5"}[random.IntN(4)]
+		rows[0].words = ""
+	case 6:
+		for i := range rows {
+			rows[i].ports = processes.FreePorts(u, 3)
+		}
+	case 7:
+		for i := range rows {
+			rows[i].number += 10
+		}
+	}
+	return rows
+}
+
+func (u *user) step(random *rand.Rand) {
+	one := fmt.Sprint(u.rows[random.IntN(len(u.rows))].number)
+	if kills := []string{"all", "all KILL", "leader", one, one + " STOP"}; random.IntN(3) > 0 {
+		u.Log(u.do("test_scripts/kill.sh " + kills[random.IntN(len(kills))]))
+	}
+	switch random.IntN(8) {
+	case 0:
+		u.start("test_scripts/try.sh", u.five[:3])
+	case 1:
+		u.start(". test_scripts/run3.sh", u.five[:3])
+	case 2:
+		u.start("test_scripts/run5.sh", u.five)
+	default:
+		rows := u.rows
+		for range 1 + random.IntN(2) {
+			rows = u.edit(random, rows)
+		}
+		u.writeTable("mine.txt", rows)
+		u.start("test_scripts/run3.sh mine.txt", rows)
+	}
+}
+
+func TestSequences(t *testing.T) {
+	t.Parallel()
+	count, steps := *seeds, 6
+	if testing.Short() {
+		count, steps = 1, 3
+	}
+	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			u := newUser(t)
+			random := rand.New(rand.NewPCG(seed, 0))
+			for range steps {
+				u.step(random)
+			}
+		})
+	}
+}
+
+func TestFailedStarts(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("-short runs only one sequence")
+	}
+	u := newUser(t)
+	rows := []row{{number: 9, ports: processes.FreePorts(t, 3)}}
+	u.writeTable("mine.txt", rows)
+
+	other, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", rows[0].ports[1]))
+	require.NoError(t, err)
+	out, err := u.try("test_scripts/run3.sh mine.txt")
+	require.NoError(t, other.Close())
+	require.Error(t, err)
+	require.Contains(t, out, "is in use")
+	u.check()
+
+	// Server 1 lacks the last write, and the change fails after the data directories have been moved.
+	u.do("test_scripts/kill.sh 1 && . run/env && zabkeeper cli append log late")
+	u.written += "late\n"
+	out, err = u.try("ZABKEEPER_FLAGS=--mistake test_scripts/run3.sh mine.txt")
+	require.Error(t, err)
+	require.Contains(t, out, "unknown flag")
+	u.start("test_scripts/run3.sh mine.txt", rows)
+}

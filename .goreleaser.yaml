@@ -16,7 +16,7 @@ archives:
   - wrap_in_directory: true
     files:
       - LICENSE
-      - src: bin/root/usr/share/doc/zabkeeper # the manual, with README.md
+      - src: bin/root/usr/share/doc/zabkeeper # the manual, with README.md and THIRD-PARTY-NOTICES
         dst: .
       - src: bin/root/usr/share/man/man1/*
         dst: man1

@@ -73,6 +73,8 @@ files: build
 	bin/zabkeeper completion zsh >$(DESTDIR)$(PREFIX)/share/zsh/site-functions/_zabkeeper
 	bin/zabkeeper completion fish >$(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/zabkeeper.fish
 	./packaging/copy-manual.sh $(DESTDIR)$(PREFIX)/share/doc/zabkeeper
+	./packaging/notices.sh >bin/THIRD-PARTY-NOTICES
+	install -m 644 bin/THIRD-PARTY-NOTICES $(DESTDIR)$(PREFIX)/share/doc/zabkeeper
 	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/zabkeeper packaging/monitoring/alerts.yaml packaging/monitoring/dashboard.json
 	install -d $(DESTDIR)$(PREFIX)/share/man/man1 $(DESTDIR)$(PREFIX)/lib/systemd/system
 	bin/zabkeeper manual $(DESTDIR)$(PREFIX)/share/man/man1

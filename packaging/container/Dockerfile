@@ -1,4 +1,4 @@
-# The image contains the binary with time zones, and certificate authorities. It works with the environment
+# The image contains the binary with time zones, licences and certificate authorities. It works with the environment
 # variables and volumes of the official ZooKeeper image, of Bitnami's image and of Confluent's.
 FROM golang:1.26 AS build
 WORKDIR /src
@@ -7,6 +7,8 @@ RUN GOFLAGS=-tags=timetzdata make build && install -D bin/zabkeeper /image/usr/b
     ln -s zabkeeper /image/usr/bin/zkServer.sh && ln -s zabkeeper /image/usr/bin/zkCli.sh && mkdir -m 1777 /image/tmp && \
     mkdir /image/bin && ln -s ../usr/bin/zkServer.sh ../usr/bin/zkCli.sh /image/bin && \
     install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt && \
+    install -D -m 644 LICENSE /image/usr/share/doc/zabkeeper/LICENSE && \
+    ./packaging/notices.sh >/image/usr/share/doc/zabkeeper/THIRD-PARTY-NOTICES && \
     cp packaging/container/etc/* /image/etc && \
     mkdir -p /volumes/data /volumes/datalog /confluent/data /confluent/log /bitnami/zookeeper/data
 

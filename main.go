@@ -1,10 +1,20 @@
-// Command zabkeeper is a coordination service that speaks ZooKeeper's
-// protocol: servers, clients and tools in one binary.
-//
 // Older certificate authorities have negative serial numbers, which Java accepts. go.mod has the same setting for the tests, but
 // 'go install MODULE@VERSION' ignores it there.
-//
 //go:debug x509negativeserial=1
+
+// Zabkeeper is a coordination service that speaks ZooKeeper's protocol. Programs on many machines use it to share settings, take
+// locks and elect a leader. Its servers read a node table, elect their own leader with the bully algorithm, and replicate a tree of
+// znodes with Zab.
+//
+// One binary has the server, a client and the operator's tools:
+//
+//	zabkeeper serve &
+//	zabkeeper create /greeting hello
+//	zabkeeper status
+//	zabkeeper help
+//
+// Go programs use the packages [github.com/zabkeeper/zabkeeper/client] and [github.com/zabkeeper/zabkeeper/client/recipes]. Their
+// tests can start servers with [github.com/zabkeeper/zabkeeper/embedded].
 package main
 
 import (

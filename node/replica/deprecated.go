@@ -12,6 +12,8 @@ import (
 // Servers no longer use the names in this file. They stay for programs that were written for earlier releases.
 
 // Expired is Expiries with only the sessions.
+//
+// Deprecated: Servers no longer use it.
 func (r *Replica) Expired() (sessions []uint64) {
 	for _, x := range r.Expiries() {
 		sessions = append(sessions, x.Session.ID)
@@ -20,6 +22,8 @@ func (r *Replica) Expired() (sessions []uint64) {
 }
 
 // Greeter decides which servers this one accepts connections from and connects to.
+//
+// Deprecated: Servers no longer use it.
 type Greeter struct {
 	Self      zxid.ServerID
 	Table     []zab.Member // the node table
@@ -85,6 +89,8 @@ func (g *Greeter) Witness(id zxid.ServerID, inc zab.Incarnation, progress zxid.Z
 }
 
 // Guest is a server that follows without being a member.
+//
+// Deprecated: Servers no longer use it.
 type Guest struct {
 	At wire.EnsembleServer
 	// Incarnation is the data directory that may follow; zero if none has permission yet.
@@ -119,6 +125,8 @@ func (g *Greeter) Guests(fn func(zxid.ServerID, Guest)) {
 }
 
 // Introduction is what another server says about itself, and how it connected.
+//
+// Deprecated: Servers no longer use it.
 type Introduction struct {
 	Server      zxid.ServerID
 	Incarnation zab.Incarnation
@@ -144,6 +152,8 @@ func (in *Introduction) hello() *roster.Hello {
 }
 
 // Verdict says how to treat an accepted server.
+//
+// Deprecated: Servers no longer use it.
 type Verdict struct {
 	Replace  bool // it replaces the existing connection
 	NewGuest bool // it is a new guest
@@ -151,9 +161,13 @@ type Verdict struct {
 }
 
 // Standing says whether a server that is not a member may follow, according to the replicated state.
+//
+// Deprecated: Servers no longer use it.
 type Standing uint8
 
 // The standings.
+//
+// Deprecated: Servers no longer use it.
 const (
 	Uninvited = Standing(roster.Uninvited)
 	Invited   = Standing(roster.Invited) // its token is valid and unused
@@ -166,9 +180,13 @@ func (s *State) Standing(inc zab.Incarnation, proof []byte, wallMs int64) Standi
 }
 
 // Redeem returns the transaction that uses up an invitation for a data directory.
+//
+// Deprecated: Servers no longer use it.
 func Redeem(in *Introduction) []byte { return roster.Redeem(in.hello()) }
 
 // UninvitedError refuses a server that wants to follow without permission.
+//
+// Deprecated: Servers no longer use it.
 type UninvitedError struct {
 	Introduction *Introduction
 	// Redeems is set if its token is valid. The server may follow when Redeem's transaction is committed.
@@ -192,10 +210,16 @@ type (
 )
 
 // RunNumber returns the number of a server's run.
+//
+// Deprecated: Servers no longer use it.
 func RunNumber(boot, random uint64) uint64 { return roster.RunNumber(boot, random) }
 
 // Progress returns how far a data directory has got; never 0.
+//
+// Deprecated: Servers no longer use it.
 func Progress(accepted zxid.Epoch, last zxid.Zxid) zxid.Zxid { return roster.Progress(accepted, last) }
 
 // Reported returns the progress of its sender that a message proves; 0 for none.
+//
+// Deprecated: Servers no longer use it.
 func Reported(m *zab.Message) zxid.Zxid { return roster.Reported(m) }

@@ -1,0 +1,65 @@
+package recipes_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/recipes"
+	"github.com/zabkeeper/zabkeeper/embedded"
+)
+
+// Only one participant at a time runs the function. Its context ends if the lock is lost.
+func ExampleLock_Do() {
+	server, err := embedded.New(embedded.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer server.Close()
+	ctx := context.Background()
+	zk, err := client.Dial(ctx, client.Options{Servers: []string{server.Address()}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer zk.Close(ctx)
+
+	lock := recipes.NewLock(zk, "/locks/report", recipes.LockOptions{})
+	rival := recipes.NewLock(zk, "/locks/report", recipes.LockOptions{})
+	err = lock.Do(ctx, func(ctx context.Context, token int64) error {
+		_, err := rival.TryAcquire(ctx)
+		fmt.Println("the rival must wait:", errors.Is(err, recipes.ErrTaken))
+		return nil
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	// Output: the rival must wait: true
+}
+
+func ExampleCounter() {
+	server, err := embedded.New(embedded.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer server.Close()
+	ctx := context.Background()
+	zk, err := client.Dial(ctx, client.Options{Servers: []string{server.Address()}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer zk.Close(ctx)
+
+	visits := recipes.NewCounter(zk, "/visits")
+	for range 2 {
+		sum, err := visits.Add(ctx, 5)
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println(sum)
+	}
+	// Output:
+	// 5
+	// 10
+}

@@ -62,3 +62,15 @@ create /masked a auth::cdrwa,world:anyone:r
 	require.NoError(t, err)
 	require.Equal(t, client.ModeContainer, mode)
 }
+
+func TestImportWarnsOfWhatDoesNotFit(t *testing.T) {
+	_, from := newServer(t)
+	to := embedded.Start(t)
+	runAt(t, from, 0, "", "create /secured x x509:CN=app:cdrwa")
+	for _, dryRun := range []string{"--dry-run=true", "--dry-run=false"} {
+		status, _, stderr := run("", "import", from, to, dryRun)
+		require.Zero(t, status, stderr)
+		require.Contains(t, stderr, `warning: "/secured": its ACL, and maybe others, has the scheme "x509"`)
+		require.NotContains(t, stderr, "ready")
+	}
+}

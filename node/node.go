@@ -125,6 +125,7 @@ func (n *Node) connectParts(providers *auth.Providers) {
 		n.log.Warn().Stringer("faults", o.Faults).Msg("injecting faults")
 	}
 	m := o.Monitor()
+	m.Limits = o.reportedLimits()
 	m.Self, m.Recovery = n.self, n.recovery
 	n.monitor = monitor.New(m, monitor.Server{Engine: n.engine, State: n.state, Disk: n.disk,
 		Faults: n.injector, Ended: n.stop})

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +14,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/fit"
 	"github.com/zabkeeper/zabkeeper/internal/sasl/kerberos"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node/auth"
@@ -22,16 +23,10 @@ import (
 
 // replacementWarnings returns what the clients of a ZooKeeper could no longer do once this server has replaced it.
 func replacementWarnings(survey *replace.Survey) (warnings config.Problems) {
-	for _, scheme := range slices.Sorted(maps.Keys(survey.Schemes)) {
-		if !slices.Contains([]string{"world", "digest", "ip", "sasl", "x509"}, scheme) {
-			warnings = append(warnings, config.Problem{Value: survey.Schemes[scheme], Fix: "set ACLs with other schemes first",
-				What: fmt.Sprintf("its ACL, and maybe others, has the scheme %q, with which no client can log in here", scheme)})
-		}
-	}
-	for _, path := range slices.Sorted(maps.Keys(survey.LongLists)) {
-		warnings = append(warnings, config.Problem{Value: path,
-			What: fmt.Sprintf("its list of children has %d bytes, so this server would not let ZooKeeper's clients read it", survey.LongLists[path]),
-			Fix:  "delete children, or set this server's jute.maxbuffer to more than that"})
+	// The server has ZooKeeper's settings, and the survey has only the lists that exceed them.
+	demands := fit.Demands{Schemes: survey.Schemes, LongLists: survey.LongLists}
+	for _, w := range demands.Warnings(0, diagnosis.Limits{}) {
+		warnings = append(warnings, config.Problem{Value: w.Path, What: w.What, Fix: w.Fix})
 	}
 	return warnings
 }

@@ -32,6 +32,11 @@ func textMemory(nameAndData int) int64 {
 	return nodeBytes + ownTextBytes + int64(allocated)
 }
 
+// EstimateBytes returns what a persistent znode adds to Tree.Bytes, and what its parent adds if this is its first child.
+func EstimateBytes(parentPathBytes, nameAndDataBytes int) (own, ofParent int64) {
+	return textMemory(nameAndDataBytes), parentBytes + int64(parentPathBytes)
+}
+
 func aclMemory(rawBytes int) int64 { return aclBytes + 3*int64(rawBytes) }
 
 // memory returns what n takes, without its ACL and its descendants.

@@ -57,7 +57,11 @@ func WholeCluster(env *Environment, args []string) (*Cluster, error) {
 // DialOperator returns a function that connects to a zabkeeper cluster, for operators' commands.
 func DialOperator(c *Cluster) func(context.Context) (*client.Client, error) {
 	return func(ctx context.Context) (*client.Client, error) {
-		zk, err := c.Connect(ctx, client.Options{FrameBytesMax: OperatorFrameBytesMax, Operator: true})
+		o := client.Options{FrameBytesMax: OperatorFrameBytesMax, Operator: true}
+		if c.Outages != nil {
+			o.OnState = ReportOutages(c.Outages)
+		}
+		zk, err := c.Connect(ctx, o)
 		if err != nil {
 			return nil, err
 		}

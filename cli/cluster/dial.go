@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"os"
@@ -34,6 +35,8 @@ type Cluster struct {
 	Dialer client.Dialer
 	// Patient makes Dial keep trying until its context ends, even if every server refuses connections.
 	Patient bool
+	// Outages, if it is set, is where the sessions of DialOperator say that they wait for a server.
+	Outages io.Writer
 
 	name                string
 	scheme, credentials string

@@ -134,7 +134,7 @@ func openExport(env *cluster.Environment, args []string) (io.ReadCloser, []strin
 		return f, args[1:], err
 	}
 	if _, typing := console.Terminal(env.Stdin); typing {
-		return nil, nil, errors.New("name the file with the export, or ZooKeeper's data directory")
+		return nil, nil, errors.New("name the file with the export, or ZooKeeper's data directory, or the old and the new cluster")
 	}
 	return io.NopCloser(env.Stdin), args, nil
 }
@@ -144,6 +144,9 @@ func openExport(env *cluster.Environment, args []string) (io.ReadCloser, []strin
 func nothingToImport(target []string) error {
 	if len(target) > 0 && !cluster.NamesServer(target[0]) {
 		return fmt.Errorf("nothing to import: there is no file or directory %s, and the input is empty", target[0])
+	}
+	if len(target) > 0 {
+		return fmt.Errorf("nothing to import: the input is empty; to copy from %s, name both clusters: zabkeeper import %[1]s NEW:PORT", target[0])
 	}
 	return errors.New("nothing to import: the input is empty")
 }

@@ -14,10 +14,13 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/migrate/internal/census"
 	"github.com/zabkeeper/zabkeeper/cli/migrate/internal/source"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/migration"
+	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // namesTwoClusters reports whether the arguments of 'import' are two addresses.
@@ -42,7 +45,7 @@ func (im serverImport) run(c *cobra.Command, args []string) error {
 			return fmt.Errorf("--%s does not apply to an import from a running server; remove it", flag)
 		}
 	}
-	from, to, err := findBoth(c.Context(), im.env, args)
+	from, to, err := findBoth(c.Context(), im.env, args, len(im.logins) > 0)
 	switch {
 	case err != nil:
 		return err
@@ -59,6 +62,7 @@ func (im serverImport) run(c *cobra.Command, args []string) error {
 	}
 	defer cluster.Close(old)
 	to.Patient = true
+	to.Outages = im.env.Stderr
 	copier := migration.NewCopier(c.Context(), cluster.DialOperator(to))
 	defer copier.Close()
 	if _, err := copier.CheckEmpty(); errors.Is(err, client.ErrUnsupported) {
@@ -66,11 +70,22 @@ func (im serverImport) run(c *cobra.Command, args []string) error {
 	} else if err != nil {
 		return console.Failed(fmt.Errorf("%s: %w", to, err))
 	}
-	summary, err := im.transfer(ctx, source.NewReader(old), copier)
+	limits := askLimits(ctx, to)
+	reader, counts := source.NewReader(old), census.New()
+	summary, err := im.transfer(ctx, reader, counts, copier)
+	warnings := limits.warnings(counts.Demands)
+	if len(summary.LowCounters) > 0 {
+		warnings = append(warnings, "the old server cannot show counters above 2147483647, so new sequential znodes will sort before "+
+			"the existing ones below "+files.Sample(summary.LowCounters)+"; empty these queues first")
+	}
+	printWarnings(im.env.Stderr, warnings) // they may explain a failure, too
+	if widest := reader.Widest(); errors.Is(err, client.ErrProtocol) && widest != "" {
+		err = fmt.Errorf("%w; if the list of the children of %s has more than 64 MiB, delete some, or import ZooKeeper's files", err, widest)
+	}
 	if err != nil { // it may quote a znode's name
 		return console.Failed(errors.New(wording.PrintableLine(err.Error())))
 	}
-	im.report(im.env.Stderr, summary)
+	im.report(im.env.Stderr, summary, warnings)
 	return nil
 }
 
@@ -89,19 +104,26 @@ func (im serverImport) connect(ctx context.Context, from *cluster.Cluster, abort
 	if err != nil {
 		return nil, console.Exit(console.StatusNoServers, err)
 	}
+	hasSASL := false
 	for _, login := range im.logins {
 		scheme, credentials, _ := strings.Cut(login, ":")
 		err := old.AddAuth(ctx, scheme, []byte(credentials))
+		if err != nil && scheme == "sasl" && hasSASL {
+			cluster.Close(old)
+			return nil, console.Failed(errors.New("the old server refused a second SASL login; give --source-auth once, for the super user"))
+		}
+		hasSASL = hasSASL || scheme == "sasl"
 		if err != nil || credentials == "" { // servers accept any digest
 			cluster.Close(old)
-			return nil, console.Failed(errors.New("a login of --source-auth failed; write digest:USER:PASSWORD or sasl:USER:PASSWORD"))
+			return nil, console.Failed(errors.New("a login of --source-auth failed; check the password, and write digest:USER:PASSWORD or sasl:USER:PASSWORD"))
 		}
 	}
 	return old, nil
 }
 
-// transfer makes the copy, or only reads the source in a dry run.
-func (im serverImport) transfer(ctx context.Context, reader *source.Reader, copier *migration.Copier) (source.Summary, error) {
+// transfer makes the copy, or only reads the source in a dry run. The census shares that pass, because a second one would double
+// the time for which the applications are stopped.
+func (im serverImport) transfer(ctx context.Context, reader *source.Reader, counts *census.Census, copier *migration.Copier) (source.Summary, error) {
 	stopProgress := console.ShowProgress(im.env.Stderr, func() string {
 		read, checked := reader.Progress()
 		if checked > 0 {
@@ -110,14 +132,17 @@ func (im serverImport) transfer(ctx context.Context, reader *source.Reader, copi
 		return console.Plural(int(read), "node") + " read"
 	})
 	defer stopProgress()
+	read := func(store func(*wire.MirrorNode) error) (source.Summary, error) {
+		return reader.Read(ctx, func(n *wire.MirrorNode) error { return cmp.Or(counts.Node(n), store(n)) })
+	}
 	if im.dryRun {
-		summary, err := reader.Read(ctx, new(migration.Rehearsal).Node)
+		summary, err := read(new(migration.Rehearsal).Node)
 		return summary, withAdvice(ctx, err)
 	}
 	if err := copier.Begin(); err != nil {
 		return source.Summary{}, err
 	}
-	summary, err := reader.Read(ctx, copier.Node)
+	summary, err := read(copier.Node)
 	if err == nil {
 		err = copier.Copied(summary.Zxid)
 	}
@@ -144,7 +169,7 @@ func withAdvice(ctx context.Context, err error) error {
 	return err
 }
 
-func (im serverImport) report(out io.Writer, s source.Summary) {
+func (im serverImport) report(out io.Writer, s source.Summary, warnings []string) {
 	if s.Ephemerals > 0 {
 		_, _ = fmt.Fprintf(out, "warning: left out %s; if clients still use the old cluster, the copy will lack their later writes\n",
 			console.Plural(s.Ephemerals, "ephemeral node"))
@@ -157,7 +182,7 @@ func (im serverImport) report(out io.Writer, s source.Summary) {
 	}
 	format := "%s, up to transaction 0x%x\nThe cluster now serves clients. They need new sessions.\n"
 	if im.dryRun {
-		format = "ready: import will copy %s, up to transaction 0x%x\n"
+		format = dryRunVerdict(warnings) + " import will copy %s, up to transaction 0x%x\n"
 	}
 	_, _ = fmt.Fprintf(out, format, console.Plural(s.Nodes, "node"), s.Zxid)
 }

@@ -11,8 +11,10 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/migrate/internal/census"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
 // isDirectory reports whether the only argument of 'import' is a data directory of ZooKeeper, not an address.
@@ -54,7 +56,11 @@ func importZooKeeper(ctx context.Context, env *cluster.Environment, from zooKeep
 		return console.Exit(console.StatusFailed, err)
 	}
 	dir.Incomplete = from.incomplete
-	found, err := dir.Check()
+	var counts *census.Census
+	found, err := dir.Load(func() zookeeper.Receiver {
+		counts = census.New()
+		return counts
+	})
 	for _, skipped := range found.Skipped {
 		_, _ = fmt.Fprintf(out, "skipped: %s\n", skipped)
 	}
@@ -67,13 +73,17 @@ func importZooKeeper(ctx context.Context, env *cluster.Environment, from zooKeep
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
+	demands := counts.Demands
+	target.Outages = out
 	copier := migration.NewCopier(ctx, cluster.DialOperator(target))
 	defer copier.Close()
+	if _, err := copier.CheckEmpty(); err != nil {
+		return console.Exit(console.StatusFailed, err)
+	}
+	warnings := askLimits(ctx, target).warnings(demands)
+	printWarnings(out, warnings)
 	if from.dryRun {
-		if _, err := copier.CheckEmpty(); err != nil {
-			return console.Exit(console.StatusFailed, err)
-		}
-		_, _ = fmt.Fprintf(out, "ready: import will copy everything up to transaction 0x%x, with %s\n", found.Zxid,
+		_, _ = fmt.Fprintf(out, "%s import will copy everything up to transaction 0x%x, with %s\n", dryRunVerdict(warnings), found.Zxid,
 			console.Plural(found.Sessions, "session"))
 		return nil
 	}

@@ -262,7 +262,7 @@ clients. Both can run zabkeeper or ZooKeeper. A znode that differs is read again
 is reported. The exit status is 1 if there are differences.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			first, second, err := findBoth(c.Context(), env, args)
+			first, second, err := findBoth(c.Context(), env, args, false)
 			if err != nil {
 				return console.Exit(console.StatusNoServers, err)
 			}
@@ -309,7 +309,7 @@ is reported. The exit status is 1 if there are differences.`,
 }
 
 // findBoth returns the two clusters of diff or import. One of them may lack TLS, because the certificates can be meant for the other.
-func findBoth(ctx context.Context, env *cluster.Environment, addresses []string) (a, b *cluster.Cluster, err error) {
+func findBoth(ctx context.Context, env *cluster.Environment, addresses []string, hasSourceLogin bool) (a, b *cluster.Cluster, err error) {
 	if a, err = env.Cluster.Find(addresses[0]); err != nil {
 		return nil, nil, err
 	}
@@ -317,6 +317,9 @@ func findBoth(ctx context.Context, env *cluster.Environment, addresses []string)
 		return nil, nil, err
 	}
 	switch plainA, plainB := a.WithoutTLS(ctx), b.WithoutTLS(ctx); {
+	case plainA != nil && plainB == nil && hasSourceLogin:
+		_, _ = fmt.Fprintf(env.Stderr, "%s has no TLS; connecting to it without encryption, also for the login of --source-auth\n", a)
+		a = plainA
 	case plainA != nil && plainB == nil:
 		reportPlain(env, a)
 		a = plainA

@@ -21,6 +21,8 @@ type Self struct {
 	Observations []Observation `json:"observations,omitempty"`
 	// Figures is nil if the server makes no observations: it is older than 0.5.0, or stands in for a ZooKeeper.
 	Figures *Figures `json:"figures,omitempty"`
+	// Limits are zero before 0.9.0.
+	Limits Limits `json:"limits,omitzero"`
 	// Untested is set in an answer to roll if no new write has tested the voters' disks.
 	Untested bool `json:"untested,omitempty"`
 	// TimeMs is the server's wall clock, in milliseconds since 1970; 0 before 0.7.0.

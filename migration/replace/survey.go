@@ -9,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/internal/fit"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -57,7 +58,7 @@ func (r *reader) Node(n *wire.MirrorNode) error {
 		r.stamp = membersStamp{exists: true, zxid: zxid.Zxid(n.Mzxid), time: n.Mtime}
 	}
 	r.survey.noteData(n.Path, n.Data)
-	r.survey.noteACL(n.Path, n.ACL)
+	fit.NoteSchemes(r.survey.schemes, n.Path, n.ACL)
 	if n.ACL.Len() > tree.ACLEntriesMax {
 		r.survey.longACL = string(n.Path)
 	}
@@ -88,7 +89,7 @@ func (s *compatibilityScanner) note(entry []byte) {
 		if c.Op != wire.OpSetACL && c.Op != wire.OpCheck {
 			s.noteData(c.Path, c.Data)
 		}
-		s.noteACL(c.Path, c.ACL)
+		fit.NoteSchemes(s.schemes, c.Path, c.ACL)
 	}
 }
 
@@ -97,15 +98,6 @@ func (s *compatibilityScanner) noteData(path, data []byte) {
 		s.large[string(path)] = true
 	} else {
 		delete(s.large, string(path))
-	}
-}
-
-func (s *compatibilityScanner) noteACL(path []byte, list wire.ACLs) {
-	const schemesMax = 100
-	for e := range list.All {
-		if s.schemes[string(e.Scheme)] == "" && len(s.schemes) < schemesMax {
-			s.schemes[string(e.Scheme)] = string(path)
-		}
 	}
 }
 

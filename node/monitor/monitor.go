@@ -14,6 +14,7 @@ import (
 
 	"github.com/rs/zerolog"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/role"
 	"github.com/zabkeeper/zabkeeper/node/clients"
@@ -40,6 +41,7 @@ type Options struct {
 	Recovery      Recovery
 	Certificates  func() []certificates.Expiry // returns when this server's certificates expire; nil for none
 	Log           zerolog.Logger
+	Limits        diagnosis.Limits
 }
 
 // Recovery describes the server's start.

@@ -104,6 +104,7 @@ func (m *Monitor) wordSelf(c *clients.Conn) string {
 	}
 	var self diagnosis.Self
 	m.runInLoop(func(r *replica.Replica) { self.ServerStatus = m.describeSelf(r) })
+	self.Limits = m.opt.Limits
 	self.Warning = m.warning()
 	self.Observations = m.observe(c)
 	self.Figures = m.selfFigures()

@@ -35,6 +35,8 @@ type Summary struct {
 	Zxid       int64 // at least as high as every zxid in the tree
 	Keeper     bool  // the server is ClickHouse Keeper, so the counters may be too high
 	Kinds      bool  // the server tells containers and TTL znodes from persistent ones
+	// LowCounters are the znodes whose counter has wrapped round, so that it is below the number of a child.
+	LowCounters []string
 }
 
 // Reader reads one tree, once. Only Progress is safe for concurrent use.
@@ -45,7 +47,8 @@ type Reader struct {
 
 	mu      sync.Mutex
 	seen    []sighting
-	summary Summary // Keeper and Kinds do not change while znodes are read
+	widest  sighting // has the most children
+	summary Summary  // Keeper and Kinds do not change while znodes are read
 }
 
 // sighting is a znode as it was read. Every write changes the Stat of its znode, or of the parent.
@@ -59,6 +62,10 @@ func NewReader(c *client.Client) *Reader { return &Reader{client: c} }
 
 // Progress returns how many znodes were read, and how many of them were then checked for changes.
 func (r *Reader) Progress() (read, checked int64) { return r.read.Load(), r.checked.Load() }
+
+// Widest returns the znode with the most children that Read has met, or "". A reply that is too long fails all reads in flight, so
+// the error cannot name its cause.
+func (r *Reader) Widest() string { return r.widest.path }
 
 // Read passes the znodes to store, one at a time and parents first.
 func (r *Reader) Read(ctx context.Context, store func(*wire.MirrorNode) error) (_ Summary, err error) {
@@ -92,11 +99,14 @@ func (r *Reader) readLevel(ctx context.Context, paths []string, store func(*wire
 	r.seen = slices.Grow(r.seen, len(paths))
 	err := parallel.UntilError(len(paths), readsAtOnce, func(i int) error {
 		n, err := r.readNode(ctx, paths[i])
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if n.stat.NumChildren > r.widest.stat.NumChildren {
+			r.widest = sighting{paths[i], n.stat}
+		}
 		if err != nil {
 			return explain(paths[i], err)
 		}
-		r.mu.Lock()
-		defer r.mu.Unlock()
 		r.read.Add(1)
 		r.seen = append(r.seen, sighting{paths[i], n.stat})
 		r.summary.Zxid = max(r.summary.Zxid, n.stat.Mzxid, n.stat.Pzxid)
@@ -105,6 +115,9 @@ func (r *Reader) readLevel(ctx context.Context, paths []string, store func(*wire
 			return nil
 		}
 		r.summary.Nodes++
+		if hasWrapped(n.record.Created, n.children) {
+			r.summary.LowCounters = append(r.summary.LowCounters, paths[i])
+		}
 		next = append(next, n.children...)
 		return store(n.record)
 	})

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -97,6 +99,17 @@ func counter(stat client.Stat, keeper bool) int64 {
 		return max(int64(uint32(stat.Cversion)), int64(stat.NumChildren))
 	}
 	return int64(uint32(stat.Cversion+stat.NumChildren) / 2)
+}
+
+// hasWrapped reports whether a child has a sequence number that the 32 bits of cversion cannot show, and that next has not reached.
+// Longer numbers are times or hashes.
+func hasWrapped(next int64, children []string) bool {
+	const digitsMax = 11
+	return slices.ContainsFunc(children, func(child string) bool {
+		digits := child[len(strings.TrimRight(child, "0123456789")):]
+		number, err := strconv.ParseInt(digits, 10, 64)
+		return err == nil && len(digits) <= digitsMax && number >= max(next, math.MaxInt32)
+	})
 }
 
 func (r *Reader) readACL(ctx context.Context, path string) (none wire.ACLs, _ error) {

@@ -1,0 +1,58 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/fit"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+)
+
+// targetLimits are the answers of the servers that get an import.
+type targetLimits []*diagnosis.Self
+
+func askLimits(ctx context.Context, target *cluster.Cluster) (limits targetLimits) {
+	var named []diagnosis.Server
+	for _, address := range target.Servers {
+		named = append(named, diagnosis.Server{Address: address})
+	}
+	asker := target.Asker()
+	for _, s := range asker.WithOthers(ctx, asker.Servers(ctx, named)) {
+		if s.Self != nil {
+			limits = append(limits, s.Self)
+		}
+	}
+	return limits
+}
+
+// warnings returns what applications could not do with a tree at one of the servers.
+func (l targetLimits) warnings(demands fit.Demands) (all []string) {
+	for _, self := range l {
+		for _, w := range demands.Warnings(self.TreeBytesMax, self.Limits) {
+			problem := config.Problem{Value: w.Path, What: w.What, Fix: w.Fix}
+			if text := problem.String(); !slices.Contains(all, text) {
+				all = append(all, text)
+			}
+		}
+	}
+	return all
+}
+
+func printWarnings(out io.Writer, warnings []string) {
+	for _, warning := range warnings {
+		_, _ = fmt.Fprintln(out, "warning:", wording.PrintableLine(warning))
+	}
+}
+
+// dryRunVerdict begins the last line of a dry run.
+func dryRunVerdict(warnings []string) string {
+	if len(warnings) > 0 {
+		return "applications may fail as the warnings say, but"
+	}
+	return "ready:"
+}

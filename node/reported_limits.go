@@ -1,0 +1,24 @@
+package node
+
+import (
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/tree"
+)
+
+// reportedLimits returns what an import compares its tree with.
+func (o *Options) reportedLimits() diagnosis.Limits {
+	limits := diagnosis.Limits{FrameBytesMax: o.FrameBytesMax, ReadBytesMax: o.ReadBytesMax}
+	if o.Settings&tree.SettingSkipACL != 0 {
+		return limits
+	}
+	if o.Auth.NoDigest {
+		limits.DisabledSchemes = append(limits.DisabledSchemes, "digest")
+	}
+	if !o.Auth.SASL {
+		limits.DisabledSchemes = append(limits.DisabledSchemes, "sasl")
+	}
+	if !o.Auth.X509 {
+		limits.DisabledSchemes = append(limits.DisabledSchemes, "x509")
+	}
+	return limits
+}

@@ -25,6 +25,13 @@ import (
 // changesShown is how many changes are shown at most below the table on a terminal.
 const changesShown = 12
 
+// Escape sequences of terminals.
+const (
+	cursorHome = "\x1b[H"
+	eraseLine  = "\x1b[2K"
+	eraseBelow = "\x1b[J"
+)
+
 // statusWatch shows the state of the servers and every change of it.
 type statusWatch struct {
 	env      *cluster.Environment
@@ -54,6 +61,7 @@ func (w *statusWatch) run(ctx context.Context) error {
 	defer cancel()
 	if w.drawsTable() {
 		defer cancelOnKey(w.env.Stdin, cancel)()
+		_, _ = io.WriteString(w.env.Stdout, cursorHome+eraseBelow) // show reports a terminal that has gone
 	}
 	w.positions = map[string]position{}
 	w.reported = map[string][]diagnosis.Code{}
@@ -109,7 +117,8 @@ func (w *statusWatch) show(changes []string) error {
 		w.changes = append(w.changes, changes...)
 		w.changes = w.changes[max(0, len(w.changes)-changesShown):]
 		lines := w.frame(statusScreenOf(w.env.Stdout))
-		_, err := io.WriteString(w.env.Stdout, "\x1b[H\x1b[J"+strings.Join(lines, "\r\n")+"\r\n")
+		// Each line is erased by itself, because tmux moves a screen that is erased as a whole into its history.
+		_, err := io.WriteString(w.env.Stdout, cursorHome+eraseLine+strings.Join(lines, "\r\n"+eraseLine)+"\r\n"+eraseBelow)
 		return err
 	}
 	if len(changes) == 0 {

@@ -19,7 +19,7 @@ func TestChatPiped(t *testing.T) {
 		t.Errorf("got %d %q %q, want the history", status, stdout, stderr)
 	}
 	for _, args := range [][]string{
-		{"--room", "a/b", addr}, {"--room", "r", "--name", "a\nb", addr}, {addr}, {"--room", "r", "not:an:address"},
+		{"--room", "a/b", addr}, {"--room", "r", "--name", "a\nb", addr}, {"--room", "r", "not:an:address"},
 	} {
 		if status, _, stderr := run("", append([]string{"chat", "--name", "x"}, args...)...); status != console.StatusUsage {
 			t.Errorf("%q: got %d %s, want %d", args, status, stderr, console.StatusUsage)

@@ -220,6 +220,9 @@ func parseRow(name string, line int, fields []string, problems *Problems) Row {
 			if err != nil || id == 0 {
 				problems.add(name, line, fields[i], "not a server number",
 					fmt.Sprintf("write a number from 1 to %d, or # before a heading", ServerNumberMax))
+				if !strings.ContainsAny(strings.Join(fields, ""), "0123456789") {
+					return r // a heading, whose other words are no further mistakes
+				}
 			}
 			r.ID = uint32(id)
 		case 1:

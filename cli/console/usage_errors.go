@@ -64,25 +64,29 @@ func FlagMistake(err error, flags *pflag.FlagSet) error {
 	var unknown *pflag.NotExistError
 	var invalid *pflag.InvalidValueError
 	var missing *pflag.ValueRequiredError
+	var malformed *pflag.InvalidSyntaxError
 	switch {
+	case errors.As(err, &malformed):
+		return fmt.Errorf("bad flag syntax: %s", wording.Excerpt(malformed.GetSpecifiedFlag()))
 	case errors.As(err, &unknown) && unknown.GetSpecifiedShortnames() != "":
 		return fmt.Errorf("unknown flag -%s", unknown.GetSpecifiedName())
 	case errors.As(err, &unknown):
 		var names []string
 		flags.VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
-		name := "--" + unknown.GetSpecifiedName()
+		name := "--" + wording.Excerpt(unknown.GetSpecifiedName())
 		return fmt.Errorf("unknown flag %s%s", name, DidYouMean(name, names))
 	case errors.As(err, &missing):
 		return fmt.Errorf("--%s needs a value", missing.GetFlag().Name)
 	case errors.As(err, &invalid):
 		f := invalid.GetFlag()
+		value := wording.Excerpt(invalid.GetValue())
 		if unit, _ := pflag.UnquoteUsage(f); f.Value.Type() == "int" && unit == strings.ToUpper(unit) && unit != "NUMBER" {
-			return fmt.Errorf("--%s %q: give a whole number of %s", f.Name, invalid.GetValue(), strings.ToLower(unit))
+			return fmt.Errorf("--%s %q: give a whole number of %s", f.Name, value, strings.ToLower(unit))
 		}
 		if wanted := wantedValues[f.Value.Type()]; wanted != "" {
-			return fmt.Errorf("--%s %q: %s", f.Name, invalid.GetValue(), wanted)
+			return fmt.Errorf("--%s %q: %s", f.Name, value, wanted)
 		}
-		return fmt.Errorf("--%s %q: %w", f.Name, invalid.GetValue(), invalid.Unwrap())
+		return fmt.Errorf("--%s %q: %w", f.Name, value, invalid.Unwrap())
 	}
 	return err
 }

@@ -20,7 +20,7 @@ func newChatCommand(env *cluster.Environment) *cobra.Command {
 	var sessionTimeout time.Duration
 	var acl aclFlag
 	cmd := &cobra.Command{
-		Use:   "chat --room ROOM [--name NAME] [HOST:PORT[,HOST:PORT...][/CHROOT]]",
+		Use:   "chat [--room ROOM] [--name NAME] [HOST:PORT[,HOST:PORT...][/CHROOT]]",
 		Short: "Chat in a room that survives the failure of servers",
 		Long: `Enter a chat room. You first see its whole history. All participants see the same
 messages in the same order, each once, even if servers fail.
@@ -67,12 +67,11 @@ command line, 3 if no server could be reached.`,
 			return console.Exit(console.StatusFailed, err)
 		},
 	}
-	cmd.Flags().StringVar(&roomName, "room", "", "the room to enter; it is created if it does not exist")
+	cmd.Flags().StringVar(&roomName, "room", "lobby", "the room to enter; it is created if it does not exist")
 	cmd.Flags().StringVar(&name, "name", os.Getenv("USER"), "your name in the room")
 	cmd.Flags().DurationVar(&sessionTimeout, "session-timeout", client.DefaultSessionTimeout,
 		"how long others still see you after your connection is lost")
 	acl.addTo(cmd)
 	cmd.Flag("name").DefValue = "$USER"
-	_ = cmd.MarkFlagRequired("room") // it exists
 	return cmd
 }

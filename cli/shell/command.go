@@ -92,6 +92,22 @@ func (c *command) withUsage(err error) error {
 	return &usageError{fmt.Sprintf("%v (usage: %s)", err, c.usage())}
 }
 
+func (c *command) takesData() bool { return strings.Contains(c.args, "DATA") }
+
+func asksForHelp(word string) bool { return word == "-h" || word == "-help" || word == "--help" }
+
+// dashAdvice is for a value that was taken for a flag, or the reverse.
+const dashAdvice = "if a value begins with a dash, put the flags first, and -- before the value"
+
+// flagMistake is console.FlagMistake with advice for a word that may have been meant as a value.
+func (c *command) flagMistake(err error, flags *pflag.FlagSet) error {
+	err = console.FlagMistake(err, flags)
+	if followsPath := flags.NArg() == 1; followsPath && c.takesData() || c.restOfLine {
+		return fmt.Errorf("%w; %s", err, dashAdvice)
+	}
+	return err
+}
+
 func (c *command) split(rest string) ([]string, error) {
 	if !c.restOfLine {
 		words, _, err := splitWords(rest, 0)
@@ -115,10 +131,13 @@ func (c *command) parse(words []string) (*input, error) {
 		c.flags(set)
 		err := set.Parse(protectNumbers(c.withDoubleDashes(words)))
 		if errors.Is(err, pflag.ErrHelp) {
-			return nil, errHelp
+			if !c.takesData() || slices.ContainsFunc(words, asksForHelp) {
+				return nil, errHelp
+			}
+			err = errors.New("unknown flag that begins with -h")
 		}
 		if err != nil {
-			return nil, c.withUsage(console.FlagMistake(err, set))
+			return nil, c.withUsage(c.flagMistake(err, set))
 		}
 		words = set.Args()
 	}
@@ -150,10 +169,13 @@ func (c *command) newInput(args []string, flags *pflag.FlagSet) (*input, error) 
 	case n < c.minArgs:
 		return in, c.withUsage(errors.New("too few arguments"))
 	case c.maxArgs >= 0 && n > c.maxArgs:
-		if strings.Contains(c.args, "DATA") {
+		if c.takesData() {
 			return in, c.withUsage(errors.New("too many arguments; put DATA with spaces between quotation marks"))
 		}
 		return in, c.withUsage(errors.New("too many arguments"))
+	}
+	if version, err := flags.GetInt("version"); err == nil && int(int32(version)) != version {
+		return in, c.withUsage(fmt.Errorf("%d is out of range for a version", version))
 	}
 	return in, nil
 }

@@ -17,18 +17,37 @@ type explainedError struct {
 	text string
 	err  error
 	path string // of the znode that it is about; "" if that is unknown
+	// unknown is set for a write that may or may not have been carried out.
+	unknown bool
 }
 
 func (e *explainedError) Error() string { return e.text }
 func (e *explainedError) Unwrap() error { return e.err }
 
+// unknownOutcome is how scripts tell a lost answer from a refusal, because both have the same exit status.
+const unknownOutcome = "the outcome is unknown"
+
+// isUnanswered reports whether a request was sent, and got no answer.
+func isUnanswered(err error) bool {
+	for _, cause := range []error{context.Canceled, context.DeadlineExceeded, client.ErrConnectionLoss, errAppendUnknown} {
+		if errors.Is(err, cause) {
+			return !errors.Is(err, client.ErrNotSent)
+		}
+	}
+	return false
+}
+
 // explain describes an error, and adds a hint unless a script reads it.
 func (sh *shell) explain(ctx context.Context, c *command, in *input, err error) error {
 	text := describe(c, in, err, sh.timeout)
-	if sh.mode != script {
+	unknown := c.changesCluster() && isUnanswered(err)
+	if unknown && !strings.Contains(text, unknownOutcome) {
+		text += "; " + unknownOutcome
+	}
+	if sh.mode != script && !errors.Is(err, errInterrupted) {
 		text += sh.hint(ctx, c, in, err)
 	}
-	explained := &explainedError{text: text, err: err}
+	explained := &explainedError{text: text, err: err, unknown: unknown}
 	if op, ok := errors.AsType[*client.OpError](err); ok {
 		explained.path = op.Path
 	} else if c.paths > 0 && len(in.args) > 0 {
@@ -62,10 +81,12 @@ func (sh *shell) errorLine(label string, err error) string {
 
 func describe(c *command, in *input, err error, timeout time.Duration) string {
 	switch {
+	case errors.Is(err, errInterrupted):
+		return err.Error()
 	case errors.Is(err, client.ErrNotSent):
 		return client.ErrNotSent.Error()
 	case errors.Is(err, context.DeadlineExceeded) && c.mutates:
-		return fmt.Sprintf("no answer within %v; the outcome is unknown", timeout)
+		return fmt.Sprintf("no answer within %v; %s", timeout, unknownOutcome)
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Sprintf("no answer within %v", timeout)
 	}

@@ -15,7 +15,8 @@ import (
 )
 
 func newExportCommand(env *cluster.Environment) *cobra.Command {
-	return &cobra.Command{
+	var quiet bool
+	cmd := &cobra.Command{
 		Use:   "export [HOST:PORT[,HOST:PORT...]][/PATH]",
 		Short: "Write a subtree to standard output, as JSON",
 		Long: `Write the data and ACLs of a subtree as JSON, one znode per line, parents first.
@@ -52,11 +53,13 @@ copy a tree from one cluster to another:
 			if err != nil {
 				return console.Exit(console.StatusFailed, fmt.Errorf("after %s: %w", console.Plural(nodes, "node"), err))
 			}
-			if warning != "" {
-				_, _ = fmt.Fprintln(env.Stderr, "warning:", warning)
+			if !quiet {
+				if warning != "" {
+					_, _ = fmt.Fprintln(env.Stderr, "warning:", warning)
+				}
+				_, _ = fmt.Fprintln(env.Stderr, console.Plural(nodes, "node"))
+				adviseOnRoot(env, args)
 			}
-			_, _ = fmt.Fprintln(env.Stderr, console.Plural(nodes, "node"))
-			adviseOnRoot(env, args)
 			if denied > 0 {
 				return console.Exit(console.StatusFailed, fmt.Errorf("the export is incomplete: no permission to read %s, and what is below",
 					console.Plural(denied, "node")))
@@ -64,6 +67,8 @@ copy a tree from one cluster to another:
 			return nil
 		},
 	}
+	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print only errors on standard error, as for a nightly job")
+	return cmd
 }
 
 // adviseOnRoot tells a person where the export of a subtree belongs. The file cannot say so, because the import of earlier

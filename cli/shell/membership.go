@@ -102,11 +102,11 @@ func runReconfig(ctx context.Context, sh *shell, in *input) (result, error) {
 		r.Joining = append(r.Joining, list(a)...)
 	}
 	if file := in.string("file"); file != "" {
-		b, err := textfile.Read(file)
+		b, err := sh.readFile(ctx, file)
 		if err != nil {
 			return result{}, err
 		}
-		r.Members = append(r.Members, list(string(b))...)
+		r.Members = append(r.Members, list(string(textfile.Decode(b)))...)
 	}
 	if v := in.string("version"); v != "" {
 		n, err := strconv.ParseUint(strings.TrimPrefix(v, "0x"), 16, 64)

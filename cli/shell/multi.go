@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -26,7 +27,8 @@ func multiCommand() *command {
 		long: `Each line of FILE, or of standard input, is a create, set, delete or check, as in
 a script. check demands that a znode exists, and with -v that it has this version.
 If a line fails, the error names it. In a script and at the prompt, name a FILE.
-A script ends at a multi that fails.
+A script ends at a multi that fails. A pipe does not tell whether its writer has
+failed halfway, so prefer: program >FILE && zabkeeper multi FILE
 
   printf 'check -v 3 /app/config\ncreate /app/ready\n' | zabkeeper multi`,
 		maxArgs:   1,
@@ -55,18 +57,21 @@ func operationNamed(name string) *command {
 	return nil
 }
 
-// operation is a line of a multi.
+// operation is a line of a multi. It does not keep the line's flags, which take kilobytes.
 type operation struct {
-	line int
-	name string
-	in   *input
+	line        int
+	name        string
+	path, typed string
+	parents     bool // create -p
+	stat        bool // set -s
 }
 
 // transaction collects the lines of a multi.
 type transaction struct {
-	operations []operation
-	ops        client.Ops // in the same order
-	dataBytes  int
+	operations   []operation
+	ops          client.Ops // in the same order
+	bytes        int        // the request has at least as many
+	hasEphemeral bool
 }
 
 func runMulti(ctx context.Context, sh *shell, in *input) (result, error) {
@@ -74,7 +79,7 @@ func runMulti(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	t, err := sh.parseMulti(text)
+	t, err := sh.parseMulti(ctx, text)
 	if err != nil {
 		return result{}, err
 	}
@@ -84,7 +89,7 @@ func runMulti(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, t.explain(results, err)
 	}
-	if t.createWith("ephemeral") >= 0 {
+	if t.hasEphemeral {
 		sh.warnOfShortSession()
 	}
 	return t.report(results), nil
@@ -95,29 +100,17 @@ func (sh *shell) multiText(ctx context.Context, in *input) ([]byte, error) {
 	file, named := in.arg(0)
 	switch {
 	case named && file != "-":
-		return textfile.ReadBytes(file, sh.dataBytesMax())
+		return sh.readFile(ctx, file)
 	case sh.mode != oneCommand:
 		return nil, &usageError{"name a FILE, or pipe the lines into 'zabkeeper multi'"}
 	}
 	if _, typed := console.Terminal(sh.Stdin); typed {
 		_, _ = fmt.Fprintln(sh.Stderr, "Type one create, set, delete or check on each line, and then Ctrl-D.")
 	}
-	var text []byte
-	done := make(chan error, 1)
-	go func() { // Ctrl-C cannot cancel a read
-		var err error
-		text, err = textfile.ReadAll(sh.Stdin, "standard input", sh.dataBytesMax())
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return text, err
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
+	return sh.readStdin(ctx)
 }
 
-func (sh *shell) parseMulti(text []byte) (*transaction, error) {
+func (sh *shell) parseMulti(ctx context.Context, text []byte) (*transaction, error) {
 	outer := sh.mode
 	sh.mode = script // so no line takes its data from standard input
 	defer func() { sh.mode = outer }()
@@ -132,12 +125,13 @@ func (sh *shell) parseMulti(text []byte) (*transaction, error) {
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		o, err := parseOperation(number, lines.Text())
-		if err == nil {
-			err = t.add(sh, o)
-		}
-		if err != nil {
+		switch err := t.add(ctx, sh, number, lines.Text()); {
+		case errors.Is(err, errInterrupted):
+			return nil, err
+		case err != nil:
 			return nil, &usageError{fmt.Sprintf("line %d: %s", number, console.PlainWords(err))}
+		case t.bytes > sh.requestBytesMax():
+			return nil, fmt.Errorf("line %d: %w: the limit is %d bytes; nothing was changed", number, client.ErrTooLarge, sh.requestBytesMax())
 		}
 	}
 	switch err := lines.Err(); {
@@ -151,59 +145,60 @@ func (sh *shell) parseMulti(text []byte) (*transaction, error) {
 	return t, nil
 }
 
-func parseOperation(number int, line string) (operation, error) {
+// parseOperation returns the command of a line, and its arguments.
+func (sh *shell) parseOperation(line string) (string, *input, error) {
 	name, rest := cutWord(strings.TrimRight(line, "\r\n"))
 	c := operationNamed(name)
 	if c == nil {
-		return operation{}, fmt.Errorf("%.40q is not create, set, delete or check", name)
+		return "", nil, fmt.Errorf("%q is not create, set, delete or check", wording.Excerpt(name))
 	}
 	words, err := c.split(rest)
 	if err != nil {
-		return operation{}, err
+		return "", nil, err
 	}
 	in, err := c.parse(words)
 	if err != nil {
-		return operation{}, err
+		return "", nil, err
 	}
-	if in.flags.Changed("version") && int(in.version()) != in.int("version") {
-		return operation{}, fmt.Errorf("%d is out of range for the version of a znode", in.int("version"))
-	}
+	c.warnOfLostQuotes(sh.Stderr, rest)
 	if c.trimsSlashes() {
 		err = emptyname.InPath(in.typed).Refuse()
 	}
-	return operation{number, name, in}, err
+	return name, in, err
 }
 
-func (t *transaction) add(sh *shell, o operation) (err error) {
-	path := o.in.args[0]
+// operationBytesMin is what each operation takes in a request beside its path and data: a header, a length and a version.
+const operationBytesMin = 9 + 4 + 4
+
+func (t *transaction) add(ctx context.Context, sh *shell, number int, line string) error {
+	name, in, err := sh.parseOperation(line)
+	if err != nil {
+		return err
+	}
+	o := operation{line: number, name: name, path: in.args[0], typed: in.typed}
 	var data []byte
-	switch o.name {
+	switch name {
 	case "create":
 		var options client.CreateOptions
-		if options, err = sh.createOptions(o.in); err != nil {
+		if options, err = sh.createOptions(in); err != nil {
 			return err
 		}
-		data, err = sh.data(o.in)
-		t.ops.Create(path, data, options)
+		o.parents = options.Parents
+		t.hasEphemeral = t.hasEphemeral || in.bool("ephemeral")
+		data, err = sh.data(ctx, in)
+		t.ops.Create(o.path, data, options)
 	case "set":
-		data, err = sh.requiredData(o.in)
-		t.ops.Set(path, data, o.in.version())
+		o.stat = in.bool("stat")
+		data, err = sh.setData(ctx, in)
+		t.ops.Set(o.path, data, in.version())
 	case "delete":
-		t.ops.Delete(path, o.in.version())
+		t.ops.Delete(o.path, in.version())
 	case "check":
-		t.ops.Check(path, o.in.version())
+		t.ops.Check(o.path, in.version())
 	}
 	t.operations = append(t.operations, o)
-	t.dataBytes += len(data)
-	if t.dataBytes > sh.dataBytesMax() {
-		return errors.New("the lines up to here have too much data for one request")
-	}
+	t.bytes += operationBytesMin + len(o.path) + len(data)
 	return err
-}
-
-// createWith returns the index of the first create with a flag, or -1.
-func (t *transaction) createWith(flag string) int {
-	return slices.IndexFunc(t.operations, func(o operation) bool { return o.name == "create" && o.in.bool(flag) })
 }
 
 // explain names the line that has caused an error. Errors of the whole request, such as a lost connection, stay as they are.
@@ -218,19 +213,19 @@ func (t *transaction) explain(results []client.Result, err error) error {
 	case results != nil:
 		failed = slices.IndexFunc(results, func(r client.Result) bool { return !errors.Is(r.Err, wire.ErrRuntimeInconsistency) })
 	case errors.Is(err, client.ErrUnsupported):
-		failed = t.createWith("parents")
+		failed = slices.IndexFunc(t.operations, func(o operation) bool { return o.parents })
 		why = "these servers cannot create parents in a multi, so give each parent a line"
 	default: // the library names a path that it has refused to send
-		failed = slices.IndexFunc(t.operations, func(o operation) bool { return o.in.args[0] == refusal.Path })
+		failed = slices.IndexFunc(t.operations, func(o operation) bool { return o.path == refusal.Path })
 	}
 	if failed < 0 {
 		return err
 	}
 	o := t.operations[failed]
-	if above := parent(o.in.args[0]); o.name == "create" && above != "/" && errors.Is(err, client.ErrNoNode) {
+	if above := parent(o.path); o.name == "create" && above != "/" && errors.Is(err, client.ErrNoNode) {
 		why = "parent " + above + " does not exist"
 	}
-	return fmt.Errorf("line %d: %s %s: %s; nothing was changed", o.line, o.name, o.in.typed, why)
+	return fmt.Errorf("line %d: %s %s: %s; nothing was changed", o.line, o.name, o.typed, why)
 }
 
 // report returns what the lines would print as single commands.
@@ -238,14 +233,16 @@ func (t *transaction) report(results []client.Result) result {
 	var text strings.Builder
 	var values []map[string]any
 	for i, o := range t.operations {
-		value := map[string]any{"line": o.line, "command": o.name, "path": o.in.args[0]}
+		value := map[string]any{"line": o.line, "command": o.name, "path": o.path}
 		switch o.name {
 		case "create":
 			value["path"] = results[i].Path
 			text.WriteString("Created " + results[i].Path + "\n")
 		case "set":
 			value["version"] = results[i].Stat.Version
-			text.WriteString(withStat(o.in, "", value, results[i].Stat).text)
+			if o.stat {
+				text.WriteString(addStat("", value, results[i].Stat).text)
+			}
 		}
 		values = append(values, value)
 	}

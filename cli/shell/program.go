@@ -97,6 +97,7 @@ command line, 3 if no server could be reached.`,
 			if address != "" || len(args) > 0 && args[0] == "" {
 				sh.emptyCluster = emptyname.InAddress(address)
 			}
+			sh.link.waitLimit = sh.waitLimit(cmd.Flags())
 			return sh.run(cmd.Context(), words)
 		},
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
@@ -131,6 +132,8 @@ func addressFirst(cmd *cobra.Command, args []string) (address string, words []st
 	}
 	if last := len(args) - 1; last >= 0 && last < 2 && strings.Contains(args[last], " ") { // a whole line in quotation marks
 		if line, _, err := splitWords(args[last], 0); err == nil && len(line) > 0 && commandNamed(line[0]) != nil {
+			_, rest := cutWord(args[last])
+			commandNamed(line[0]).warnOfLostQuotes(cmd.ErrOrStderr(), rest)
 			args = append(args[:last:last], line...)
 		}
 	}
@@ -199,16 +202,22 @@ func topLevelCommand(sh *shell, c *command) *cobra.Command {
 	if c.flags != nil {
 		c.flags(cmd.Flags())
 	}
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return c.flagMistake(err, cmd.Flags()) })
 	sh.addTimeout(cmd)
 	sh.format.AddTo(cmd)
 	return cmd
 }
+
+var flagWord = regexp.MustCompile(`^--?[a-zA-Z]`)
 
 // checkNoServerArgument returns an error if there are too many arguments because one of them is a server, which is what other
 // commands expect. An argument within the expected number is never taken for a server, because a node may have the name host:port.
 func (c *command) checkNoServerArgument(args []string) error {
 	if c.maxArgs < 0 || len(args) <= c.maxArgs {
 		return nil
+	}
+	if slices.ContainsFunc(args[min(c.paths+1, len(args)):], flagWord.MatchString) { // "--" or a negative number has ended the flags
+		return errors.New("a flag follows the arguments; " + dashAdvice)
 	}
 	if i := slices.IndexFunc(args, cluster.HasPort); i >= 0 {
 		return fmt.Errorf("%s is a server: name it with --server %[1]s (for a node with that name, write /%[1]s)", args[i])

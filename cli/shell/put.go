@@ -15,7 +15,8 @@ func putCommand() *command {
 		args:  "PATH [DATA]",
 		short: "Create a znode, or replace its data",
 		long: dataHelp + "\nAn existing znode keeps its ACL and its children. Other clients may create or\n" +
-			"delete the znode at the same time; the last write wins.",
+			"delete the znode at the same time; the last write wins. A new znode is open to\n" +
+			"everyone, whatever the ACL of its parent; for a secret, use create with an ACL.",
 		minArgs:    1,
 		maxArgs:    2,
 		paths:      1,
@@ -35,7 +36,7 @@ func putCommand() *command {
 // znode, so no reader sees it empty. It goes round again only if another client has created the znode in between.
 func runPut(ctx context.Context, sh *shell, in *input) (result, error) {
 	path := in.args[0]
-	data, err := sh.requiredData(in)
+	data, err := sh.requiredData(ctx, in)
 	if err != nil {
 		return result{}, err
 	}

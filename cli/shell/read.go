@@ -78,10 +78,14 @@ func (sh *shell) retry(ctx context.Context, read func(context.Context) error) er
 // withStat returns a result, with the stat if -s asks for it.
 func withStat(in *input, text string, value map[string]any, stat client.Stat) result {
 	if in.bool("stat") {
-		text += statText(stat)
-		value["stat"] = statValueOf(stat)
+		return addStat(text, value, stat)
 	}
 	return result{text, value}
+}
+
+func addStat(text string, value map[string]any, stat client.Stat) result {
+	value["stat"] = statValueOf(stat)
+	return result{text + statText(stat), value}
 }
 
 func runGet(ctx context.Context, sh *shell, in *input) (result, error) {

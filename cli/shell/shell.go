@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"strings"
 	"sync"
 	"time"
@@ -56,7 +55,8 @@ type shell struct {
 	printWatches  bool
 	history       history
 	eventPrinters sync.WaitGroup
-	failed        bool // a command has failed
+	interrupts    chan os.Signal // holds a Ctrl-C; nothing receives from it
+	failed        bool           // a command has failed
 	quit          bool
 }
 
@@ -75,7 +75,7 @@ func (sh *shell) run(ctx context.Context, words []string) error {
 	if tty, is := console.Terminal(sh.Stdin); is {
 		return sh.withStatus(sh.runTerminal(ctx, tty))
 	}
-	if err := sh.interruptible(ctx, sh.timeout, sh.connect); err != nil {
+	if err := sh.connectFirst(ctx); err != nil {
 		return console.Exit(console.StatusNoServers, err)
 	}
 	return sh.withStatus(sh.runScript(ctx, sh.Stdin))
@@ -93,7 +93,7 @@ func (sh *shell) withStatus(err error) error {
 func (sh *shell) runSingleCommand(ctx context.Context, c *command, do func() error) error {
 	defer sh.disconnect()
 	if !c.offline {
-		if err := sh.interruptible(ctx, sh.timeout, sh.connect); err != nil {
+		if err := sh.connectFirst(ctx); err != nil {
 			return console.Exit(console.StatusNoServers, err)
 		}
 	}
@@ -115,31 +115,14 @@ func (sh *shell) withTimeout(ctx context.Context) (context.Context, context.Canc
 	return context.WithTimeout(ctx, sh.timeout)
 }
 
-// interruptible runs f, and cancels its context on Ctrl-C or when the limit is
-// over (0: no limit).
-func (sh *shell) interruptible(ctx context.Context, limit time.Duration, f func(context.Context) error) error {
-	interrupted, stop := signal.NotifyContext(ctx, os.Interrupt)
-	defer stop()
-	ctx = interrupted
-	if limit > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit)
-		defer cancel()
+// connectFirst opens the first session.
+func (sh *shell) connectFirst(ctx context.Context) error {
+	if !sh.link.waits {
+		return sh.interruptible(ctx, sh.timeout, sh.connect)
 	}
-	err := f(ctx)
-	if interrupted.Err() == nil {
-		return err
-	}
-	if sh.mode == interactive {
-		_, _ = fmt.Fprintln(sh.Stdout) // after the ^C
-	}
-	if err != nil {
-		err = errInterrupted
-	}
-	return err
+	sh.cluster.Patient = true
+	return sh.interruptible(ctx, sh.link.waitLimit, sh.connect)
 }
-
-var errInterrupted = errors.New("interrupted")
 
 func (sh *shell) connect(ctx context.Context) (err error) {
 	o := client.Options{SessionTimeout: sh.sessionTimeout, ReadOnly: sh.readOnly, FrameBytesMax: sh.link.frameBytesMax}
@@ -171,7 +154,7 @@ func (sh *shell) disconnect() {
 
 // runScript runs the lines of in. Ctrl-C ends the script, and so does the loss of all servers.
 func (sh *shell) runScript(ctx context.Context, in io.Reader) error {
-	lines := bufio.NewScanner(textfile.NewReader(in))
+	lines := bufio.NewScanner(textfile.NewReader(scriptReader{in}))
 	lines.Buffer(nil, lineBytesMax)
 	lines.Split(textfile.Lines())
 	for !sh.quit && lines.Scan() {
@@ -217,12 +200,13 @@ func (sh *shell) execute(ctx context.Context, line string) error {
 		if sh.mode != script {
 			hint += didYouMean(name)
 		}
-		return sh.fail(name, &usageError{"no such command" + hint})
+		return sh.fail(wording.Excerpt(name), &usageError{"no such command" + hint})
 	}
 	words, err := c.split(rest)
 	if err != nil {
 		return sh.fail(name, c.withUsage(err))
 	}
+	c.warnOfLostQuotes(sh.Stderr, rest)
 	return sh.do(ctx, c, words)
 }
 
@@ -308,8 +292,14 @@ func (sh *shell) fail(label string, err error) error {
 		err = fmt.Errorf("%w; it has %s", err, odd)
 	}
 	_, _ = fmt.Fprintf(sh.Stderr, "%s\n", wording.Printable(sh.errorLine(label, err)))
-	if sh.format != console.Text && !sh.bare {
-		_ = sh.format.Write(sh.out, map[string]any{"command": label, "ok": false, "error": err.Error()})
+	failure := map[string]any{"command": label, "ok": false, "error": err.Error()}
+	explained, ok := errors.AsType[*explainedError](err)
+	unknown := ok && explained.unknown
+	if unknown {
+		failure["outcome"] = "unknown"
+	}
+	if sh.format != console.Text && (!sh.bare || unknown) {
+		_ = sh.format.Write(sh.out, failure)
 	}
 	return err
 }

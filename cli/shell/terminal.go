@@ -85,7 +85,7 @@ func (sh *shell) interact(ctx context.Context, in io.Reader, p *prompt) error {
 	sh.mode, sh.prompt = interactive, p
 	sh.out = &screen{w: p.term, terminal: true} // events redraw the line being typed
 	_, _ = fmt.Fprintf(sh.out, "Connecting to %s\n", sh.cluster)
-	if err := sh.interruptible(ctx, sh.timeout, sh.connect); err != nil {
+	if err := sh.connectFirst(ctx); err != nil {
 		return console.Exit(console.StatusNoServers, err)
 	}
 	_, _ = fmt.Fprintf(sh.out, "Connected to %s. 'help' lists the commands, 'quit' leaves.\n", sh.client.Server())

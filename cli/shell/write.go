@@ -1,7 +1,9 @@
 package shell
 
 import (
+	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"os"
@@ -16,9 +18,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-const dataHelp = "If DATA is -, it is read from standard input, except in scripts."
+const dataHelp = "If DATA is -, it is read from standard input, except in scripts.\nBefore other DATA that begins with a dash, write the flags and then --."
 
 func writeCommands() []*command {
 	return []*command{
@@ -38,12 +41,13 @@ func writeCommands() []*command {
 			long: dataHelp,
 			flags: func(f *pflag.FlagSet) {
 				statFlag(f)
+				f.BoolP("base64", "b", false, "the data is given in base64")
 				versionFlag(f, "znode")
 				fileFlag(f)
 			}},
 		putCommand(),
 		{name: "append", args: "PATH TEXT...", short: "Append text and a newline to a znode's data",
-			minArgs: 2, maxArgs: 2, paths: 1, restOfLine: true, mutates: true, run: runAppend},
+			minArgs: 2, maxArgs: 2, paths: 1, restOfLine: true, mutates: true, topLevel: true, run: runAppend},
 		editCommand(),
 		copyCommand(),
 		moveCommand(),
@@ -71,19 +75,24 @@ func fileFlag(f *pflag.FlagSet) {
 
 // dataBytesMax is more than zabkeeper's servers take, unless the user has raised the limit on requests further.
 func (sh *shell) dataBytesMax() int {
-	raised, _ := strconv.Atoi(os.Getenv(cluster.FrameVariable)) // 0 if it is not set
-	return min(max(textfile.BytesMax, raised, sh.link.frameBytesMax), cluster.OperatorFrameBytesMax)
+	return min(max(textfile.BytesMax, sh.requestBytesMax()), cluster.OperatorFrameBytesMax)
+}
+
+// requestBytesMax is the length of the longest request that the session sends.
+func (sh *shell) requestBytesMax() int {
+	chosen, _ := strconv.Atoi(os.Getenv(cluster.FrameVariable)) // 0 if it is not set
+	return cmp.Or(sh.link.frameBytesMax, max(chosen, 0), wire.FrameBytesMax)
 }
 
 // data returns the second argument, what --file names, or what standard input has if either is "-".
-func (sh *shell) data(in *input) ([]byte, error) {
+func (sh *shell) data(ctx context.Context, in *input) ([]byte, error) {
 	text, ok := in.arg(1)
 	file := in.string("file")
 	switch {
 	case sh.mode == oneCommand && (file == "-" || file == "" && text == "-"):
-		return textfile.ReadAll(sh.Stdin, "standard input", sh.dataBytesMax())
+		return sh.readStdin(ctx)
 	case file != "":
-		return textfile.ReadBytes(file, sh.dataBytesMax())
+		return sh.readFile(ctx, file)
 	case !ok:
 		if sh.mode == oneCommand && console.InputWaits(sh.Stdin) {
 			_, _ = fmt.Fprintln(sh.Stderr, "standard input is not stored; to store it, write - as DATA")
@@ -133,6 +142,9 @@ func (sh *shell) createOptions(in *input) (o client.CreateOptions, err error) {
 	}
 	if text, ok := in.arg(aclIndex); ok {
 		if o.ACL, err = client.ParseACL(text); err != nil {
+			if excerpt := wording.Excerpt(text); excerpt != text && strings.HasPrefix(err.Error(), `"`) {
+				err = fmt.Errorf("%q is not SCHEME:ID:PERMS[,...]", excerpt)
+			}
 			return o, &usageError{fmt.Sprintf("%v; if it is part of DATA, put DATA in quotes", err)}
 		}
 		sh.warnOfPasswords(o.ACL)
@@ -145,7 +157,7 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	data, err := sh.data(in)
+	data, err := sh.data(ctx, in)
 	if err != nil {
 		return result{}, err
 	}
@@ -166,15 +178,28 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 func (sh *shell) create(ctx context.Context, path string, data []byte, o client.CreateOptions) (string, error) {
 	created, err := sh.client.Create(ctx, path, data, o)
 	if errors.Is(err, client.ErrUnsupported) { // ZooKeeper's servers need a request for each parent
-		o.Parents = false
-		if err = sh.ensurePath(ctx, parent(path)); err == nil {
-			created, err = sh.client.Create(ctx, path, data, o)
-		}
+		created, err = sh.createStepwise(ctx, path, data, o)
 	}
 	if errors.Is(err, client.ErrNoNode) && !sh.printsAsZooKeeper() {
 		return "", sh.noParent(path)
 	}
 	return created, err
+}
+
+// createStepwise creates a znode and its missing parents. It tries the znode first, because ZooKeeper checks the permission to create
+// a parent even if that exists.
+func (sh *shell) createStepwise(ctx context.Context, path string, data []byte, o client.CreateOptions) (string, error) {
+	const attemptsMax = 10 // another client may delete the parents again
+	o.Parents = false
+	for attempt := 1; ; attempt++ {
+		created, err := sh.client.Create(ctx, path, data, o)
+		if !errors.Is(err, client.ErrNoNode) || attempt == attemptsMax {
+			return created, err
+		}
+		if err := sh.ensurePath(ctx, parent(path)); err != nil {
+			return "", err
+		}
+	}
 }
 
 // warnOfShortSession is for a command that has created an ephemeral znode.
@@ -207,18 +232,31 @@ func (sh *shell) noParent(path string) error {
 }
 
 // requiredData is data for a command that cannot do without.
-func (sh *shell) requiredData(in *input) ([]byte, error) {
+func (sh *shell) requiredData(ctx context.Context, in *input) ([]byte, error) {
 	switch file := in.string("file") != ""; {
 	case file && len(in.args) > 1:
 		return nil, &usageError{"give DATA or --file, not both"}
 	case !file && len(in.args) < 2:
 		return nil, &usageError{"too few arguments: give DATA, or --file FILE"}
 	}
-	return sh.data(in)
+	return sh.data(ctx, in)
+}
+
+// setData is requiredData for set, which can decode it.
+func (sh *shell) setData(ctx context.Context, in *input) ([]byte, error) {
+	data, err := sh.requiredData(ctx, in)
+	if err != nil || !in.bool("base64") {
+		return data, err
+	}
+	data, err = base64.RawStdEncoding.DecodeString(strings.TrimRight(string(data), "=\r\n")) // Java needs no padding
+	if err != nil {
+		return nil, &usageError{"the data is not in base64; encode it, or leave out -b"}
+	}
+	return data, nil
 }
 
 func runSet(ctx context.Context, sh *shell, in *input) (result, error) {
-	data, err := sh.requiredData(in)
+	data, err := sh.setData(ctx, in)
 	if err != nil {
 		return result{}, err
 	}

@@ -38,7 +38,8 @@ func ZooKeeperFlags(args []string) []string {
 		case "--auth", "--sasl", "--server", "--cluster", "-c", "--ca", "--cert", "--key", "--timeout", "--session-timeout": // their values are not commands
 			out = append(out, args[i:min(i+2, len(args))]...)
 			i++
-		case "-waitforconnection": // this shell always waits
+		case "-" + linkWaitFlag:
+			out = append(out, "--"+linkWaitFlag)
 		default:
 			out = append(out, args[i])
 			if !strings.HasPrefix(args[i], "-") {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -20,7 +21,9 @@ import (
 
 // link has what applies only under the name zkCli.sh, where scripts expect ZooKeeper's behaviour.
 type link struct {
-	active    bool   // the program was started as zkCli.sh
+	active    bool // the program was started as zkCli.sh
+	waits     bool // -waitforconnection
+	waitLimit time.Duration
 	dir, file string // of --config and -client-configuration
 	// frameBytesMax is jute.maxbuffer; 0 for the default.
 	frameBytesMax int
@@ -30,6 +33,7 @@ type link struct {
 const (
 	linkFlag     = "zkcli"
 	linkDirFlag  = "zkcli-config"
+	linkWaitFlag = "waitforconnection"
 	linkFileFlag = "client-configuration"
 )
 
@@ -37,9 +41,21 @@ func (l *link) addFlags(f *pflag.FlagSet) {
 	f.BoolVar(&l.active, linkFlag, false, "behave as zkCli.sh")
 	f.StringVar(&l.dir, linkDirFlag, "", "directory with zookeeper-env.sh and java.env")
 	f.StringVar(&l.file, linkFileFlag, "", "file with the properties of ZooKeeper's client")
-	for _, name := range []string{linkFlag, linkDirFlag, linkFileFlag} {
+	f.BoolVar(&l.waits, linkWaitFlag, false, "wait for servers that refuse connections")
+	for _, name := range []string{linkFlag, linkWaitFlag, linkDirFlag, linkFileFlag} {
 		_ = f.MarkHidden(name) // the flag exists
 	}
+}
+
+// waitLimit returns how long -waitforconnection waits. ZooKeeper's shell takes its -timeout, which is 30 s by default.
+func (sh *shell) waitLimit(f *pflag.FlagSet) time.Duration {
+	switch {
+	case f.Changed("timeout"):
+		return sh.timeout
+	case f.Changed("session-timeout"):
+		return max(sh.sessionTimeout, sh.timeout) // never less than without the flag
+	}
+	return 30 * time.Second
 }
 
 // settingsDirectory returns where zkCli.sh finds zookeeper-env.sh and java.env.

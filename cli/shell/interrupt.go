@@ -1,0 +1,104 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
+)
+
+// Ctrl-C also ends the program that writes into a pipe, so the end of an input does not prove that it is complete.
+
+var (
+	errInterrupted      = errors.New("interrupted")
+	errInputInterrupted = fmt.Errorf("%w while reading the input; nothing was changed", errInterrupted)
+)
+
+// interruptedError is the failure of a command after Ctrl-C.
+type interruptedError struct{ cause error }
+
+func (e *interruptedError) Error() string   { return errInterrupted.Error() }
+func (e *interruptedError) Unwrap() []error { return []error{errInterrupted, e.cause} }
+
+// interruptible runs f, and cancels its context on Ctrl-C or when the limit is over (0: no limit). Except at a prompt, it runs
+// nothing after a Ctrl-C, even if that came too late for the previous f.
+func (sh *shell) interruptible(ctx context.Context, limit time.Duration, f func(context.Context) error) error {
+	if sh.interrupts == nil || sh.mode == interactive {
+		sh.interrupts = make(chan os.Signal, 1)
+	}
+	signal.Notify(sh.interrupts, os.Interrupt)
+	defer signal.Stop(sh.interrupts)
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+	defer stop()
+	if sh.wasInterrupted() {
+		return errInterrupted
+	}
+	if limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+	err := f(ctx)
+	stop() // waits until a signal has reached both of its receivers
+	if !sh.wasInterrupted() {
+		return err
+	}
+	if sh.mode == interactive {
+		_, _ = fmt.Fprintln(sh.Stdout) // after the ^C
+	}
+	if err == nil || errors.Is(err, errInterrupted) {
+		return err
+	}
+	return &interruptedError{err}
+}
+
+func (sh *shell) wasInterrupted() bool { return len(sh.interrupts) > 0 }
+
+// readStdin returns all of standard input, unless the command is interrupted.
+func (sh *shell) readStdin(ctx context.Context) ([]byte, error) {
+	return sh.readStream(ctx, func() ([]byte, error) { return textfile.ReadAll(sh.Stdin, "standard input", sh.dataBytesMax()) })
+}
+
+// readFile is readStdin for a file, which may be a pipe too.
+func (sh *shell) readFile(ctx context.Context, name string) ([]byte, error) {
+	read := func() ([]byte, error) { return textfile.ReadBytes(name, sh.dataBytesMax()) }
+	if info, err := os.Stat(name); err != nil || info.Mode().IsRegular() {
+		return read()
+	}
+	return sh.readStream(ctx, read)
+}
+
+func (sh *shell) readStream(ctx context.Context, read func() ([]byte, error)) ([]byte, error) {
+	var data []byte
+	done := make(chan error, 1)
+	go func() { // nothing can cancel a read
+		var err error
+		data, err = read()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		awaitPendingSignals()
+		if !sh.wasInterrupted() {
+			return data, err
+		}
+	case <-ctx.Done():
+	}
+	return nil, errInputInterrupted
+}
+
+// scriptReader lets a signal end the process before it runs a last line that the same signal has cut off.
+type scriptReader struct{ in io.Reader }
+
+func (r scriptReader) Read(p []byte) (int, error) {
+	n, err := r.in.Read(p)
+	if err != nil {
+		awaitPendingSignals()
+	}
+	return n, err
+}

@@ -23,6 +23,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -145,7 +146,7 @@ func TestDownload(t *testing.T) {
 func ensemble(t *testing.T, kind, zooKeeper string, secure bool) (servers []*compatibility.Server, addresses string) {
 	t.Helper()
 	c := compatibility.Configuration{
-		Lines: "tickTime=2000\ninitLimit=10\nsyncLimit=5\n",
+		Lines: timeouts.Real + "tickTime=2000\ninitLimit=10\nsyncLimit=5\n",
 		Java:  []string{"-Xmx1000m"}, // as zkServer.sh
 		Jars:  zooKeeper,
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -196,6 +197,9 @@ func writeConfiguration(server *processes.Server, config Configuration) error {
 	}
 	if config.JAAS != "" {
 		text += "java.security.auth.login.config=" + jaasName + "\n"
+	}
+	if config.members != "" {
+		text = timeouts.InZooCfg(text)
 	}
 	dynamic := filepath.Join(server.Dir, "zoo.cfg.dynamic")
 	if config.Dynamic {

@@ -21,6 +21,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/history"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -58,7 +59,7 @@ func start(t *testing.T, libraries *witnesses, l layout, program string) *run {
 	if l.roundTrip > 0 {
 		r.net.Shape(network.Everywhere(network.Link{Delay: l.roundTrip / 2}))
 	}
-	specs, settings := r.net.Specs(), "max_client_connections = 0\n"
+	specs, settings := r.net.Specs(), timeouts.Real+"max_client_connections = 0\n"
 	for i := l.voters; i < len(specs); i++ {
 		specs[i].Words = "role=observer"
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/go-zookeeper/zk"
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -65,7 +66,7 @@ func TestEmptiedDirectory(t *testing.T) {
 // TestSnapshotForAFollower makes the servers write snapshots and trim their logs often. A follower with an empty
 // directory, and one with damaged snapshots, then get a snapshot from the leader, under load.
 func TestSnapshotForAFollower(t *testing.T) {
-	cluster := processes.NewWith(t, 3, "snapshot_count = 1000\nsnapshot_bytes = 1048576\nsnapshots_kept = 1\n"+
+	cluster := processes.NewWith(t, 3, timeouts.Real+"snapshot_count = 1000\nsnapshot_bytes = 1048576\nsnapshots_kept = 1\n"+
 		"segment_bytes = 1048576\n")
 	w := startWriters(t, cluster, 2)
 	leader, victim := cluster.AwaitLeader(), cluster.Followers()[0]

@@ -68,7 +68,7 @@ func TestStuckDisksShow(t *testing.T) {
 	for i := range specs {
 		specs[i].Settings = fmt.Sprintf("http_address = \"127.0.0.1:%d\"\n", ports[i])
 	}
-	c := processes.Prepare(t, specs, "four_letter_words = [\"*\"]\n"+longTimeouts)
+	c := processes.Prepare(t, specs, "four_letter_words = [\"*\"]\n")
 	c.StartAll()
 	leader, followers := c.AwaitLeader(), c.Followers()
 	victim := followers[0]
@@ -113,9 +113,6 @@ func TestStuckDisksShow(t *testing.T) {
 	leader.Kill()
 	awaitAnswer(t, 3, "no server answers", table)
 }
-
-// longTimeouts keeps an overloaded machine from causing elections.
-const longTimeouts = "[timing]\nfollow_timeout = \"8s\"\nquorum_timeout = \"7s\"\nlink_timeout = \"8s\"\npeer_timeout = \"7s\"\n"
 
 // TestPriority starts the server with a priority last, so that no election can have chosen it.
 func TestPriority(t *testing.T) {

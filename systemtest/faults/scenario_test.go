@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -19,6 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/disks"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/history"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -268,7 +268,7 @@ func (f *fixture) prepare() {
 		f.scenario.change(f, specs)
 	}
 	// All clients have the same address.
-	f.cluster = processes.Prepare(f, specs[:members], strings.TrimLeft("max_client_connections = 0\n"+f.scenario.settings, "\n"))
+	f.cluster = processes.Prepare(f, specs[:members], timeouts.Real+"max_client_connections = 0\n"+f.scenario.settings)
 	f.spares = specs[members:]
 	f.cluster.PlanAt(f.spares...)
 	if *programFlag != "" {

@@ -24,6 +24,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node/top"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -43,7 +44,7 @@ func TestLeaks(t *testing.T) {
 		specs[i].Settings = fmt.Sprintf("http_address = '127.0.0.1:%d'\n", metrics[i])
 		specs[i].Command = []string{"sh", "-c", `ulimit -d $(((256 + 68) * 1024)) && exec "$@"`, "sh"}
 	}
-	settings := "max_client_connections = 0\n"
+	settings := timeouts.Real + "max_client_connections = 0\n"
 	if *duration == 0 {
 		settings += "sessions_bytes_max = 3000000\n" // thousands of sessions take long on a busy machine
 	}

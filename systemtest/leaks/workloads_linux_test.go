@@ -18,6 +18,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/groups"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -175,27 +176,13 @@ func (w workload) run(t *testing.T, programs map[string][]string) {
 	config.change()
 
 	load.close()
-	deleteLoad(t, cluster)
+	runOperatorCommand(t, "deleteall", "--server", strings.Join(cluster.Addresses(), ","), "--timeout", "50s", loadPath)
 	deletedAt := time.Now()
 	apps.mustRun("resign")
 	apps.await(config.version) // the caches must catch up without a further change
 	config.change()
 	apps.await(config.version)
 	t.Logf("all recipes work %v after the cure", time.Since(deletedAt).Round(time.Millisecond))
-}
-
-// deleteLoad repeats the deletion once if its outcome is unknown, as an operator would. It is one long transaction, and on an overloaded
-// machine the servers can lose their leader over it.
-func deleteLoad(t *testing.T, cluster *processes.Cluster) {
-	command := []string{"deleteall", "--server", strings.Join(cluster.Addresses(), ","), "--timeout", "50s", loadPath}
-	_, err := processes.Run(command...)
-	if err != nil && strings.Contains(err.Error(), "the outcome is unknown") {
-		t.Log(err)
-		if _, err = processes.Run(command...); err != nil && strings.Contains(err.Error(), "node does not exist") {
-			return
-		}
-	}
-	require.NoError(t, err)
 }
 
 // returnWithSnapshot starts a follower once the other servers have deleted the log that it lacks, so that it must hold two trees.
@@ -260,7 +247,7 @@ func (w workload) startCluster(t *testing.T) (cluster *processes.Cluster, secure
 		}
 	}
 	// A short log makes a follower need a snapshot after a short absence.
-	settings := "max_client_connections = 0\nsnapshots_kept = 1\nsegment_bytes = 2097152\nsnapshot_bytes = 33554432\n"
+	settings := timeouts.Real + "max_client_connections = 0\nsnapshots_kept = 1\nsegment_bytes = 2097152\nsnapshot_bytes = 33554432\n"
 	if w.secure {
 		dir := t.TempDir()
 		runOperatorCommand(t, "cert", "--dir", dir)

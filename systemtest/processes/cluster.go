@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 )
 
 // Cluster is a set of servers that end with the test.
@@ -91,6 +92,9 @@ func (c *Cluster) Add(id int, spec Spec) *Server {
 func Prepare(t testing.TB, specs []Spec, settings string) *Cluster {
 	t.Helper()
 	cluster := Empty(t)
+	if len(specs) > 1 {
+		settings = timeouts.InTOML(settings)
+	}
 	if settings != "" {
 		cluster.Configure(settings)
 	}
@@ -141,6 +145,9 @@ func (c *Cluster) write(name, text string) (file string) {
 // Configure changes the settings of all servers. They take effect when a server starts.
 func (c *Cluster) Configure(settings string) {
 	c.t.Helper()
+	if len(c.Servers) > 1 {
+		settings = timeouts.InTOML(settings)
+	}
 	c.settings = c.write("settings.toml", settings)
 }
 

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 )
 
 // A server with a zoo.cfg can run zabkeeper or ZooKeeper, one after the other on the same files.
@@ -34,10 +36,14 @@ func writeFile(file, text string) error {
 // WriteZooCfg writes the zoo.cfg of a server, and its myid if the text has lines for servers.
 func (c *Cluster) WriteZooCfg(s *Server, text string) {
 	c.t.Helper()
+	inEnsemble := strings.Contains("\n"+text, "\nserver.")
+	if inEnsemble {
+		text = timeouts.InZooCfg(text)
+	}
 	if err := s.WriteZooCfg(text); err != nil {
 		c.t.Fatal(err)
 	}
-	if !strings.Contains("\n"+text, "\nserver.") {
+	if !inEnsemble {
 		return
 	}
 	if err := s.WriteMyID(); err != nil {

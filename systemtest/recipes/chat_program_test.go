@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -18,7 +19,7 @@ import (
 // message.
 func TestChatProgram(t *testing.T) {
 	t.Parallel()
-	cluster := processes.New(t, 3)
+	cluster := processes.NewWith(t, 3, timeouts.Real)
 	const each = 60
 	hosts := strings.Join(cluster.Addresses(), ",")
 	names := []string{"anna", "bert", "çelik"}

@@ -2,10 +2,12 @@ package upgrades_test
 
 import (
 	"encoding/json"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -20,15 +22,24 @@ var publicFiles = regexp.MustCompile(`^(client|embedded)/.*_test\.go$|^examples/
 // publicTestPattern matches a test that uses only what its package exports, and an example.
 var publicTestPattern = regexp.MustCompile(`(?m)^package (\w+_test|main)$`)
 
-// TestProgramsOfReleases runs the examples and the public tests of releases with today's packages.
+// TestProgramsOfReleases runs the examples and the public tests of releases with today's packages. It leaves out a folder if a later
+// version of it, which 'make test' or this test runs, has the same files.
 func TestProgramsOfReleases(t *testing.T) {
 	t.Parallel()
 	top, err := filepath.Abs("../..")
 	require.NoError(t, err)
+	var later []folder
 	for _, version := range releases.Compared(t) {
+		folders := publicFolders(t, version)
+		maps.DeleteFunc(folders, func(_ string, f folder) bool { return f.isIn(top) || slices.ContainsFunc(later, f.equals) })
+		later = slices.AppendSeq(later, maps.Values(folders))
+		if len(folders) == 0 {
+			t.Logf("later versions have all programs of %s", version)
+			continue
+		}
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
-			overlay, packages := overlayOf(t, top, version)
+			overlay, packages := overlayOf(t, top, folders)
 			var skipped []string
 			for _, d := range releases.Accepted(version, releases.Test) {
 				skipped = append(skipped, d.Name)
@@ -46,8 +57,42 @@ func TestProgramsOfReleases(t *testing.T) {
 	}
 }
 
+// folder has the texts of a package's public tests or of an example, by their paths in the project.
+type folder map[string]string
+
+func (f folder) equals(other folder) bool { return maps.Equal(f, other) }
+
+// isIn reports whether a checkout has all these files, unchanged.
+func (f folder) isIn(top string) bool {
+	for name, text := range f {
+		todays, err := os.ReadFile(filepath.Join(top, name))
+		if err != nil || string(todays) != text {
+			return false
+		}
+	}
+	return true
+}
+
+// publicFolders returns the folders of a release, by their paths.
+func publicFolders(t *testing.T, version string) map[string]folder {
+	t.Helper()
+	folders := map[string]folder{}
+	for name, text := range releases.Files(t, version, publicFiles) {
+		if !publicTestPattern.MatchString(text) {
+			continue
+		}
+		path := filepath.Dir(name)
+		if folders[path] == nil {
+			folders[path] = folder{}
+		}
+		folders[path][name] = text
+	}
+	require.NotEmpty(t, folders)
+	return folders
+}
+
 // overlayOf writes a file for 'go test -overlay' that puts a release's tests and examples in the place of today's.
-func overlayOf(t *testing.T, top, version string) (file string, packages []string) {
+func overlayOf(t *testing.T, top string, folders map[string]folder) (file string, packages []string) {
 	t.Helper()
 	dir := t.TempDir()
 	write := func(name string, content []byte) string {
@@ -55,16 +100,13 @@ func overlayOf(t *testing.T, top, version string) (file string, packages []strin
 		require.NoError(t, os.WriteFile(file, content, 0o644))
 		return file
 	}
-	replace, folders := map[string]string{}, map[string]bool{}
-	for name, text := range releases.Files(t, version, publicFiles) {
-		if publicTestPattern.MatchString(text) {
+	replace := map[string]string{}
+	for path, files := range folders {
+		for name, text := range files {
 			replace[filepath.Join(top, name)] = write(name, []byte(text))
-			folders[filepath.Dir(name)] = true
 		}
-	}
-	for folder := range folders {
-		packages = append(packages, "./"+folder)
-		todays, _ := filepath.Glob(filepath.Join(top, folder, "*.go")) // the pattern is valid
+		packages = append(packages, "./"+path)
+		todays, _ := filepath.Glob(filepath.Join(top, path, "*.go")) // the pattern is valid
 		for _, name := range todays {
 			if filepath.Base(name) == "export_test.go" { // it gives the public tests of a release their hooks into today's code
 				continue

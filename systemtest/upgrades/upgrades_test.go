@@ -34,7 +34,10 @@ func replace(t *testing.T, c *processes.Cluster, s *processes.Server, program st
 // TestRollingUpgrade upgrades one server at a time, goes back half-way, and upgrades them again. Every second server is killed.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	for _, version := range append(releases.Compared(t), "0.2.0") {
+	for _, version := range releases.All(t) {
+		if version == "0.1.0" { // see TestUpgradeAtOnce
+			continue
+		}
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			roll(t, releases.Program(t, version))

@@ -27,7 +27,8 @@ var released = regexp.MustCompile(`(?m)^\| (\S+) \| [0-9a-f]{7,} \|`)
 // oldestCompared is the oldest release whose scripts, programs, pages and packages the tests use.
 const oldestCompared = "0.3.0"
 
-// All returns the versions of all releases, the latest first.
+// All returns the versions of all releases, the latest first. With -short, it returns only the latest, so that a further release adds
+// nothing to the quick checks.
 func All(t testing.TB) (versions []string) {
 	t.Helper()
 	text, err := os.ReadFile("../../CHANGELOG.md")
@@ -37,6 +38,9 @@ func All(t testing.TB) (versions []string) {
 	}
 	if !slices.Contains(versions, oldestCompared) {
 		t.Fatalf("the table in CHANGELOG.md names no commit for %s", oldestCompared)
+	}
+	if testing.Short() {
+		return versions[:1]
 	}
 	return versions
 }
@@ -51,7 +55,10 @@ func Last(t testing.TB) string {
 func Compared(t testing.TB) []string {
 	t.Helper()
 	all := All(t)
-	return all[:slices.Index(all, oldestCompared)+1]
+	if i := slices.Index(all, oldestCompared); i >= 0 {
+		return all[:i+1]
+	}
+	return all
 }
 
 // build returns the path of a version's program, package or source. Under 'make test' it skips the calling test, because that

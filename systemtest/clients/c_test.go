@@ -11,9 +11,10 @@ import (
 // cClient compiles testdata/c_work.c with ZooKeeper's C client, which supports TLS.
 func cClient(t *testing.T) string {
 	t.Helper()
-	out, err := command(t, "./build_c_client.sh").Output()
-	processes.Need(t, "ZooKeeper's C client", err == nil)
-	library, program := strings.TrimSpace(string(out)), filepath.Join(t.TempDir(), "c_work")
+	processes.NeedProgram(t, "gcc")
+	processes.NeedJavaClients(t) // ZooKeeper's jars generate some of the sources
+	library := processes.Prepared(t, "./build_c_client.sh")
+	program := filepath.Join(t.TempDir(), "c_work")
 	build := command(t, "gcc", "-DTHREADED", "-DHAVE_OPENSSL_H", "-I", library, "-o", program, "testdata/c_work.c",
 		filepath.Join(library, "libzookeeper.a"), "-lssl", "-lcrypto", "-lpthread", "-lm")
 	if out, err := build.CombinedOutput(); err != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -60,14 +61,11 @@ func deployedPrograms(t *testing.T) map[string][]string {
 	debian := compile(t, "CuratorDeployed.java")
 	_, err := exec.LookPath("mvn")
 	processes.Need(t, "Maven", err == nil)
-	newest, err := exec.Command("../maven_jars.sh", newestCurator).Output()
-	if err != nil {
-		t.Fatalf("fetch %s: %v", newestCurator, err)
-	}
+	newest := processes.Prepared(t, "../maven_jars.sh", newestCurator)
 	curator := func(jars string) []string { return append([]string{"java"}, java(jars, "CuratorDeployed")...) }
 	return map[string][]string{
 		"/curator-of-debian": curator(debian),
-		"/curator-newest":    curator(strings.TrimSpace(string(newest)) + ":" + debian),
+		"/curator-newest":    curator(newest + ":" + debian),
 		"/kazoo":             {processes.NeedPython(t, "kazoo"), "kazoo_deployed.py"},
 	}
 }
@@ -98,10 +96,9 @@ func TestDeployedApplications(t *testing.T) {
 			if _, err := fmt.Fprintln(a.in, path); err != nil || !a.out.Scan() || a.out.Text() != "created "+path {
 				t.Fatalf("%s cannot create %s: %v, %q", a.chroot, path, err, a.out.Text())
 			}
-			processes.Eventually(t, path+" is below "+a.chroot, func() bool {
-				_, _, err := session.Get(t.Context(), a.chroot+path)
-				return err == nil
-			})
+			writes.Sync(t, session)
+			_, _, err := session.Get(t.Context(), a.chroot+path)
+			require.NoError(t, err)
 		}
 	}
 	work("/at-first")

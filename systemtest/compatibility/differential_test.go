@@ -20,8 +20,13 @@ var (
 	differentialKills = flag.Uint64("differential.kills", 10, "kill both servers after every n-th sequence")
 )
 
-// fixedSeeds is how many seeds are compared by default.
-const fixedSeeds = 80
+// fixedSeeds returns how many seeds are compared by default.
+func fixedSeeds() uint64 {
+	if testing.Short() {
+		return 12
+	}
+	return 80
+}
 
 // failuresMax is the number of differing seeds after which the test ends.
 const failuresMax = 4
@@ -49,7 +54,7 @@ func TestDifferential(t *testing.T) {
 			for s := uint64(begin.UnixNano()); time.Since(begin) < *differentialTime && yield(s); s++ {
 			}
 		default:
-			for s := uint64(1); s <= fixedSeeds && yield(s); s++ {
+			for s := uint64(1); s <= fixedSeeds() && yield(s); s++ {
 			}
 		}
 	}

@@ -189,9 +189,8 @@ func newSettingsServer(t *testing.T) *settingsServer {
 	t.Helper()
 	processes.NeedProgram(t, "mvn")
 	processes.NeedProgram(t, "javac")
-	jars, err := exec.Command("./zookeeper_jars.sh", comparedVersion).Output()
-	processes.Need(t, "ZooKeeper "+comparedVersion, err == nil)
-	z := &settingsServer{classes: processes.Compile(t, ".", "SettingsServer.java"), jars: strings.TrimSpace(string(jars))}
+	jars := processes.Prepared(t, "./zookeeper_jars.sh", comparedVersion)
+	z := &settingsServer{classes: processes.Compile(t, ".", "SettingsServer.java"), jars: jars}
 	z.begin(t)
 	t.Cleanup(func() { z.end() })
 	return z

@@ -33,6 +33,7 @@ mkdir "$1/changes" "$1/work" "$1/root"
 mount -t overlay none -o "lowerdir=/,upperdir=$1/changes,workdir=$1/work" "$1/root"
 mount -t proc none "$1/root/proc"
 mount --bind "$2" "$1/root/mnt"
+ln -sf /bin/true "$1/root/usr/bin/mandb" # dpkg would index all manual pages of this machine
 exec chroot "$1/root" /bin/sh -ec "$3"
 `
 

@@ -41,9 +41,7 @@ func buildApplications(t *testing.T) map[string][]string {
 	python := processes.NeedPython(t, "kazoo")
 	classes := processes.Compile(t, processes.NeedJavaClients(t), "testdata/CuratorRecipes.java")
 	gcc := processes.NeedProgram(t, "gcc")
-	out, err := exec.CommandContext(t.Context(), "../clients/build_c_client.sh").Output()
-	processes.Need(t, "ZooKeeper's C client", err == nil)
-	library := strings.TrimSpace(string(out))
+	library := processes.Prepared(t, "../clients/build_c_client.sh")
 	program := filepath.Join(t.TempDir(), "c_multis")
 	processes.Must(t, gcc, "-DTHREADED", "-I", library, "-o", program, "testdata/c_multis.c",
 		filepath.Join(library, "libzookeeper.a"), "-lssl", "-lcrypto", "-lpthread", "-lm")

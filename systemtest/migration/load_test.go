@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -169,7 +170,7 @@ func (l *load) stop(t *testing.T, session *client.Client) {
 	for _, p := range l.programs {
 		p.stop(t)
 	}
-	require.NoError(t, session.Sync(t.Context(), "/"))
+	writes.Sync(t, session)
 	answered := int64(0)
 	for i := range l.workers {
 		w, path := &l.workers[i], fmt.Sprintf("/worker%d", i)

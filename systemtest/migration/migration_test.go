@@ -187,13 +187,7 @@ func jars(t *testing.T, version string) string {
 	if known, ok := classPaths[version]; ok {
 		return known
 	}
-	cmd := exec.Command("../compatibility/zookeeper_jars.sh", version)
-	cmd.Stderr = os.Stderr
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("ZooKeeper %s: %v", version, err)
-	}
-	classPath := strings.TrimSpace(string(out))
+	classPath := processes.Prepared(t, "../compatibility/zookeeper_jars.sh", version)
 	classPaths[version] = classPath
 	return classPath
 }

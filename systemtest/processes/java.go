@@ -28,7 +28,7 @@ func NeedJavaClients(t testing.TB) (classPath string) {
 func Compile(t testing.TB, jars string, files ...string) (classPath string) {
 	t.Helper()
 	classes := t.TempDir()
-	javac := []string{NeedProgram(t, "javac"), "-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-cp", jars, "-d", classes}
-	Must(t, append(javac, files...)...)
+	flags := []string{"-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-cp", jars, "-d", classes}
+	Prepared(t, NeedProgram(t, "javac"), append(flags, files...)...)
 	return classes + ":" + jars
 }

@@ -6,6 +6,8 @@
 // way, begin with Empty, and Add each server. Then write its zoo.cfg (Cluster.WriteZooCfg), or set its Args
 // to run a ZooKeeper (Server.ZooKeeperArgs) or any other command.
 //
+// Several servers get long timeouts, unless their settings have a table [timing], or timeouts.Real.
+//
 // A Server also works without a test, for callers that handle errors themselves: see NewServer.
 package processes
 
@@ -94,7 +96,11 @@ func Pipes(t testing.TB, cmd *exec.Cmd) (in io.WriteCloser, out io.Reader) {
 // Prepared runs a script that downloads or builds something once, and returns the path that it prints. It sets no time limit.
 func Prepared(t testing.TB, script string, args ...string) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), script, args...)
+	command := append([]string{script}, args...)
+	if outside := os.Getenv("ZABKEEPER_TEST_OUTER_NETWORK"); outside != "" { // see systemtest/isolate.sh
+		command = append([]string{"nsenter", "--net=" + outside}, command...)
+	}
+	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {

@@ -18,6 +18,8 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -48,7 +50,7 @@ func visits(t *testing.T, session *client.Client, path string) []visit {
 	t.Helper()
 	found := map[string]*visit{}
 	for _, kind := range []string{"enter", "record", "leave"} {
-		require.NoError(t, session.Sync(t.Context(), path))
+		writes.Sync(t, session)
 		names, err := session.Children(t.Context(), path+"/"+kind)
 		require.NoError(t, err)
 		for _, name := range names {
@@ -142,7 +144,7 @@ func TestOverlapsFindsErrors(t *testing.T) {
 // together, tokens only grow, and every acknowledged record exists exactly once. For a long run, use -rounds 200 -timeout 60m.
 func TestExclusion(t *testing.T) {
 	t.Parallel()
-	cluster := processes.New(t, 3)
+	cluster := processes.NewWith(t, 3, timeouts.Real)
 	const path = "/section"
 	session := newSection(t, cluster, path)
 	var all []*worker

@@ -25,7 +25,7 @@ func deleteSubtree(page *visit, session *client.Client) {
 	page.create(session, "/batch/jobs/job-10/lock", "", client.CreateOptions{Mode: client.ModeEphemeral})
 	page.open("#/tree/batch/jobs/job-11")
 	page.awaitText("0123456789")
-	page.run(`[...document.querySelectorAll('.crumbs a')].at(-1).click()`)
+	page.act(`[...document.querySelectorAll('.crumbs a')].at(-1)`, "e.click()")
 	page.awaitText("12 children")
 
 	page.click("Delete")
@@ -67,7 +67,7 @@ func editACL(page *visit, session *client.Client) {
 		page.run(`document.querySelectorAll('.entry:first-child :checked:not(option, [value=r])').forEach(box => box.click())`)
 		page.click("Save")
 		page.awaitText("No entry has the permission admin")
-		page.run(`document.querySelector('#permit [value=cancel]').click()`)
+		page.act(element("#permit [value=cancel]"), "e.click()")
 		page.click("Add an entry")
 		page.screenshot("acl", 1280, 560, "light")
 		page.screenshot("acl-phone", 390, 844, "dark")

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -22,7 +23,7 @@ func topAndOwners(page *visit, session *client.Client) {
 	for i := range 37 {
 		page.create(c, fmt.Sprint("/workers/", i), "", client.CreateOptions{Mode: client.ModeEphemeral})
 	}
-	processes.Eventually(page, "the page's server has the nodes", func() bool { return page.exists(session, "/workers/36") })
+	writes.Sync(page, session)
 	const identity = "digest:<b>billingU+202E"
 
 	page.open("#/tree/workers/0")

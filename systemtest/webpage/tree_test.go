@@ -141,11 +141,11 @@ func typedTextStays(page *visit, session *client.Client) {
 	page.click("New child")
 	page.fill("#create [name=name]", "down")
 	page.fill("#create [name=data]", "much work")
-	page.run(`document.querySelector('#create .main').click()`)
+	page.act(element("#create .main"), "e.click()")
 	page.awaitText("already exists")
 	page.screenshot("create", 1280, 560, "light")
 	page.fill("#create [name=name]", "up")
-	page.run(`document.querySelector('#create .main').click()`)
+	page.act(element("#create .main"), "e.click()")
 	page.awaitText("/deep/up")
 	page.wantData(session, "/deep/up", "much work")
 

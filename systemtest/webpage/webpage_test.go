@@ -20,13 +20,7 @@ import (
 // The manual's pictures are made with this flag.
 var pictures = flag.String("pictures", "", "write screenshots to this directory")
 
-func TestMain(m *testing.M) {
-	if err := enterOwnNetwork(); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	processes.Main(m)
-}
+func TestMain(m *testing.M) { processes.Main(m) }
 
 // visit is a page in a browser, and the cluster that it shows.
 type visit struct {
@@ -110,26 +104,33 @@ func (v *visit) text() string {
 	return shown
 }
 
+// act waits until the expression target finds an element, and runs the statements with it as e. All actions go through it, because the
+// page draws its elements only when its server has answered.
+func (v *visit) act(target, statements string) {
+	v.Helper()
+	script := fmt.Sprintf(`(e => {
+		if (!e) return false
+		%s
+		return true
+	})(%s)`, statements, target)
+	processes.Eventually(v, "the page has "+target, func() bool { return v.run(script) == true })
+}
+
+// element returns the target of act for a selector.
+func element(selector string) string { return fmt.Sprintf("document.querySelector(%q)", selector) }
+
 // click presses the button or link with this text.
 func (v *visit) click(text string) {
 	v.Helper()
-	processes.Eventually(v, "the page has a button or link "+text, func() bool {
-		return v.run(fmt.Sprintf(`(() => {
-			const e = [...document.querySelectorAll('button, a')].find(
-				e => e.checkVisibility() && e.innerText.startsWith(%q))
-			e?.click()
-			return !!e
-		})()`, text)) == true
-	})
+	const target = `[...document.querySelectorAll('button, a')].find(e => e.checkVisibility() && e.innerText.startsWith(%q))`
+	v.act(fmt.Sprintf(target, text), "e.click()")
 }
 
 func (v *visit) fill(selector, text string) {
 	v.Helper()
-	v.run(fmt.Sprintf(`(() => {
-		const e = document.querySelector(%q)
+	v.act(element(selector), fmt.Sprintf(`
 		e.value = %q
-		e.dispatchEvent(new Event('input'))
-	})()`, selector, text))
+		e.dispatchEvent(new Event('input'))`, text))
 }
 
 // screenshot writes a screenshot, if -pictures is set.
@@ -257,18 +258,12 @@ func exportAndImport(page *visit, session *client.Client) {
 
 	page.open("#/tree/production")
 	page.awaitText("1 child")
-	script := fmt.Sprintf(`(() => {
+	script := fmt.Sprintf(`
 		const chosen = new DataTransfer()
 		chosen.items.add(new File([%q], 'staging.json'))
-		const input = document.querySelector('input[type=file]')
-		if (!input) return false
-		input.files = chosen.files
-		input.dispatchEvent(new Event('change'))
-		return true
-	})()`, strings.Replace(string(exported), "billing:4.2", "billing:4.3", 1))
-	choose := func() {
-		processes.Eventually(page, "the page accepts a file", func() bool { return page.run(script) == true })
-	}
+		e.files = chosen.files
+		e.dispatchEvent(new Event('change'))`, strings.Replace(string(exported), "billing:4.2", "billing:4.3", 1))
+	choose := func() { page.act(element("input[type=file]"), script) }
 	choose()
 	page.awaitText("+ image: billing:4.3")
 	page.awaitText("− image: billing:4.2")
@@ -303,7 +298,7 @@ func edit(page *visit, session *client.Client) {
 	page.click("New child")
 	page.fill("#create [name=name]", "from the page")
 	page.fill("#create [name=data]", "one")
-	page.run(`document.querySelector('#create .main').click()`)
+	page.act(element("#create .main"), "e.click()")
 	page.awaitText("/services/from the page")
 	page.click("Edit")
 	page.screenshot("edit-phone", 390, 560, "light")
@@ -327,7 +322,7 @@ func edit(page *visit, session *client.Client) {
 	}
 	page.click("Delete")
 	page.awaitText("Delete this znode?")
-	page.run(`document.querySelector('#remove .main').click()`)
+	page.act(element("#remove .main"), "e.click()")
 	processes.Eventually(page, "the node is deleted", func() bool {
 		_, found, err := session.Exists(page.Context(), "/services/from the page")
 		return err == nil && !found

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -54,7 +55,7 @@ func (w *Watcher) dial(ctx context.Context, network, _ string) (_ net.Conn, err 
 // Leave breaks the connection until Return. It reads first, so that the client knows how far it has got.
 func (w *Watcher) Leave() {
 	w.t.Helper()
-	processes.Eventually(w.t, "the watcher is up to date", func() bool { return w.Sync(w.t.Context(), "/") == nil })
+	writes.Sync(w.t, w.Client)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.server = ""

@@ -109,6 +109,7 @@ func (w *Writer) Check(reader *client.Client) {
 	w.Stop()
 	var err error
 	processes.Eventually(w.t, "a server answers", func() bool {
+		Sync(w.t, reader)
 		err = w.check(w.t.Context(), reader)
 		return !errors.Is(err, client.ErrConnectionLoss)
 	})
@@ -119,9 +120,6 @@ func (w *Writer) Check(reader *client.Client) {
 
 func (w *Writer) check(ctx context.Context, reader *client.Client) error {
 	parent := path.Dir(w.prefix)
-	if err := reader.Sync(ctx, parent); err != nil { // its server may lag behind the one that has acknowledged the last write
-		return err
-	}
 	children, err := reader.Children(ctx, parent)
 	if err != nil {
 		return err

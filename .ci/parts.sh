@@ -1,18 +1,19 @@
-# The parts of .ci/run, which sources this file in the project's root. Part NAME is the function part_NAME, and stops at its first failure.
+# The parts of .ci/run, which sources this file in the project's root. Part NAME is the function part_NAME. It stops at its first
+# failure, except within 'check'.
 
-# These parts have timeouts, and mostly wait for real processes. The longest come first, so that none runs alone at the end.
-waiting_parts=(migration installing compatibility race clients upgrades system clusters faults long site)
+# The servers of these parts have the product's own timeouts. So they run one at a time, and beside no waiting part.
+sensitive_parts=(test faults)
+
+# These parts mostly wait for real processes. The longest come first, so that none runs alone at the end.
+waiting_parts=(race system migration installing compatibility clients clusters upgrades)
 
 # These parts only compute, so they run at the lowest priority.
-computing_parts=(lint simulator vet exports cost platforms)
+computing_parts=(lint simulator cost exports platforms)
+
+if $full; then waiting_parts+=(prices long site); fi
 
 # system_packages are those that have a part. Part 'system' runs all others, so a new package cannot be forgotten.
-system_packages='migration|installing|compatibility|clients|upgrades|faults|members|operating|recipes|released'
-
-# go_test is 'go test' with a summary that names each skipped test and its reason.
-go_test() { "$top/bin/tools/gotestsum" --format pkgname --format-hide-empty-pkg --jsonfile "$(mktemp "$logs/$part.XXXX.json")" -- -vet=off "$@"; }
-
-system_test() { go_test -count=1 -timeout 25m "$@"; }
+system_packages='migration|installing|compatibility|clients|upgrades|faults|elections|leaks|members|operating|recipes|released|prices'
 
 # The README's test command. Root could hide a fault, so root runs it as nobody, in a copy of the checkout and with that user's own caches.
 part_test() {
@@ -22,91 +23,128 @@ part_test() {
   fi
   local home=/var/cache/zabkeeper-tests
   install -d -o nobody "$home"
+  share_cache "$home/.cache/go-build"
   copy=$(mktemp -d)
   trap 'rm -rf "$copy"' EXIT
   tar -c --exclude=./{.git,bin,run,data} . | tar -x -C "$copy"
   chown -R nobody "$copy"
   cd "$copy"
-  setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups \
-    env -u GOCACHE -u GOMODCACHE -u GOPATH -u XDG_CACHE_HOME -u XDG_CONFIG_HOME -u ZABKEEPER_TEST_PROGRAM \
+  as_nobody env -u GOCACHE -u GOMODCACHE -u GOPATH -u XDG_CACHE_HOME -u XDG_CONFIG_HOME -u ZABKEEPER_TEST_PROGRAM \
     HOME="$home" USER=nobody GOPROXY="$(go env GOPROXY)" make test
 }
 
-part_lint() { GOGC=400 GOMEMLIMIT=3GiB make --no-print-directory lint; }
+as_nobody() { setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups "$@"; }
 
-part_vet() { go vet ./...; }
+# share_cache FOLDER copies what 'prepare' has compiled to the Go cache of nobody: the packages, and the small files that index them.
+share_cache() {
+  local cache
+  cache=$(go env GOCACHE)
+  as_nobody mkdir -p "$1"
+  {
+    go list -export -test -deps -f '{{.Export}}' ./... | grep -oE '[^/]+/[^/]+$'
+    find "$cache" -mindepth 2 -type f -size -2k -mtime -1 -printf '%P\n'
+  } | sort -u | tar -c -C "$cache" -T - | as_nobody tar -x -C "$1" --skip-old-files ||
+    echo "Go's cache was not copied completely; 'make test' compiles the rest."
+}
+
+# The linter includes the checks of 'go vet'.
+part_lint() { GOGC=400 GOMEMLIMIT=3GiB make --no-print-directory lint; }
 
 part_exports() { make --no-print-directory exports; }
 
 part_cost() { make --no-print-directory cost; }
 
-part_race() {
-  # The detector makes code ten times slower, and finds nothing in a single goroutine. The simulator runs each seed in one, and the
-  # layout test only reads. The other packages that are left out come back as soon as they or their tests start a goroutine.
-  local package sequential='node/sim|internal/layout'
-  for package in election node/clients node/engine node/replica; do
-    grep -qE '^\s*go |\.Go\(|AfterFunc' $package/*.go || sequential+="|$package"
+# race_packages prints the packages for the race detector. It makes code ten times slower, and finds nothing in a single goroutine.
+race_packages() {
+  # The simulator and the search of zab run each seed in one goroutine, and the layout test only reads.
+  local folder sequential='node/sim|zab|internal/layout'
+  # These come back as soon as they or their tests start a goroutine, or use unsafe pointers, which the detector also checks.
+  for folder in election wire zab/{quorum,record} migration/standin internal/{access,ledger,steering} node/{clients,engine,replica,internal/*}; do
+    grep -qE '^\s*go |\.Go\(|AfterFunc|"unsafe"' $folder/*.go || sequential+="|$folder"
   done
-  # These tests of tree are long and sequential. They only get the check of unsafe pointers that comes with the detector.
-  local long='^Test(UnusedBytesAreReclaimed|NoTransactionExceedsItsBudget|BytesFollowTheHeap|MemoryOfWatches|ReadsAreBounded|PathIndexClosesGaps)$'
-  # These tests are about sizes, and would take minutes with the detector. The parts 'test' and 'long' run them.
-  local large='^Test(ImportKeepsTheOrderOfALongUsedQueue|MoreChildrenThanAReplyHolds|EndlessNodeIsRefused)$'
-  CGO_ENABLED=1 go_test -race -p 2 -parallel 4 -timeout 15m -skip "$long|$large" $(unit_packages | grep -vE "/zabkeeper/($sequential)$")
-  go_test -gcflags=-d=checkptr -run "$long" ./tree
+  unit_packages | grep -vE "/zabkeeper/($sequential)$"
 }
+
+# These tests of tree are long and sequential. Part 'long' runs them with only the detector's check of unsafe pointers.
+pointer_tests='Test(UnusedBytesAreReclaimed|NoTransactionExceedsItsBudget|BytesFollowTheHeap|MemoryOfWatches|ReadsAreBounded|PathIndexClosesGaps)'
+
+# These long tests have goroutines, so they run in part 'race' instead of 'long'.
+concurrent_tests='Test(Faults|IdlePathsDoNotAccumulate|AllReadersAgree|Damage)'
+
+part_race() {
+  export CGO_ENABLED=1
+  # TestEndlessNodeIsRefused is about sizes, and would take minutes with the detector.
+  check go_test -race -p 2 -parallel 4 -skip "^($long_tests|$pointer_tests|TestEndlessNodeIsRefused)\$" $(race_packages)
+  if $full; then go_test -race -p 2 -parallel 4 -run "^$concurrent_tests\$" $(folders_with "$concurrent_tests"); fi
+}
+
+# folders_with PATTERN prints the folders that have such a unit test.
+folders_with() { grep -rlE --include='*_test.go' --exclude-dir={bin,systemtest,tools} "^func $1\(" . | xargs dirname | sort -u; }
 
 # The unit tests that 'make test' skips, except for the simulator's.
 part_long() {
-  local folders
-  folders=$(grep -rlE --include='*_test.go' --exclude-dir={bin,systemtest,tools} "^func $long_tests\(" . | xargs dirname | sort -u)
-  system_test -p 2 -run "^$long_tests\$" $(grep -vxF ./node/sim <<<"$folders")
+  check go_test -count=1 -p 2 -run "^$long_tests\$" -skip "^($pointer_tests|$concurrent_tests)\$" \
+    $(folders_with "$long_tests" | grep -vxF ./node/sim)
+  go_test -gcflags=-d=checkptr -run "^$pointer_tests\$" ./tree
 }
 
-# More seeds in each mode, and a few mutants that the simulator must catch. TestSeeds has seeds 1 to 6, and 'make test' has 7 and 8.
+# TestSeeds has seeds 1 to 6 in each mode, and 'make test' has 7 and 8. The full tier adds more, and a few mutants that they must catch.
 part_simulator() {
   export GOGC=off GOMEMLIMIT=1500MiB # nearly all of its heap is garbage
+  if ! $full; then
+    go_test -count=1 -timeout 0 -run '^Test(Seeds|Determinism)$' ./node/sim
+    return
+  fi
   go_test -count=1 -timeout 0 -run "^$long_tests\$" ./node/sim
   "$ZABKEEPER_TEST_PROGRAM" simulate --from 9 --seeds 42 # 'simulate --minutes 5' tries new ones
   unset GOGC GOMEMLIMIT # the mutants mostly compile
   go_test -count=1 -timeout 0 -run 'TestMutants$/^M(5|16|22|27|47)$' ./node/sim -simulator-first -mutant-seeds 15
 }
 
+# The other systems for which the program must compile. Only 'make release' links it for them.
 part_platforms() {
-  local system unoptimized='-gcflags=all=-N -l -dwarf=false' # nothing runs this code
-  GOOS=darwin GOARCH=arm64 go vet "$unoptimized" ./node/...
-  for system in windows freebsd; do
-    GOOS=$system go build "$unoptimized" . ./embedded ./client/... ./examples/...
-  done
+  local program=(. ./embedded ./client/... ./examples/...)
+  go build -o bin/tools/typecheck ./tools/typecheck
+  GOOS=darwin GOARCH=arm64 bin/tools/typecheck -test $(unit_packages)
+  GOOS=windows bin/tools/typecheck "${program[@]}"
+  GOOS=freebsd bin/tools/typecheck "${program[@]}"
 }
 
 # The documentation's website, and its links.
 part_site() { make --no-print-directory site; }
 
-part_migration() { system_test ./systemtest/migration; }
+part_migration() { system_test systemtest/migration; }
 
-part_installing() { system_test ./systemtest/installing; }
+part_installing() { system_test systemtest/installing; }
 
-part_compatibility() { system_test ./systemtest/compatibility; }
+part_compatibility() { system_test systemtest/compatibility; }
 
-part_upgrades() { system_test ./systemtest/upgrades; }
+part_upgrades() { system_test systemtest/upgrades; }
 
-part_faults() { system_test ./systemtest/faults; }
+part_faults() { system_test systemtest/{faults,elections,leaks}; }
 
-# Other clients, some of their own tests, and two applications.
+# What operators pay in bytes, memory and syncs, beside the last release.
+part_prices() { system_test systemtest/prices; }
+
+# Other clients. The full tier adds some of their own tests, and two applications. Those download, so they are not isolated.
 part_clients() {
-  system_test ./systemtest/clients
-  make --no-print-directory upstream ONLY=zookeeper,go-zookeeper \
+  system_test systemtest/clients
+  $full || return 0
+  check make --no-print-directory upstream ONLY=zookeeper,go-zookeeper \
     GROUP='\.(WatcherFunc|PersistentWatcher|MultiAsyncTransaction|Stat)Test|Integration_(Create|Multi|GetSetACL|Auth|ChildWatch|Lock)'
-  system_test -short -run Applications ./systemtest/applications -applications Dubbo,tooz
+  go_test -count=1 -short -run Applications ./systemtest/applications -applications Dubbo,tooz
 }
 
 # The real clusters, of which 'make test' has only a few. The README's lines run again, because root can also try them without /proc.
 part_clusters() {
-  system_test -p 2 ./systemtest/{operating,recipes,members}
-  ./test_scripts/ordered_test.sh
+  system_test systemtest/{operating,recipes,members}
+  if $full; then ./test_scripts/ordered_test.sh; fi
 }
 
 part_system() {
-  system_test -p 2 $(go list ./systemtest/... ./tools/... | grep -vE "systemtest/($system_packages)$")
-  (cd tools/manifests && go vet ./... && system_test ./...)
+  system_test $(go list ./systemtest/... ./tools/... | cut -d / -f 4- | grep -vxE "systemtest/($system_packages)")
+  $full || return 0
+  cd tools/manifests
+  check go vet ./...
+  go_test -count=1 ./...
 }

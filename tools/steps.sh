@@ -15,7 +15,7 @@ step() { printf '\n== %s (%s)\n' "$*" "$(minutes $SECONDS)"; }
 # unit_packages prints the packages whose tests start no other program.
 unit_packages() { go list ./... | grep -vE '/(systemtest|tools)/'; }
 
-# long_tests matches the unit tests that compute for seconds. 'make test' skips them, and .ci/run runs them in other parts.
+# long_tests matches the unit tests that compute for seconds. 'make test' skips them, and '.ci/run --full' runs them in other parts.
 long_names=(
   Seeds Determinism HealthyClientNeverWaitsForOthers DamagedMinorityHeals LateReportOfAFailedSync # node/sim
   MoreChildrenThanAReplyHolds ImportKeepsTheOrderOfALongUsedQueue # cli
@@ -27,8 +27,9 @@ long_names=(
 long_tests="Test($(IFS='|' && echo "${long_names[*]}"))"
 
 # link_program builds the program that all system tests share. Without it, each package links its own.
+test_program=$PWD/bin/test/zabkeeper
 link_program() {
-  export ZABKEEPER_TEST_PROGRAM=$PWD/bin/test/zabkeeper
+  export ZABKEEPER_TEST_PROGRAM=$test_program
   go build -o "$ZABKEEPER_TEST_PROGRAM" .
 }
 

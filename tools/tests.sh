@@ -15,6 +15,7 @@ unformatted=$(find . -path ./bin -prune -o -name '*.go' -exec "$(go env GOROOT)/
 step "build"
 make --no-print-directory build
 link_program
+go list -export -test -deps $(unit_packages) >/dev/null # compiles the tests now, because that would starve the clusters
 
 # The scripts and the real clusters mostly wait, so they run beside the unit tests, which mostly compute.
 scripts() {
@@ -24,7 +25,7 @@ scripts() {
 }
 clusters() {
   go test -vet=off -count=1 ./systemtest/released
-  # The part 'clusters' of .ci/run has all tests of these packages.
+  # The part 'clusters' of '.ci/run --full' has all tests of these packages.
   go test -vet=off -count=1 -p 2 -run '^Test(WithoutANodeTable|AllServersMove|PathIsRestoredWhateverItsACLs|ChatProgram)$' \
     ./systemtest/{members,operating,recipes}
 }
@@ -66,6 +67,6 @@ fi
 step "passed"
 cat <<'END'
 make test ran the quick unit tests, simulator seeds, the scripts, and real clusters.
-make test-all adds the long tests, vet, the linter, the race detector, more seeds and mutants, other systems, upgrades from earlier versions,
+make test-all adds the long tests, the linter, the race detector, more seeds and mutants, other systems, upgrades from earlier versions,
 ZooKeeper's own clients and server, packages, the manual's commands, applications, and network faults. It needs Debian and root.
 END

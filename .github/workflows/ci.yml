@@ -2,6 +2,11 @@ name: CI
 on:
   push: {branches: [main]}
   pull_request:
+  schedule: [{cron: '17 2 * * *'}]
+  workflow_dispatch:
+env:
+  # Changes get the quick tier. The nightly run, and one that is started by hand, get all tests.
+  TIER: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--full' || '' }}
 permissions:
   contents: read
 jobs:
@@ -15,7 +20,7 @@ jobs:
         with: {go-version-file: go.mod, cache: false}
       - id: list
         shell: bash
-        run: echo "names=$(.ci/run --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "names=$(.ci/run $TIER --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
   part:
     needs: parts
@@ -55,8 +60,8 @@ jobs:
             bin/minio
             bin/releases
             bin/tools
-          key: tools-${{ matrix.part }}-${{ hashFiles('Makefile', 'systemtest/**/*.sh') }}
-      - run: .ci/run ${{ matrix.part }}
+          key: tools${{ env.TIER }}-${{ matrix.part }}-${{ hashFiles('Makefile', 'systemtest/**/*.sh') }}
+      - run: .ci/run $TIER ${{ matrix.part }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with: {name: 'logs-${{ matrix.part }}', path: bin/ci}

@@ -33,6 +33,9 @@ type SASL struct {
 	// EarlierLogins is set for an upgraded server whose zoo.cfg has not confirmed the rules. As in version 0.7.0, the server refuses
 	// other realms, and new ACLs get unmapped names.
 	EarlierLogins bool
+	// InheritsLogins is set if a zoo.cfg lacks kerberos.keepUnmappedNames. The server then does what its cluster does, whatever
+	// KeepUnmappedNames says.
+	InheritsLogins bool
 }
 
 // X509 configures authentication with client certificates.

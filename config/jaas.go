@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"text/scanner"
 )
@@ -217,6 +218,9 @@ func isJAASWordRune(r rune) bool {
 		r >= 'A' && r <= 'Z' || r >= 0xa0
 }
 
+// octalEscape matches the digits that Java reads as one character after a backslash.
+var octalEscape = regexp.MustCompile(`^[0-3]?[0-7]{1,2}`)
+
 // unquote removes the quotation marks and escapes of a token. The closing mark must be on the same line.
 func (p *jaasParser) unquote() {
 	var b strings.Builder
@@ -231,8 +235,14 @@ func (p *jaasParser) unquote() {
 			if i+1 < len(text) {
 				i++
 			}
-			if at := strings.IndexByte("tnrf", text[i]); at >= 0 {
-				b.WriteByte("\t\n\r\f"[at])
+			if digits := octalEscape.FindString(text[i:]); digits != "" {
+				code, _ := strconv.ParseUint(digits, 8, 8) // the pattern allows no other numbers
+				b.WriteRune(rune(code))
+				i += len(digits) - 1
+				continue
+			}
+			if at := strings.IndexByte("abvtnrf", text[i]); at >= 0 {
+				b.WriteByte("\a\b\v\t\n\r\f"[at])
 				continue
 			}
 		}

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/zabkeeper/zabkeeper/internal/allocation"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestReadJAAS(t *testing.T) {
@@ -93,4 +95,18 @@ func FuzzJAAS(f *testing.F) {
 			t.Errorf("%+v, %v", login, err)
 		}
 	})
+}
+
+func TestJAASEscapesAreThoseOfJava(t *testing.T) {
+	for written, want := range map[string]string{
+		`\a\b\v\t\q\8`: "\a\b\v\tq8",
+		`x\7k\1`:       "x\ak\x01",
+		`\1011\477`:    "A1'7",
+		`\351\\101`:    `é\101`,
+	} {
+		jaas := `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_app="` + written + `"; };`
+		c, _, _, err := parseZooCfg("z", []byte("dataDir=/data\nclientPort=2181\n"+jaasKey+"=j"), readerOf(map[string]string{"j": jaas}))
+		require.NoError(t, err)
+		require.Equal(t, want, c.SASL.Passwords()["app"])
+	}
 }

@@ -20,6 +20,8 @@ type Launch struct {
 	Kept string
 	// EarlierLogins is set if the server has run with version 0.7.0 or an earlier one; see SASL.EarlierLogins.
 	EarlierLogins bool
+	// MappedLogins is set if its cluster has replaced ZooKeeper, and so gives clients only their mapped names.
+	MappedLogins bool
 }
 
 func (l Launch) lookUp(name string) (string, bool) {

@@ -51,7 +51,8 @@ func TestEverySettingHasAKey(t *testing.T) {
 	reached[&c.SnapshotCountSet] = true
 	reached[&c.SnapshotBytesSet] = true
 	reached[&c.ResultHistoryBytesSet] = true
-	reached[&c.SASL.EarlierLogins] = true // the data directory decides it
+	reached[&c.SASL.InheritsLogins] = true // only a zoo.cfg sets it
+	reached[&c.SASL.EarlierLogins] = true  // the data directory decides it
 	for _, s := range c.settings() {
 		reached[s.field] = true
 	}

@@ -40,6 +40,7 @@ func (z *zooCfg) load(l Launch, text []byte, hosts []string, withoutStores bool)
 	e.zooCfgLines = parseProperties(text)
 	z.lenient = l.Lenient
 	z.earlierLogins = l.EarlierLogins
+	z.mappedLogins = l.MappedLogins
 	flags, warnings, mistakes := e.flags()
 	z.hosts, z.problems = hosts, mistakes
 	c, t, more, err := z.parse(text, func(other string) ([]byte, error) {
@@ -62,6 +63,7 @@ type zooCfg struct {
 
 	lenient        bool // see Launch
 	earlierLogins  bool // see Launch
+	mappedLogins   bool // see Launch
 	needsJavaTrust bool // certificates must be verified, but the settings name no trust store
 }
 

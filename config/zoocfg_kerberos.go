@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/sasl/authtolocal"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
 )
 
 const (
@@ -30,7 +31,8 @@ func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 		s.AuthToLocal = written.value
 	}
 	s.KeepUnmappedNames = z.isOn(keepUnmappedKey)
-	s.EarlierLogins = z.earlierLogins && !z.has(keepUnmappedKey)
+	s.InheritsLogins = !z.has(keepUnmappedKey)
+	s.EarlierLogins = z.earlierLogins && s.InheritsLogins
 	rules, err := authtolocal.Parse(s.AuthToLocal)
 	renames := len(rules) > 0 && s.AuthToLocal != authtolocal.Default
 	lenient := z.lenientRemoval()
@@ -44,16 +46,19 @@ func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 		z.warn(written.property, "all rules are ignored, and clients of other realms are refused, because ZooKeeper reads "+lenient+" as off",
 			"write exactly "+lenient+"=true; without that line, clients get ZooKeeper's longer names, and your ACLs must contain those")
 	case s.EarlierLogins && len(rules) > 0:
-		z.warn(z.values[jaasKey].property, "this server has run with 0.7.0 or earlier, so it refuses other realms, unlike ZooKeeper; "+
+		z.warn(z.values[jaasKey].property, "this cluster may have run with 0.7.0 or earlier, so the server refuses other realms, unlike ZooKeeper; "+
 			"its clients keep their unmapped names, and also get the permissions of those from "+authToLocalKey,
-			"to admit trusted realms and map the names, write "+keepUnmappedKey+"=true once all servers are upgraded, and restart them; "+
-				"until then, give each new data directory an empty file earlier-logins")
+			"to change that, finish the upgrade, "+realms.Advice)
 	case written.key == nil && !z.has(keepUnmappedKey):
 		z.warn(z.values[jaasKey].property, trustedRealms+", as in ZooKeeper",
 			"write "+authToLocalKey+"=DEFAULT to confirm that; once no ZooKeeper reads this file, an empty value admits only the server's realm")
+	case renames && s.InheritsLogins && z.mappedLogins:
+		z.warn(written.property, trustedRealms+", and get only their mapped names, as in ZooKeeper; "+
+			"with this file, version 0.8.0 or a newly founded cluster would also grant the rights of unmapped names",
+			"write "+keepUnmappedKey+"=false to keep ZooKeeper's rights there too")
 	case renames && !z.has(keepUnmappedKey):
 		z.warn(written.property, trustedRealms+"; unlike in ZooKeeper, those of the server's realm also keep the rights of their unmapped names",
-			"write "+keepUnmappedKey+"=false, or true if zabkeeper 0.7.0 or earlier has stored such names in ACLs")
+			realms.Advice)
 	}
 	z.checkDefaultRealm(read)
 }

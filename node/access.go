@@ -104,5 +104,5 @@ func (n *Node) Role() string { return n.monitor.Role() }
 func (o *Options) Monitor() monitor.Options {
 	return monitor.Options{Self: o.Own(), Words: o.FourLetterWords, ReadOnly: o.ReadOnly, LocalSessions: o.LocalSessions.Enabled,
 		Conf: o.Conf, Caveat: o.Caveat, MemberList: o.MemberList, ClientRules: o.ClientRules, Version: o.Version, Certificates: o.Certificates, Log: o.Log,
-		WallMs: new(host).WallMs}
+		Realms: o.Realms, WallMs: new(host).WallMs}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/memberlist"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/clients"
@@ -21,6 +22,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/faults"
 	"github.com/zabkeeper/zabkeeper/node/internal/snapshotrule"
+	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -52,6 +54,8 @@ type Options struct {
 	// without one.
 	Token            *replica.Token
 	JoinWithoutToken bool
+	// CheckHello returns an error to refuse another server. It may be nil, and is called concurrently.
+	CheckHello func(*peer.Hello) error
 
 	TableHash uint64 // of the node table; servers compare it while they found a cluster
 	TableText string // the node table, which is sent to other servers in the hello
@@ -113,6 +117,8 @@ type Options struct {
 	// Faults are injected faults, for tests. If nil, operators cannot inject any later.
 	Faults *faults.Faults
 	Auth   auth.Options
+	// Realms is how the server treats Kerberos principals, which it learns and announces in hellos; nil for none.
+	Realms *realms.Choice
 
 	Timing         zab.Timing
 	ElectionTiming election.Timing

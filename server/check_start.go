@@ -32,7 +32,7 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 	}
 	o := p.nodeOptions(zerolog.Nop())
 	files := &encryption{c: c, log: zerolog.Nop(), strict: true}
-	logins, loginsErr := authOptions(c)
+	logins, loginsErr := authOptions(c, nil)
 	if loginsErr == nil {
 		loginsErr = checkKeys(logins)
 	}

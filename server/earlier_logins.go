@@ -2,34 +2,45 @@ package server
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 
+	"github.com/rs/zerolog"
+
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/authtolocal"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
+	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// Versions up to 0.7.0 refused clients of other Kerberos realms, and ignored the rules for names in a zoo.cfg. An upgrade must neither
-// admit new clients, nor store names that lock a client out of the servers that are still to be upgraded (decision 75).
-
-// earlierLoginsFile is in a data directory that such a version has used. The format file cannot tell that, because each start
-// overwrites the version in it.
-const earlierLoginsFile = "earlier-logins"
+// Neither an upgrade nor a replacement of ZooKeeper may change the rights of a Kerberos principal (decision 75). A server records both
+// without Kerberos too, because that may only be missing from this start, as when someone starts it by hand without its variables.
 
 var upTo07 = regexp.MustCompile(`^0\.[0-7]\.`)
 
-// hasEarlierLogins reports whether the server of a zoo.cfg has ever run with such a version.
-func (p *Plan) hasEarlierLogins() bool {
+// loginsBeforeLoading is loginsOf for a server whose zoo.cfg has yet to be loaded.
+func (p *Plan) loginsBeforeLoading() realms.Mode {
 	dir := p.Data
 	if dir == "" {
 		var err error
 		if dir, err = config.DataDirectory(p.ZooCfg); err != nil {
-			return false // the loader reports that
+			return realms.Both // the loader reports that
 		}
 	}
-	_, err := os.Stat(filepath.Join(dir, earlierLoginsFile))
-	return err == nil || lastUsedUpTo07(dir)
+	return loginsOf(replace.Place{Data: dir})
+}
+
+// loginsOf returns the mode that follows from the programs that have used a directory.
+func loginsOf(place replace.Place) realms.Mode {
+	if lastUsedUpTo07(place.Data) {
+		return realms.Unmapped
+	}
+	stored := realms.Stored(place.Data)
+	owner, _ := place.Owner() // the start reports the error
+	if owner == replace.ZooKeeper && stored != realms.Unmapped {
+		return realms.Mapped
+	}
+	return stored
 }
 
 func lastUsedUpTo07(dir string) bool {
@@ -37,15 +48,51 @@ func lastUsedUpTo07(dir string) bool {
 	return upTo07.MatchString(version)
 }
 
-// noteEarlierLogins records an upgrade before the format file is overwritten. It does so without Kerberos too, because that may only
-// be missing from this start, as when someone starts the server by hand without its variables.
+// noteEarlierLogins records an upgrade before the version in the format file is overwritten.
 func (p *Plan) noteEarlierLogins() error {
 	if p.ZooCfg == "" || !lastUsedUpTo07(p.Config.Data) {
 		return nil
 	}
-	err := vfs.WriteFile(vfs.OS{}, filepath.Join(p.Config.Data, earlierLoginsFile), nil)
+	err := realms.Store(p.Config.Data, realms.Unmapped)
 	if err != nil && !vfs.LacksSpace(err) { // a full disk keeps the earlier version in the format file, and must not stop the server
 		return fmt.Errorf("data directory: %w", err)
 	}
 	return nil
+}
+
+// noteZooKeeperLogins records a replacement while the directory still belongs to ZooKeeper.
+func (p *Plan) noteZooKeeperLogins() error {
+	err := vfs.OS{}.MkdirAll(p.Config.Data)
+	if err == nil {
+		err = realms.Store(p.Config.Data, loginsOf(directoriesOf(p.Config)))
+	}
+	if err != nil {
+		return fmt.Errorf("the server cannot take the place of ZooKeeper: %w", err)
+	}
+	return nil
+}
+
+// chooseRealms returns what holds the server's mode while it runs.
+func (p *Plan) chooseRealms(log zerolog.Logger) *realms.Choice {
+	s := &p.Config.SASL
+	rules, _ := authtolocal.Parse(s.AuthToLocal) // the loader has warned
+	o := realms.Options{
+		HasRules: s.Keytab != "" && len(rules) > 0,
+		Renames:  s.AuthToLocal != authtolocal.Default,
+		Log:      log,
+	}
+	if p.ZooCfg != "" {
+		o.Dir = p.Config.Data
+		o.Stored = loginsOf(directoriesOf(p.Config))
+	}
+	switch {
+	case s.Keytab == "" || s.InheritsLogins:
+	case !o.HasRules:
+		o.Written = realms.Unmapped
+	case s.KeepUnmappedNames:
+		o.Written = realms.Both
+	default:
+		o.Written = realms.Mapped
+	}
+	return realms.NewChoice(o)
 }

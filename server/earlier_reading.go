@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -76,7 +77,9 @@ func lastVersion(dir string) (version string, used bool) {
 // loadZooCfg reads the settings. It tolerates what version 0.4.0 did not notice, if the server has never started without that.
 func (p *Plan) loadZooCfg() (err error) {
 	launch := p.Launch
-	launch.EarlierLogins = p.hasEarlierLogins()
+	logins := p.loginsBeforeLoading()
+	launch.EarlierLogins = !logins.AppliesRules()
+	launch.MappedLogins = logins == realms.Mapped
 	p.Config, p.Table, p.Warnings, err = launch.LoadZooCfg(p.ZooCfg, resolver.ThisHost()...)
 	p.keptReading = p.Launch.Kept
 	if err == nil || EarlierReading(p.ZooCfg) != Reading04 {

@@ -8,21 +8,21 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/sasl/authtolocal"
 	"github.com/zabkeeper/zabkeeper/internal/sasl/kerberos"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 )
 
 // newKerberos returns the mechanism for settings with a keytab.
-func newKerberos(s *config.SASL) (*kerberos.Mechanism, error) {
+func newKerberos(s *config.SASL, choice *realms.Choice) (*kerberos.Mechanism, error) {
 	rules, _ := authtolocal.Parse(s.AuthToLocal) // the loader has warned, and without rules no other realm gets in
 	return kerberos.New(kerberos.Options{
-		Keytab:       s.Keytab,
-		Principal:    s.Principal,
-		RemoveHost:   s.RemoveHost,
-		RemoveRealm:  s.RemoveRealm,
-		Rules:        rules,
-		KeepUnmapped: s.KeepUnmappedNames,
-		Unconfirmed:  s.EarlierLogins,
+		Keytab:      s.Keytab,
+		Principal:   s.Principal,
+		RemoveHost:  s.RemoveHost,
+		RemoveRealm: s.RemoveRealm,
+		Rules:       rules,
+		Mode:        choice.Mode,
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/internal/memberlist"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/clients"
@@ -45,7 +46,8 @@ func (p *Plan) options(log zerolog.Logger) (o node.Options, err error) {
 			o.MaxSessionMs = max(o.MaxSessionMs, int32(injected.SessionTimeout().Milliseconds()))
 		}
 	}
-	if o.Auth, err = authOptions(p.Config); err != nil {
+	o.Realms = p.chooseRealms(log)
+	if o.Auth, err = authOptions(p.Config, o.Realms); err != nil {
 		return o, err
 	}
 	if o.Auth.Policy, err = p.currentPolicy(log); err != nil {
@@ -159,13 +161,13 @@ func treeSettings(c *config.Config) (all tree.Settings) {
 }
 
 // authOptions returns how clients can log in, except for the policy.
-func authOptions(c *config.Config) (auth.Options, error) {
+func authOptions(c *config.Config, choice *realms.Choice) (auth.Options, error) {
 	o := auth.Options{NoDigest: !c.DigestEnabled, DigestAlgorithm: c.DigestAlgorithm,
 		Ensemble: c.EnsembleNames, Enforce: c.EnforceAuth,
 		SASL: c.SASL.Known(), SASLAnyUser: c.SASL.AnyUser, KeepRefused: c.SASL.AllowFailed,
 		X509: c.X509.Enabled}
 	if s := &c.SASL; s.Keytab != "" {
-		m, err := newKerberos(s)
+		m, err := newKerberos(s, choice)
 		if err != nil {
 			return o, err
 		}

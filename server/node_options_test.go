@@ -20,7 +20,7 @@ func TestDigestLoginsCanBeDisabled(t *testing.T) {
 	for _, enabled := range []bool{true, false} {
 		c := config.Defaults()
 		c.DigestEnabled = enabled
-		o, err := authOptions(c)
+		o, err := authOptions(c, nil)
 		require.NoError(t, err)
 		providers, err := auth.New(o)
 		require.NoError(t, err)

@@ -92,6 +92,9 @@ func (p *Plan) replaceZooKeeper(ctx context.Context, o *node.Options, ports *por
 	if err := p.takePorts(ctx, o, ports, front); err != nil {
 		return err
 	}
+	if err := p.noteZooKeeperLogins(); err != nil {
+		return err
+	}
 	r := p.replacement(o)
 	if len(o.Members) == 1 {
 		err = r.Standalone()

@@ -32,6 +32,7 @@ const (
 	CertificateExpires Code = "certificate_expires"
 	MembersDiffer      Code = "members_differ"
 	RulesDiffer        Code = "rules_differ"
+	LoginsDiffer       Code = "logins_differ"
 	ClockDiffers       Code = "clock_differs"
 	ReplacedRuns       Code = "replaced_runs"
 	TableOutdated      Code = "table_outdated"
@@ -119,6 +120,8 @@ var Catalogue = []Entry{
 		"Replace the file, for example with 'zabkeeper cert'. The server uses the new one without a restart."},
 	{RulesDiffer, Warning, "the-access-rules-differ", "The servers have different access rules, so clients may get around them.",
 		"Give all servers the same access_file, and reload them. Upgrade those that are too old for it."},
+	{LoginsDiffer, Warning, "the-access-rules-differ", "The servers may give a Kerberos principal different rights.",
+		"Finish any upgrade. If this remains, write the same kerberos.keepUnmappedNames on all servers. Both values admit every trusted realm."},
 	{ClockDiffers, Warning, "a-clock-is-wrong", "The clocks of the servers differ.",
 		"Set the clock, and keep it right with NTP. The server needs no restart."},
 	{MembersDiffer, Warning, "the-members-differ-from-the-list", "A change of the members is not complete.",

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -27,6 +28,8 @@ type Self struct {
 	Untested bool `json:"untested,omitempty"`
 	// TimeMs is the server's wall clock, in milliseconds since 1970; 0 before 0.7.0.
 	TimeMs int64 `json:"time_ms,omitempty"`
+	// Realms is how the server treats Kerberos principals; nil if it has no rules for them, and before 0.9.0.
+	Realms *realms.Mode `json:"realms,omitempty"`
 }
 
 // Figures describe a server's size and load. Counters begin at its start, and the four-letter command srst resets them.

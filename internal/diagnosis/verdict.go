@@ -49,6 +49,7 @@ func Diagnose(servers []Server) Verdict {
 	findings := append([]Finding{}, clusterFindings(servers, leader)...)
 	findings = append(findings, splitClusterFindings(servers)...)
 	findings = append(findings, accessRuleFindings(withGuests(servers, leader))...)
+	findings = append(findings, loginFindings(servers)...)
 	findings = append(findings, clockFindings(servers)...)
 	for i := range servers {
 		s := &servers[i]

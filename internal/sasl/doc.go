@@ -14,6 +14,9 @@ import (
 // ErrRefused means that the server refused a client's token.
 var ErrRefused = errors.New("login refused")
 
+// ErrUndecided accompanies ErrRefused if another server may accept the client.
+var ErrUndecided = errors.New("this server has yet to learn whether its cluster admits other realms")
+
 // ErrServer means that the server sent a wrong token, so the client must not trust it.
 var ErrServer = errors.New("the server did not prove itself")
 

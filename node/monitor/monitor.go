@@ -17,6 +17,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/engine"
@@ -36,7 +37,8 @@ type Options struct {
 	Caveat        string   // a persistent warning about the settings; "" for none
 	MemberList    memberlist.Policy
 	ClientRules   wire.ClientRules
-	WallMs        func() int64 // the clock that dates transactions; nil for the machine's
+	Realms        *realms.Choice // nil for none
+	WallMs        func() int64   // the clock that dates transactions; nil for the machine's
 	Version       string
 	Recovery      Recovery
 	Certificates  func() []certificates.Expiry // returns when this server's certificates expire; nil for none

@@ -109,6 +109,7 @@ func (m *Monitor) wordSelf(c *clients.Conn) string {
 	self.Observations = m.observe(c)
 	self.Figures = m.selfFigures()
 	self.TimeMs = m.wallMs()
+	self.Realms = m.opt.Realms.Effect()
 	return jsonLine(&self)
 }
 

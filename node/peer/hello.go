@@ -7,6 +7,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/internal/refusal"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -51,6 +52,8 @@ type Hello struct {
 	// VotesAsOf is the newest committed configuration in which, as far as the server knows, the vote of its data directory
 	// counts. It is 0 if there is none, and from versions before 0.6.0.
 	VotesAsOf zxid.Zxid
+	// Realms is how the server treats Kerberos principals. It is 0 if the server does not know, and before 0.9.0.
+	Realms realms.Mode
 
 	// Address is the remote address.
 	Address string
@@ -77,11 +80,11 @@ type Hello struct {
 }
 
 // appendHello encodes [magic, version, cluster, server, incarnation, boot, table
-// hash, table text, port, refusal, row, proof, progress, votes as of]. It leaves out
-// the last two as far as they are zero.
+// hash, table text, port, refusal, row, proof, progress, votes as of, realms]. It leaves out
+// the last three as far as they are zero.
 func appendHello(dst []byte, h *Hello) []byte {
 	e := newEncoder(dst)
-	optional := []zxid.Zxid{h.Progress, h.VotesAsOf}
+	optional := []uint64{uint64(h.Progress), uint64(h.VotesAsOf), uint64(h.Realms)}
 	for len(optional) > 0 && optional[len(optional)-1] == 0 {
 		optional = optional[:len(optional)-1]
 	}
@@ -98,8 +101,8 @@ func appendHello(dst []byte, h *Hello) []byte {
 	e.bin([]byte(h.refusal))
 	e.bin([]byte(h.Row))
 	e.bin([]byte(h.Proof))
-	for _, z := range optional {
-		e.uint(uint64(z))
+	for _, number := range optional {
+		e.uint(number)
 	}
 	return e.b
 }
@@ -139,7 +142,10 @@ func decodeHello(p []byte) (Hello, error) {
 	}
 	if n > 13 {
 		h.VotesAsOf = zxid.Zxid(d.uint(1<<64 - 1))
-		d.skip(n - 14)
+	}
+	if n > 14 {
+		h.Realms = realms.Mode(d.uint(255))
+		d.skip(n - 15)
 	}
 	d.end()
 	return h, d.err
@@ -154,6 +160,9 @@ func (t *Transport) hello(p port, refused error) *Hello {
 	}
 	if t.opt.VotesAsOf != nil {
 		h.VotesAsOf = t.opt.VotesAsOf()
+	}
+	if t.opt.Realms != nil {
+		h.Realms = t.opt.Realms.Mode()
 	}
 	if refused != nil {
 		h.refusal = refusal.OwnReason(refused)

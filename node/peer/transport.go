@@ -17,6 +17,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/refusal"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -78,6 +79,7 @@ type Options struct {
 	// transport call it for every hello.
 	Cluster   func() [16]byte
 	VotesAsOf func() zxid.Zxid // see Hello; nil for 0
+	Realms    *realms.Choice   // see Hello; nil for none
 	TableHash uint64
 	TableText string
 	// Row is this server's line in /zookeeper/config, for servers that do not know it yet.

@@ -35,12 +35,19 @@ func readKeytab(file string) (keys *keytab.Keytab, err error) {
 // keepOwnKeys removes the keys of other principals. It returns an error if none remains.
 func (m *Mechanism) keepOwnKeys(keys *keytab.Keytab) error {
 	own := keys.Entries[:0]
+	otherSpelling := ""
 	for _, e := range keys.Entries {
 		if e.Principal.Realm == m.realm && slices.Equal(e.Principal.Components, m.name.NameString) {
 			own = append(own, e)
+		} else if strings.EqualFold(e.Principal.String(), m.name.PrincipalNameString()+"@"+m.realm) {
+			otherSpelling = e.Principal.String()
 		}
 	}
 	keys.Entries = own
+	if len(own) == 0 && otherSpelling != "" {
+		return fmt.Errorf("%w: %s has no key of %s, but one of %s; spell the principal like that", ErrKeytab, m.opt.Keytab,
+			m.opt.Principal, otherSpelling)
+	}
 	if len(own) == 0 {
 		return fmt.Errorf("%w: %s has no key of %s; add it with kadmin's ktadd", ErrKeytab, m.opt.Keytab, m.opt.Principal)
 	}

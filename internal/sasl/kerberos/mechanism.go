@@ -25,6 +25,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
 	"github.com/zabkeeper/zabkeeper/internal/sasl/authtolocal"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
 )
 
 // ErrKeytab means that the keytab or the principal is unusable.
@@ -39,11 +40,8 @@ type Options struct {
 	RemoveRealm bool
 	// Rules replace the first component of a name. Without rules, clients of other realms are refused.
 	Rules authtolocal.Rules
-	// KeepUnmapped gives a client of the server's realm an alias: the name that it would have without Rules.
-	KeepUnmapped bool
-	// Unconfirmed is set if the operator has yet to confirm Rules. Other realms are then refused, and a client keeps its unmapped
-	// name. Its mapped name is only an alias, which does not make it a super user.
-	Unconfirmed bool
+	// Mode returns how far Rules apply to a login; nil for realms.Mapped.
+	Mode func() realms.Mode
 }
 
 // Mechanism logs in the clients of the server's realm, and of those that it trusts.

@@ -5,13 +5,16 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
 )
 
 // names are the names of one client.
 type names struct {
 	principal string
 	identity  string
-	alias     string // a second name whose rights it has; see Options
+	alias     string // a second name whose rights it has; see realms.Mode
+
+	aliasMayBeSuper bool
 }
 
 // namesOf returns the names of a client with a valid ticket. Only the server's KDC can issue one, so it trusts the client's realm.
@@ -21,20 +24,26 @@ func (m *Mechanism) namesOf(components []string, realm string) (names, error) {
 		strings.ContainsAny(strings.Join(components, "")+realm, "/@") {
 		return names{}, fmt.Errorf("%w: principal %q is neither NAME@REALM nor NAME/HOST@REALM", sasl.ErrRefused, n.principal)
 	}
+	mode := realms.Mapped
+	if m.opt.Mode != nil {
+		mode = m.opt.Mode()
+	}
 	unmapped := m.qualify(components[0], components, realm)
 	short, mapped := m.opt.Rules.ShortName(components, realm, m.realm)
 	switch {
 	case len(m.opt.Rules) == 0 && realm != m.realm:
 		return names{}, fmt.Errorf("%w: the client's realm is %q, not %q; other realms need valid rules in auth_to_local",
 			sasl.ErrRefused, realm, m.realm)
-	case m.opt.Unconfirmed && realm != m.realm:
-		return names{}, fmt.Errorf("%w: the client's realm is %q, not %q; an upgraded server admits other realms once its zoo.cfg has "+
+	case mode == realms.Provisional && realm != m.realm:
+		return names{}, fmt.Errorf("%w: the client's realm is %q, and %w", sasl.ErrRefused, realm, sasl.ErrUndecided)
+	case !mode.AppliesRules() && realm != m.realm:
+		return names{}, fmt.Errorf("%w: the client's realm is %q, not %q; an upgraded cluster admits other realms once its zoo.cfg has "+
 			"kerberos.keepUnmappedNames", sasl.ErrRefused, realm, m.realm)
 	case len(m.opt.Rules) == 0:
 		n.identity = unmapped
 	case !mapped:
 		n.identity = n.principal // never shortened, so that it cannot pass for a user of another realm
-	case short == "" && m.opt.Unconfirmed:
+	case short == "" && !mode.AppliesRules():
 		n.identity = unmapped
 	case short == "":
 		return names{}, fmt.Errorf("%w: auth_to_local maps %q to an empty name", sasl.ErrRefused, n.principal)
@@ -44,9 +53,10 @@ func (m *Mechanism) namesOf(components []string, realm string) (names, error) {
 	if realm != m.realm || unmapped == n.identity {
 		return n, nil
 	}
-	if m.opt.Unconfirmed {
+	if !mode.AppliesRules() {
 		n.identity, n.alias = unmapped, n.identity
-	} else if m.opt.KeepUnmapped {
+	} else if mode == realms.Both {
+		n.aliasMayBeSuper = true
 		n.alias = unmapped
 	}
 	return n, nil

@@ -9,14 +9,19 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/sasl"
 	"github.com/zabkeeper/zabkeeper/internal/sasl/authtolocal"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
 )
+
+func always(mode realms.Mode) func() realms.Mode {
+	return func() realms.Mode { return mode }
+}
 
 func TestMappedNames(t *testing.T) {
 	rules, err := authtolocal.Parse(`RULE:[2:$1](nn)s/.*/hdfs/ DEFAULT`)
 	require.NoError(t, err)
-	short := Options{Rules: rules, RemoveHost: true, RemoveRealm: true, KeepUnmapped: true}
+	short := Options{Rules: rules, RemoveHost: true, RemoveRealm: true, Mode: always(realms.Both)}
 	unconfirmed := short
-	unconfirmed.Unconfirmed = true
+	unconfirmed.Mode = always(realms.Unmapped)
 	for _, test := range []struct {
 		o                      Options
 		principal, name, alias string
@@ -52,10 +57,16 @@ func TestMappedNames(t *testing.T) {
 func TestUnconfirmedRulesAdmitTheSameClientsAsNone(t *testing.T) {
 	rules, err := authtolocal.Parse(`RULE:[1:$1](bob)s/.*// DEFAULT`)
 	require.NoError(t, err)
-	m, _ := newRealm(t, Options{Rules: rules, Unconfirmed: true})
+	m, _ := newRealm(t, Options{Rules: rules, Mode: always(realms.Unmapped)})
 	n, err := m.namesOf([]string{"bob"}, "R")
 	require.NoError(t, err, "the rule gives an empty name")
 	require.Equal(t, names{principal: "bob@R", identity: "bob@R"}, n)
 	_, err = m.namesOf([]string{"alice"}, "S")
 	require.ErrorIs(t, err, sasl.ErrRefused)
+}
+
+func TestOtherSpellingInTheKeytabIsShown(t *testing.T) {
+	m, _ := newRealm(t, Options{})
+	_, err := New(Options{Keytab: m.opt.Keytab, Principal: strings.ToUpper(m.opt.Principal)})
+	require.ErrorContains(t, err, "but one of "+m.opt.Principal)
 }

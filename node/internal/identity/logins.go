@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/sasl"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -88,7 +89,7 @@ func (c *Client) SASL(body []byte) (token []byte, code wire.ErrorCode, answered 
 		code = wire.ErrAuthFailed
 	}
 	c.loginFailed("sasl", err)
-	return token, code, true
+	return token, code, !errors.Is(err, sasl.ErrUndecided) // after a refusal, Java's client would try no other server
 }
 
 // countEnsemble counts requests with the name of an ensemble.

@@ -1,0 +1,54 @@
+package diagnosis
+
+import (
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
+)
+
+// loginFindings names the servers that treat Kerberos principals in another way than most, or do not know their cluster's way.
+func loginFindings(servers []Server) (findings []Finding) {
+	reference := serverWithCommonLogins(servers)
+	for i := range servers {
+		s := &servers[i]
+		var evidence string
+		switch mode := s.realms(); {
+		case mode == nil:
+			continue
+		case *mode == realms.Provisional:
+			evidence = fmt.Sprintf("it %s, until an upgraded server tells it what the cluster does", mode)
+		case *mode != *reference.realms():
+			evidence = fmt.Sprintf("it %s, but server %d %s", mode, reference.Number, reference.realms())
+		default:
+			continue
+		}
+		f := Find(LoginsDiffer, evidence)
+		f.Server = s.Number
+		f.Address = s.Address
+		findings = append(findings, f)
+	}
+	return findings
+}
+
+// serverWithCommonLogins returns a server with the most common mode, or nil if none knows its mode.
+func serverWithCommonLogins(servers []Server) (reference *Server) {
+	count := map[realms.Mode]int{}
+	for i := range servers {
+		mode := servers[i].realms()
+		if mode == nil || *mode == realms.Provisional {
+			continue
+		}
+		count[*mode]++
+		if reference == nil || count[*mode] > count[*reference.realms()] {
+			reference = &servers[i]
+		}
+	}
+	return reference
+}
+
+func (s *Server) realms() *realms.Mode {
+	if s.Self == nil {
+		return nil
+	}
+	return s.Self.Realms
+}

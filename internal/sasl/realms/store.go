@@ -1,0 +1,54 @@
+package realms
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/zabkeeper/zabkeeper/internal/durable"
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
+)
+
+// A directory with neither file has the mode Both. Version 0.8.0 knows the first file, but does not read its text.
+const (
+	unmappedFile    = "earlier-logins"
+	mappedFile      = "mapped-logins"
+	provisionalText = "provisional\n"
+	fileMode        = 0o600
+)
+
+// Stored returns the mode of a data directory.
+func Stored(dir string) Mode {
+	unmapped := filepath.Join(dir, unmappedFile)
+	if text, _ := textfile.Read(unmapped); string(text) == provisionalText { // an unreadable file still counts below
+		return Provisional
+	}
+	if _, err := os.Stat(unmapped); err == nil {
+		return Unmapped
+	}
+	if _, err := os.Stat(filepath.Join(dir, mappedFile)); err == nil {
+		return Mapped
+	}
+	return Both
+}
+
+// Store sets the mode of a data directory. A crash leaves the old mode or the new one. Mapped cannot be changed to Both.
+func Store(dir string, m Mode) error {
+	unmapped := filepath.Join(dir, unmappedFile)
+	switch m {
+	case Provisional:
+		return durable.WriteFile(unmapped, []byte(provisionalText), fileMode)
+	case Unmapped:
+		return durable.WriteFile(unmapped, nil, fileMode)
+	case Mapped:
+		if err := durable.WriteFile(filepath.Join(dir, mappedFile), nil, fileMode); err != nil {
+			return err
+		}
+	case Both:
+	}
+	if err := os.Remove(unmapped); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil // if a crash undoes the removal, the mode is provisional again
+}

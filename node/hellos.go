@@ -1,0 +1,36 @@
+package node
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/node/peer"
+)
+
+// greet is peer.Options.Greet. The engine decides, unless the program that runs this server objects.
+func (n *Node) greet(h *peer.Hello) (replace bool, err error) {
+	if n.opt.CheckHello != nil {
+		if err := n.opt.CheckHello(h); err != nil {
+			return false, err
+		}
+	}
+	replace, err = n.engine.Greet(h)
+	if err != nil || n.opt.Realms == nil || !n.speaksForCluster(h) {
+		return replace, err
+	}
+	isEmpty := n.disk.Identity().ClusterID == [16]byte{}
+	err = n.opt.Realms.Hear(h.Realms, isEmpty)
+	if err != nil && !isEmpty { // the cluster needs this server, and its provisional mode is safe
+		n.log.Warn().Err(err).Msg("the server still refuses other Kerberos realms")
+		return replace, nil
+	}
+	return replace, err
+}
+
+// speaksForCluster reports whether a hello is from a server with data that this one has called, as its leader or as a row of its
+// node table. Callers and guests must not decide who can log in.
+func (n *Node) speaksForCluster(h *peer.Hello) bool {
+	isLeader := h.ServerAddress == ""
+	isListed := slices.ContainsFunc(n.opt.Members, func(m engine.Member) bool { return m.ID == h.Server })
+	return h.Dialled && h.Cluster != [16]byte{} && (isLeader || isListed)
+}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ type Follower struct {
 	*node.Node
 	lease   *lease
 	cluster remote.Cluster
+	named   *namedCluster
 }
 
 // Follow starts a follower, and waits until it has everything that was acknowledged before the call.
@@ -46,22 +48,25 @@ func (f Flags) Follow(ctx context.Context, from remote.Cluster, data string, std
 		return nil, err
 	}
 	f.Token, f.ID = lease.token, newHelperNumber()
-	n, o, err := f.openFollower(ctx, stderr)
+	follower, o, err := f.openFollower(ctx, stderr)
 	if err != nil {
 		lease.end()
 		return nil, err
 	}
-	follower := &Follower{n, lease, from}
-	members := func() []string { return follower.Addresses(from.Addresses()) }
-	lease.members.Store(&members)
+	follower.lease = lease
+	follower.cluster = from
+	lease.follower.Store(follower)
 	whenLate := func() error {
+		if follower.named.metOther.Load() {
+			return follower.named.otherClusterError()
+		}
 		if lease.denied != nil { // not earlier, because the cluster may admit the follower without an invitation
 			_, _ = fmt.Fprintf(stderr, "%s still waiting for the cluster's data; this command could not invite its follower: %v\n",
 				time.Now().Format(time.TimeOnly), lease.denied)
 		}
 		return checkSameEncryption(ctx, o)
 	}
-	if err = awaitLeader(ctx, n.Admitted, whenLate, n.DialInternal); err == nil {
+	if err = awaitLeader(ctx, follower.Admitted, whenLate, follower.DialInternal); err == nil {
 		err = follower.AwaitEverything(ctx)
 	}
 	if err != nil {
@@ -77,7 +82,7 @@ func (f *Follower) Close() error {
 }
 
 // openFollower keeps the port that it chooses open for the node. Another program could otherwise take it before the node listens.
-func (f Flags) openFollower(ctx context.Context, stderr io.Writer) (_ *node.Node, _ *node.Options, err error) {
+func (f Flags) openFollower(ctx context.Context, stderr io.Writer) (_ *Follower, _ *node.Options, err error) {
 	var port net.Listener
 	f.keepPort = func(l net.Listener) { port = l }
 	defer func() {
@@ -104,9 +109,12 @@ func (f Flags) openFollower(ctx context.Context, stderr io.Writer) (_ *node.Node
 	} else if port != nil {
 		_ = port.Close() // the settings name another address to listen at
 	}
-	n, err := node.Open(o)
+	named := cmp.Or(p.named, &namedCluster{contact: new(remote.Self)}) // a directory that was used before needs no answer
+	confined := o                                                      // the caller takes DialPeer as a sign of TLS
+	confined.DialPeer = named.avoidOriginal(o.DialPeer)
+	n, err := node.Open(confined)
 	p.node.Store(n)
-	return n, &o, err
+	return &Follower{Node: n, named: named}, &o, err
 }
 
 // thisProcess is a placeholder address for dialers that connect to this process and ignore the address.

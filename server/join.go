@@ -141,6 +141,7 @@ func (p *Plan) join(ctx context.Context) (*Plan, error) {
 		}
 	}
 
+	f.named = &namedCluster{contact: contact}
 	trial := f
 	trial.joined = tableText(own, contact)
 	if _, err := Resolve(trial); err != nil {
@@ -206,6 +207,7 @@ func (p *Plan) withCurrentMembers(ctx context.Context) *Plan {
 			continue
 		}
 		f := p.Flags
+		f.named = &namedCluster{contact: contact}
 		f.joined = tableText(own, contact)
 		if current, err := Resolve(f); err == nil {
 			current.Warnings = p.Warnings
@@ -348,15 +350,10 @@ func checkNotRunning(ctx context.Context, cluster remote.Cluster, member *wire.E
 
 // leaderOf returns the answer of a server's leader, or else that of the server itself.
 func leaderOf(ctx context.Context, cluster remote.Cluster, contact *remote.Self) *remote.Self {
-	for _, s := range contact.Ensemble() {
-		if s.Number != contact.Leader || s.Number == contact.Number {
-			continue
-		}
-		if leader, err := askerOf(cluster).Self(ctx, s.ClientAddress()); err == nil {
-			return leader
-		}
+	if contact.Leader == contact.Number {
+		return contact
 	}
-	return contact
+	return cmp.Or(askerOf(cluster).Member(ctx, contact, contact.Leader), contact)
 }
 
 // freeNumber returns a number above those of all members and joined servers.

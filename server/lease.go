@@ -27,9 +27,8 @@ type lease struct {
 	cancel   context.CancelFunc
 	renewing sync.WaitGroup
 
-	// members returns further addresses of the cluster, once the follower knows them.
-	members atomic.Pointer[func() []string]
-	dials   atomic.Uint32
+	follower atomic.Pointer[Follower] // knows further addresses of the cluster, once it has started
+	dials    atomic.Uint32
 }
 
 // leasePause is the pause before the next attempt to renew the permission after its session has expired.
@@ -96,21 +95,34 @@ const leaseDialTimeout = 2 * time.Second
 // dial rotates through the members and the address that the user gave, so that the invitation outlives any one server. Only
 // an operator can create the invitation, but any server can continue its session.
 func (l *lease) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	members := l.members.Load()
-	if members == nil {
+	follower := l.follower.Load()
+	if follower == nil {
 		return l.connect(ctx, network, address)
 	}
-	others := slices.DeleteFunc((*members)(), func(a string) bool { return a == address })
+	others := slices.DeleteFunc(follower.Addresses(follower.cluster.Addresses()), func(a string) bool { return a == address })
 	all := append(others, address) //nolint:gocritic // others is not used again
 	attempt := l.dials.Add(1) - 1
+	next := all[attempt%uint32(len(all))]
+	if next != address { // another cluster must get neither the login nor the invitation
+		self, err := remote.Asker{Dial: l.connect, Timeout: leaseDialTimeout}.Self(ctx, next)
+		if err != nil {
+			return nil, err
+		}
+		if follower.named.isOther(self.Cluster) {
+			return nil, follower.named.otherClusterError()
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, leaseDialTimeout)
 	defer cancel()
-	return l.connect(ctx, network, all[attempt%uint32(len(all))])
+	return l.connect(ctx, network, next)
 }
 
 // Addresses returns the given addresses for clients, and those of all members that the follower knows.
 func (f *Follower) Addresses(given []string) []string {
 	members, _ := wire.ParseEnsemble(f.Members()) // the node has written them
+	if f.named != nil {
+		members = f.named.members(members)
+	}
 	return addMembers(given, members)
 }
 

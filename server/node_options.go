@@ -36,6 +36,9 @@ func (p *Plan) options(log zerolog.Logger) (o node.Options, err error) {
 			return o, err
 		}
 	}
+	if p.named != nil {
+		o.CheckHello = p.named.checkHello
+	}
 	if p.Faults != "" {
 		injected, err := faults.Parse(p.Faults)
 		if err != nil {

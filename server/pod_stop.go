@@ -81,20 +81,20 @@ func askCluster(ctx context.Context, n *node.Node, encrypted client.Dialer) (vie
 			view.voters++
 		}
 		if m.Number == self.Leader && m.Number != self.Number {
-			view.margin = askMargin(ctx, m.ClientAddress(), encrypted)
+			view.margin = askMargin(ctx, self, encrypted)
 		}
 	}
 	return view
 }
 
 // askMargin tries both kinds of connections, because the update that ends this pod may be the one that changes them.
-func askMargin(ctx context.Context, leader string, encrypted client.Dialer) *wire.Margin {
+func askMargin(ctx context.Context, self *remote.Self, encrypted client.Dialer) *wire.Margin {
 	dialers := []client.Dialer{client.DefaultDialer}
 	if encrypted != nil {
 		dialers = slices.Insert(dialers, 0, encrypted)
 	}
 	for _, dial := range dialers {
-		if answer, err := (remote.Asker{Dial: dial, Timeout: remote.AskTime}).Self(ctx, leader); err == nil {
+		if answer := (remote.Asker{Dial: dial, Timeout: remote.AskTime}).Member(ctx, self, self.Leader); answer != nil {
 			return answer.Margin
 		}
 	}

@@ -50,6 +50,8 @@ type Flags struct {
 	helper    bool              // the server is a Follower
 	joined    []byte            // the node table of a joined server, instead of the stored one
 
+	named *namedCluster // the cluster that has answered at Join; nil for none
+
 	keepPort func(net.Listener) // takes the server_port that a Follower has chosen; see openFollower
 }
 

@@ -82,8 +82,8 @@ func startFollowerWithoutToken(t *testing.T, address string) *node.Node {
 	f.Find = func(string) (remote.Cluster, error) { return clusterAt{address}, nil }
 	follower, _, err := f.openFollower(t.Context(), io.Discard)
 	require.NoError(t, err)
-	t.Cleanup(func() { _ = follower.Close() })
-	return follower
+	t.Cleanup(func() { _ = follower.Node.Close() })
+	return follower.Node
 }
 
 func holdsZnode(n *node.Node, path string) (exists bool) {

@@ -42,7 +42,7 @@ const RoleDown = "down"
 func StatusOf(s, leader *diagnosis.Server) ServerStatus {
 	status := ServerStatus{Number: s.Number, Address: s.Address, Role: string(s.Role), Epoch: s.Epoch(), Counter: s.Counter(),
 		Zxid: s.Zxid, Connections: s.Connections, Version: s.Version}
-	status.Problem = cmp.Or(s.Waits, s.Problem)
+	status.Problem = cmp.Or(s.Waits, s.Problem, s.Unreached)
 	if s.Failure != nil {
 		status.Problem = s.Failure.Evidence
 	}

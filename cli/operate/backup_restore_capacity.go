@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
@@ -12,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // What a process needs besides its tree, as package collector paces the garbage collector.
@@ -91,22 +93,14 @@ func checkSharedMemory(treeBytes int64, servers int, shared int64) error {
 }
 
 // askMembers returns the answer of the first server that gives one, and those of the other members.
-func askMembers(ctx context.Context, target *cluster.Cluster) (answers []*remote.Self) {
+func askMembers(ctx context.Context, target *cluster.Cluster) []*remote.Self {
 	for _, address := range target.Servers {
 		first, err := target.Asker().Self(ctx, address)
 		if err != nil {
 			continue
 		}
-		answers = append(answers, first)
-		for _, member := range first.Ensemble() {
-			if member.Number == first.Number || member.ClientAddress() == "" {
-				continue
-			}
-			if self, err := target.Asker().Self(ctx, member.ClientAddress()); err == nil && self.Cluster == first.Cluster {
-				answers = append(answers, self)
-			}
-		}
-		break
+		others := slices.DeleteFunc(first.Ensemble(), func(m wire.EnsembleServer) bool { return m.Number == first.Number })
+		return append([]*remote.Self{first}, target.Asker().Members(ctx, first, others, target.Servers...)...)
 	}
-	return answers
+	return nil
 }

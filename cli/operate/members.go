@@ -16,6 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -25,6 +26,7 @@ type memberFlags struct {
 	observer bool
 	timeout  time.Duration
 	target   *cluster.Cluster // new servers are asked with its certificates, too
+	named    bool             // the command line names target
 }
 
 func newNodeCommand(env *cluster.Environment) *cobra.Command {
@@ -79,6 +81,7 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 	for _, c := range []*cobra.Command{add, replace, remove, list} {
 		f.output.AddTo(c)
 		c.PreRunE = func(*cobra.Command, []string) (err error) {
+			f.named = c.Flag("server").Value.String() != "" || c.Flag("cluster").Value.String() != ""
 			f.target, err = env.Cluster.Find("")
 			return err
 		}
@@ -95,6 +98,10 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 			return fmt.Errorf("%q is neither HOST:PORT nor the number of a server", name)
 		}
 	}
+	var named *cluster.ServerSelf
+	if f.named || slices.ContainsFunc(addresses, isNumber) {
+		named, _ = f.anyServer(ctx) // without an answer, the new servers name their cluster
+	}
 	addresses, err := f.addressesOf(ctx, addresses)
 	if err != nil {
 		return err
@@ -105,6 +112,10 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 		self, err := f.awaitUpToDate(ctx, env, address, 0)
 		if err != nil {
 			return console.Exit(console.StatusFailed, err)
+		}
+		if named != nil && named.Cluster != "" && named.Cluster != self.Cluster {
+			return console.Exit(console.StatusFailed, fmt.Errorf("the server at %s belongs to another cluster than %s; "+
+				"name an address of the new server that is valid here", address, named.Address))
 		}
 		line, err := memberLine(self)
 		if err != nil {
@@ -117,7 +128,11 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 		joining = append(joining, line.Line())
 		last = self
 	}
-	text, err := f.reconfigure(ctx, last.Ensemble(), client.Reconfig{Joining: joining, IfConfig: client.AnyConfig},
+	contact := last
+	if named != nil && len(named.Elsewhere) > 0 { // a copy's guest may know only the original's addresses
+		contact = named
+	}
+	text, err := f.reconfigure(ctx, contact, contact.Ensemble(), client.Reconfig{Joining: joining, IfConfig: client.AnyConfig},
 		func(current []wire.EnsembleServer) bool {
 			for _, line := range joining {
 				if !slices.ContainsFunc(current, func(s wire.EnsembleServer) bool { return s.Line() == line }) {
@@ -127,7 +142,7 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 			return true
 		})
 	if err != nil {
-		return console.Exit(console.StatusFailed, explainFormerAddresses(err, last))
+		return console.Exit(console.StatusFailed, explainFormerAddresses(err, contact))
 	}
 	return f.printMembers(env, text)
 }
@@ -215,7 +230,7 @@ func (f *memberFlags) remove(ctx context.Context, env *cluster.Environment, numb
 	if numbers = slices.Compact(numbers); len(numbers) == max(len(ensemble), len(self.Members)) {
 		return console.Exit(console.StatusFailed, errors.New("the last member cannot be removed; stop it instead"))
 	}
-	text, err := f.reconfigure(ctx, ensemble, client.Reconfig{Leaving: numbers, IfConfig: client.AnyConfig},
+	text, err := f.reconfigure(ctx, self, ensemble, client.Reconfig{Leaving: numbers, IfConfig: client.AnyConfig},
 		func(current []wire.EnsembleServer) bool {
 			return !slices.ContainsFunc(current,
 				func(s wire.EnsembleServer) bool { return slices.Contains(numbers, fmt.Sprint(s.Number)) })
@@ -242,11 +257,16 @@ func (f *memberFlags) anyServer(ctx context.Context) (*cluster.ServerSelf, error
 	return nil, console.Exit(console.StatusNoServers, fmt.Errorf("no server answers: %w", errors.Join(problems...)))
 }
 
+func isNumber(name string) bool {
+	_, err := strconv.ParseUint(name, 10, 31)
+	return err == nil
+}
+
 // addressesOf replaces server numbers in names by the servers' addresses.
 func (f *memberFlags) addressesOf(ctx context.Context, names []string) ([]string, error) {
 	addresses := slices.Clone(names)
 	for i, name := range names {
-		if _, err := strconv.ParseUint(name, 10, 31); err != nil {
+		if !isNumber(name) {
 			continue
 		}
 		known, err := f.servers(ctx)
@@ -287,18 +307,16 @@ func memberLine(self *cluster.ServerSelf) (wire.EnsembleServer, error) {
 // them as down.
 const quorumTimeout = 5 * time.Second
 
-// reconfigure sends the change to the cluster until it is committed or refused. If the connection is lost,
+// reconfigure sends the change to these members of contact's cluster until it is committed or refused. If the connection is lost,
 // for example because the leader changed, the result is unknown. Then done checks the configuration.
-func (f *memberFlags) reconfigure(ctx context.Context, ensemble []wire.EnsembleServer,
+func (f *memberFlags) reconfigure(ctx context.Context, contact *cluster.ServerSelf, ensemble []wire.EnsembleServer,
 	change client.Reconfig, done func([]wire.EnsembleServer) bool) (string, error) {
 	var servers []string
-	for _, s := range ensemble {
-		if a := s.ClientAddress(); a != "" {
-			servers = append(servers, a)
-		}
+	for _, member := range f.target.Asker().Members(ctx, contact, ensemble, f.target.Servers...) {
+		servers = append(servers, member.Address)
 	}
 	if len(servers) == 0 {
-		servers = f.target.Servers
+		servers = []string{contact.Address}
 	}
 	zk, err := cluster.AsOperator(ctx, f.target, servers).Dial(ctx, client.Options{Operator: true})
 	if err != nil {
@@ -364,32 +382,45 @@ type memberRow struct {
 	Zxid    string `json:"zxid,omitempty"`
 }
 
+// survey asks the members of contact's cluster as status does, and returns them by number.
+func (f *memberFlags) survey(ctx context.Context, contact *cluster.ServerSelf) []diagnosis.Server {
+	var given []diagnosis.Server
+	for _, address := range f.target.Servers {
+		given = append(given, diagnosis.Server{Address: address})
+	}
+	asker := f.target.Asker()
+	given = slices.DeleteFunc(asker.Servers(ctx, given), func(s diagnosis.Server) bool {
+		return s.Self != nil && !contact.SameCluster(&cluster.ServerSelf{ServerStatus: s.Self.ServerStatus, Address: s.Address})
+	})
+	members := slices.DeleteFunc(asker.WithOthers(ctx, given), func(s diagnosis.Server) bool { return s.Member == nil })
+	slices.SortFunc(members, func(a, b diagnosis.Server) int { return cmp.Compare(a.Number, b.Number) })
+	return members
+}
+
 // servers returns the members, and joined servers that are not members yet.
 func (f *memberFlags) servers(ctx context.Context) ([]memberRow, error) {
 	self, err := f.anyServer(ctx)
 	if err != nil {
 		return nil, err
 	}
+	asked := f.survey(ctx, self)
 	var rows []memberRow
-	leader := self
-	for _, s := range self.Ensemble() {
-		r := memberRow{Number: s.Number, Clients: s.ClientAddress(), Member: "voter", Role: cluster.RoleDown}
-		if s.Observer {
+	leader := &self.ServerStatus
+	for _, s := range asked {
+		r := memberRow{Number: s.Number, Clients: s.Member.ClientAddress(), Member: "voter", Role: cluster.RoleDown}
+		if s.Member.Observer {
 			r.Member = "observer"
 		}
-		if r.Clients == "" {
-			r.Role = "unknown" // an earlier version, which does not tell the others its port for clients
-		} else if local := s.OnlyLocal(self.Ensemble()); local && s.Number == self.Number {
-			r.Role, r.Zxid = self.Mode, self.Zxid
-		} else if local && s.Number == self.Leader {
-			r.Role = "leader"
-		} else if local {
-			r.Role = "unknown"
-		} else if at, err := f.target.Asker().Self(ctx, r.Clients); err == nil {
-			r.Role, r.Zxid = at.Mode, at.Zxid
-			if at.Mode == "leader" && at.Epoch >= leader.Epoch {
-				leader = at
+		switch {
+		case s.Self != nil && !s.Foreign:
+			r.Role, r.Zxid = s.Self.Mode, s.Self.Zxid
+			if s.Self.Mode == "leader" && s.Self.Epoch >= leader.Epoch {
+				leader = &s.Self.ServerStatus
 			}
+		case s.Role == diagnosis.Unknown && s.Number == self.Leader:
+			r.Role = "leader"
+		case s.Role == diagnosis.Unknown:
+			r.Role = "unknown"
 		}
 		rows = append(rows, r)
 	}

@@ -74,12 +74,12 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 	}
 	line.Observer = member.Observer
 	if !f.addressLeadsTo(ctx, member, &line, successor) {
-		if f.runsElsewhere(ctx, member, successor) {
+		if f.runsElsewhere(ctx, running, member, successor) {
 			return stillRuns(member)
 		}
 		change := client.Reconfig{Joining: []string{line.Line()}, IfConfig: client.AnyConfig}
 		others := slices.Delete(slices.Clone(members), i, i+1) // a lost host may not even refuse connections
-		_, err := f.reconfigure(ctx, others, change, func(now []wire.EnsembleServer) bool {
+		_, err := f.reconfigure(ctx, running, others, change, func(now []wire.EnsembleServer) bool {
 			return slices.ContainsFunc(now, func(s wire.EnsembleServer) bool { return s.Line() == line.Line() })
 		})
 		if err != nil {
@@ -98,9 +98,9 @@ func stillRuns(member *wire.EnsembleServer) error {
 }
 
 // runsElsewhere reports whether a member answers at its own address, and is another server than its successor.
-func (f *memberFlags) runsElsewhere(ctx context.Context, member *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
-	answer, err := f.target.Asker().Self(ctx, member.ClientAddress())
-	return err == nil && answer.Number == member.Number && answer.Row != successor.Row
+func (f *memberFlags) runsElsewhere(ctx context.Context, contact *cluster.ServerSelf, member *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
+	answer := f.target.Asker().Member(ctx, contact, member.Number)
+	return answer != nil && answer.Row != successor.Row
 }
 
 // addressLeadsTo reports whether a member's address already leads to its successor, whose own line is given. The two may name one host in
@@ -148,15 +148,7 @@ func (f *memberFlags) askLeader(ctx context.Context, self *cluster.ServerSelf) *
 	if self.Leader == self.Number {
 		return self
 	}
-	for _, s := range self.Ensemble() {
-		if s.Number != self.Leader {
-			continue
-		}
-		if leader, err := f.target.Asker().Self(ctx, s.ClientAddress()); err == nil && leader.Number == self.Leader {
-			return leader
-		}
-	}
-	return nil
+	return f.target.Asker().Member(ctx, self, self.Leader, f.target.Servers...)
 }
 
 // inService reports whether a leader, which may be nil, is the member, or has it in sync and counts its vote if it has one.

@@ -165,7 +165,27 @@ func showStatus(env *cluster.Environment, servers []diagnosis.Server, output con
 			"to see all servers, name other addresses of theirs\n", number)
 		return err
 	}
+	if note, hasLeader := describeUnreached(servers); note != "" {
+		if _, err = fmt.Fprintln(env.Stderr, note); err != nil || hasLeader {
+			return err
+		}
+	}
 	return statusFailure(servers)
+}
+
+// describeUnreached returns a note on the members whose addresses are of no use here, or "". hasLeader is true if one of them leads.
+func describeUnreached(servers []diagnosis.Server) (note string, hasLeader bool) {
+	const advice = "cannot be reached from here; to see all servers, name an address of each"
+	for _, s := range servers {
+		if s.Unreached == "" {
+			continue
+		}
+		if diagnosis.Leader(servers) == nil && s.Number == diagnosis.Followed(servers) {
+			return fmt.Sprintf("server %d leads, but %s", s.Number, advice), true
+		}
+		note = "a server whose role is unknown " + advice
+	}
+	return note, false
 }
 
 // statusDocument returns what status prints as JSON or YAML.
@@ -191,7 +211,7 @@ func leaderOutOfReach(servers []diagnosis.Server) uint32 {
 		if !s.Role.Follows() || s.Self == nil {
 			continue
 		}
-		members := s.Self.Ensemble()
+		members := (&remote.Self{ServerStatus: s.Self.ServerStatus, Address: s.Address}).Ensemble()
 		for _, m := range members {
 			if m.Number == s.Self.Leader && m.OnlyLocal(members) {
 				return m.Number
@@ -241,6 +261,10 @@ func statusFailure(servers []diagnosis.Server) error {
 			return console.Exit(console.StatusFailed, errors.New("the leader cannot commit"))
 		}
 		return nil
+	}
+	followed := diagnosis.Followed(servers)
+	if followed != 0 && slices.ContainsFunc(servers, func(s diagnosis.Server) bool { return s.Number == followed && s.Role == diagnosis.Unknown }) {
+		return console.Exit(console.StatusFailed, fmt.Errorf("server %d leads, but cannot be reached from here", followed))
 	}
 	if !slices.ContainsFunc(servers, func(s diagnosis.Server) bool { return s.Role != role.Follower || !s.IsZooKeeper() }) {
 		return console.Exit(console.StatusFailed, errors.New("a ZooKeeper here follows a server that is not in this list; name all servers of its ensemble"))

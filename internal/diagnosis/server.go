@@ -79,6 +79,11 @@ type Server struct {
 	OutOfReach bool     // its address is only valid on its own machine, so it was not asked
 	Failure    *Finding // why it has not answered
 
+	NoConnection bool   // it has not answered because connecting has failed
+	Advertised   bool   // its address comes from its cluster, and not from the user
+	Foreign      bool   // another server has answered at that address, and the answers are that one's
+	Unreached    string // why that address is of no use here, although the server may be healthy
+
 	Clock  *Clock   // nil if it has not told its time
 	Guests []Server // of a leader: the servers that follow it without being members, if they were asked
 }
@@ -117,7 +122,7 @@ func (s *Server) zxid() uint64 {
 func Leader(servers []Server) (leader *Server) {
 	for i := range servers {
 		s := &servers[i]
-		if !s.Role.Leads() {
+		if !s.Role.Leads() || s.Foreign {
 			continue
 		}
 		if leader == nil || s.Epoch() > leader.Epoch() {
@@ -125,6 +130,16 @@ func Leader(servers []Server) (leader *Server) {
 		}
 	}
 	return leader
+}
+
+// Followed returns the number of the leader that one of the servers follows, or 0.
+func Followed(servers []Server) uint32 {
+	for i := range servers {
+		if s := &servers[i]; s.Role.Follows() && s.Self != nil && !s.Foreign {
+			return s.Self.Leader
+		}
+	}
+	return 0
 }
 
 // Follower returns what a leader knows about one of its followers, or nil. s may be nil.

@@ -74,6 +74,7 @@ func describeServer(d *diagnosis.Server) server {
 	if d.Answered() {
 		s.Connected = new(max(d.Connections-1, 0)) // without the one that has asked
 	}
+	s.Why = cmp.Or(d.Unreached, s.Why)
 	if d.OutOfReach {
 		s.Why = "its address for clients is only valid on its own machine"
 	}

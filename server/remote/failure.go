@@ -122,6 +122,12 @@ func failureOf(err error) diagnosis.Finding {
 	return diagnosis.Find(diagnosis.NoAnswer, Reason(err))
 }
 
+func failedToConnect(err error) bool {
+	_, noAddress := errors.AsType[*net.DNSError](err)
+	op, isOp := errors.AsType[*net.OpError](err)
+	return noAddress || isOp && op.Op == "dial"
+}
+
 func timedOut(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 }

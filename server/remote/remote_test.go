@@ -28,3 +28,18 @@ func TestCopyHasNoAddressOfItsOriginal(t *testing.T) {
 	require.Equal(t, []string{"copy1:2181", "", "copy3:2190"}, addresses)
 	require.True(t, members[2].Observer)
 }
+
+func TestCopyIsAnotherCluster(t *testing.T) {
+	var original, startedCopy, finishedCopy Self
+	original.Cluster = "c"
+	original.Members = []string{"server.1=live:2888:3888;2181"}
+	startedCopy = original
+	startedCopy.Elsewhere = []string{"server.1=copy:2888:3888;2181"}
+	finishedCopy = original
+	finishedCopy.Members = startedCopy.Elsewhere
+
+	require.False(t, startedCopy.SameCluster(&original))
+	require.False(t, finishedCopy.SameCluster(&original))
+	require.True(t, startedCopy.SameCluster(&finishedCopy))
+	require.True(t, original.SameCluster(new(Self)), "it cannot tell")
+}

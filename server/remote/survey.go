@@ -28,6 +28,7 @@ func (a Asker) Server(ctx context.Context, address string) diagnosis.Server {
 		failure := failureOf(err)
 		s.Failure = &failure
 		s.Role = diagnosis.Down
+		s.NoConnection = failedToConnect(err)
 		if failure.Code == diagnosis.TLSFailed {
 			s.Role = diagnosis.Unknown
 		}
@@ -111,13 +112,15 @@ func (a Asker) askAll(ctx context.Context, servers []diagnosis.Server) []diagnos
 	asked := slices.Clone(servers)
 	var all sync.WaitGroup
 	for i, known := range servers {
-		if known.OutOfReach {
+		if known.OutOfReach || known.Unreached != "" { // only WithOthers can tell who answers there
 			continue
 		}
 		all.Go(func() {
 			s := a.Server(ctx, known.Address)
 			s.Number = cmp.Or(known.Number, s.Number)
 			s.Member = known.Member
+			s.Advertised = known.Advertised
+			s.Foreign = known.Foreign
 			asked[i] = s
 		})
 	}
@@ -128,8 +131,9 @@ func (a Asker) askAll(ctx context.Context, servers []diagnosis.Server) []diagnos
 // WithOthers returns the servers that were asked, and after them the other members of their cluster, which it asks.
 // A server without an address gets that of its line.
 func (a Asker) WithOthers(ctx context.Context, asked []diagnosis.Server) []diagnosis.Server {
-	asked = slices.Clone(asked)
-	members := membersOf(asked)
+	asked = slices.DeleteFunc(slices.Clone(asked), func(s diagnosis.Server) bool { return s.Unreached != "" })
+	contact := contactOf(asked)
+	members := contact.Ensemble()
 	var others []diagnosis.Server
 	for i := range members {
 		m := &members[i]
@@ -143,27 +147,26 @@ func (a Asker) WithOthers(ctx context.Context, asked []diagnosis.Server) []diagn
 			others = append(others,
 				diagnosis.Server{Number: m.Number, Address: m.ClientAddress(), Member: m, Role: diagnosis.Unknown, OutOfReach: true})
 		default:
-			others = append(others, diagnosis.Server{Number: m.Number, Address: m.ClientAddress(), Member: m})
+			others = append(others, diagnosis.Server{Number: m.Number, Address: m.ClientAddress(), Member: m, Advertised: true})
 		}
 	}
-	return a.addGuests(ctx, append(asked, a.askAll(ctx, others)...))
+	all := slices.Concat(asked, a.askAll(ctx, others))
+	a.judgeAdvertised(ctx, contact, all)
+	return a.addGuests(ctx, all)
 }
 
-// membersOf returns the members according to the leader, or else to the first server that names any. One that is cut off may have
-// missed a change.
-func membersOf(servers []diagnosis.Server) []wire.EnsembleServer {
+// contactOf returns the answer of the leader, or else of the first server that names members, or else an empty one. A server that is
+// cut off may have missed a change.
+func contactOf(servers []diagnosis.Server) *Self {
 	if leader := diagnosis.Leader(servers); leader != nil {
 		servers = append([]diagnosis.Server{*leader}, servers...)
 	}
-	for _, s := range servers {
-		if s.Self == nil {
-			continue
-		}
-		if members := (&Self{s.Self.ServerStatus, s.Address}).Ensemble(); len(members) > 0 {
-			return members
+	for i := range servers {
+		if s := &servers[i]; s.Self != nil && !s.Foreign && len(selfOf(s).Ensemble()) > 0 {
+			return selfOf(s)
 		}
 	}
-	return nil
+	return new(Self)
 }
 
 // findMember returns the server that is the member m, or nil.

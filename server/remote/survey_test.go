@@ -101,10 +101,10 @@ func TestLeaderNamesTheMembers(t *testing.T) {
 		{Number: 1, Role: diagnosis.NotServing, Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Members: members}}},
 		{Number: 2, Role: role.Leader, Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Members: members[:2]}}},
 	}
-	if got := membersOf(servers); len(got) != 2 {
+	if got := contactOf(servers).Ensemble(); len(got) != 2 {
 		t.Errorf("with a leader: got %v", got)
 	}
-	if got := membersOf(servers[:1]); len(got) != 3 {
+	if got := contactOf(servers[:1]).Ensemble(); len(got) != 3 {
 		t.Errorf("without a leader: got %v", got)
 	}
 }

@@ -174,3 +174,54 @@ func TestUpgradeKeepsNamesAndRealms(t *testing.T) {
 		s.Kill()
 	}
 }
+
+// TestNewDiskKeepsTheLoginsOfItsCluster: servers with one zoo.cfg give each principal the same name, however their cluster began.
+func TestNewDiskKeepsTheLoginsOfItsCluster(t *testing.T) {
+	t.Parallel()
+	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())
+	python := processes.NeedPython(t, "kazoo, puresasl, kerberos")
+	principals := []string{"nn@EXAMPLE.ORG", "bob@CORP.ORG"}
+	dir := t.TempDir()
+	startRealms(t, dir, []string{"127.0.0.1"}, principals...)
+	require.NoError(t, os.WriteFile(dir+"/jaas.conf", []byte(kerberosLogin(dir, "127.0.0.1")), 0o644))
+	settings := "tickTime=2000\ninitLimit=10\nsyncLimit=5\nadmin.enableServer=false\njava.security.auth.login.config=" + dir + "/jaas.conf\n" +
+		"superUser=nn@EXAMPLE.ORG\nsecurity.auth_to_local=RULE:[1:$1](nn)s/.*/hdfs/ DEFAULT\n"
+	for beginning, want := range map[string]string{ // a comma marks a super user
+		"0.7.0":     "nn@EXAMPLE.ORG, refused",
+		"0.8.0":     "hdfs@EXAMPLE.ORG, bob@CORP.ORG",
+		"ZooKeeper": "hdfs@EXAMPLE.ORG bob@CORP.ORG",
+	} {
+		t.Run(beginning, func(t *testing.T) {
+			c := processes.Empty(t)
+			for i, spec := range processes.Loopback(t, 3) {
+				c.Add(i+1, spec)
+			}
+			for _, s := range c.Servers {
+				own := fmt.Sprintf("dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%d\n", s.Data, s.Ports[2])
+				c.WriteZooCfg(s, own+settings+processes.ServerLines(c.Servers...))
+				s.Args = s.ZooKeeperArgs("", "-XX:TieredStopAtLevel=1")
+				if beginning != "ZooKeeper" {
+					s.Args = s.ZabkeeperArgs(releases.Program(t, beginning))
+				}
+			}
+			c.StartAll()
+			processes.KillTogether(c.Servers...)
+			for _, s := range c.Servers {
+				s.Args = s.ZabkeeperArgs(processes.Binary)
+			}
+			c.StartAll()
+
+			emptied := c.Followers()[0]
+			emptied.Kill()
+			require.NoError(t, os.RemoveAll(emptied.Data))
+			require.NoError(t, emptied.WriteMyID())
+			c.StartAll()
+			for _, s := range c.Servers {
+				whoami := kerberized(dir, python, "kazoo_whoami.py", s.Client, dir+"/clients.keytab")
+				got, err := processes.Command("", append(whoami, principals...)...)
+				require.NoError(t, err, got)
+				require.Equal(t, strings.Fields(want), strings.Fields(got), "server %d", s.ID)
+			}
+		})
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"sync"
@@ -67,6 +68,8 @@ type Options struct {
 	// with exactly these can move. It may be nil.
 	Login func() (user, password string)
 	Log   zerolog.Logger
+
+	named namedCluster // what Discover has found
 }
 
 // Balancer routes client connections. New creates it, and Serve runs it.
@@ -84,6 +87,7 @@ type Balancer struct {
 	backends []*backend    // by number
 	version  uint64        // of the configuration that the backends come from
 	changed  chan struct{} // closed and replaced when there is news of a server
+	named    namedCluster
 	sessions routes.Sessions
 	serving  bool
 	refused  uint64 // connections that could not be routed
@@ -117,6 +121,8 @@ func New(o Options) (*Balancer, error) {
 		changed: make(chan struct{}), started: time.Now()}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.version = o.ConfigVersion
+	b.named = o.named
+	b.named.detours = maps.Clone(o.named.detours)
 	b.random = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	for _, s := range o.Servers {
 		if b.find(s.ID) != nil || s.Address == "" {
@@ -129,6 +135,9 @@ func New(o Options) (*Balancer, error) {
 		b.goroutines.Go(func() { b.probeLoop(s) })
 	}
 	b.goroutines.Go(b.surveyLoop)
+	if o.Follow {
+		b.goroutines.Go(b.revisitLoop)
+	}
 	return b, nil
 }
 

@@ -1,16 +1,19 @@
 package balancer
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
+	"syscall"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -28,17 +31,23 @@ func Discover(ctx context.Context, addresses []string) ([]Server, uint64, error)
 }
 
 // Discover asks the given servers in turn for the members of their cluster, and sets Servers and ConfigVersion. ZooKeeper
-// does not tell the version.
+// does not tell the version. If an advertised address does not work here, the default of Expected is at most the number of given ones.
 func (o *Options) Discover(ctx context.Context, addresses []string) error {
 	var problems []error
 	resolver.Await(ctx, addresses...)
 	for _, a := range addresses {
 		self, err := o.askSelf(ctx, a, discoverTimeout)
-		if err == nil && len(self.members) > 0 {
-			o.Servers, o.ConfigVersion = self.members, self.version
+		if err == nil && self.namesCluster(len(addresses)) {
+			o.named = namedCluster{given: addresses, id: self.status.Cluster, members: self.members}
+			o.named.reach(self.number, o.addressOf(ctx, self))
+			o.Servers, o.ConfigVersion = o.named.servers(), self.version
+			if o.Expected == 0 && len(o.named.detours) > 0 { // from here, only the given addresses may work
+				o.Expected = min(len(o.Servers)/2+1, len(addresses))
+			}
 			return nil
 		}
-		if err != nil && !errors.Is(err, errTimeout) {
+		// A server that has only just opened its port may be a copy, whose answer to conf would lead to its original.
+		if err != nil && !errors.Is(err, errTimeout) && !errno.Is(err, syscall.ECONNREFUSED) {
 			var text string
 			if text, err = o.sendWord(ctx, a, "conf", discoverTimeout); err == nil {
 				if servers := serversIn(text); len(servers) > 0 {
@@ -59,6 +68,25 @@ func (o *Options) Discover(ctx context.Context, addresses []string) error {
 	return fmt.Errorf("%w: %w", ErrDiscovery, errors.Join(problems...))
 }
 
+// namesCluster reports whether an answer at one of so many given addresses is enough to begin with.
+func (a *selfAnswer) namesCluster(given int) bool {
+	if len(a.status.Members) == 0 && given > 1 { // it has no node table, so the others are not its members
+		return false
+	}
+	return slices.ContainsFunc(a.members, hasAddress)
+}
+
+func hasAddress(s Server) bool { return s.Address != "" }
+
+// addressOf returns the address to use for a server that has answered at a given one.
+func (o *Options) addressOf(ctx context.Context, self selfAnswer) string {
+	if len(self.status.Members) == 0 { // it advertises none
+		return self.status.Address
+	}
+	asker := remote.Asker{Dial: o.Dialer, Timeout: remote.AskTime}
+	return cmp.Or(asker.Member(ctx, &self.status, self.number), &self.status).Address
+}
+
 // isStandalone reports whether a server that names no members is the only one. self is empty for a ZooKeeper.
 func (o *Options) isStandalone(ctx context.Context, address string, self selfAnswer) bool {
 	if self.standalone {
@@ -72,7 +100,8 @@ func (o *Options) isStandalone(ctx context.Context, address string, self selfAns
 type selfAnswer struct {
 	number       uint32
 	version      uint64
-	members      []Server
+	members      []Server // an address may be empty
+	status       remote.Self
 	keepsResults bool
 	standalone   bool
 }
@@ -82,15 +111,16 @@ func (o *Options) askSelf(ctx context.Context, address string, timeout time.Dura
 	if err != nil {
 		return selfAnswer{}, err
 	}
-	var answer wire.ServerStatus
-	if err := json.Unmarshal([]byte(text), &answer); err != nil {
+	answer := remote.Self{Address: address}
+	if err := json.Unmarshal([]byte(text), &answer.ServerStatus); err != nil {
 		return selfAnswer{}, err
 	}
 	version, _ := strconv.ParseUint(answer.Config, 16, 64) // 0 if there is no configuration yet
 	return selfAnswer{
 		number:       answer.Number,
 		version:      version,
-		members:      serversIn(strings.Join(answer.Members, "\n")),
+		members:      serversOf(answer.Ensemble()),
+		status:       answer,
 		keepsResults: answer.KeepsResults,
 		standalone:   answer.Mode == "standalone",
 	}, nil
@@ -103,11 +133,13 @@ func serversIn(text string) []Server {
 	if err != nil {
 		return nil
 	}
-	var out []Server
-	for _, s := range parsed {
-		if a := s.ClientAddress(); a != "" {
-			out = append(out, Server{ID: s.Number, Address: a})
-		}
+	return slices.DeleteFunc(serversOf(parsed), func(s Server) bool { return !hasAddress(s) })
+}
+
+// serversOf returns the members with their client addresses, sorted by number.
+func serversOf(members []wire.EnsembleServer) (out []Server) {
+	for _, m := range members {
+		out = append(out, Server{ID: m.Number, Address: m.ClientAddress()})
 	}
 	slices.SortFunc(out, func(a, b Server) int { return int(int64(a.ID) - int64(b.ID)) })
 	return out
@@ -115,12 +147,18 @@ func serversIn(text string) []Server {
 
 // follow adopts the configuration in h if it is newer. The caller holds b.mu.
 func (b *Balancer) follow(h *health) {
-	if !b.o.Follow || h.version <= b.version || len(h.members) == 0 {
+	if !b.o.Follow || h.version <= b.version || !slices.ContainsFunc(h.members, hasAddress) {
 		return
 	}
 	b.version = h.version
+	b.named.setMembers(h.members)
+	b.useServers(b.named.servers())
+}
+
+// useServers replaces the backends, and keeps those that have not changed. The caller holds b.mu.
+func (b *Balancer) useServers(servers []Server) {
 	var backends []*backend
-	for _, m := range h.members {
+	for _, m := range servers {
 		s := b.find(m.ID)
 		if s == nil || s.address != m.Address {
 			old := s

@@ -105,3 +105,51 @@ func TestSingleServerIsTheOnlyMember(t *testing.T) {
 	_, _, err = balancer.Discover(t.Context(), []string{newFake(t, 1, "follower").row.Address})
 	require.ErrorIs(t, err, balancer.ErrDiscovery)
 }
+
+// setCluster makes a fake report a cluster's ID, and the addresses that its members advertise.
+func setCluster(f *fake, id string, advertised ...*fake) {
+	var lines []string
+	for _, m := range advertised {
+		lines = append(lines, fmt.Sprintf(`"server.%d=127.0.0.1:1:2;%s"`, m.row.ID, m.row.Address))
+	}
+	f.Word("self", fmt.Sprintf(`{"number":%d,"cluster":%q,"serving":true,"members":[%s]}`, f.row.ID, id, strings.Join(lines, ",")))
+}
+
+func startAt(t *testing.T, given ...string) *balancer.Balancer {
+	o := options()
+	o.Follow = true
+	o.Expected = 1
+	require.NoError(t, o.Discover(t.Context(), given))
+	b, _ := start(t, o)
+	return b
+}
+
+func TestGivenAddressesReplaceThoseOfAnotherCluster(t *testing.T) {
+	others := []*fake{newFake(t, 1, "leader"), newFake(t, 2, "follower"), newFake(t, 3, "follower")}
+	for _, f := range others {
+		setCluster(f, "other", others...)
+	}
+	one, two := newFake(t, 1, "leader"), newFake(t, 2, "follower")
+	setCluster(one, "named", others...)
+	b := startAt(t, one.row.Address, two.row.Address)
+	awaitState(t, b, 2, "refused")
+	setCluster(two, "named", others...) // it starts after the balancer
+	awaitState(t, b, 2, "up")
+	awaitState(t, b, 3, "refused")
+	servers := b.Status().Servers
+	require.Equal(t, one.row.Address, servers[0].Address)
+	require.Equal(t, two.row.Address, servers[1].Address)
+}
+
+func TestClusterThatIsFoundedAgainIsFollowed(t *testing.T) {
+	one, two := newFake(t, 1, "leader"), newFake(t, 2, "follower")
+	setCluster(one, "first", one, two)
+	setCluster(two, "first", one, two)
+	b := startAt(t, one.row.Address)
+	awaitState(t, b, 2, "up")
+	setCluster(one, "second", one, two)
+	awaitState(t, b, 1, "refused")
+	setCluster(two, "second", one, two)
+	awaitState(t, b, 1, "up")
+	awaitState(t, b, 2, "up")
+}

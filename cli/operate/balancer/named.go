@@ -1,0 +1,150 @@
+package balancer
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/wait"
+)
+
+// namedCluster is the cluster at the addresses that the user gave. Balancer.mu guards all fields but given.
+type namedCluster struct {
+	given   []string
+	id      string   // "" if its servers do not tell
+	members []Server // as advertised; an address may be empty
+	// detours has the given addresses of the members that do not answer at their advertised ones.
+	detours  map[Server]string
+	metOther bool // a probe has met another cluster since the last look at the given addresses
+}
+
+// servers returns the members that have an address, each with the one to use.
+func (c *namedCluster) servers() (servers []Server) {
+	for _, m := range c.members {
+		if detour, ok := c.detours[m]; ok {
+			m.Address = detour
+		}
+		if m.Address != "" {
+			servers = append(servers, m)
+		}
+	}
+	return servers
+}
+
+// reach notes the address at which a member answers.
+func (c *namedCluster) reach(number uint32, address string) {
+	if c.detours == nil {
+		c.detours = map[Server]string{}
+	}
+	for _, m := range c.members {
+		switch {
+		case m.ID == number && m.Address != address:
+			c.detours[m] = address
+		case m.ID == number, c.detours[m] == address:
+			delete(c.detours, m)
+		}
+	}
+}
+
+// checkCluster returns an error if a server belongs to another cluster than the one that the user named.
+func (b *Balancer) checkCluster(s *backend, self selfAnswer) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	id := self.status.Cluster
+	if b.named.id == "" || id == "" || id == b.named.id {
+		return nil
+	}
+	b.named.metOther = true
+	if !s.refused { // the others may have been replaced too
+		b.probeAll()
+	}
+	return fmt.Errorf("%w: the server at %s belongs to another cluster; name an address of server %d that is valid here with --server",
+		errWrongNumber, s.address, s.id)
+}
+
+// probeAll asks for a probe of every server. The caller holds b.mu.
+func (b *Balancer) probeAll() {
+	for _, s := range b.backends {
+		s.probeSoon()
+	}
+}
+
+// revisitPauseMax limits the time between two looks at the given addresses while a server is down.
+const revisitPauseMax = 30 * time.Second
+
+// revisitLoop asks the given addresses again while that can help. They may lead to members whose advertised addresses do not
+// work here, or to a cluster that was founded again.
+func (b *Balancer) revisitLoop() {
+	var pause time.Duration
+	var last time.Time
+	for wait.For(b.o.ProbeInterval, b.ctx.Done()) {
+		addresses, replaced := b.planRevisit()
+		if len(addresses) == 0 {
+			pause = 0
+			continue
+		}
+		if !replaced && time.Since(last) < pause {
+			continue
+		}
+		for _, address := range addresses {
+			if self, err := b.o.askSelf(b.ctx, address, discoverTimeout); err == nil {
+				b.revisit(self, b.o.addressOf(b.ctx, self), replaced)
+			}
+		}
+		last = time.Now()
+		pause = min(2*pause+b.o.ProbeInterval, revisitPauseMax)
+	}
+}
+
+// planRevisit returns the given addresses that are worth asking. replaced is true if another cluster answers, and the known one does not.
+func (b *Balancer) planRevisit() (addresses []string, replaced bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	isAlive := slices.ContainsFunc(b.backends, func(s *backend) bool { return s.healthy || s.awaitsLeader })
+	replaced = b.named.metOther && !isAlive
+	b.named.metOther = false
+	if replaced {
+		return b.named.given, true
+	}
+	if !slices.ContainsFunc(b.named.members, func(m Server) bool { return b.misses(m.ID) }) {
+		return nil, false
+	}
+	return slices.DeleteFunc(slices.Clone(b.named.given), func(address string) bool {
+		return slices.ContainsFunc(b.backends, func(s *backend) bool { return s.address == address && !s.refused }) // probes go there
+	}), false
+}
+
+// misses reports whether a member does not answer at the address in use. The caller holds b.mu.
+func (b *Balancer) misses(number uint32) bool {
+	s := b.find(number)
+	return s == nil || !s.healthy && !s.awaitsLeader
+}
+
+// revisit uses the answer at a given address. address is the best one for that server.
+func (b *Balancer) revisit(self selfAnswer, address string, replaced bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	isOther := b.named.id != "" && self.status.Cluster != b.named.id
+	switch {
+	case isOther && replaced && self.status.Serving && len(self.members) > 0:
+		b.log.Warn().Str("address", self.status.Address).Msg("a new cluster has replaced the one at this address; clients now use the new one")
+		b.named.id = self.status.Cluster
+		b.named.setMembers(self.members)
+		b.version = self.version
+		b.probeAll()
+	case isOther, !b.misses(self.number):
+		return
+	}
+	b.named.reach(self.number, address)
+	b.useServers(b.named.servers())
+}
+
+// setMembers replaces the members, and forgets the detours to those that have left or moved.
+func (c *namedCluster) setMembers(members []Server) {
+	c.members = members
+	for m := range c.detours {
+		if !slices.Contains(members, m) {
+			delete(c.detours, m)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"sync/atomic"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// namedCluster keeps a server that joins with the cluster that the user has named. From this machine, the members' addresses may lead
+// to another one.
+type namedCluster struct {
+	contact  *remote.Self // the answer at the address that the user gave
+	metOther atomic.Bool  // another cluster has answered at a member's address
+}
+
+// checkHello refuses the servers of other clusters.
+func (c *namedCluster) checkHello(h *peer.Hello) error {
+	if h.Cluster == [16]byte{} || !c.isOther(fmt.Sprintf("%x", h.Cluster)) {
+		return nil
+	}
+	if h.Dialled {
+		c.metOther.Store(true)
+	}
+	return c.otherClusterError()
+}
+
+func (c *namedCluster) isOther(id string) bool {
+	return c.contact.Cluster != "" && id != "" && id != c.contact.Cluster
+}
+
+func (c *namedCluster) otherClusterError() error {
+	return fmt.Errorf("from here, the addresses that %s has for its members lead to another cluster; "+
+		"run this where they are valid, such as on a server's machine or in its container", c.contact.Address)
+}
+
+// isOriginal reports whether the cluster is a copy, and a port for servers is that of its original. Their IDs are equal.
+func (c *namedCluster) isOriginal(address string) bool {
+	has := func(m wire.EnsembleServer) bool {
+		return m.ElectionAddress() == address || m.QuorumAddress() == address
+	}
+	return slices.ContainsFunc(c.contact.ServerStatus.Ensemble(), has) && !slices.ContainsFunc(c.contact.Ensemble(), has)
+}
+
+// avoidOriginal returns a dialer that refuses those ports, which a follower finds in the copy's data. dial may be nil.
+func (c *namedCluster) avoidOriginal(dial client.Dialer) client.Dialer {
+	if dial == nil {
+		dial = resolver.Dial
+	}
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		if c.isOriginal(address) {
+			return nil, fmt.Errorf("%s is not in the node table of %s", address, c.contact.Address)
+		}
+		return dial(ctx, network, address)
+	}
+}
+
+// members returns the stored members, unless they are still those of a copy's original.
+func (c *namedCluster) members(stored []wire.EnsembleServer) []wire.EnsembleServer {
+	if slices.ContainsFunc(stored, func(m wire.EnsembleServer) bool { return c.isOriginal(m.ElectionAddress()) }) {
+		return c.contact.Ensemble()
+	}
+	return stored
+}

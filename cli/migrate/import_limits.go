@@ -23,7 +23,7 @@ func askLimits(ctx context.Context, target *cluster.Cluster) (limits targetLimit
 	}
 	asker := target.Asker()
 	for _, s := range asker.WithOthers(ctx, asker.Servers(ctx, named)) {
-		if s.Self != nil {
+		if s.Self != nil && !s.Foreign {
 			limits = append(limits, s.Self)
 		}
 	}

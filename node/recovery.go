@@ -37,6 +37,10 @@ func (n *Node) recover() (zab.Recovered, error) {
 		n.log.Warn().Str("dir", n.opt.DataDir).Str("names", found.SetAside+"*").Msg("this server ran standalone before it had " +
 			"this node table, and no client has written to it: its files are set aside and can be deleted")
 	}
+	if found.Unused != "" {
+		n.log.Warn().Str("files", found.Unused).Msg("set aside files that do not fit the log; they can be deleted, " +
+			"unless a directory was copied over this one: then copy it again, into empty folders")
+	}
 	if found.Damaged != nil {
 		n.log.Error().Err(found.Damaged).Str("instead", found.Instead).
 			Msg("a snapshot is damaged; using an older one and the log")

@@ -26,6 +26,8 @@ type diskModel struct {
 	seq             uint64
 	// An operation that shortens the log may be complete before it is reported.
 	mayEndAt zxid.Zxid
+	// voter is the directory of the only voter. By default it is another one, so that this server can receive snapshots.
+	voter zab.Incarnation
 }
 
 func options(fsys vfs.FS) Options {
@@ -41,7 +43,7 @@ func (model *diskModel) next() record.Record {
 		last = model.records[n-1]
 	}
 	if last.Zxid == 0 {
-		cfg := zab.Configuration{Cluster: cluster, Members: []zab.Member{{ID: 1, Voter: true, Incarnation: zab.Incarnation{1}}}}
+		cfg := zab.Configuration{Cluster: cluster, Members: []zab.Member{{ID: 1, Voter: true, Incarnation: model.voter}}}
 		return record.View(record.Append(nil, 0, zxid.New(1, 0), record.Epoch, zab.AppendConfiguration(nil, &cfg)))
 	}
 	body := (&wire.CreateRequest{Path: fmt.Appendf(nil, "/n%06d", last.Zxid.Counter()), Data: make([]byte, 100), ACL: wire.NewACLs(wire.WorldAnyone(31))}).Append(nil)

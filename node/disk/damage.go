@@ -65,7 +65,7 @@ func (d *Disk) noteDamage(z zxid.Zxid, err error) {
 	d.damaged[z] = err
 }
 
-// removeDamaged removes the damaged snapshots that are older than a fresh one.
+// removeDamaged removes the damaged snapshots that are older than a fresh one, which was read back and has all their records.
 func (d *Disk) removeDamaged(fresh zxid.Zxid) error {
 	d.mu.Lock()
 	damaged := slices.Sorted(maps.Keys(d.damaged))
@@ -94,13 +94,21 @@ func (d *Disk) ensureLogFile() error {
 	if !unlinked && !d.log.NoteCutShort() {
 		return nil
 	}
-	if err := d.dir.Reclaim(); err != nil {
+	if err := d.reclaim(); err != nil {
 		return err
 	}
 	if unlinked {
 		return d.log.Relink()
 	}
 	return d.log.LeaveDamage()
+}
+
+// reclaim makes sure that the names of the log and of the data directory lead to no files that this server must leave alone.
+func (d *Disk) reclaim() error {
+	if err := d.checkPlace(); err != nil {
+		return err
+	}
+	return d.dir.Reclaim()
 }
 
 // lookForMoreDamage is called before every step that can complete a repair. One accident often damages several files, and
@@ -167,7 +175,7 @@ func (d *Disk) repairFiles() error {
 // rewrites the files that can be restored without a snapshot, and reports whether a snapshot is needed. The writer must have
 // ended.
 func (d *Disk) PrepareStop() (needsSnapshot bool, err error) {
-	err = d.dir.Reclaim()
+	err = d.reclaim()
 	if errors.Is(err, datadir.ErrEmptied) {
 		return false, nil // the directory stays as the operator has left it
 	}

@@ -243,6 +243,9 @@ func (d *Disk) TrimIfAsked() (base zxid.Zxid, trimmed bool, err error) {
 	if !requested {
 		return 0, false, nil
 	}
+	if err := d.reclaim(); err != nil {
+		return 0, false, err
+	}
 	d.lookForMoreDamage()
 	list, err := listSnapshots(d.opt.FS, d.dir.SnapDir())
 	if err == nil && len(list) >= d.opt.SnapshotsKept && d.Damage().SnapshotFrom == 0 {

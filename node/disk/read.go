@@ -59,8 +59,7 @@ func readOnce(fsys vfs.FS, dir string, onlyCommitted bool) (c Content, err error
 		return c, err
 	}
 	var found Found
-	stoppedAt, _ := d.dir.Stopped()
-	c.State, err = d.load(d.dir.Meta(), stoppedAt, &found)
+	c.State, err = d.load(&found)
 	if d.log != nil {
 		defer d.log.Close() //nolint:errcheck // read only
 	}

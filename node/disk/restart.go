@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -53,6 +55,8 @@ type Found struct {
 	Fresh     bool   // see datadir.Dir.Fresh
 	// SetAside is the common prefix of the names of the files that were set aside; see checkAlone.
 	SetAside string
+	// Unused lists the new names of files that the server does not need, but which may be those of another history.
+	Unused string
 }
 
 // Disk is an open data directory. See the package comment for who may call what.
@@ -60,14 +64,27 @@ type Disk struct {
 	opt         Options
 	dir         *datadir.Dir
 	log         *wal.Log
+	logDir      string
 	boot        uint64
 	tornRecords uint32 // see TornRecords
 	shared
-
-	readOnly bool      // for Read
-	logFrom  zxid.Zxid // with readOnly, the base of the first segment after those that a start would remove
+	loading
 
 	batch []record.Record // scratch space of append
+}
+
+// loading is the state of load.
+type loading struct {
+	readOnly    bool // for Read and ReadLogEnd
+	headersOnly bool // states have no tree
+
+	stoppedAt   zxid.Zxid // the last record at the clean stop; 0 if that is unknown
+	stopIsKnown bool
+
+	skipped      []*wal.CorruptError // damage in segments that the snapshot covers
+	logFrom      zxid.Zxid           // the base of the first segment after these
+	hasLeftovers bool                // there are segments before the log's base: skipped ones, or those of an interrupted installation
+	unused       []string            // the snapshots that stateAtStop has passed over
 }
 
 // Open recovers the state from the newest good snapshot and the log after it. It fails if records are missing
@@ -101,7 +118,7 @@ func newDisk(o Options) *Disk {
 	if o.Together == nil {
 		o.Together = tree.OneByOne
 	}
-	d := &Disk{opt: o}
+	d := &Disk{opt: o, logDir: path.Join(o.Dir, "log")}
 	d.arrived = make(map[zab.LinkID]*replica.State)
 	d.verified = make(map[string]bool)
 	d.damaged = make(map[zxid.Zxid]error)
@@ -115,22 +132,20 @@ func (d *Disk) restart() (state *replica.State, rec zab.Recovered, found Found, 
 	}
 	meta := d.dir.Meta()
 	found.Fresh = d.dir.Fresh()
-	stoppedAt, _ := d.dir.Stopped()
 	if err = d.removeUnfinishedSnapshots(); err != nil {
+		return nil, rec, found, err
+	}
+	if state, err = d.load(&found); err != nil {
+		return nil, rec, found, err
+	}
+	if err = d.clearAway(state, &found); err != nil { // before Boot, which ends what the clean stop proves
 		return nil, rec, found, err
 	}
 	if d.boot, err = d.dir.Boot(); err != nil {
 		return nil, rec, found, err
 	}
 	found.Boot = d.boot
-	state, err = d.load(meta, stoppedAt, &found)
-	if meta.Clean && isDamage(err) {
-		err = errors.Join(err, d.dir.Unboot(meta))
-	}
-	if err == nil {
-		err = d.alignLog(state)
-	}
-	if err != nil {
+	if err = d.repairLog(state, &found); err != nil {
 		return nil, rec, found, err
 	}
 	state.Tree.KeepEvents(d.opt.HistoryBytes)
@@ -162,16 +177,17 @@ func listSnapshots(fsys vfs.FS, dir string) ([]snapshot.Info, error) {
 }
 
 // load decides what the directory holds, for a start and for Read (rule one-reader). It returns the state of the newest good snapshot, and
-// opens the log. stoppedAt is a record that the directory is known to have had, or 0.
-func (d *Disk) load(meta datadir.Meta, stoppedAt zxid.Zxid, found *Found) (state *replica.State, err error) {
+// scans the log. It changes no file.
+func (d *Disk) load(found *Found) (state *replica.State, err error) {
+	d.stoppedAt, d.stopIsKnown = d.dir.Stopped()
 	list, err := listSnapshots(d.opt.FS, d.dir.SnapDir())
 	if err != nil {
 		return nil, err
 	}
 	var logErr error
-	d.opt.Together(func() { state, err = d.newestState(list, found) }, func() { logErr = d.openLog(meta, list, found) })
-	for err == nil && d.dropDamaged(logErr, state, found) {
-		logErr = d.openLog(meta, list, found)
+	d.opt.Together(func() { state, err = d.newestState(list, found) }, func() { logErr = d.scanLog(list) })
+	for err == nil && d.skipDamaged(logErr, state, found) {
+		logErr = d.scanLog(list)
 	}
 	if err = cmp.Or(err, logErr); err != nil {
 		return nil, err
@@ -182,27 +198,61 @@ func (d *Disk) load(meta datadir.Meta, stoppedAt zxid.Zxid, found *Found) (state
 		return nil, fmt.Errorf("%w in %s: %w", errNoSnapshot, d.dir.SnapDir(), found.Damaged)
 	case base > state.Zxid:
 		return nil, errors.Join(found.Damaged, fmt.Errorf("%w: it begins after %s, but the newest readable snapshot is of %s", wal.ErrMissing, base, state.Zxid))
-	case max(state.Zxid, d.log.Last()) < stoppedAt:
-		return nil, fmt.Errorf("%w: it ends with %s, but reached %s when the server stopped", wal.ErrMissing, d.log.Last(), stoppedAt)
+	case max(state.Zxid, d.log.Last()) < d.stoppedAt:
+		return nil, fmt.Errorf("%w: it ends with %s, but reached %s when the server stopped", wal.ErrMissing, d.log.Last(), d.stoppedAt)
 	}
-	return state, nil
+	bases, err := wal.Bases(d.opt.FS, d.logDir)
+	if err != nil {
+		return nil, err
+	}
+	d.hasLeftovers = len(bases) > 0 && bases[0] < base
+	if err := d.checkHistory(state, list); err != nil {
+		return nil, err
+	}
+	return d.stateAtStop(state, list, found)
 }
 
-// dropDamaged removes the log up to the damage that err reports, if the state has all that is in that part.
-func (d *Disk) dropDamaged(err error, state *replica.State, found *Found) (dropped bool) {
+// skipDamaged leaves out the log up to the damage that err reports, if the state has all that is in that part.
+func (d *Disk) skipDamaged(err error, state *replica.State, found *Found) (skipped bool) {
 	damage, ok := errors.AsType[*wal.CorruptError](err)
 	if !ok {
 		return false
 	}
-	if d.readOnly {
-		d.logFrom, dropped = wal.AfterDamage(d.opt.FS, d.dir.LogDir(), damage, state.Zxid)
-	} else {
-		dropped, _ = wal.DropDamaged(d.opt.FS, d.dir.LogDir(), damage, state.Zxid) // if it fails, the damage is the reason to stop
-	}
-	if dropped {
+	if d.logFrom, skipped = wal.AfterDamage(d.opt.FS, d.logDir, damage, state.Zxid); skipped {
+		d.skipped = append(d.skipped, damage)
 		found.Dropped = errors.Join(found.Dropped, damage)
 	}
-	return dropped
+	return skipped
+}
+
+// clearAway takes out of use the files that load has left out. It removes segments only if a clean stop proves that the rest of the log
+// is this server's. Otherwise a gap may separate two histories, so it sets them aside.
+func (d *Disk) clearAway(state *replica.State, found *Found) error {
+	if n := len(d.skipped); n > 0 && d.endsAtStop() {
+		if _, err := wal.DropDamaged(d.opt.FS, d.logDir, d.skipped[n-1], state.Zxid); err != nil {
+			return err
+		}
+	}
+	bases, err := wal.Bases(d.opt.FS, d.logDir)
+	if err != nil {
+		return err
+	}
+	files := d.unused
+	for _, base := range bases {
+		if base < d.logFrom {
+			files = append(files, path.Join(d.logDir, vfs.NumberedName("log.", uint64(base))))
+		}
+	}
+	var renamed []string
+	for _, file := range files {
+		aside := d.asideName(file)
+		if err := errors.Join(d.opt.FS.Rename(file, aside), d.opt.FS.SyncDir(path.Dir(file))); err != nil {
+			return fmt.Errorf("set %s aside: %w", file, err)
+		}
+		renamed = append(renamed, aside)
+	}
+	found.Unused = strings.Join(renamed, ", ")
+	return nil
 }
 
 // newestState reads the newest good snapshot. It skips damaged ones, since the log may reach back to an older one or to its
@@ -215,7 +265,7 @@ func (d *Disk) newestState(list []snapshot.Info, found *Found) (*replica.State, 
 	}
 	var damage []error
 	for _, info := range list {
-		s, err := ReadState(d.opt.FS, d.dir.SnapDir(), info.Name, d.opt.Together)
+		s, err := d.readState(info.Name)
 		if err == nil {
 			if len(damage) > 0 {
 				found.Damaged, found.Instead = errors.Join(damage...), info.Name
@@ -233,6 +283,13 @@ func (d *Disk) newestState(list []snapshot.Info, found *Found) (*replica.State, 
 	return replica.NewState(), nil
 }
 
+func (d *Disk) readState(name string) (*replica.State, error) {
+	if d.headersOnly {
+		return readHeader(d.opt.FS, d.dir.SnapDir(), name)
+	}
+	return ReadState(d.opt.FS, d.dir.SnapDir(), name, d.opt.Together)
+}
+
 // ReadState reads a snapshot.
 func ReadState(fsys vfs.FS, dir, name string, together tree.Together) (*replica.State, error) {
 	r, err := snapshot.Open(fsys, dir, name)
@@ -240,7 +297,6 @@ func ReadState(fsys vfs.FS, dir, name string, together tree.Together) (*replica.
 		return nil, err
 	}
 	defer func() { _ = r.Close() }()
-	h := r.Header()
 	t, err := tree.Restore(r, together)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot %s: %w", name, err)
@@ -249,9 +305,13 @@ func ReadState(fsys vfs.FS, dir, name string, together tree.Together) (*replica.
 	if _, err := io.Copy(io.Discard, r); err != nil {
 		return nil, err
 	}
+	return stateOf(r.Header(), t), nil
+}
+
+func stateOf(h snapshot.Header, t *tree.Tree) *replica.State {
 	s := &replica.State{Tree: t, Zxid: h.Zxid, Chain: h.Chain, Spans: h.Spans}
 	decodeMeta(s, h.Meta)
-	return s, nil
+	return s
 }
 
 // WriteState writes a snapshot of s into dir. s must not change during the call.
@@ -277,21 +337,19 @@ func WriteState(fsys vfs.FS, dir string, s *replica.State) (snapshot.Info, error
 	return w.Commit()
 }
 
-func (d *Disk) openLog(meta datadir.Meta, snapshots []snapshot.Info, found *Found) error {
-	o := wal.Options{Dir: d.dir.LogDir(), SegmentBytes: d.opt.SegmentBytes, ClusterID: d.dir.Identity().ClusterID,
+func (d *Disk) scanLog(snapshots []snapshot.Info) (err error) {
+	meta := d.dir.Meta()
+	o := wal.Options{Dir: d.logDir, SegmentBytes: d.opt.SegmentBytes, ClusterID: d.dir.Identity().ClusterID,
 		Clean: meta.Clean, ReadOnly: d.readOnly, From: d.logFrom,
 		// Create a log only if there cannot have been records: in a new directory, or if the process died
 		// between creating the directory and the log.
 		Create: meta.Accepted == 0 && len(snapshots) == 0 && meta.Config == 0}
-	l, r, err := wal.Open(d.opt.FS, o)
-	if err != nil {
-		return err
+	d.log, err = wal.Scan(d.opt.FS, o)
+	if damage, ok := errors.AsType[*wal.CorruptError](err); ok && d.stopIsKnown && damage.After > d.stoppedAt {
+		o.Clean = false // the rest of the directory is an older copy, and says nothing about how the log's last run ended
+		d.log, err = wal.Scan(d.opt.FS, o)
 	}
-	d.log, found.Torn = l, r.Torn
-	if r.Torn != nil {
-		d.tornRecords = r.Torn.Records
-	}
-	return nil
+	return err
 }
 
 // supersedesLog reports whether the server crashed after it had stored the snapshot as of z, and before it emptied or truncated its log for
@@ -304,8 +362,16 @@ func (d *Disk) supersedesLog(z zxid.Zxid) bool {
 	return !d.log.Continues(z) && last.Epoch() < d.dir.Meta().Accepted
 }
 
-// alignLog makes the log continue the snapshot.
-func (d *Disk) alignLog(state *replica.State) error {
+// repairLog removes what a crash has left in the log, and makes the log continue the snapshot. It empties the log only for a snapshot
+// in which checkHistory has found the zxids of all its committed records, and which a leader can have sent.
+func (d *Disk) repairLog(state *replica.State, found *Found) error {
+	repaired, err := d.log.Repair()
+	if err != nil {
+		return err
+	}
+	if found.Torn = repaired.Torn; found.Torn != nil {
+		d.tornRecords = found.Torn.Records
+	}
 	if d.supersedesLog(state.Zxid) {
 		if err := d.log.Rebase(state.Zxid, state.Chain); err != nil {
 			return err
@@ -416,10 +482,13 @@ func (d *Disk) Boot() uint64 { return d.boot }
 func (d *Disk) Close(clean bool) error {
 	var err error
 	if clean {
+		err = d.checkPlace()
+	}
+	if clean && err == nil {
 		_ = d.ensureLogFile() // if the log stays without a file, the next start says so
 	}
 	if d.log != nil {
-		err = d.log.Close()
+		err = errors.Join(err, d.log.Close())
 	}
 	if d.dir == nil {
 		return err

@@ -95,7 +95,7 @@ func Salvage(fsys vfs.FS, dir string) (Content, *Loss, error) {
 		return salvage(fsys, dir, nil)
 	}
 	c, err := readWithRetry(fsys, dir, false)
-	if isDamage(err) {
+	if isDamage(err) || errors.Is(err, ErrTwoHistories) {
 		return salvage(fsys, dir, err)
 	}
 	if err != nil {

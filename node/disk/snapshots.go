@@ -60,6 +60,9 @@ func (s *Snapshot) Behind() bool { return s.behind }
 // lacks. So Write does nothing after Taken while Lags returns true.
 func (s *Snapshot) Write() (done bool, err error) {
 	if s.file == nil {
+		if err := s.d.checkPlace(); err != nil {
+			return false, err
+		}
 		if s.file, err = snapshot.Create(s.d.opt.FS, s.d.dir.SnapDir(), s.header); err != nil {
 			s.d.noteMissingFolder(err)
 			return false, err
@@ -78,6 +81,9 @@ func (s *Snapshot) Write() (done bool, err error) {
 		return false, s.file.Finish()
 	}
 	if complete, err := s.file.Check(); err != nil || !complete {
+		return false, err
+	}
+	if err := s.d.checkPlace(); err != nil {
 		return false, err
 	}
 	s.d.lookForMoreDamage()
@@ -171,6 +177,9 @@ func (d *Disk) Receive(z zxid.Zxid, size int64) (*snapshot.Receiver, error) {
 
 // FinishReceiving verifies a received snapshot, adds it to this server's snapshots, and reads it.
 func (d *Disk) FinishReceiving(r *snapshot.Receiver) (*replica.State, zab.Snapshot, error) {
+	if err := d.checkPlace(); err != nil {
+		return nil, zab.Snapshot{}, errors.Join(err, r.Abort())
+	}
 	info, err := r.Install()
 	if err != nil {
 		return nil, zab.Snapshot{}, err

@@ -27,7 +27,7 @@ func (e *UsedError) Error() string {
 	}
 	return fmt.Sprintf("%s has %s that clients wrote while this machine ran alone as server %d, but in the node table it is "+
 		"server %d. To keep them, give this machine the number %d in the node table on all machines; the others then get a copy. "+
-		"To drop them, move the content of %s away", e.Dir, znodes, e.Was, e.Is, e.Was, e.Dir)
+		"To drop them, move the content of %s away, and that of any dataLogDir, but leave myid", e.Dir, znodes, e.Was, e.Is, e.Was, e.Dir)
 }
 
 // checkAlone decides about a directory whose server founded a cluster alone, usually because it was started before it had a

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -152,7 +153,7 @@ func (w *logWriter) retryLater(err error) {
 
 // stopReason says why a server cannot continue after its disk work has failed.
 func stopReason(err error) error {
-	if formats.IsUnknown(err) { // the leader has a later version, and the disk is fine
+	if formats.IsUnknown(err) || errors.Is(err, disk.ErrTwoHistories) { // the disk is fine
 		return fmt.Errorf("the server stops: %w", err)
 	}
 	return fmt.Errorf("the server stops, because its disk can no longer be trusted: %w", err)
@@ -256,7 +257,9 @@ func (w *logWriter) reserveSegment() {
 // trim removes log segments that no snapshot needs any more, if that was requested.
 func (w *logWriter) trim() {
 	base, trimmed, err := w.e.disk.TrimIfAsked()
-	if err != nil {
+	if errors.Is(err, disk.ErrTwoHistories) {
+		w.e.opt.Fail(stopReason(err))
+	} else if err != nil {
 		w.e.opt.Log.Warn().Err(err).Msg("old or damaged files could not be removed")
 	}
 	if trimmed {

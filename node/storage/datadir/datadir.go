@@ -181,7 +181,8 @@ func identityLost(file, reason string) error {
 // StartAgain returns advice for an error message: what to do with a directory whose server cannot continue. Emptying it is
 // safe only if the other servers form a majority.
 func StartAgain(dir string) string {
-	return fmt.Sprintf("if 'zabkeeper status' shows that the other servers have a leader, move the content of %s away, and start the server "+
+	return fmt.Sprintf("if 'zabkeeper status' shows that the other servers have a leader, move the content of %s away, and that of any "+
+		"dataLogDir, but leave myid, and start the server "+
 		"with the empty directory: it gets a new copy; otherwise keep the content, and save its data with "+
 		"'zabkeeper backup restore --salvage'. Delete nothing: 'zabkeeper backup verify %[1]s' shows its last readable write, "+
 		"which the other servers may lack", dir)
@@ -277,7 +278,7 @@ func (d *Dir) slots() (valid []Meta, err error) {
 }
 
 // removeLeftovers removes what an interrupted Create has left behind. It fails if a server has ever started with this
-// directory.
+// directory, so the files have only what the caller is about to write again.
 func (d *Dir) removeLeftovers() error {
 	metas, err := d.slots()
 	if err != nil {
@@ -290,7 +291,7 @@ func (d *Dir) removeLeftovers() error {
 }
 
 // Discard removes what a server has left in a directory whose identity was removed, so that Create can use it again. It can
-// be repeated after a crash.
+// be repeated after a crash. The operator has given these files up, by removing the identity and going back to ZooKeeper.
 func Discard(fsys vfs.FS, dir string) error {
 	d := &Dir{fs: fsys, dir: path.Clean(dir)}
 	err := d.removeContent()

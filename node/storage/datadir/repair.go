@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
@@ -60,8 +61,8 @@ func (d *Dir) lostLock() bool {
 }
 
 // Reclaim makes sure that the directory is still this server's, before a file is created in place of a deleted one. It
-// returns ErrEmptied if both the lock file and the identity are gone. If only the lock file is gone, it takes the lock
-// again.
+// returns ErrEmptied if both the lock file and the identity are gone, or if another run has left the directory. Otherwise it takes
+// the lock again.
 func (d *Dir) Reclaim() error {
 	if !d.lostLock() {
 		return nil
@@ -73,11 +74,25 @@ func (d *Dir) Reclaim() error {
 	if found, err := decodeIdentity(b); err != nil || found.Incarnation != d.Identity().Incarnation {
 		return fmt.Errorf("%w: %s", ErrEmptied, d.dir)
 	}
+	metas, err := d.slots()
+	if vfs.Lacks(err) {
+		return err
+	}
+	if slices.ContainsFunc(metas, d.isOfAnotherRun) {
+		return fmt.Errorf("%w: %s now has the files of another run, for example on a disk that was mounted late; the server has "+
+			"not changed them, and its next start uses them", ErrEmptied, d.dir)
+	}
 	lock, err := d.fs.Lock(d.path(lockFile))
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	return (*d.lock.Swap(&lock)).Close()
+}
+
+// isOfAnotherRun reports whether m cannot be an earlier state of this directory.
+func (d *Dir) isOfAnotherRun(m Meta) bool {
+	own := d.meta.current
+	return m.Accepted > own.Accepted || m.Boots > own.Boots || m.Boots == own.Boots && m.Clean && !own.Clean
 }
 
 // Mend rewrites the identity and meta files, and creates the snapshot directory if it is missing.

@@ -47,7 +47,3 @@ func (d *Dir) Stopped() (last zxid.Zxid, known bool) {
 	}
 	return zxid.Zxid(z), true
 }
-
-// Unboot undoes Boot after a start has found damage, by restoring the earlier Meta. Otherwise the next start would mistake
-// the damage for a write that a crash has interrupted.
-func (d *Dir) Unboot(before Meta) error { return d.meta.write(before) }

@@ -35,6 +35,7 @@ func List(fsys vfs.FS, dir string) ([]Info, error) {
 // including damaged snapshots (rule keep-good-snapshots). It returns the good ones, newest first. If
 // there are fewer than keep, it deletes nothing. The log may be trimmed up to the last snapshot
 // returned. Retain does not read a snapshot again if verified, which may be nil, reports it as good.
+// Nothing is lost, because a later snapshot of the same history has all that an earlier one has.
 func Retain(fsys vfs.FS, dir string, keep int, verified func(name string) bool) (good []Info, err error) {
 	all, err := List(fsys, dir)
 	if err != nil {
@@ -71,6 +72,7 @@ func Retain(fsys vfs.FS, dir string, keep int, verified func(name string) bool) 
 }
 
 // RemoveTemporary removes unfinished files that a crash left behind. Call it only at the start of the process.
+// Nothing is lost: no record is acknowledged or removed for a snapshot before it has its final name.
 func RemoveTemporary(fsys vfs.FS, dir string) error {
 	names, err := fsys.List(dir)
 	if err != nil {

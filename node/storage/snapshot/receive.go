@@ -71,7 +71,7 @@ func (r *Receiver) Install() (Info, error) {
 	return install(r.fs, r.dir, r.temp, Name(r.zxid), size)
 }
 
-// Abort removes the received part. It does nothing after Install.
+// Abort removes the received part, which the sender still has. It does nothing after Install.
 func (r *Receiver) Abort() error {
 	if r.f == nil {
 		return nil

@@ -133,7 +133,7 @@ func (w *Writer) finish() error {
 	return b.f.Sync()
 }
 
-// Abort removes the file. It does nothing after Finish.
+// Abort removes the file. It does nothing after Finish. Nothing relies on a file without its final name.
 func (w *Writer) Abort() error {
 	if w.blocks.f == nil {
 		return nil
@@ -146,7 +146,7 @@ func (w *Writer) Abort() error {
 	return err
 }
 
-// install gives a verified and synced temporary file its name.
+// install gives a verified and synced temporary file its name. A file that it replaces has the same zxid, and so the same state.
 func install(fsys vfs.FS, dir, temp, name string, size int64) (Info, error) {
 	z, _ := ParseName(name)
 	err := fsys.Rename(temp, path.Join(dir, name))

@@ -18,6 +18,11 @@ func openDir(dir string) (*os.File, error) { return os.Open(dir) }
 
 func rename(oldName, newName string) error { return os.Rename(oldName, newName) }
 
+func isDeleted(f *os.File) bool {
+	var st unix.Stat_t
+	return unix.Fstat(int(f.Fd()), &st) != nil || st.Nlink == 0
+}
+
 const errWouldBlock = unix.EWOULDBLOCK
 
 func tryLock(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) }

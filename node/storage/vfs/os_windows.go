@@ -70,3 +70,8 @@ func (OS) Free(dir string) (int64, error) {
 	}
 	return int64(free), nil
 }
+
+func isDeleted(f *os.File) bool {
+	var info windows.ByHandleFileInformation
+	return windows.GetFileInformationByHandle(windows.Handle(f.Fd()), &info) != nil || info.NumberOfLinks == 0
+}

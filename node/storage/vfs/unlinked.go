@@ -35,6 +35,24 @@ func Unlinked(open io.Closer, name string) bool {
 	return false
 }
 
+// Locate is like Unlinked, but never relies on an earlier lookup. If the name does not lead to the file, elsewhere says that the file
+// was moved or hidden by a mount, and not deleted.
+func Locate(open File, name string) (named, elsewhere bool) {
+	switch f := open.(type) {
+	case osFile:
+		if same, err := leadsTo(name, f.File); same || err != nil {
+			return true, false
+		}
+		f.names.forget()
+		return false, !isDeleted(f.File)
+	case *faultyFile:
+		return Locate(f.File, name)
+	case interface{ Unwrap() File }:
+		return Locate(f.Unwrap(), name)
+	}
+	return !Unlinked(open, name), false
+}
+
 // SizeIfDue returns the size of an open file, for a caller that asks before every write. For a file of the operating system
 // it checks only once a second, for the reason given at nameCheck. due is false if it has not checked, or if the size is
 // unknown.
@@ -109,6 +127,12 @@ func (c *nameCheck) unlinked(f *os.File, name string) bool {
 	c.checkedAt = time.Now()
 	c.kernelPath = append(c.kernelPath[:0], current...)
 	return false
+}
+
+func (c *nameCheck) forget() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.name = ""
 }
 
 func (c *nameCheck) sizeIsDue() bool {

@@ -59,6 +59,8 @@ func (l *Log) rebuild(src *segment, z zxid.Zxid) (*segment, uint64, error) {
 // TruncateAfter removes every record after z, which must be in the log.
 // The change is durable when it returns (rule truncate-before-append). As with Append, an error is
 // final if the log has begun to change.
+//
+// The records were never committed: the caller has found that a leader's history, which has all committed ones, lacks them.
 func (l *Log) TruncateAfter(z zxid.Zxid) error {
 	if l.failed != nil {
 		return l.failed
@@ -113,6 +115,8 @@ func (l *Log) TruncateAfter(z zxid.Zxid) error {
 
 // Rebase empties the log. The next record must follow base, which has the given chain. The change
 // is atomic, and durable when Rebase returns (rule install-all-or-nothing).
+//
+// The caller must have a verified snapshot as of base, which has all committed records of the log.
 func (l *Log) Rebase(base zxid.Zxid, chain uint64) error {
 	if l.failed != nil {
 		return l.failed

@@ -161,6 +161,7 @@ func AfterDamage(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (ba
 }
 
 // DropDamaged removes the segments of a closed log before the one that AfterDamage names. If that returns false, it changes nothing.
+// It compares only zxids, so the caller must know that the snapshot and the rest of the log have all that the server has acknowledged.
 func DropDamaged(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (dropped bool, err error) {
 	base, covered := AfterDamage(fsys, dir, damage, z)
 	if !covered {

@@ -23,7 +23,7 @@ type Options struct {
 	Clean        bool     // the last shutdown was clean, so a torn tail is corruption
 	// ReadOnly opens a log only to read it, even while a server writes to it. Open judges it as usual, but repairs nothing.
 	ReadOnly bool
-	// From makes Open ignore the segments with a lower base. With ReadOnly, it takes the place of DropDamaged.
+	// From makes Open ignore the segments with a lower base.
 	From zxid.Zxid
 }
 
@@ -48,6 +48,9 @@ type Log struct {
 	fs  vfs.FS
 	o   Options
 	dir vfs.Dir
+
+	openedAt   Position // where the log ended when it was opened
+	unrepaired *scanned // nil after Repair
 
 	// Used only by the writer's goroutine.
 	buf             []byte
@@ -276,7 +279,7 @@ var errUnfinished = errors.New("the log ends with a write for which the disk had
 
 // Close seals and closes the log. Current readers can finish.
 func (l *Log) Close() error {
-	if l.o.ReadOnly {
+	if l.o.ReadOnly || l.unrepaired != nil {
 		return l.abandon(nil)
 	}
 	err := l.Seal()
@@ -323,6 +326,9 @@ func (l *Log) LastChain() uint64 {
 func (l *Log) Base() (zxid.Zxid, uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if len(l.segs) == 0 { // a new log before Repair
+		return 0, 0
+	}
 	return l.segs[0].base, l.segs[0].header.chain
 }
 

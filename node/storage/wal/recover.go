@@ -35,45 +35,71 @@ type TornTail struct {
 // Open opens the log in o.Dir and makes everything that it reports durable (rule sync-what-you-read).
 // If it fails with ErrCorrupt, ErrMissing or ErrForeign, it has changed nothing.
 func Open(fsys vfs.FS, o Options) (*Log, Recovered, error) {
-	o = o.withDefaults()
 	if o.ReadOnly {
-		return openReadOnly(fsys, o)
+		return openReadOnly(fsys, o.withDefaults())
 	}
-	l := &Log{fs: fsys, o: o}
-	if o.Create {
-		if err := makeDir(fsys, o.Dir); err != nil {
-			return nil, Recovered{}, err
-		}
-	}
-	names, err := fsys.List(o.Dir)
+	l, err := Scan(fsys, o)
 	if err != nil {
-		return nil, Recovered{}, fmt.Errorf("%w: %w", ErrMissing, err)
+		return nil, Recovered{}, err
 	}
-	if l.dir, err = fsys.OpenDir(o.Dir); err != nil {
-		return nil, Recovered{}, fmt.Errorf("open the log: %w", err)
-	}
-	invalidated, err := l.openSegments(names)
-	if err != nil {
-		return nil, Recovered{}, l.abandon(err)
-	}
-	if len(l.segs) == 0 && !o.Create {
-		return nil, Recovered{}, l.abandon(fmt.Errorf("%w: %s has no segment, but this server had one", ErrMissing, o.Dir))
-	}
-	rec, err := l.recover(names, invalidated)
+	rec, err := l.Repair()
 	if err != nil {
 		return nil, Recovered{}, l.abandon(err)
 	}
 	return l, rec, nil
 }
 
-// recover scans the segments before it changes any file.
-func (l *Log) recover(names []string, invalidated []*segment) (Recovered, error) {
-	scan := scanner{clean: l.o.Clean}
-	if err := scan.scanAll(l); err != nil {
-		return Recovered{}, err
+// scanned is what Scan leaves for Repair.
+type scanned struct {
+	scan        scanner
+	names       []string
+	invalidated []*segment
+}
+
+// Scan is the first half of Open, and changes no file. So the caller can read the log before it decides to Repair or to Close it.
+func Scan(fsys vfs.FS, o Options) (*Log, error) {
+	o = o.withDefaults()
+	if o.ReadOnly {
+		l, _, err := openReadOnly(fsys, o)
+		return l, err
 	}
-	l.committed = scan.committed
-	for _, s := range invalidated {
+	l := &Log{fs: fsys, o: o}
+	if o.Create {
+		if err := makeDir(fsys, o.Dir); err != nil {
+			return nil, err
+		}
+	}
+	names, err := fsys.List(o.Dir)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrMissing, err)
+	}
+	if l.dir, err = fsys.OpenDir(o.Dir); err != nil {
+		return nil, fmt.Errorf("open the log: %w", err)
+	}
+	invalidated, err := l.openSegments(names)
+	if err != nil {
+		return nil, l.abandon(err)
+	}
+	if len(l.segs) == 0 && !o.Create {
+		return nil, l.abandon(fmt.Errorf("%w: %s has no segment, but this server had one", ErrMissing, o.Dir))
+	}
+	scan := scanner{clean: o.Clean}
+	if err := scan.scanAll(l); err != nil {
+		return nil, l.abandon(err)
+	}
+	l.last, l.chain, l.spans, l.committed = scan.last, scan.chain, scan.spans, scan.committed
+	l.openedAt = Position{l.last, l.chain}
+	l.unrepaired = &scanned{scan, names, invalidated}
+	return l, nil
+}
+
+// Repair is the second half of Open. After an error, Close the log.
+//
+// It removes the segments that a Rebase has invalidated, whose caller had a snapshot in their place. It also removes a torn tail, which no
+// later frame calls durable, and so was not acknowledged.
+func (l *Log) Repair() (Recovered, error) {
+	scan, names := &l.unrepaired.scan, l.unrepaired.names
+	for _, s := range l.unrepaired.invalidated {
 		if err := l.fs.Remove(l.path(s.name)); err != nil {
 			return Recovered{}, err
 		}
@@ -122,12 +148,12 @@ func (l *Log) recover(names []string, invalidated []*segment) (Recovered, error)
 	}
 	l.noFileIdentity = vfs.Unlinked(l.active().f, l.path(l.active().name))
 	l.durable = l.active().end
-	l.last, l.chain, l.spans = scan.last, scan.chain, scan.spans
 	if scan.sealed {
 		if err := l.Seal(); err != nil {
 			return Recovered{}, err
 		}
 	}
+	l.unrepaired = nil
 	return Recovered{Last: l.last, Rewritten: scan.maybeTorn, Torn: scan.torn}, nil
 }
 
@@ -183,7 +209,8 @@ func (l *Log) openSegment(name string, base zxid.Zxid) (*segment, error) {
 }
 
 // adoptSpares keeps the reusable files of earlier runs and removes the others. New segments get
-// higher generations than the spares, so that old frames in them are recognised.
+// higher generations than the spares, so that old frames in them are recognised. A spare is a retired segment or one that was never
+// installed, so no record in it is needed.
 func (l *Log) adoptSpares(names []string) error {
 	for _, name := range names {
 		digits, ok := strings.CutPrefix(name, sparePrefix)

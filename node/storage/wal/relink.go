@@ -68,6 +68,8 @@ func errUnlinked(name string) error {
 // Relink copies the active segment, which is still open, to a new file with its name, and creates the log's directory if that is missing.
 // The segment counts as damaged, because older ones may be gone too, and only a snapshot replaces these. As with Append, the log stays
 // usable if the disk is full.
+//
+// It replaces the file that has the name now, so the caller must have asked IsSupplanted.
 func (l *Log) Relink() error {
 	old := l.active()
 	l.noteDamage(old, errUnlinked(old.name))

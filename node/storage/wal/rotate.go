@@ -80,6 +80,8 @@ func (l *Log) begin(h header) (*segment, error) {
 // install makes a segment durable, and then atomically part of the log. It replaces a segment with
 // the same base. The directory is synced before any record in the segment can be acknowledged
 // (rule durable-before-heard). If it fails, it closes the segment's file.
+//
+// A replaced segment has no records (rotate), was copied into s (rebuild), or is given up by TruncateAfter or Rebase.
 func (l *Log) install(s *segment) error {
 	err := s.f.Sync()
 	if err == nil {
@@ -135,7 +137,7 @@ func (l *Log) rotate() error {
 }
 
 // retire removes the file of a segment that is no longer part of the log, or keeps it for reuse if
-// it has no readers. The caller syncs the directory.
+// it has no readers. The caller syncs the directory. TruncateAfter, Rebase and TrimThrough say why its records are not needed.
 func (l *Log) retire(s *segment) error {
 	size, err := l.fs.Stat(l.path(s.name))
 	if errors.Is(err, fs.ErrNotExist) {

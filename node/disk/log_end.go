@@ -1,0 +1,128 @@
+package disk
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/node/storage/wal"
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// The functions here judge a log before a server starts. They change nothing, and build no tree unless they report a contradiction.
+
+// LogEnd is what a start would make of a log.
+type LogEnd struct {
+	Last wal.Position // with Err, the last readable record
+	Err  error        // why a start would refuse the log
+
+	fs              vfs.FS
+	dir             string
+	base, committed zxid.Zxid
+}
+
+// ReadLogEnd reads the whole log in logDir as if it were that of the data directory (rule one-reader).
+func ReadLogEnd(fsys vfs.FS, data, logDir string) LogEnd {
+	end := LogEnd{fs: fsys, dir: logDir}
+	d := newDisk(Options{FS: fsys, Dir: data})
+	d.readOnly = true
+	d.headersOnly = true
+	d.logDir = logDir
+	if d.dir, end.Err = datadir.Inspect(fsys, data); end.Err == nil {
+		_, end.Err = d.load(new(Found))
+	}
+	if d.log == nil {
+		end.Last, _ = wal.Find(fsys, logDir, math.MaxUint64, nil) // Err has the reason if this fails too
+		end.base = end.Last.Zxid
+		return end
+	}
+	defer d.log.Close() //nolint:errcheck // read only
+	end.Last = wal.Position{Zxid: d.log.Last(), Chain: d.log.LastChain()}
+	end.base, _ = d.log.Base()
+	end.committed = d.committedInLog()
+	return end
+}
+
+// Contradicts reports whether two logs are known to have different writes. A tail that was never committed does not count.
+func (e LogEnd) Contradicts(other LogEnd) bool {
+	if e.Last.Zxid > other.Last.Zxid {
+		return other.Contradicts(e)
+	}
+	if e.Last.Zxid < other.base {
+		return false
+	}
+	shared, err := wal.Find(other.fs, other.dir, e.Last.Zxid, nil)
+	if err != nil || shared == e.Last {
+		return false
+	}
+	return shared.Zxid == e.Last.Zxid || shared.Zxid < e.committed
+}
+
+// LooksComplete reports whether a log fits the newest snapshot and the last stop of its data directory. It reads at most two segments.
+// If it returns false, ask ReadLogEnd.
+func LooksComplete(fsys vfs.FS, dir *datadir.Dir) bool {
+	bases, logErr := wal.Bases(fsys, dir.LogDir())
+	snapshots, err := listSnapshots(fsys, dir.SnapDir())
+	if cmp.Or(logErr, err) != nil || len(bases) == 0 {
+		return false
+	}
+	l, _, err := wal.Open(fsys, wal.Options{Dir: dir.LogDir(), ClusterID: dir.Identity().ClusterID, ReadOnly: true, From: slices.Max(bases)})
+	if err != nil {
+		return false
+	}
+	defer l.Close() //nolint:errcheck // read only
+	if stoppedAt, known := dir.Stopped(); known && l.Last() != stoppedAt || l.Last().Epoch() > dir.Meta().Accepted {
+		return false
+	}
+	if len(snapshots) == 0 {
+		return bases[0] == 0
+	}
+	s, err := readHeader(fsys, dir.SnapDir(), snapshots[0].Name)
+	if err != nil {
+		return false
+	}
+	want := wal.Position{Zxid: s.Zxid, Chain: s.Chain}
+	if has, _ := l.Has(want); has {
+		return true
+	}
+	got, err := wal.Find(fsys, dir.LogDir(), s.Zxid, nil)
+	return err == nil && got == want
+}
+
+// readHeader is ReadState without the tree.
+func readHeader(fsys vfs.FS, dir, name string) (*replica.State, error) {
+	r, err := snapshot.Open(fsys, dir, name)
+	if err != nil {
+		return nil, err
+	}
+	return stateOf(r.Header(), nil), r.Close()
+}
+
+// LastWrite describes the last record up to z in a log, for a message.
+func LastWrite(fsys vfs.FS, logDir string, z zxid.Zxid) string {
+	last, ms, err := findWrite(fsys, logDir, z)
+	if err != nil {
+		return fmt.Sprintf("an unreadable record (%v)", err)
+	}
+	return describeWrite(last, ms)
+}
+
+// findWrite returns the last record up to z in a log, and the time of the last transaction up to there; 0 if its segment has none.
+func findWrite(fsys vfs.FS, logDir string, z zxid.Zxid) (last zxid.Zxid, ms int64, err error) {
+	found, err := wal.Find(fsys, logDir, z, func(r record.Record) { ms = cmp.Or(orderedMs(r), ms) })
+	return found.Zxid, ms, err
+}
+
+func describeWrite(z zxid.Zxid, ms int64) string {
+	if ms == 0 {
+		return fmt.Sprintf("transaction %s", z)
+	}
+	return fmt.Sprintf("transaction %s of %s", z, time.UnixMilli(ms).UTC().Format(time.RFC3339))
+}

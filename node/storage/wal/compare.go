@@ -1,0 +1,112 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"path"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Position identifies a record and all before it. The zero value is the beginning of every history.
+type Position struct {
+	Zxid  zxid.Zxid
+	Chain uint64
+}
+
+// Bases returns the bases of all segment files in a directory, oldest first. It opens none.
+func Bases(fsys vfs.FS, dir string) (bases []zxid.Zxid, err error) {
+	names, err := segmentNames(fsys, dir)
+	for _, name := range names {
+		base, _ := vfs.ParseNumberedName(segmentPrefix, name)
+		bases = append(bases, zxid.Zxid(base))
+	}
+	return bases, err
+}
+
+// Find returns the last readable position up to z in the files of a log; zero for none. It reads one segment, and passes its records up to
+// there to visit, which may be nil.
+func Find(fsys vfs.FS, dir string, z zxid.Zxid, visit func(record.Record)) (Position, error) {
+	bases, err := Bases(fsys, dir)
+	bases = slices.DeleteFunc(bases, func(base zxid.Zxid) bool { return base > z })
+	if err != nil || len(bases) == 0 {
+		return Position{}, err
+	}
+	f, err := fsys.Open(path.Join(dir, segmentName(slices.Max(bases))))
+	if err != nil {
+		return Position{}, err
+	}
+	defer f.Close() //nolint:errcheck // read only
+
+	h, _ := readHeader(f) // zero if it is damaged
+	found := Position{h.base, h.chain}
+	s := salvager{fn: func(r record.Record) error {
+		if r.Zxid > z {
+			return fs.SkipAll
+		}
+		found = Position{r.Zxid, r.Chain}
+		if visit != nil {
+			visit(r)
+		}
+		return nil
+	}}
+	if err := s.read(f, 0); err != nil && !errors.Is(err, fs.SkipAll) {
+		return Position{}, err
+	}
+	return found, nil
+}
+
+// Has reports whether p is the log's base or one of its records. Unlike a zxid, the chain tells copies apart that have run separately.
+func (l *Log) Has(p Position) (bool, error) {
+	l.mu.Lock()
+	holds, last := l.holds(p.Zxid), Position{l.last, l.chain}
+	l.mu.Unlock()
+	if !holds || p.Zxid == last.Zxid {
+		return p == last, nil
+	}
+	raw, err := l.Read(p.Zxid, 1, nil)
+	if err != nil || len(raw) == 0 {
+		return false, err
+	}
+	next := record.View(raw)
+	return next.Chain == record.NextChain(p.Chain, next.Zxid, next.Kind, next.Body()), nil
+}
+
+// IsSupplanted reports whether the log's directory has the files of another log now, for example because a disk was mounted there. Files
+// are removed and replaced by their names, so the log must not change then (rule destroy-nothing-unread). A copy of this log does not count.
+func (l *Log) IsSupplanted() (bool, error) {
+	l.mu.Lock()
+	active := l.active()
+	if l.noFileIdentity || active.f == nil {
+		l.mu.Unlock()
+		return false, nil
+	}
+	active.users++
+	l.mu.Unlock()
+	defer l.release(active)
+
+	named, elsewhere := vfs.Locate(active.f, l.path(active.name))
+	if named {
+		return false, nil
+	}
+	end, err := Find(l.fs, l.o.Dir, math.MaxUint64, nil)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && (end == Position{} || end == l.openedAt) {
+		return false, nil
+	}
+	if err == nil && end.Zxid >= active.base { // earlier segments are not open, so their names may lead to the other log
+		var isCopy bool
+		if isCopy, err = l.Has(end); err == nil {
+			return !isCopy, nil
+		}
+	}
+	if vfs.Lacks(err) {
+		return false, fmt.Errorf("read the files in %s: %w", l.o.Dir, err)
+	}
+	// The logs cannot be compared. Ending the process keeps both, unless it has the last reference to its own.
+	return elsewhere, nil
+}

@@ -83,6 +83,12 @@ func Open(o Options) (*Node, error) {
 		n.closeFiles()
 		return nil, err
 	}
+	if o.BeforeServing != nil {
+		if err := o.BeforeServing(); err != nil {
+			n.closeFiles()
+			return nil, errors.Join(err, n.ports.close())
+		}
+	}
 	n.limitSockets(machine.Memory())
 	n.createEngine(recovered)
 	clientEncryption := plain

@@ -50,6 +50,10 @@ type Options struct {
 	Helper bool
 	// HelperPort is that port if it is open already, or else nil. The node closes it, but the caller must if Open fails.
 	HelperPort net.Listener
+	// PeerPorts are ports for other servers that are open already, by address. The node closes those that it uses.
+	PeerPorts map[string]net.Listener
+	// BeforeServing is called when the files and ports are open, before the server logs a record. Its error ends the start. It may be nil.
+	BeforeServing func() error
 	// Token is this server's permission to join; nil for none. JoinWithoutToken allows other servers to join
 	// without one.
 	Token            *replica.Token

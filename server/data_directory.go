@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node"
@@ -42,6 +43,7 @@ func (p *Plan) prepare(ctx context.Context, o *node.Options, ports *ports) (io.C
 	if err == nil {
 		err = directoriesOf(c).NoteFounding()
 	}
+	o.BeforeServing = func() error { return places.CountStart(c.Data) }
 	return lock, err
 }
 
@@ -98,7 +100,38 @@ func withChownAdvice(err error, dir string) error {
 		if _, statErr := os.Lstat(dir); file.Op == "mkdir" && errors.Is(statErr, fs.ErrNotExist) {
 			return fmt.Errorf("%w; name a directory that this user may create, with --data or the setting data (dataDir in a zoo.cfg)", err)
 		}
-		return fmt.Errorf("%w; if another user started this server before, give %s to this user with 'chown -R'", err, dir)
+		return fmt.Errorf("%w; if another user started this server before, give %s to this user with 'chown -R'",
+			err, strings.Join(foldersOf(dir, file.Path), " and "))
 	}
 	return err
+}
+
+// foldersOf returns what a server's user must own: the data directory, what its links lead to, which 'chown -R' leaves out, and the
+// file to which the server was denied access.
+func foldersOf(data, denied string) []string {
+	all := []string{data}
+	add := func(path string) {
+		contains := func(dir string) bool {
+			rest, err := filepath.Rel(dir, path)
+			return err == nil && filepath.IsLocal(rest)
+		}
+		if !slices.ContainsFunc(all, contains) {
+			all = append(all, path)
+		}
+	}
+	for _, link := range []string{data, filepath.Join(data, "log"), filepath.Join(data, "snap")} {
+		target, err := os.Readlink(link)
+		if err != nil {
+			continue
+		}
+		if !filepath.IsAbs(target) {
+			target = filepath.Join(filepath.Dir(link), target)
+		}
+		if parent := filepath.Dir(target); filepath.Base(parent) == "zabkeeper" && filepath.Base(target) == "log" {
+			target = parent // it has the log's lock
+		}
+		add(target)
+	}
+	add(denied)
+	return all
 }

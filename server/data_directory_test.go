@@ -45,3 +45,10 @@ func TestOutdatedFilesBootstrapNoCluster(t *testing.T) {
 		t.Errorf("as the only voter: got %v, want a refusal", err)
 	}
 }
+
+func TestAdviceNamesLinkedFolders(t *testing.T) {
+	data := t.TempDir()
+	require.NoError(t, os.Symlink("/disk2/zabkeeper/log", data+"/log"))
+	err := withChownAdvice(&fs.PathError{Op: "open", Path: data + "/lock", Err: syscall.EACCES}, data)
+	require.ErrorContains(t, err, "give "+data+" and /disk2/zabkeeper to this user")
+}

@@ -1,13 +1,20 @@
-// Package stamps reads the files that say to which data directory a linked folder belongs (decision 70).
+// Package stamps keeps the files that say to which data directory a linked folder belongs (decision 70).
 //
-// Contract. It only reads. A stamp that is missing or damaged proves nothing, and so causes no error.
+// Contract. A stamp that is missing or damaged proves nothing, and so causes no error.
 package stamps
 
 import (
+	"cmp"
+	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
+	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/durable"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
@@ -32,6 +39,49 @@ func Read(dir string) Stamp {
 		return Stamp{}
 	}
 	return s
+}
+
+// Write stamps a data directory and its folders, of which the first is the log, and adds starts to their count. It skips those that do not
+// exist yet. If it fails, it puts the earlier stamps back as far as it can.
+func Write(data string, folders []string, starts uint64) error {
+	own, ofLog := Read(data), Read(folders[0])
+	next := Stamp{
+		Directory: data,
+		Former:    ofLog.Former,
+		Series:    cmp.Or(own.Series, ofLog.Series, rand.Text()),
+		Start:     max(own.Start, ofLog.Start) + starts,
+	}
+	if ofLog.Directory != data {
+		next.Former = ofLog.Directory
+	}
+	earlier := map[string]Stamp{}
+	for _, dir := range slices.Concat(folders, []string{data}) { // the data directory comes last, or a crash would make its log look outdated
+		before := Read(dir)
+		if before == next {
+			continue
+		}
+		if err := next.write(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if Read(data) != next { // otherwise only the last sync has failed
+				for dir, stamp := range earlier {
+					_ = stamp.write(dir) // a folder that stays ahead causes no refusal
+				}
+			}
+			return err
+		}
+		earlier[dir] = before
+	}
+	return nil
+}
+
+func (s Stamp) write(dir string) error {
+	if s == (Stamp{}) {
+		return os.Remove(filepath.Join(dir, File))
+	}
+	text, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	return durable.WriteFile(filepath.Join(dir, File), append(text, '\n'), 0o600)
 }
 
 // IsUnrelatedTo reports whether two stamps are known to be those of different servers.

@@ -1,7 +1,8 @@
 // Package chores_test does to real servers what operators do between two starts, and follows the advice in the servers' messages.
 //
-// It checks one rule: a server serves every acknowledged write from the place that it shows, and touches no other server's files, or it
-// refuses and names the cause. 'config check' predicts which.
+// It checks three rules. A server serves every acknowledged write from the place that it shows, and touches no other server's files, or it
+// refuses and names the cause. 'config check' predicts which. No start or repair removes the last copy of an acknowledged write. And a
+// server with one complete history starts, at the latest after one command that it prints.
 package chores_test
 
 import (
@@ -28,35 +29,66 @@ const rounds = 5
 func TestMain(m *testing.M) { processes.Main(m) }
 
 func TestChores(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	first, count := *firstSeed, *seeds
+	if testing.Short() {
+		first, count = 4, 2 // a single server of an earlier release, and a cluster
+	}
+	for seed := first; seed < first+count; seed++ {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t, seed)
-			if seed%3 == 0 {
-				s.runEarlierRelease()
+			if version := []string{"0.7.0", "0.8.0", ""}[seed%3]; version != "" {
+				s.runEarlierRelease(version)
 			} else {
 				s.run()
 			}
 			for range rounds {
-				s.do(chores)
+				if s.random.IntN(2) == 0 {
+					s.do(chores)
+				} else {
+					s.haveMishap()
+				}
 				s.run()
 			}
 		})
 	}
 }
 
-// site is a cluster whose operator does the same on every machine, so that no server can make up for another's loss.
+// TestTrialOnACopyOfAMember follows "Make a staging cluster" in members.md, with a backup and with a copied directory.
+func TestTrialOnACopyOfAMember(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 10)
+	s.start()
+	member := s.machines[len(s.machines)-1]
+	backups := member.newPlace()
+	processes.Must(t, processes.Binary, "backup", "create", backups, member.Client)
+	member.stop(false)
+	for _, source := range []string{backups, member.copyToNewPlace("-RLp", member.Data)} {
+		staging := newMachine(t, 1, processes.Loopback(t, 1), 0)
+		staging.Args = []string{processes.Binary, "serve", "--data", staging.Data, "--client-address", staging.Client}
+		require.NoError(t, staging.Launch())
+		processes.Eventually(t, "the server serves", func() bool { return staging.Mode() != "" })
+		processes.Must(t, processes.Binary, "backup", "restore", source, staging.Client)
+		staging.readAndWrite(s.written, "experiment")
+		staging.stop(false)
+	}
+	member.start()
+	s.readAndWrite()
+}
+
+// site is a cluster whose operator mostly does the same on every machine, so that no server can make up for another's loss.
 type site struct {
 	t        *testing.T
 	random   *rand.Rand
 	machines []*machine
 	written  []string // the children of the root
+	prefix   string   // of their names
 }
 
 func newSite(t *testing.T, seed int) *site {
-	s := &site{t: t, random: rand.New(rand.NewPCG(uint64(seed), 0)), written: []string{"zookeeper"}}
+	s := &site{t: t, random: rand.New(rand.NewPCG(uint64(seed), 0)), prefix: "write", written: []string{"zookeeper"}}
 	size := 1
-	if seed%10 == 0 {
+	if seed%5 == 0 {
 		size = 3
 	}
 	specs := processes.Loopback(t, size)
@@ -69,27 +101,43 @@ func newSite(t *testing.T, seed int) *site {
 func (s *site) do(choices []chore) {
 	c := choices[s.random.IntN(len(choices))]
 	s.t.Log("chore:", c.name)
-	for _, m := range s.machines {
+	for _, m := range s.oneOrAll() {
 		c.do(m)
 	}
 }
 
-// runEarlierRelease leaves what 0.7.0 makes of the chores, such as a link that contradicts the settings.
-func (s *site) runEarlierRelease() {
-	program := releases.Program(s.t, "0.7.0")
+func (s *site) haveMishap() {
+	chosen := mishaps[s.random.IntN(len(mishaps))]
+	s.t.Log("mishap:", chosen.name)
+	chosen.do(s, s.oneOrAll())
+}
+
+func (s *site) oneOrAll() []*machine {
+	if s.random.IntN(3) > 0 {
+		return s.machines
+	}
+	return []*machine{s.machines[s.random.IntN(len(s.machines))]}
+}
+
+// runEarlierRelease leaves what a release makes of the chores, such as a link that contradicts the settings.
+func (s *site) runEarlierRelease(version string) {
+	program := releases.Program(s.t, version)
 	for round := range 1 + s.random.IntN(3) {
 		if round > 0 {
 			s.do(choresOfEarlierRelease)
 		}
 		for _, m := range s.machines {
-			require.True(s.t, m.launch(program), m.ReadLog())
+			if !m.launch(program) {
+				m.followAdvice()
+				require.True(s.t, m.launch(program), m.ReadLog())
+			}
 		}
 		s.readAndWrite()
 		s.stop()
 	}
 }
 
-// run starts the servers, checks the rule, and stops them.
+// run starts the servers, checks the rules, and stops them.
 func (s *site) run() {
 	var before []map[string]string
 	for _, m := range s.machines {
@@ -112,17 +160,29 @@ func (s *site) run() {
 
 func (s *site) readAndWrite() {
 	for _, m := range s.machines {
-		name := fmt.Sprint("write", len(s.written))
+		name := fmt.Sprint(s.prefix, len(s.written))
 		m.readAndWrite(s.written, name)
 		s.written = append(s.written, name)
 	}
 }
 
-func (s *site) stop() {
-	crash := s.random.IntN(3) == 0
+// start starts the servers, and writes to each.
+func (s *site) start() {
+	for _, m := range s.machines {
+		m.start()
+	}
+	s.readAndWrite()
+}
+
+func (s *site) stop() { s.stopBy(s.random.IntN(3) == 0) }
+
+func (s *site) stopBy(crash bool) {
 	s.t.Log("crash:", crash)
 	for _, m := range s.machines {
-		m.stop(crash)
+		m.end(crash)
+	}
+	for _, m := range s.machines {
+		m.requireNothingDestroyed()
 	}
 }
 

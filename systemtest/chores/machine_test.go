@@ -38,7 +38,8 @@ type machine struct {
 	style  int
 	logDir string // dataLogDir; "" for none
 
-	shownLog string // dataLogDir as the last run has shown it; "" after an earlier release
+	shownLog      string          // dataLogDir as the last run has shown it; "" after an earlier release
+	storedAtStart map[string]bool // see storedWrites
 }
 
 func newMachine(t *testing.T, id int, members []processes.Spec, seed int) *machine {
@@ -112,6 +113,7 @@ func (m *machine) flags() []string {
 func (m *machine) launch(program string) bool {
 	m.t.Logf("%s starts with style %d, dataDir=%s, dataLogDir=%s", filepath.Base(program), m.style, m.Data, m.logDir)
 	require.NoError(m.t, os.RemoveAll(m.Log))
+	m.storedAtStart = m.storedWrites()
 	m.Args = append([]string{program, "serve"}, m.flags()...)
 	require.NoError(m.t, m.Launch())
 	processes.Eventually(m.t, "the server answers or ends", func() bool { return m.Ended() || m.Word("ruok") == "imok" })
@@ -130,24 +132,34 @@ func (m *machine) tryStart() bool {
 	require.Equal(m.t, started, err == nil, "config check was wrong:\n%s", m.ReadLog())
 	if !started {
 		require.Contains(m.t, m.LastLines(1), m.Dir, "the refusal names no place")
+		m.requireNothingDestroyed()
 	}
 	return started
 }
 
 // advice matches a shell command in a message.
-var advice = regexp.MustCompile(`run '((?:ln|mv|mkdir|test|unlink) [^']*)'`)
+var advice = regexp.MustCompile(`run '((?:\(flock|ln|mv|mkdir|test|unlink) [^']*)'`)
 
 // start starts the server, and follows its advice if it refuses.
 func (m *machine) start() {
-	for tries := 1; !m.tryStart(); tries++ {
-		commands := advice.FindAllStringSubmatch(m.LastLines(1), -1)
-		require.NotEmpty(m.t, commands, "no advice:\n%s", m.ReadLog())
-		require.Less(m.t, tries, 3, "the advice does not help:\n%s", m.ReadLog())
-		m.command("sh", "-c", commands[m.random.IntN(len(commands))][1])
+	if !m.tryStart() {
+		m.followAdvice()
+		require.True(m.t, m.tryStart(), "the advice has not helped")
 	}
 }
 
+func (m *machine) followAdvice() {
+	commands := advice.FindAllStringSubmatch(m.LastLines(1), -1)
+	require.NotEmpty(m.t, commands, "no advice:\n%s", m.ReadLog())
+	m.command("sh", "-c", commands[m.random.IntN(len(commands))][1])
+}
+
 func (m *machine) stop(crash bool) {
+	m.end(crash)
+	m.requireNothingDestroyed()
+}
+
+func (m *machine) end(crash bool) {
 	if crash {
 		m.Kill()
 	} else {

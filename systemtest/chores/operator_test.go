@@ -31,6 +31,7 @@ var chores = append([]chore{
 	{"move both directories", func(m *machine) { m.move(m.transferBoth) }},
 	{"move the data directory", func(m *machine) { m.move(m.transferData) }},
 	{"move dataLogDir", func(m *machine) { m.move(m.transferLog) }},
+	{"copy the data directory without links", (*machine).copyWithoutLinks},
 	{"link the data directory", func(m *machine) { m.link(m.Data) }},
 	{"link dataLogDir", func(m *machine) { m.link(m.logDir) }},
 	{"link the log", func(m *machine) { m.link(m.Data + "/log") }},
@@ -69,6 +70,14 @@ func (m *machine) transferLog(to *machine, tool ...string) {
 func (m *machine) transferBoth(to *machine, tool ...string) {
 	m.transferData(to, tool...)
 	m.transferLog(to, tool...)
+}
+
+// copyWithoutLinks does what 'rsync -r' does, if the settings say where the log is.
+func (m *machine) copyWithoutLinks() {
+	if m.hasLogDisk() {
+		m.transferData(m, "cp", "-aH")
+		m.command("unlink", m.Data+"/log")
+	}
 }
 
 // move moves directories. If a link leads into them that no setting explains, only the operator knows where it must lead now.

@@ -2,14 +2,14 @@ package places
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
-	"time"
 
-	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/internal/remedy"
+	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
 // No command in these messages deletes a record. systemtest/chores runs them.
@@ -23,17 +23,17 @@ func (s *search) reportMisplaced(log string) {
 		// An operator has made the link, which is the only way without a zoo.cfg.
 	case wanted == "":
 		s.caveat("the log is in %s, and not in dataDir. To keep it there, set dataLogDir=%s. "+how,
-			log, logDirOf(log), copyInPlaceOf(s.link))
-	case s.belongsToAnother(wanted), s.dir != nil && s.wasContinued(wanted):
+			log, logDirOf(log), s.copyCommand(s.link, log))
+	case s.isUsedByAnother(wanted), s.isUnrelated(wanted):
 		s.caveat("the log is in %s, because dataLogDir has the log of another data directory; correct the setting", log)
 	case exists(wanted):
 		const replace = "test ! -e %[2]s && mv %[1]s %[2]s && mv %[3]s %[1]s && ln -sfn %[1]s %[4]s" // a second run does nothing
 		s.caveat("the log is in %s, and not in dataLogDir; the server does not use the files in %s. "+how,
-			log, wanted, command(replace, wanted, unusedName(wanted+".outdated"), log, s.link))
+			log, wanted, remedy.Command(s.Data, replace, wanted, unusedName(wanted+".outdated"), log, s.link))
 	default:
 		const move = "test ! -e %[1]s && mkdir -p %[2]s && mv %[3]s %[1]s && ln -sfn %[1]s %[4]s"
 		s.caveat("the log is in %s, and not in dataLogDir. "+how,
-			log, command(move, wanted, filepath.Dir(wanted), log, s.link))
+			log, remedy.Command(s.Data, move, wanted, filepath.Dir(wanted), log, s.link))
 	}
 }
 
@@ -58,7 +58,7 @@ func (s *search) continuedBy(user, log string) error {
 	otherwise := s.aboutWanted()
 	if otherwise == "" {
 		otherwise = fmt.Sprintf(" To continue here with a copy of that log, including that server's writes, stop it, and run '%s'",
-			copyInPlaceOf(s.link))
+			s.copyCommand(s.link, log))
 	}
 	return fmt.Errorf("%s is outdated: its log, %s, has since been used by %s. Use that server's data directory, "+
 		"or stop it and copy the directory again with 'cp -RLp', which includes the log.%s", s.Data, log, user, otherwise)
@@ -68,46 +68,59 @@ func (s *search) continuedBy(user, log string) error {
 func (s *search) sharedWith(owner, name string) error {
 	link := filepath.Join(s.Data, name)
 	folder := resolved(link)
+	copyAll, unlinkAll := s.copyCommand(link, folder), remedy.Command(owner, "unlink %s", filepath.Join(owner, name))
+	if snap := filepath.Join(s.Data, "snap"); link != snap && s.otherOwner(snap, "snap") == owner {
+		copyAll += " && " + s.copyCommand(snap, snap)
+		unlinkAll += " && " + remedy.Command(owner, "unlink %s", filepath.Join(owner, "snap"))
+	}
 	return fmt.Errorf("the link %s leads to %s, which belongs to the data directory %s, so this server would change that one's data. "+
-		"To give this copy its own files, run '%s'. If it replaces that directory for good, run '%s'",
-		link, folder, owner, copyInPlaceOf(link), command("unlink %s", filepath.Join(owner, name)))
+		"To give this copy its own files, run '%s'. If it replaces that directory for good, run '%s'", link, folder, owner, copyAll, unlinkAll)
 }
 
-// copyInPlaceOf returns the command that replaces a link by a copy of its target. If the disk fills up, the link stays.
-func copyInPlaceOf(link string) string {
-	const replace = "test -L %[1]s && test ! -e %[3]s && cp -Rp %[2]s %[3]s && unlink %[1]s && mv %[3]s %[1]s"
-	return command(replace, link, resolved(link), unusedName(link+".copy"))
+// twoLogs refuses to choose between the linked log and that in dataLogDir. It offers a command only if that loses no write.
+func (s *search) twoLogs(how string) error {
+	linked, named := resolved(s.link), s.wanted()
+	advice := "move the first one away"
+	if s.end(named).Err != nil || s.isUsedByAnother(named) {
+		advice = "use the data directory with which it ran last"
+	} else if !s.end(linked).Contradicts(s.end(named)) {
+		advice = fmt.Sprintf("run '%s'", s.linkCommand())
+	}
+	return fmt.Errorf("two logs of this server %s: %s ends with %s, and %s with %s. The server has changed neither. "+
+		"To continue with the second one, %s. To go on without its writes, name an empty dataLogDir",
+		how, linked, lastWrite(linked), named, lastWrite(named), advice)
+}
+
+func lastWrite(log string) string { return disk.LastWrite(vfs.OS{}, log, math.MaxUint64) }
+
+// linkCommand returns the command that makes the server use the log in dataLogDir.
+func (s *search) linkCommand() string {
+	if exists(s.link) && linkTarget(s.link) == "" {
+		return remedy.Command(s.Data, "test ! -L %[2]s && mv %[2]s %[3]s && ln -s %[1]s %[2]s", s.wanted(), s.link, unusedName(s.link+".outdated"))
+	}
+	return remedy.Command(s.Data, "ln -sfn %s %s", s.wanted(), s.link)
+}
+
+// copyCommand returns the command that replaces a link by a copy of a folder. If the disk fills up, the link stays.
+func (s *search) copyCommand(link, folder string) string {
+	const replace = "test ! -e %[1]s -o -L %[1]s && test ! -e %[3]s && cp -Rp %[2]s %[3]s && rm -f %[1]s && mv %[3]s %[1]s"
+	return remedy.Command(s.Data, replace, link, resolved(folder), unusedName(link+".copy"))
 }
 
 // aboutWanted returns sentences on a log in dataLogDir that is not proven to be current; "" if there is none.
 func (s *search) aboutWanted() string {
 	wanted := s.wanted()
-	if s.dir == nil || !holdsLog(wanted) || files.Same(wanted, s.link) {
+	if !s.hasSecondLog() || s.isUsedByAnother(wanted) {
 		return ""
 	}
-	if why := s.whyNotCurrent(wanted); why != nil {
+	if _, why := s.ageOf(wanted); why != nil {
 		return fmt.Sprintf(" Do not use the log in dataLogDir instead, which would lose writes: %v.", why)
 	}
-	relink := command("ln -sfn %s %s", wanted, s.link)
-	if exists(s.link) && linkTarget(s.link) == "" { // mv leaves a mount point behind, and ln would put the link into it
-		return fmt.Sprintf(" If you moved the log to dataLogDir after the server ended, unmount %s, and remove that empty folder.", s.link)
+	if s.is(s.link, ahead) {
+		return fmt.Sprintf(" The log in dataLogDir lacks the later writes. To go on without them, as for a trial, run '%s'.", s.linkCommand())
 	}
-	if s.wasContinued(s.link) {
-		return fmt.Sprintf(" The log in dataLogDir lacks the later writes. To go on without them, as for a trial, run '%s'.", relink)
-	}
-	return fmt.Sprintf(" dataLogDir has a log too, last changed at %s, but only a clean stop proves that a log is complete. "+
-		"A copy from before the server ended lacks acknowledged writes. Only if you moved or copied it after that, run '%s'.",
-		lastChange(wanted).UTC().Format(time.RFC3339), relink)
-}
-
-func lastChange(dir string) (last time.Time) {
-	entries, _ := os.ReadDir(dir) // the caller has just read it
-	for _, e := range entries {
-		if info, err := e.Info(); err == nil && info.ModTime().After(last) {
-			last = info.ModTime()
-		}
-	}
-	return last
+	return fmt.Sprintf(" dataLogDir has a log too, which ends with %s. A copy from before the server ended lacks acknowledged writes. "+
+		"Only if you moved or copied it after that, run '%s'.", lastWrite(wanted), s.linkCommand())
 }
 
 func unusedName(prefix string) string {
@@ -118,21 +131,4 @@ func unusedName(prefix string) string {
 		}
 		name = fmt.Sprintf("%s-%d", prefix, n)
 	}
-}
-
-var (
-	plainPath      = regexp.MustCompile(`^[\w./-]+$`)
-	inDoubleQuotes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`, "`", "\\`")
-)
-
-// command returns a shell command. It uses double quotes, because messages put the whole command in single ones.
-func command(format string, paths ...string) string {
-	var words []any
-	for _, path := range paths {
-		if !plainPath.MatchString(path) {
-			path = `"` + inDoubleQuotes.Replace(path) + `"`
-		}
-		words = append(words, path)
-	}
-	return fmt.Sprintf(format, words...)
 }

@@ -58,10 +58,10 @@ func (s *search) checkAlternatives() error {
 		switch {
 		case other.Then == Continue && other.Dir == s.Data:
 			s.warn("%s, so this server continues there, although --config has another default; %s", fact, fix)
-		case !s.hasThisServer(other.Dir), isRunning(other.Dir):
+		case !s.hasThisServer(other.Dir), isRunning(other.Dir), s.isUnused() && !mayHaveZnodes(other.Dir):
+			continue
 		case !s.isUnused():
 			s.warn("%s too, but this server uses %s; %s, or move the other one aside", fact, s.Data, fix)
-		case !mayHaveZnodes(other.Dir):
 		case other.Then == Refuse:
 			return fmt.Errorf("%s, but without --config it would begin with an empty tree in %s; %s", fact, s.Data, fix)
 		default:

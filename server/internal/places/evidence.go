@@ -3,123 +3,76 @@ package places
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 
 	"github.com/zabkeeper/zabkeeper/internal/stamps"
-	"github.com/zabkeeper/zabkeeper/migration/files"
-	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
+	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// The functions here read a whole log, so a start calls them only if something has changed or disagrees.
-
-// position identifies a record and all before it.
-type position struct {
-	zxid  zxid.Zxid
-	chain uint64
-}
-
-var errIncomplete = errors.New("it lacks records of this server")
-
 // hasHadLog reports whether the server may have logged a record, which it does only after it has accepted an epoch.
 func (s *search) hasHadLog() bool { return s.dir != nil && s.dir.Meta().Accepted > 0 }
 
-// lastRecord returns where a log ends. It returns errIncomplete if the data directory proves that the server had other records.
-func (s *search) lastRecord(log string) (position, error) {
-	l, _, err := wal.Open(vfs.OS{}, wal.Options{Dir: log, ClusterID: s.dir.Identity().ClusterID, ReadOnly: true})
-	if errors.Is(err, wal.ErrForeign) || errors.Is(err, wal.ErrMissing) && !errors.Is(err, fs.ErrPermission) {
-		return position{}, fmt.Errorf("%w: %w", errIncomplete, err)
+// end reads a whole log, so a start calls it only if there are two, or if the stamps disagree.
+func (s *search) end(log string) disk.LogEnd {
+	log = resolved(log)
+	if _, read := s.ends[log]; !read {
+		s.ends[log] = disk.ReadLogEnd(vfs.OS{}, s.Data, log)
 	}
-	if err != nil {
-		return position{}, err
-	}
-	defer l.Close() //nolint:errcheck // read only
-
-	snapshots, err := snapshot.List(vfs.OS{}, s.dir.SnapDir())
-	if err != nil && exists(s.dir.SnapDir()) {
-		return position{}, err
-	}
-	var newest zxid.Zxid
-	if len(snapshots) > 0 {
-		newest = snapshots[0].Zxid
-	}
-	if base, _ := l.Base(); base > newest {
-		return position{}, fmt.Errorf("%w: it begins after %s, and no snapshot reaches that far", errIncomplete, base)
-	}
-	if stopped, _ := s.dir.Stopped(); max(newest, l.Last()) < stopped {
-		return position{}, fmt.Errorf("%w: it ends with %s, but the server stopped at %s", errIncomplete, l.Last(), stopped)
-	}
-	return position{l.Last(), l.LastChain()}, nil
+	return s.ends[log]
 }
 
-// endsAtLastStop reports whether the server has stopped cleanly, with the record that is a log's last.
-func (s *search) endsAtLastStop(log string) bool {
-	stopped, known := s.dir.Stopped()
-	if !known {
-		return false
+// age says how a log relates to the last run of the data directory.
+type age int
+
+const (
+	behind    age = iota // it lacks records of that run, or is unreadable
+	doubtful             // it lacks the run's last epoch, which need not have had a record
+	plausible            // the run has crashed, so nothing says where its log ended
+	current              // it ends where the run has stopped
+	ahead                // a later run has used it
+)
+
+// ageOf asks the records first, and then the stamps. The error says what speaks against using the log.
+func (s *search) ageOf(log string) (age, error) {
+	end, meta := s.end(log), s.dir.Meta()
+	epoch, start := end.Last.Zxid.Epoch(), stamps.Read(log).Start
+	stoppedAt, stopIsKnown := s.dir.Stopped()
+	if errors.Is(end.Err, disk.ErrTwoHistories) { // its advice assumes that this is the right log
+		end.Err = fmt.Errorf("it ends with %s, and does not fit the newest snapshot", lastWrite(log))
 	}
-	last, err := s.lastRecord(log)
-	return err == nil && last.zxid == stopped
+	switch {
+	case stopIsKnown && end.Last.Zxid > stoppedAt, !stopIsKnown && epoch > meta.Accepted:
+		return ahead, end.Err
+	case end.Err != nil:
+		return behind, end.Err
+	case stopIsKnown && end.Last.Zxid == stoppedAt:
+		return current, nil
+	case epoch == meta.Accepted && meta.PromisedTo == s.Server: // an epoch ends with its leader's run
+		return plausible, nil
+	case start > s.stamp.Start:
+		return ahead, nil
+	case start < s.stamp.Start && (start > 0 || epoch < meta.Accepted): // a move of only the records leaves the stamp behind
+		return behind, errors.New("it is a copy from before the server's last start")
+	case epoch < meta.Accepted:
+		return doubtful, fmt.Errorf("it ends in epoch %d, but the server has reached epoch %d", epoch, meta.Accepted)
+	}
+	return plausible, nil
 }
 
-// isOlderCopy reports whether a log is known to be from before the server's last start.
-func (s *search) isOlderCopy(log string) bool {
-	start := stamps.Read(log).Start
-	if start >= s.stamp.Start || s.endsAtLastStop(log) {
-		return false
-	}
-	if start != 0 {
+func (s *search) is(log string, want age) bool {
+	got, _ := s.ageOf(log)
+	return got == want
+}
+
+// isUnrelated reports whether a log has never been this server's. Only stamps tell the members of one cluster apart.
+func (s *search) isUnrelated(log string) bool {
+	if stamps.Read(log).IsUnrelatedTo(s.stamp) || errors.Is(s.end(log).Err, wal.ErrForeign) {
 		return true
 	}
-	// Either it is from before the first stamp, or only its records were moved.
-	last, err := s.lastRecord(log)
-	return err == nil && last.zxid.Epoch() < s.dir.Meta().Accepted
-}
-
-// isProvenCurrent reports whether another log than the linked one has exactly this server's records, and no other server needs it.
-func (s *search) isProvenCurrent(log string) bool {
-	if s.dir == nil || !holdsLog(log) || files.Same(log, s.link) || s.belongsToAnother(log) {
-		return false
-	}
-	if s.endsAtLastStop(log) {
-		return !s.wasContinued(s.link) // otherwise both directories are outdated copies
-	}
-	last, err := s.lastRecord(log)
-	if err != nil || stamps.Read(log).Start != s.stamp.Start {
-		return false
-	}
-	linked, err := s.lastRecord(s.link)
-	return err == nil && linked == last
-}
-
-// whyNotCurrent returns what speaks against a log that is not the linked one. nil proves nothing.
-func (s *search) whyNotCurrent(log string) error {
-	if s.belongsToAnother(log) {
-		return errors.New("it belongs to another server")
-	}
-	last, err := s.lastRecord(log)
-	if err != nil {
-		return err
-	}
-	if stamps.Read(log).Start < s.stamp.Start {
-		return errOlderCopy
-	}
-	if accepted := s.dir.Meta().Accepted; last.zxid.Epoch() < accepted {
-		return fmt.Errorf("it ends in epoch %d, but the server has reached epoch %d", last.zxid.Epoch(), accepted)
-	}
-	return nil
-}
-
-// wasContinued reports whether a log has records that the server of this data directory cannot have written.
-func (s *search) wasContinued(log string) bool {
-	last, err := s.lastRecord(log)
-	if err != nil {
-		return false
-	}
-	if stopped, known := s.dir.Stopped(); known {
-		return last.zxid > stopped
-	}
-	return last.zxid.Epoch() > s.dir.Meta().Accepted
+	// A first segment does not name its cluster, but its first record does.
+	own, _ := wal.Find(vfs.OS{}, s.link, zxid.New(1, 0), nil)
+	other, _ := wal.Find(vfs.OS{}, log, zxid.New(1, 0), nil)
+	return own.Zxid == other.Zxid && own.Chain != other.Chain
 }

@@ -2,7 +2,6 @@ package places
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -27,15 +26,14 @@ func (s *search) wanted() string {
 }
 
 func (s *search) findLog() error {
+	s.found.Target = linkTarget(s.link)
 	if err := s.chooseLog(); err != nil {
 		return err
 	}
 	s.found.LockFile = s.lockFile()
 	log := cmp.Or(s.found.Target, s.link)
-	if s.dir != nil {
-		if err := s.checkLog(log); err != nil {
-			return err
-		}
+	if err := s.checkLog(log); err != nil {
+		return err
 	}
 	if s.agrees(log) {
 		s.found.LogDir = cmp.Or(s.LogDir, s.Data)
@@ -49,33 +47,66 @@ func (s *search) findLog() error {
 	return nil
 }
 
-// chooseLog sets Target and Relink (rule 1).
+// chooseLog decides whether the link must change (rule 1).
 func (s *search) chooseLog() error {
-	target, wanted := linkTarget(s.link), s.wanted()
-	switch {
-	case target == "" && exists(s.link):
-		return nil
-	case target == "" && !s.hasHadLog(), s.hasUselessLink():
+	wanted := s.wanted()
+	if s.found.Target == "" && !exists(s.link) && !s.hasHadLog() || s.hasUselessLink() {
 		return s.chooseNewLog(wanted)
-	case s.isSameByAnotherName(target, wanted):
-		// The operator may delete the old name.
-	case target == "" && holdsLog(wanted) && s.whyNotCurrent(wanted) == nil:
-		// Without a link, nothing contradicts the setting.
-	case s.isProvenCurrent(wanted):
-		s.warn("dataLogDir has changed: the server continues with the complete log in %s, and does not use %s any more",
-			wanted, cmp.Or(target, s.link))
-	case !exists(s.link):
-		return s.missing(cmp.Or(target, s.link))
-	default:
-		s.found.Target = target
+	}
+	if s.isSameByAnotherName(s.found.Target, wanted) { // the operator may delete the old name
+		s.linkTo(wanted)
+	} else if s.hasSecondLog() {
+		if err := s.chooseOfTwo(wanted); err != nil {
+			return err
+		}
+	}
+	if !s.found.Relink && !exists(s.link) {
+		return s.missing(cmp.Or(s.found.Target, s.link))
+	}
+	return nil
+}
+
+func (s *search) linkTo(target string) {
+	s.found.Target = target
+	s.found.Relink = true
+}
+
+// hasSecondLog reports whether dataLogDir has a log of this server other than the linked one.
+func (s *search) hasSecondLog() bool {
+	wanted := s.wanted()
+	return s.dir != nil && holdsLog(wanted) && !files.Same(wanted, s.link) && !s.isUnrelated(wanted)
+}
+
+// chooseOfTwo compares the records of the linked log, which may be missing, with those in dataLogDir.
+func (s *search) chooseOfTwo(wanted string) error {
+	if s.found.Target == "" && !exists(s.link) { // nothing contradicts the setting
+		if _, why := s.ageOf(wanted); why == nil {
+			s.linkTo(wanted)
+		}
 		return nil
 	}
-	s.found.Target = wanted
-	s.found.Relink = true
+	linked, named := s.end(s.link), s.end(wanted)
+	if linked.Contradicts(named) {
+		return s.twoLogs("have different writes")
+	}
+	continues := named.Last.Zxid > linked.Last.Zxid
+	isEqual := named.Last == linked.Last && named.Err == nil && !s.is(s.link, behind)
+	isProven := isEqual || named.Last.Zxid >= linked.Last.Zxid && s.is(wanted, current)
+	if isProven && s.found.Target != "" && !s.isUsedByAnother(wanted) {
+		s.warn("dataLogDir has changed: the server continues with the complete log in %s, and does not use %s any more", wanted, s.found.Target)
+		s.linkTo(wanted)
+	} else if continues && holdsLog(s.link) {
+		return s.twoLogs("differ, and dataLogDir has the longer one")
+	}
 	return nil
 }
 
 func (s *search) chooseNewLog(wanted string) error {
+	misplaced := filepath.Join(s.Data, inLogDir)
+	if isNew(s.Data) && (wanted != "" && !isNew(s.LogDir) || holdsLog(misplaced) && isNew(filepath.Dir(misplaced))) {
+		return fmt.Errorf("%s has no data of a server, and seems to be swapped with the folder for the log: correct the mounts, "+
+			"or dataDir and dataLogDir. For a new server, name empty folders", s.Data)
+	}
 	if isNew(s.Data) && holdsLog(wanted) { // a link to it would come back each time that the operator empties the data directory
 		return fmt.Errorf("%s has the log of a server, but %s has none of that server's other data. If that is a disk of its own, "+
 			"mount it. To start without the data, move the content of %s away, too, and keep it: it may be the only copy of some writes. "+
@@ -127,12 +158,17 @@ func (s *search) lockFile() string {
 
 // checkLog returns an error if a log is another server's (rule 2), or outdated (rule 3).
 func (s *search) checkLog(log string) error {
+	if s.dir == nil {
+		return nil
+	}
 	stamp := stamps.Read(log)
 	if stamp.IsUnrelatedTo(s.stamp) {
 		return s.lost(log, fmt.Errorf("it is that of another server, whose data directory was %s", stamp.Directory))
 	}
-	if s.isOlderCopy(log) {
-		return s.lost(log, errOlderCopy)
+	if stamp.Start < s.stamp.Start && !s.found.Relink && s.hasHadLog() {
+		if age, why := s.ageOf(log); age == behind {
+			return s.lost(log, why)
+		}
 	}
 	if s.found.Target == "" {
 		return nil
@@ -145,5 +181,3 @@ func (s *search) checkLog(log string) error {
 	}
 	return nil
 }
-
-var errOlderCopy = errors.New("it is a copy from before the server's last start")

@@ -51,6 +51,7 @@ func (m *machine) do(steps string) {
 			m.do("start; write " + argument + "; end")
 		case "start":
 			require.NoError(m.t, m.open())
+			require.NoError(m.t, CountStart(m.settings.Data))
 			if !m.follows || m.state.Zxid == 0 {
 				m.beginEpoch()
 			}

@@ -2,7 +2,6 @@ package places
 
 import (
 	"cmp"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -29,11 +28,9 @@ func Open(s Settings) (found Found, lock io.Closer, err error) {
 	if lock, err = found.lockLog(); err != nil {
 		return found, nil, fmt.Errorf("the log in %s cannot be used: %w", found.Target, err)
 	}
-	if found.Relink {
+	err = stamp(s.Data, cmp.Or(found.Target, filepath.Join(s.Data, "log")), 0) // first, or a crash could leave a link to an outdated stamp
+	if err == nil && found.Relink {
 		err = relink(s.Data, found.Target)
-	}
-	if err == nil {
-		err = writeStamps(s.Data)
 	}
 	if err != nil && lock != nil {
 		return found, nil, errors.Join(err, lock.Close())
@@ -76,39 +73,25 @@ func relink(data, target string) error {
 	return vfs.OS{}.SyncDir(data)
 }
 
-// writeStamps records this start. A directory that has never had a link needs no stamps.
-func writeStamps(data string) error {
-	log, snap := filepath.Join(data, "log"), filepath.Join(data, "snap")
-	own, ofLog := stamps.Read(data), stamps.Read(log)
-	if own.Start == 0 && linkTarget(log) == "" && linkTarget(snap) == "" {
+// CountStart lets earlier copies of the log be known as outdated. Call it when the start has succeeded, before the first record.
+func CountStart(data string) error { return stamp(data, filepath.Join(data, "log"), 1) }
+
+var writeStamps = stamps.Write // a test cannot fill a disk without root
+
+// stamp gives the linked folders to the data directory. One that has never had a link needs no stamps.
+func stamp(data, log string, starts uint64) error {
+	if isNew(data) == holdsLog(log) {
+		return nil // the node refuses this start, which must not change what is known of the real files
+	}
+	folders := []string{log}
+	if snap := filepath.Join(data, "snap"); linkTarget(snap) != "" {
+		folders = append(folders, snap)
+	} else if stamps.Read(data).Start == 0 && resolved(log) == filepath.Join(resolved(data), "log") || !exists(log) {
 		return nil
 	}
-	if isNew(data) && holdsLog(log) {
-		return nil // the log is not known to be this directory's
-	}
-	if !isNew(data) && !holdsLog(log) {
-		return nil // the node refuses this start, which must not make the real log look outdated
-	}
-	next := stamps.Stamp{
-		Directory: resolved(data),
-		Former:    ofLog.Former,
-		Series:    cmp.Or(own.Series, ofLog.Series, rand.Text()),
-		Start:     max(own.Start, ofLog.Start) + 1,
-	}
-	if ofLog.Directory != next.Directory {
-		next.Former = ofLog.Directory
-	}
-	for _, dir := range []string{log, snap, data} { // the data directory comes last, or a crash would make its log look outdated
-		if !exists(dir) || dir == snap && linkTarget(snap) == "" {
-			continue
-		}
-		err := writeStamp(dir, next)
-		if vfs.LacksSpace(err) {
-			return nil // a server must start on a full disk
-		}
-		if err != nil {
-			return fmt.Errorf("data directory: %w", err)
-		}
+	err := writeStamps(resolved(data), folders, starts)
+	if err != nil && !vfs.LacksSpace(err) { // a server must start on a full disk
+		return fmt.Errorf("data directory: %w", err)
 	}
 	return nil
 }

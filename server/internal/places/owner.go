@@ -1,22 +1,12 @@
 package places
 
 import (
-	"encoding/json"
 	"fmt"
 	"path/filepath"
 
 	"github.com/zabkeeper/zabkeeper/internal/stamps"
 	"github.com/zabkeeper/zabkeeper/migration/files"
-	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
-
-func writeStamp(dir string, s stamps.Stamp) error {
-	text, err := json.Marshal(s)
-	if err != nil {
-		return err
-	}
-	return vfs.WriteFile(vfs.OS{}, filepath.Join(dir, stamps.File), append(text, '\n'))
-}
 
 // otherOwner returns the other data directory that has used a folder last, and still has it under that name; "" for none.
 func (s *search) otherOwner(folder, name string) string {
@@ -31,9 +21,8 @@ func (s *search) isOtherUser(dir, folder, name string) bool {
 	return dir != "" && !files.Same(dir, s.Data) && !isNew(dir) && files.Same(filepath.Join(dir, name), folder)
 }
 
-func (s *search) belongsToAnother(log string) bool {
-	inUse := isLocked(filepath.Join(filepath.Dir(log), "lock"))
-	return inUse || s.otherOwner(log, "log") != "" || stamps.Read(log).IsUnrelatedTo(s.stamp)
+func (s *search) isUsedByAnother(log string) bool {
+	return isLocked(filepath.Join(filepath.Dir(log), "lock")) || s.otherOwner(log, "log") != ""
 }
 
 // checkOwner applies rule 2 to a linked log. Settings that name the log can give it to a current copy of its data directory, because
@@ -42,7 +31,8 @@ func (s *search) checkOwner(log string) error {
 	stamp := stamps.Read(log)
 	owner := s.otherOwner(log, "log")
 	isNamed := s.LogDir != "" && s.agrees(log) && !passesThrough(s.LogDir, s.link)
-	isAhead := stamp.Start > s.stamp.Start && !files.Same(stamp.Directory, s.Data) && !s.endsAtLastStop(log)
+	isSuspect := stamp.Start > s.stamp.Start || stamp.Start == 0 && !isNamed // otherwise the log need not be read
+	isAhead := isSuspect && !files.Same(stamp.Directory, s.Data) && s.is(log, ahead)
 	switch {
 	case owner != "" && (isAhead || isRunning(owner)):
 		return s.continuedBy("the server of "+owner, log)
@@ -55,7 +45,7 @@ func (s *search) checkOwner(log string) error {
 	case isNamed && isAhead:
 		s.caveat("the log in %s was last used with the data directory %s, so the tree has that server's writes", log, stamp.Directory)
 	case isNamed:
-	case isAhead, stamp.Start == 0 && s.wasContinued(log):
+	case isAhead:
 		return s.continuedBy("the server of another data directory", log)
 	case s.isOtherUser(stamp.Former, log, "log"): // only the setting gave it the log
 		return s.sharedWith(stamp.Former, "log")

@@ -3,7 +3,8 @@
 // Every reader finds the log at "log" in the data directory, which may be a symbolic link. A copy or a move of the directory keeps that
 // link, so it can contradict the settings, or lead into another server's files. Three rules settle that (decision 70):
 //
-//  1. The log is in dataLogDir if the files there are proven to be current. Otherwise it stays where it is, and the server says so.
+//  1. The log is in dataLogDir if the records there are proven to be current. Otherwise it stays where it is, and the server says so,
+//     unless the log in dataLogDir continues or contradicts it: then the server stops.
 //  2. A linked folder belongs to the data directory that used it last.
 //  3. A log that is known to lack this server's records is never used.
 //
@@ -14,12 +15,15 @@ package places
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
 	"github.com/zabkeeper/zabkeeper/internal/stamps"
+	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/node/storage/wal"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -57,11 +61,13 @@ type search struct {
 	link  string       // the path of "log" in the data directory
 	dir   *datadir.Dir // nil for a new server, and if the directory cannot be read
 	stamp stamps.Stamp // that of the data directory
+	ends  map[string]disk.LogEnd
 }
 
 // Find decides where a server keeps its log, or returns why it must not start.
-func Find(settings Settings) (Found, error) {
-	s := newSearch(settings)
+func Find(settings Settings) (Found, error) { return newSearch(settings).find() }
+
+func (s *search) find() (Found, error) {
 	for _, step := range []func() error{s.checkNames, s.checkAlternatives, s.findLog, s.checkSnapshots} {
 		if err := step(); err != nil {
 			return Found{}, err
@@ -72,7 +78,7 @@ func Find(settings Settings) (Found, error) {
 }
 
 func newSearch(settings Settings) *search {
-	s := &search{Settings: settings, link: filepath.Join(settings.Data, "log")}
+	s := &search{Settings: settings, link: filepath.Join(settings.Data, "log"), ends: map[string]disk.LogEnd{}}
 	if dir, err := datadir.Inspect(vfs.OS{}, s.Data); err == nil { // the node reports damage
 		s.dir = dir
 		s.stamp = stamps.Read(s.Data)
@@ -80,10 +86,10 @@ func newSearch(settings Settings) *search {
 	return s
 }
 
-// Predict is Find for a server that does not start now. It also reads the log, to report what the node would refuse.
+// Predict is Find for a server that does not start now. It also reads the end of the log, to report what the node would refuse.
 func Predict(settings Settings) (Found, error) {
-	found, err := Find(settings)
 	s := newSearch(settings)
+	found, err := s.find()
 	if err != nil || found.Relink || !s.hasHadLog() {
 		return found, err
 	}
@@ -91,7 +97,13 @@ func Predict(settings Settings) (Found, error) {
 		found.Warnings = append(found.Warnings, fmt.Sprintf("%s belongs to server %d, so server %d will not start with its data",
 			s.Data, owner, s.Server))
 	}
-	if _, err := s.lastRecord(s.link); errors.Is(err, errIncomplete) {
+	if disk.LooksComplete(vfs.OS{}, s.dir) {
+		return found, nil
+	}
+	switch err := s.end(s.link).Err; {
+	case errors.Is(err, disk.ErrTwoHistories):
+		return found, err
+	case errors.Is(err, wal.ErrForeign), errors.Is(err, wal.ErrCorrupt), errors.Is(err, wal.ErrMissing) && !errors.Is(err, fs.ErrPermission):
 		return found, s.lost(resolved(s.link), err)
 	}
 	return found, nil

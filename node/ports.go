@@ -150,8 +150,11 @@ func (n *Node) openForServers() (err error) {
 }
 
 func (n *Node) openForPeers(port, address string) (net.Listener, error) {
-	l := n.opt.HelperPort // a helper has only one port
-	if l == nil || !n.opt.Helper {
+	l := n.opt.PeerPorts[address]
+	if n.opt.Helper {
+		l = n.opt.HelperPort // it has only one
+	}
+	if l == nil {
 		var err error
 		if l, err = net.Listen("tcp", address); err != nil {
 			return nil, fmt.Errorf("cannot listen on this server's %s %s: %w", port, address, err)

@@ -21,6 +21,9 @@ const (
 	withSettings           // --config, whatever the other flags are
 )
 
+// joinedPrefix and its number make the name of a joined server's default directory.
+const joinedPrefix = ".zabkeeper-"
+
 func defaultDirectory(kind startKind, id uint32) (string, error) {
 	if kind == withSettings {
 		return config.DefaultData, nil
@@ -33,7 +36,7 @@ func defaultDirectory(kind startKind, id uint32) (string, error) {
 		return "", fmt.Errorf("--data is missing, and there is no home directory for the default: %w", err)
 	}
 	if kind == joined {
-		return filepath.Join(home, fmt.Sprintf(".zabkeeper-%d", id)), nil
+		return filepath.Join(home, fmt.Sprint(joinedPrefix, id)), nil
 	}
 	return filepath.Join(home, ".zabkeeper"), nil
 }

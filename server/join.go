@@ -9,7 +9,6 @@ import (
 	"net"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -104,6 +103,9 @@ func (f Flags) readJoinedTable(data string) (*config.Table, error) {
 // and ports.
 func resolveToStart(ctx context.Context, f Flags) (*Plan, error) {
 	p, err := Resolve(f)
+	if err == nil && p.Table == nil && p.Config.Data == "" && !f.helper {
+		p, err = p.withEarlierDirectory(ctx)
+	}
 	if err != nil {
 		return p, err
 	}
@@ -120,7 +122,10 @@ func resolveToStart(ctx context.Context, f Flags) (*Plan, error) {
 	return p, nil
 }
 
-var errNoAnswer = errors.New("no server answers")
+var (
+	errNoAnswer     = errors.New("no server answers")
+	errOtherCluster = errors.New("the data of another cluster")
+)
 
 // join asks the cluster for its members, and returns the plan of a server with a node table of them and itself. It stores that
 // table only when the plan is valid, because the table decides every later start.
@@ -133,6 +138,11 @@ func (p *Plan) join(ctx context.Context) (*Plan, error) {
 	own, token, err := f.chooseRow(ctx, cluster, contact, p.Config.Data)
 	if err != nil {
 		return p, err
+	}
+	if f.held != nil { // only now, because --join may name this server too, and a request would wait at its open port
+		if err := f.held.hold(&own, len(f.Ports) > 0); err != nil {
+			return p, err
+		}
 	}
 	f.Data = p.Config.Data
 	if f.Data == "" {
@@ -315,8 +325,7 @@ func ownerOf(data string, contact *remote.Self) (uint32, error) {
 	identity := dir.Identity()
 	bothFounded := identity.ClusterID != [16]byte{} && contact.Cluster != ""
 	if bothFounded && fmt.Sprintf("%x", identity.ClusterID) != contact.Cluster {
-		return 0, fmt.Errorf("%s has the data of another cluster than that of %s; name an empty directory with --data",
-			data, contact.Address)
+		return 0, fmt.Errorf("%s has %w than that of %s; name an empty directory with --data", data, errOtherCluster, contact.Address)
 	}
 	return uint32(identity.Server), nil
 }
@@ -407,11 +416,11 @@ func (f Flags) chooseAddress(contact *remote.Self, own *config.Row) error {
 // offer the same free port twice. If keep is not nil, it gets the open server_port, and must close it.
 func choosePorts(own *config.Row, wanted []int, required bool, keep func(net.Listener)) error {
 	for i, chosen := range []*uint16{&own.ServerPort, &own.LeaderPort, &own.ClientPort} {
-		l, err := listenPreferring(own.Host, wanted[i], required)
+		l, err := listenPreferring(listenTCP, own.Host, wanted[i], required)
 		if err != nil {
 			return err
 		}
-		*chosen = l.Addr().(*net.TCPAddr).AddrPort().Port()
+		*chosen = portOf(l)
 		if chosen == &own.ServerPort && keep != nil {
 			keep(l)
 			continue
@@ -423,14 +432,14 @@ func choosePorts(own *config.Row, wanted []int, required bool, keep func(net.Lis
 
 // listenPreferring listens on port if this host can. Otherwise it returns an error if the user asked for that port, or else
 // listens on a free one.
-func listenPreferring(host string, port int, required bool) (net.Listener, error) {
-	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+func listenPreferring[L net.Listener](listen func(address string) (L, error), host string, port int, required bool) (L, error) {
+	l, err := listen(addressAt(host, port))
 	if err != nil && required {
-		return nil, fmt.Errorf("--ports: %w", err)
+		return l, fmt.Errorf("--ports: %w", err)
 	}
 	if err != nil {
-		if l, err = net.Listen("tcp", net.JoinHostPort(host, "0")); err != nil {
-			return nil, fmt.Errorf("--host %s: %w", host, err)
+		if l, err = listen(addressAt(host, 0)); err != nil {
+			return l, fmt.Errorf("--host %s: %w", host, err)
 		}
 	}
 	return l, nil

@@ -25,6 +25,6 @@ func TestKeptPortCannotBeTaken(t *testing.T) {
 	var kept net.Listener
 	require.NoError(t, choosePorts(&own, []int{0, 0, 0}, false, func(l net.Listener) { kept = l }))
 	defer kept.Close()
-	_, err := listenPreferring(own.Host, int(own.ServerPort), true)
+	_, err := listenPreferring(listenTCP, own.Host, int(own.ServerPort), true)
 	require.Error(t, err)
 }

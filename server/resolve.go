@@ -53,6 +53,7 @@ type Flags struct {
 	named *namedCluster // the cluster that has answered at Join; nil for none
 
 	keepPort func(net.Listener) // takes the server_port that a Follower has chosen; see openFollower
+	held     *heldPorts         // takes the ports that any other joining server has chosen; nil outside Serve
 }
 
 // Plan is what a server would do with its files and flags. The paths to which it writes are absolute.

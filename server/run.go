@@ -54,6 +54,8 @@ const duplicateSignalWindow = 200 * time.Millisecond
 // Serve runs a server until it fails, or until ctx or a signal ends it. Its log goes to stdout, which may be a terminal, unless the
 // settings name a file.
 func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error {
+	f.held = new(heldPorts)
+	defer f.held.release()
 	p, err := resolveToStart(ctx, f)
 	if err != nil {
 		for _, w := range p.Warnings { // such as an unknown key, when another one is missing
@@ -180,6 +182,10 @@ func (p *Plan) run(ctx context.Context, o *node.Options, ports *ports, set *stat
 	}
 	defer ended()
 	o.HTTPAddress, o.HTTPS = "", node.HTTPS{} // ports has them
+	if p.held != nil {
+		p.held.lend(o)
+		defer p.held.release() // a further attempt opens them again
+	}
 	n, err := node.Open(*o)
 	o.State = nil
 	if err != nil {

@@ -1,0 +1,97 @@
+package server
+
+import (
+	"context"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+)
+
+// joinNewCluster returns the flags of 'serve --join' for a cluster that it starts.
+func joinNewCluster(t *testing.T) Flags {
+	t.Setenv(TokenVariable, "")
+	address := startReachableStandalone(t, "joinWithoutToken=true\n")
+	return Flags{Join: address, Find: func(string) (remote.Cluster, error) { return clusterAt{address}, nil }}
+}
+
+// runJoined runs a server until stop is called.
+func runJoined(t *testing.T, p *Plan) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { assert.NoError(t, start(ctx, p, zerolog.Nop())) })
+	stop = func() {
+		cancel()
+		running.Wait()
+	}
+	t.Cleanup(stop)
+	processes.Eventually(t, "the server is ready", func() bool { return t.Failed() || reportsAMode(p.clientAddress()) })
+	return stop
+}
+
+func TestJoinedServerReturnsWithItsCommand(t *testing.T) {
+	home := t.TempDir()
+	t.Setenv("HOME", home)
+	f := joinNewCluster(t)
+	resolve := func(f Flags) *Plan {
+		f.held = new(heldPorts)
+		t.Cleanup(f.held.release)
+		p, err := resolveToStart(t.Context(), f)
+		require.NoError(t, err)
+		return p
+	}
+	second := resolve(f)
+	stopSecond := runJoined(t, second)
+	third := resolve(f)
+	require.EqualValues(t, 3, third.Config.ID, "server 2 runs")
+	stopThird := runJoined(t, third)
+
+	stopSecond()
+	again := resolve(f)
+	require.Equal(t, second.Config.Data, again.Config.Data)
+	require.Equal(t, second.clientAddress(), again.clientAddress())
+
+	stopThird()
+	_, err := resolveToStart(t.Context(), f)
+	require.ErrorContains(t, err, second.Config.Data+", "+third.Config.Data)
+	require.ErrorContains(t, err, "--data")
+
+	own := third.own()
+	f.Ports = []int{int(own.ServerPort), int(own.LeaderPort), int(own.ClientPort)}
+	require.Equal(t, third.Config.Data, resolve(f).Config.Data)
+
+	require.NoError(t, os.RemoveAll(second.Config.Data))
+	require.Equal(t, filepath.Join(home, ".zabkeeper-2"), resolve(joinNewCluster(t)).Config.Data, "server 3 is of another cluster")
+}
+
+// A start that closed a port and opened it again would drop the connections that wait there.
+func TestJoiningServerKeepsItsPorts(t *testing.T) {
+	f := joinNewCluster(t)
+	f.Data = filepath.Join(t.TempDir(), "data")
+	f.held = new(heldPorts)
+	p, err := resolveToStart(t.Context(), f)
+	require.NoError(t, err)
+	for _, address := range []string{p.own().ServerAddress(), p.own().LeaderAddress(), p.clientAddress()} {
+		_, err := listenTCP(address)
+		require.Error(t, err, "another program can take %s", address)
+	}
+	early, err := net.Dial("tcp", p.clientAddress())
+	require.NoError(t, err)
+	defer early.Close()
+	_, err = early.Write([]byte("srvr"))
+	require.NoError(t, err)
+
+	runJoined(t, p)
+	answer, err := io.ReadAll(early)
+	require.NoError(t, err)
+	require.NotEmpty(t, answer)
+}

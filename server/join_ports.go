@@ -1,0 +1,71 @@
+package server
+
+import (
+	"net"
+	"strconv"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/node"
+)
+
+// heldPorts keeps the ports of a joining server open, from before it stores them until its node uses them. Another program could otherwise
+// take one in between, and every start would fail. The zero value holds none.
+type heldPorts struct {
+	peers   map[string]net.Listener // by address
+	clients map[string]*socket.Listener
+}
+
+// hold opens the ports of a row. It replaces one that has been taken since its choice, unless the user requires it.
+func (h *heldPorts) hold(own *config.Row, required bool) error {
+	h.peers = map[string]net.Listener{}
+	for _, port := range []*uint16{&own.ServerPort, &own.LeaderPort} {
+		l, err := listenPreferring(listenTCP, own.Host, int(*port), required)
+		if err != nil {
+			return err
+		}
+		*port = portOf(l)
+		h.peers[addressAt(own.Host, int(*port))] = l
+	}
+	l, err := listenPreferring(socket.Listen, own.Host, int(own.ClientPort), required)
+	if err != nil {
+		return err
+	}
+	own.ClientPort = portOf(l)
+	h.clients = map[string]*socket.Listener{addressAt(own.Host, int(own.ClientPort)): l}
+	return nil
+}
+
+// lend passes the ports to a node. It closes those for which the settings name another address to listen at.
+func (h *heldPorts) lend(o *node.Options) {
+	o.PeerPorts = h.peers
+	for address, l := range h.peers {
+		if own := o.Own(); address != own.ServerAddress && address != own.LeaderAddress {
+			_ = l.Close() // it has accepted nothing
+		}
+	}
+	for address, l := range h.clients {
+		if address == o.ClientAddress {
+			o.Opened = h.clients
+		} else {
+			_ = l.Close() // the same
+		}
+	}
+}
+
+// release closes the ports, unless the node has done so.
+func (h *heldPorts) release() {
+	for _, l := range h.peers {
+		_ = l.Close()
+	}
+	for _, l := range h.clients {
+		_ = l.Close()
+	}
+	*h = heldPorts{}
+}
+
+func listenTCP(address string) (net.Listener, error) { return net.Listen("tcp", address) }
+
+func addressAt(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+
+func portOf(l net.Listener) uint16 { return l.Addr().(*net.TCPAddr).AddrPort().Port() }

@@ -108,6 +108,8 @@ part_platforms() {
   GOOS=darwin GOARCH=arm64 bin/tools/typecheck -test $(unit_packages)
   GOOS=windows bin/tools/typecheck "${program[@]}"
   GOOS=freebsd bin/tools/typecheck "${program[@]}"
+  # The linter sees only the files for Linux. Nothing runs this code, so it is not optimized.
+  if $full; then GOOS=darwin GOARCH=arm64 go vet '-gcflags=all=-N -l -dwarf=false' ./node/...; fi
 }
 
 # The documentation's website, and its links.
@@ -142,7 +144,9 @@ part_clusters() {
 }
 
 part_system() {
-  system_test $(go list ./systemtest/... ./tools/... | cut -d / -f 4- | grep -vxE "systemtest/($system_packages)")
+  local folders
+  folders=$(go list ./systemtest/... ./tools/... | cut -d / -f 4- | grep -vxE "systemtest/($system_packages)")
+  system_test $folders
   $full || return 0
   cd tools/manifests
   check go vet ./...

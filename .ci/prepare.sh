@@ -2,11 +2,12 @@
 # starves a test's servers. .ci/run sources this file.
 
 part_prepare() {
-  check_quick_list
+  rm -f "$test_program" # no part may pass with that of an earlier run
+  check check_quick_list
   go mod download
   download &
-  compile ./...
-  link_program
+  check link_program
+  check compile ./...
   wait $!
   if includes race; then CGO_ENABLED=1 compile -race $(race_packages); fi
   if $full && includes system; then

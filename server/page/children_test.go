@@ -113,7 +113,7 @@ func TestKinds(t *testing.T) {
 	}
 }
 
-func TestSearch(t *testing.T) {
+func TestSearchOfTheTree(t *testing.T) {
 	f := newFixture(t)
 	f.create("/app/a/b/Billing", client.CreateOptions{})
 	f.create("/app/old-billing/x", client.CreateOptions{})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -70,7 +71,7 @@ func TestLeaderIsKilled(t *testing.T) {
 // connections, and that sessions survive.
 func TestMinority(t *testing.T) {
 	t.Parallel() // it mostly waits
-	all := leaderFirst(t, NewEnsemble(t, Zabkeeper, Configuration{}))
+	all := leaderFirst(t, NewEnsemble(t, Zabkeeper, Configuration{Lines: timeouts.Real}))
 	for _, survivor := range []int{0, 1} { // the leader, and then a follower
 		session := connectFor(t, all[survivor], 30_000)
 		path := session.mustCreate("/"+fmt.Sprint(survivor), "before", 0)

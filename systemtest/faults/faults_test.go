@@ -27,7 +27,7 @@ const foundingZxid = `"0x100000000"`
 // TestEmptiedDirectory empties a follower's data directory. The follower gets the data from the leader, and does not
 // vote before it has them.
 func TestEmptiedDirectory(t *testing.T) {
-	cluster := processes.New(t, 3)
+	cluster := processes.NewWith(t, 3, timeouts.Real)
 	w := startWriters(t, cluster, 2)
 	processes.Eventually(t, "some writes were acknowledged", func() bool { return w.answered() > 2000 })
 	leader, followers := cluster.AwaitLeader(), cluster.Followers()
@@ -58,6 +58,7 @@ func TestEmptiedDirectory(t *testing.T) {
 	})
 	other.Kill()
 	cluster.AwaitServing(leader, victim)
+	cluster.Connect(t) // a new session needs a quorum
 	cluster.Start(other)
 	cluster.AwaitServing(cluster.Servers...)
 	w.finish(cluster)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -47,7 +48,7 @@ func TestRollingUpgrade(t *testing.T) {
 
 func roll(t *testing.T, old string) {
 	t.Helper()
-	cluster := processes.Prepare(t, processes.Loopback(t, 3), settings)
+	cluster := processes.Prepare(t, processes.Loopback(t, 3), timeouts.Real+settings) // the versions must meet each other's timeouts
 	cluster.Program = old
 	cluster.StartAll()
 	load := startLoad(t, cluster)

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -27,7 +28,7 @@ func TestClusterWithRequiredTLS(t *testing.T) {
 	page := fmt.Sprint("127.0.0.1:", processes.FreePorts(t, 1)[0])
 	specs := processes.Loopback(t, 3)
 	specs[0].Settings = fmt.Sprintf("admin.address = %q\n", page)
-	cluster := processes.Prepare(t, specs, fmt.Sprintf("[tls]\nrequired = true\nclients = \"need\"\ncertificate = %q\ntrusted = %q\n",
+	cluster := processes.Prepare(t, specs, timeouts.Real+fmt.Sprintf("[tls]\nrequired = true\nclients = \"need\"\ncertificate = %q\ntrusted = %q\n",
 		filepath.Join(dir, "server-1.pem"), filepath.Join(dir, "ca.pem")))
 	for _, s := range cluster.Servers {
 		cluster.Start(s)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -67,7 +68,7 @@ func TestLeaderKilled(t *testing.T) {
 
 // TestFollowersPaused pauses followers: when they continue, they have requests to answer and missed some writes.
 func TestFollowersPaused(t *testing.T) {
-	cluster := processes.New(t, 3)
+	cluster := processes.NewWith(t, 3, timeouts.Real)
 	l := Start(cluster.Addresses(), Options{Seed: 5})
 	followers := cluster.Followers()
 	for begin := time.Now(); time.Since(begin) < runTime; {

@@ -1,5 +1,5 @@
-// Package timeouts gives the servers of tests long timeouts, so that a starved machine causes no election. A killed server is noticed as
-// soon as with the defaults, because its connections close.
+// Package timeouts gives the servers of tests long timeouts, so that a starved machine causes no election. A killed leader is replaced as
+// soon as with the defaults, because its connections close. But a leader that has lost its quorum stays for seconds.
 //
 // Contract: the harness passes the settings of each ensemble through this package. Settings that contain Real, or that have timeouts of
 // their own, stay as they are.

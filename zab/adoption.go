@@ -64,12 +64,23 @@ func (c *Core) onDonorProposal(l *link, m *Message) {
 	ok := c.appendProposal(m, c.lead.donorLast)
 	if !ok {
 		c.refuse(l, fmt.Sprintf("its history does not continue this log after %s", m.Prev))
+		return
+	}
+	c.commitAdopted(min(m.Commit, c.last))
+}
+
+// commitAdopted takes over the donor's commit point z, because only delivered records can leave memory. A proposal has just
+// shown that this log is a prefix of the donor's, so its records up to z are the committed ones.
+func (c *Core) commitAdopted(z zxid.Zxid) {
+	if _, held := c.tail.at(z); held && z > c.committed {
+		c.setCommitted(z)
+		c.deliver()
 	}
 }
 
 // acknowledgeToDonor tells the donor what is durable here, which frees its window for more records.
 func (c *Core) acknowledgeToDonor() {
-	if c.lead.donor != 0 {
+	if c.lead.donor != 0 && !c.backlogFull() {
 		c.send(c.lead.donor, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
 	}
 }

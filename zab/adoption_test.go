@@ -3,6 +3,8 @@ package zab
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -95,4 +97,31 @@ func TestReconnectingIsNoProgress(t *testing.T) {
 		c.Ready()
 		c.Tick(c.now + 100)
 	}
+}
+
+func TestAdoptedRecordsLeaveMemory(t *testing.T) {
+	const records, uncommitted = 200, 3
+	c := newTestCore(1)
+	c.members.learn(configAt{1, threeVoters()})
+	c.Lead()
+	promise(c, 2, 2, zxid.New(1, records))
+	commit := zxid.New(1, records-uncommitted)
+	raw := record.Append(nil, 0, zxid.New(1, 0), record.Epoch, nil)
+	for c.Phase() == Pull {
+		c.Step(2, &Message{Kind: Proposal, Epoch: c.epoch, Prev: c.last, Commit: commit, Runs: [][]byte{raw}})
+		persisted(c, c.Ready())
+		require.LessOrEqual(t, c.tail.bytes, c.opt.HistoryBytes)
+		raw = record.Append(nil, c.lastChain, c.last+1, record.Transaction, make([]byte, 100))
+	}
+	require.Equal(t, commit, c.Delivered())
+}
+
+// Rule bounded-backlog.
+func TestDonorWaitsForAFullBacklog(t *testing.T) {
+	c, records := adoptingLeader(t)
+	c.Step(2, &Message{Kind: Proposal, Epoch: c.epoch, Commit: records[0].Zxid, Runs: [][]byte{records[0].Raw}})
+	c.SetBacklog(0, backlogWindows*c.opt.WindowBytes)
+	require.Empty(t, sent(persisted(c, c.Ready()), Acknowledge))
+	c.SetBacklog(records[0].Zxid, 0)
+	require.Len(t, sent(c.Ready(), Acknowledge), 1)
 }

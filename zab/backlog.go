@@ -13,13 +13,16 @@ type backlog struct {
 const backlogWindows = 4
 
 // SetBacklog reports the last record that the caller has applied, and the size of the delivered ones that wait.
-// While too many wait, a leader proposes nothing, and a follower acknowledges nothing, so that it gets at most one
+// While too many wait, a leader proposes nothing, and no server acknowledges records, so that it gets at most one
 // more window (rule bounded-backlog). A caller that applies at once need not call it.
 func (c *Core) SetBacklog(applied zxid.Zxid, bytes int) {
 	wasFull := c.backlogFull()
 	c.backlog = backlog{applied: applied, bytes: bytes}
 	if wasFull && c.role == Following {
 		c.acknowledge()
+	}
+	if wasFull && c.phase == Pull {
+		c.acknowledgeToDonor()
 	}
 }
 

@@ -44,6 +44,8 @@ type aclTable struct {
 	byRaw  map[string]*acl
 	free   []uint32
 	memory int64
+
+	droppedNetworks bool // see Tree.DroppedNetworks
 }
 
 func newACL(id uint32, raw []byte) *acl {
@@ -113,6 +115,7 @@ func (t *aclTable) release(id uint32) {
 		delete(t.byRaw, a.raw)
 		t.memory -= aclMemory(len(a.raw))
 		t.byID[id] = nil
+		t.droppedNetworks = t.droppedNetworks || len(a.networks) > 0
 		t.free = append(t.free, id)
 	}
 }

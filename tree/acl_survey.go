@@ -33,3 +33,7 @@ func (t *Tree) Networks(yield func(netip.Prefix) bool) {
 		}
 	}
 }
+
+// DroppedNetworks reports whether Networks may have yielded more at some time since this tree was loaded. It is not part of the
+// replicated state.
+func (t *Tree) DroppedNetworks() bool { return t.acls.droppedNetworks }

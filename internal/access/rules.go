@@ -3,6 +3,7 @@ package access
 import (
 	"crypto/sha256"
 	"fmt"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
@@ -53,6 +54,20 @@ func (r *Rules) Count() (all, onTrial int) {
 		}
 	}
 	return len(r.list), onTrial
+}
+
+// Networks yields the addresses and networks that the rules name, some more than once.
+func (r *Rules) Networks(yield func(netip.Prefix) bool) {
+	if r == nil {
+		return
+	}
+	for _, rule := range r.list {
+		for _, m := range slices.Concat(rule.Write, rule.Read) {
+			if m.Scheme == "ip" && !yield(m.network) {
+				return
+			}
+		}
+	}
 }
 
 // Enforced reports whether any rule is in force.

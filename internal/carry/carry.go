@@ -69,16 +69,22 @@ type Terms struct {
 	Place
 	// NamesState is false for servers of 0.7.0, which send XidStay only when they close the connection.
 	NamesState bool
+	// Heartbeats is true for servers from 0.9.0 on, which send XidPosition about every two seconds even if nothing has changed.
+	Heartbeats bool
 }
 
 // Append appends the terms to the answer to a connect request.
-func (t Terms) Append(dst []byte) []byte { return wire.AppendBool(t.Place.Append(dst), t.NamesState) }
+func (t Terms) Append(dst []byte) []byte {
+	dst = wire.AppendBool(t.Place.Append(dst), t.NamesState)
+	return wire.AppendBool(dst, t.Heartbeats)
+}
 
 // DecodeTerms reads the bytes after the read-only byte of an answer.
 func DecodeTerms(rest []byte) (t Terms, found bool) {
 	const placeBytes = len(tag) + 16
 	t.Place, found = Decode(rest)
 	t.NamesState = found && len(rest) > placeBytes && rest[placeBytes] != 0
+	t.Heartbeats = found && len(rest) > placeBytes+1 && rest[placeBytes+1] != 0
 	return t, found
 }
 

@@ -84,6 +84,9 @@ func (l *Ledger) Close() { l.memory.close() }
 // Stays returns why the connection can never move again; None if it can.
 func (l *Ledger) Stays() Reason { return l.stays }
 
+// GetsHeartbeats reports whether the present server has promised to send something regularly, even to an idle client.
+func (l *Ledger) GetsHeartbeats() bool { return l.terms.Heartbeats }
+
 // stay prevents further moves.
 func (l *Ledger) stay(why Reason) {
 	if l.stays == None {

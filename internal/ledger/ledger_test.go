@@ -274,7 +274,7 @@ func TestUnansweredRequestsAreBounded(t *testing.T) {
 
 func TestOnlyAnOlderServerMayHideStateBehindAQuota(t *testing.T) {
 	current := greeting(opened)
-	for why, answer := range map[Reason][]byte{None: current, Limit: current[:len(current)-1]} {
+	for why, answer := range map[Reason][]byte{None: current, Limit: current[:len(current)-2]} {
 		c := open(t)
 		c.Ledger, _ = Open(wire.ConnectRequest{}, answer, c.options, 0)
 		c.send(write(1, ""))

@@ -13,10 +13,11 @@ const (
 	Ready         // it has said in the first half of the survey that it serves, and it may get clients
 )
 
-// Wait describes a connection whose server owes it an answer.
+// Wait describes a connection whose server owes it an answer or a heartbeat.
 type Wait struct {
 	TimeoutMs int64 // of its session
 	SilentMs  int64 // for how long it has waited without getting a byte
+	QuietMs   int64 // the same, even without a request; 0 if its server sends no heartbeats
 	MayMove   bool  // its client would lose nothing if another server took it
 	Plain     bool  // its balancer moves no connections
 }
@@ -29,11 +30,17 @@ const (
 	surveyMsMax = 1500
 )
 
+// heartbeatLateMs is the silence after which a heartbeat is missing. With a survey, an idle client leaves a dead server within 5 s.
+const heartbeatLateMs = 3000
+
+// missesHeartbeat is false for a connection that cannot move, because only its client decides when to give up.
+func (w Wait) missesHeartbeat() bool { return w.MayMove && w.QuietMs >= heartbeatLateMs }
+
 // SurveyMs returns how long a survey for this connection may take.
 func (w Wait) SurveyMs() int64 { return min(max(w.TimeoutMs/surveyShare, surveyMsMin), surveyMsMax) }
 
 // NeedsSurvey reports whether the connection has waited long enough to suspect its server.
-func (w Wait) NeedsSurvey() bool { return w.SilentMs >= w.SurveyMs() }
+func (w Wait) NeedsSurvey() bool { return w.SilentMs >= w.SurveyMs() || w.missesHeartbeat() }
 
 // Leaves decides after a survey whether the connection to the server ends. It takes the answer of that server, and the best one of the
 // servers that could take the connection.
@@ -42,7 +49,7 @@ func (w Wait) Leaves(own, best Answer) bool {
 		return false
 	}
 	if w.MayMove {
-		return w.SilentMs >= 2*w.SurveyMs()
+		return w.SilentMs >= 2*w.SurveyMs() || w.missesHeartbeat()
 	}
 	if w.Plain { // as an idle client would; that leaves time to reconnect through the same address
 		return w.SilentMs >= w.TimeoutMs/3

@@ -5,7 +5,7 @@
 //
 //   - Balancers do not know of each other. They spread because each breaks ties at random.
 //   - A failed probe alone ends no connection: it only shows that no new one can be opened. The evidence is the connection's own
-//     unanswered request, and its session timeout is the measure.
+//     unanswered request, for which its session timeout is the measure, or a missing heartbeat.
 //   - A sidecar leaves a connection that cannot move no earlier than its client would.
 package steering
 

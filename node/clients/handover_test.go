@@ -7,7 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/internal/access"
 	"github.com/zabkeeper/zabkeeper/internal/carry"
+	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -186,5 +188,60 @@ func TestNoticePrecedesTheStateThatItNames(t *testing.T) {
 		srv.settle()
 		require.Equal(t, test.frames, p.replies(), name)
 		p.expect(wire.OpGetData, get("/t/b"), wire.OK)
+	}
+}
+
+func TestIdleServerSendsHeartbeats(t *testing.T) {
+	srv := newServerWithResults(t)
+	p, _, _ := srv.carry(wire.ConnectResponse{}, carry.Place{})
+	for range 6 {
+		srv.now += time.Second
+		srv.service.Sweep(time.Second)
+		srv.settle()
+	}
+	require.Equal(t, []string{"-21:0", "-21:0", "-21:0"}, p.replies())
+}
+
+// The writer has the address 10.0.0.1, and continues from 10.0.0.2.
+func TestAnotherAddressGetsResultsUnlessItHasFewerRights(t *testing.T) {
+	for name, test := range map[string]struct {
+		acl, rule      string
+		deleted, moves bool
+	}{
+		"nothing names an address": {moves: true},
+		"both have the rights":     {acl: "10.0.0.0/8", rule: "10.0.0.0/8", moves: true},
+		"neither has them":         {acl: "10.0.0.3", rule: "10.0.0.3", moves: true},
+		"an ACL names the writer":  {acl: "10.0.0.1"},
+		"an ACL has named it":      {acl: "10.0.0.1", deleted: true},
+		"a rule names it":          {rule: "10.0.0.1"},
+	} {
+		srv := newSharedServer(t, func(o *Options) { o.ResultHistoryBytes = 1 << 20 })
+		srv.service.state.Current().Tree.KeepEvents(1 << 20)
+		if test.rule != "" {
+			member, err := access.ParseMember("ip:" + test.rule)
+			require.NoError(t, err)
+			srv.setRules(access.Rule{Path: "/t/a", Write: []access.Member{member}})
+		}
+		acl := wire.WorldAnyone(wire.PermAll)
+		if test.acl != "" {
+			acl.ID = wire.ID{Scheme: "ip", ID: test.acl}
+		}
+		old, session, from := srv.carry(wire.ConnectResponse{}, carry.Place{})
+		old.expect(wire.OpCreate, (&wire.CreateRequest{Path: []byte("/a"), ACL: wire.NewACLs(acl)}).Append(nil), wire.OK)
+		if test.deleted {
+			old.expect(wire.OpDelete, wire.AppendInt(wire.AppendString(nil, "/a"), -1), wire.OK)
+		}
+
+		next := &peer{srv: srv.server, sendSpace: 1 << 30, awake: true}
+		next.conn = srv.service.Open(next, auth.Connection{Address: "10.0.0.2"}, "10.0.0.2:5")
+		srv.clients = append(srv.clients, next)
+		next.offer(session, from)
+		srv.settle()
+		next.readPlace()
+		if test.moves {
+			require.Contains(t, next.catchUp(from), "-20:0", name)
+		} else {
+			require.Equal(t, []string{"-22:0"}, next.catchUp(from), name)
+		}
 	}
 }

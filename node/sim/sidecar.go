@@ -105,6 +105,7 @@ func (sc *sidecar) forward() {
 // onBytes handles bytes from the server.
 func (sc *sidecar) onBytes(sock *socket, b []byte) {
 	sc.waitsSinceMs = 0
+	sc.receivedAtMs = sc.nowMs()
 	if sc.ledger == nil || sc.search != nil {
 		sc.answer = append(sc.answer, b...)
 		if len(sc.answer) < wire.FrameHeaderBytes {

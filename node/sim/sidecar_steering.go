@@ -10,6 +10,7 @@ import (
 type course struct {
 	home, lost    *server
 	waitsSinceMs  int64 // 0 if its server owes no answer
+	receivedAtMs  int64
 	calmSinceMs   int64
 	returnDelayMs int64
 }
@@ -46,6 +47,9 @@ func (sc *sidecar) wait() steering.Wait {
 	w := steering.Wait{TimeoutMs: int64(sc.c.timeoutMs), MayMove: sc.ledger.MayMove(sc.nowMs())}
 	if sc.waitsSinceMs != 0 {
 		w.SilentMs = sc.nowMs() - sc.waitsSinceMs
+	}
+	if sc.ledger.GetsHeartbeats() {
+		w.QuietMs = sc.nowMs() - sc.receivedAtMs
 	}
 	return w
 }

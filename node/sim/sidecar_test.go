@@ -121,6 +121,13 @@ func TestSidecarLeavesAHungServerAndReturns(t *testing.T) {
 	w.await(t, "the connection is back", func() bool { return c.conn.s == c.home })
 }
 
+func TestIdleSidecarLeavesAHungServer(t *testing.T) {
+	w, c := patientSidecar(t)
+	c.home.pause(w.sched.now + c.timeoutUs()/2)
+	tookUs := w.await(t, "a move", func() bool { return c.conn.s != c.home })
+	require.Less(t, tookUs, int64(5_000_000))
+}
+
 func TestSidecarOutlastsAnOutageOfItsNetwork(t *testing.T) {
 	w, c := patientSidecar(t)
 	before := c.conn

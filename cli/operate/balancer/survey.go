@@ -161,16 +161,26 @@ func (b *Balancer) dueToReturn(got answers) (due []*carrier) {
 func (r *relay) wait(now time.Time) steering.Wait {
 	w := steering.Wait{TimeoutMs: r.timeoutMs}
 	since := r.waitsSince.Load()
-	if since == 0 || r.attaching() {
+	readsSince := r.readsSince.Load()
+	if since == 0 && readsSince == 0 || r.attaching() {
 		return w
 	}
-	w.SilentMs = (now.Sub(processStart) - time.Duration(since)).Milliseconds()
+	w.SilentMs = elapsedMs(since, now)
+	w.QuietMs = elapsedMs(readsSince, now)
 	w.MayMove = r.session == 0 || r.carrier != nil && r.carrier.mayMove()
 	return w
 }
 
 // processStart is the origin of relay.waitsSince, which must not follow changes of the wall clock.
 var processStart = time.Now()
+
+// elapsedMs returns the time since a moment after processStart; 0 if there is no such moment.
+func elapsedMs(since int64, now time.Time) int64 {
+	if since == 0 {
+		return 0
+	}
+	return (now.Sub(processStart) - time.Duration(since)).Milliseconds()
+}
 
 // beginWait notes that the server owes an answer, unless it did so before.
 func (r *relay) beginWait() {
@@ -179,7 +189,12 @@ func (r *relay) beginWait() {
 	}
 }
 
-func (r *relay) endWait() { r.waitsSince.Store(0) }
+func (r *relay) awaitHeartbeat() { r.readsSince.Store(int64(time.Since(processStart))) }
+
+func (r *relay) endWait() {
+	r.waitsSince.Store(0)
+	r.readsSince.Store(0)
+}
 
 // away describes a connection that is not on its first server.
 type away struct {

@@ -6,11 +6,14 @@
 //   - A connection is continued exactly, or not at all. No third connection may have had its session in between, because that one's
 //     client may rely on the earlier writes being dead.
 //   - A session's password is no login. A connection gets the result of a write only if it has all identities of the writer.
+//     Its address may differ where no right depends on that.
 //   - The caller guards a Conn with the lock of its output, and sends what the methods add to that. Unless a method says otherwise, the
 //     caller has also locked the state.
 package handover
 
 import (
+	"iter"
+	"net/netip"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/carry"
@@ -92,7 +95,7 @@ func (c *Conn) Accept(frame []byte) []byte {
 	}
 	c.accepted = true
 	here := carry.Place{Position: int64(current.Zxid), Attached: int64(current.Zxid)}
-	return wire.EndFrame(carry.Terms{Place: here, NamesState: true}.Append(frame), 0)
+	return wire.EndFrame(carry.Terms{Place: here, NamesState: true, Heartbeats: true}.Append(frame), 0)
 }
 
 // CatchUp sets the watches in the body of a setWatches2, and sends what the client lacks. It reports whether it could.
@@ -110,12 +113,30 @@ func (c *Conn) CatchUp(body []byte) (complete bool) {
 	if !complete {
 		return false
 	}
-	frames, allowed := results.Frames(receipts, c.parts.Who.Reader().Identities)
+	frames, allowed := results.Frames(receipts, c.parts.Who.Reader().Identities, c.hasRightsOf)
 	if !allowed || c.exceedsReplyLimit(frames) {
 		return false
 	}
 	c.parts.Feed.Continue(c.parts.Watcher.Continue(&req), frames)
 	c.from = carry.Place{}
+	return true
+}
+
+// hasRightsOf reports whether the client's address gives it every right that another one has. Servers see a balancer under different
+// addresses if it has several networks, or is behind NAT.
+func (c *Conn) hasRightsOf(address netip.Addr) bool {
+	own, err := netip.ParseAddr(c.parts.Who.Address())
+	t := c.parts.State.Current().Tree
+	if err != nil || t.DroppedNetworks() {
+		return false
+	}
+	for _, networks := range []iter.Seq[netip.Prefix]{t.Networks, c.parts.Who.Rules().Networks} {
+		for network := range networks {
+			if network.Contains(address) && !network.Contains(own) {
+				return false
+			}
+		}
+	}
 	return true
 }
 
@@ -131,9 +152,10 @@ func (c *Conn) exceedsReplyLimit(receipts [][]byte) bool {
 }
 
 // The position of a quiet connection must stay within what other servers remember, although they may be busy, or have just started.
+// The notices are also heartbeats. They leave with the sweeps, at most a second apart, and a balancer misses them after 3 s.
 const (
 	positionLagMax = 10_000 // transactions
-	positionAgeMax = 2 * time.Second
+	positionAgeMax = 1750 * time.Millisecond
 )
 
 // Refresh tells the balancer the position if that is due. The event loop calls it between two batches, and needs no lock on the state.
@@ -142,12 +164,16 @@ func (c *Conn) Refresh(now time.Duration) (told bool) {
 		return false
 	}
 	c.toldAt = now
-	return c.TellPosition(c.parts.State.Applied())
+	return c.tell(c.parts.State.Applied())
 }
 
 // TellPosition tells the balancer that the output has all that the client gets for the transactions up to z.
 func (c *Conn) TellPosition(z zxid.Zxid) (told bool) {
-	if !c.accepted || c.Behind() || z <= c.told {
+	return z > c.told && c.tell(z)
+}
+
+func (c *Conn) tell(z zxid.Zxid) (told bool) {
+	if !c.accepted || c.Behind() {
 		return false
 	}
 	c.told = z

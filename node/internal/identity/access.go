@@ -18,6 +18,9 @@ type accessState struct {
 	names     string        // its identities, for the log; "" until they are needed
 }
 
+// Rules returns the access rules in force; nil for none.
+func (c *Client) Rules() *access.Rules { return c.gate.Rules() }
+
 // Guard returns the client's guard under the current rules, without an earlier refusal. It is nil if no rule applies to the client.
 func (c *Client) Guard() *access.Guard {
 	if rules := c.gate.Rules(); rules != c.access.rules {

@@ -2,6 +2,7 @@ package results
 
 import (
 	"bytes"
+	"net/netip"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/carry"
@@ -21,13 +22,20 @@ type Receipt struct {
 }
 
 // Frames returns the frames of the receipts, if the client has every identity that their writers had. ACLs and access rules have shown
-// those results to these identities, and not to whoever knows the session's password.
-func Frames(receipts []Receipt, client tree.Identities) (frames [][]byte, allowed bool) {
+// those results to these identities, and not to whoever knows the session's password. The client may lack an address for which
+// hasRightsOf returns true.
+func Frames(receipts []Receipt, client tree.Identities, hasRightsOf func(netip.Addr) bool) (frames [][]byte, allowed bool) {
 	has := map[tree.Identity]bool{}
 	for _, id := range client.List() {
 		has[id] = true
 	}
-	lacks := func(id tree.Identity) bool { return !has[id] }
+	lacks := func(id tree.Identity) bool {
+		if !has[id] && id.Scheme == "ip" {
+			address, err := netip.ParseAddr(id.ID)
+			has[id] = err == nil && hasRightsOf(address)
+		}
+		return !has[id]
+	}
 	checked := client.Encoded()
 	for _, r := range receipts {
 		if !bytes.Equal(r.writer, checked) {

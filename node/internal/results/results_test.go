@@ -1,6 +1,7 @@
 package results
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -21,7 +22,7 @@ func noteCreate(h *History, z zxid.Zxid, session uint64, path string) {
 // createdPaths decodes the receipts of noteCreate.
 func createdPaths(t *testing.T, receipts []Receipt) (paths []string) {
 	t.Helper()
-	frames, _ := Frames(receipts, tree.Identities{})
+	frames, _ := Frames(receipts, tree.Identities{}, nil)
 	for _, frame := range frames {
 		var header wire.ReplyHeader
 		r := wire.NewReader(frame[wire.FrameHeaderBytes:])
@@ -154,12 +155,16 @@ func TestOnlyTheWriterGetsAResult(t *testing.T) {
 		h.Note(zxid.Zxid(11+i), &tree.Transaction{Op: tree.OpSetData, Session: 1, Identities: tree.NewIdentities(writer)}, &tree.Result{})
 	}
 	receipts, _ := h.Receipts(1, floor)
+	sameRights := false
 	allows := func(client ...tree.Identity) bool {
-		_, allowed := Frames(receipts, tree.NewIdentities(client))
+		_, allowed := Frames(receipts, tree.NewIdentities(client), func(netip.Addr) bool { return sameRights })
 		return allowed
 	}
 	require.True(t, allows(here, bert, anna))
 	require.False(t, allows(here))
 	require.False(t, allows(here, bert))
 	require.False(t, allows(there, anna))
+	sameRights = true
+	require.True(t, allows(there, anna))
+	require.False(t, allows(there, bert))
 }

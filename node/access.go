@@ -93,9 +93,15 @@ func (n *Node) Alive() bool { return n.monitor.Alive() == "" }
 
 // Admitted reports whether this server is the leader, or a leader has accepted it and is sending it the cluster's data.
 func (n *Node) Admitted() bool {
-	phase := n.engine.Role().Phase
-	return phase == zab.Synchronization.String() || phase == zab.Broadcast.String()
+	role := n.engine.Role()
+	if n.opt.Helper && role.Epoch != 0 {
+		return true // its phase changes only when a snapshot has arrived completely
+	}
+	return role.Phase == zab.Synchronization.String() || role.Phase == zab.Broadcast.String()
 }
+
+// WaitsForSpace reports whether a full disk keeps this server from storing the cluster's data.
+func (n *Node) WaitsForSpace() bool { return n.engine.WaitsForSpace() }
 
 // Role describes this server's role, such as "leader of epoch 3".
 func (n *Node) Role() string { return n.monitor.Role() }

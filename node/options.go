@@ -176,17 +176,18 @@ func (o Options) WithDefaults() Options {
 	return o
 }
 
-// snapshotStretch returns how far long values may raise the limits of the log. They do not raise one that an operator has chosen,
+// snapshotStretch returns how far long values may raise the limits of the log. They do not raise a size that an operator has chosen,
 // because a disk or a restart was sized by it.
 func (o *Options) snapshotStretch(freeBytes int64) snapshotrule.Log {
 	stretch := snapshotrule.Stretch(freeBytes, o.SnapshotsKept)
-	if o.SnapshotRecordsSet || o.SnapshotRecords != snapshotrule.DefaultRecords {
-		stretch.Records = 0
-	}
 	if o.SnapshotBytesSet || o.SnapshotBytes != snapshotrule.DefaultBytes {
 		stretch.Bytes = 0
 	}
 	return stretch
+}
+
+func (o *Options) snapshotRecordsChosen() bool {
+	return o.SnapshotRecordsSet || o.SnapshotRecords != snapshotrule.DefaultRecords
 }
 
 func setDefault[T comparable](v *T, d T) {

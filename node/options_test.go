@@ -9,20 +9,24 @@ import (
 )
 
 func TestLongValuesDoNotRaiseChosenLimits(t *testing.T) {
-	limit := func(o Options) snapshotrule.Log {
+	requireLimit := func(want snapshotrule.Log, o Options) {
+		t.Helper()
 		o = o.WithDefaults()
 		rule := snapshotrule.State{
-			Settings: snapshotrule.Log{Records: int64(o.SnapshotRecords), Bytes: o.SnapshotBytes},
-			Stretch:  o.snapshotStretch(100 << 30),
-			Current:  snapshotrule.Tree{Nodes: 1000, Bytes: 700e6},
-			Jitter:   snapshotrule.JitterMax,
+			Settings:      snapshotrule.Log{Records: int64(o.SnapshotRecords), Bytes: o.SnapshotBytes},
+			RecordsChosen: o.snapshotRecordsChosen(),
+			Stretch:       o.snapshotStretch(100 << 30),
+			Current:       snapshotrule.Tree{Nodes: 2000, Bytes: 1500e6},
+			Jitter:        snapshotrule.JitterMax,
 		}
-		return rule.Limit()
+		require.False(t, rule.Due(snapshotrule.Log{Records: want.Records - 1, Bytes: want.Bytes - 1}, want.Records-1))
+		require.True(t, rule.Due(snapshotrule.Log{Records: want.Records}, want.Records))
+		require.True(t, rule.Due(snapshotrule.Log{Bytes: want.Bytes}, 1))
 	}
 	const records, bytes = snapshotrule.RecordsMax, 1 << 30
-	require.Equal(t, snapshotrule.Log{Records: records, Bytes: bytes}, limit(Options{}))
-	require.Equal(t, snapshotrule.Log{Records: 1000, Bytes: bytes}, limit(Options{SnapshotRecords: 1000}))
-	require.Equal(t, snapshotrule.Log{Records: records, Bytes: 100e6}, limit(Options{SnapshotBytes: 100e6}))
-	require.Equal(t, snapshotrule.Log{Records: snapshotrule.DefaultRecords, Bytes: bytes}, limit(Options{SnapshotRecordsSet: true}))
-	require.Equal(t, snapshotrule.Log{Records: records, Bytes: snapshotrule.DefaultBytes}, limit(Options{SnapshotBytesSet: true}))
+	requireLimit(snapshotrule.Log{Records: records, Bytes: bytes}, Options{})
+	requireLimit(snapshotrule.Log{Records: 1000, Bytes: bytes}, Options{SnapshotRecords: 1000})
+	requireLimit(snapshotrule.Log{Records: records, Bytes: 100e6}, Options{SnapshotBytes: 100e6})
+	requireLimit(snapshotrule.Log{Records: snapshotrule.DefaultRecords, Bytes: bytes}, Options{SnapshotRecordsSet: true})
+	requireLimit(snapshotrule.Log{Records: records, Bytes: snapshotrule.DefaultBytes}, Options{SnapshotBytesSet: true})
 }

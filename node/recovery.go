@@ -110,6 +110,7 @@ func (n *Node) createEngine(rec zab.Recovered) {
 	_, logDir := n.disk.Dirs()
 	free, _ := machine.DiskSpace(logDir)
 	e.SnapshotStretch = o.snapshotStretch(free)
+	e.SnapshotRecordsSet = o.snapshotRecordsChosen()
 	if o.ReadOnly {
 		e.ReadOnlyAfter = max(2*time.Second, time.Duration(o.TickMs)*time.Millisecond)
 	}

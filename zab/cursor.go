@@ -25,6 +25,7 @@ type cursor struct {
 	commitSent zxid.Zxid
 
 	limit     zxid.Zxid // donor: the last record to send; 0 for no limit
+	shortcut  zxid.Zxid // what Options.Shortcut returned when the cursor was opened
 	reading   bool      // a LogRead for the records after sent is under way
 	serveFrom zxid.Zxid // from stage upToDate on: what was committed when that stage began
 	lag       lag       // how long the other server takes to acknowledge

@@ -76,7 +76,7 @@
 // A server that restarts passes its promise and its log to New. It counts as committed only what its caller has
 // applied; the rest of the log waits for a leader. If an established leader exists, the server goes through
 // those steps on its own, while the others keep writing. There it drops the records that were never
-// committed (onTruncate), or gets a snapshot if the leader's log does not reach back far enough (snapshot.go).
+// committed (onTruncate), or gets a snapshot if the records that it lacks are too old or too many (snapshot.go).
 //
 // # Deviations from the published protocol
 //
@@ -105,7 +105,7 @@
 //   - Each record appended to a log directly follows the last one (rule no-gaps).
 //   - The accepted epoch never decreases, and a server promises an epoch to one data directory only
 //     (rule one-promise-per-epoch).
-//   - A leader commits only up to records of its own epoch (rule commit-own-epoch).
+//   - A leader's quorum commits only up to records of its own epoch (rule commit-own-epoch).
 //   - A vote counts only if the configuration names the voter's data directory
 //     (rule votes-belong-to-directories).
 //   - State that lasts for one link, offer, epoch or pull is in a struct of its own, which is replaced as a

@@ -49,7 +49,7 @@ type exchange struct {
 //	offerEpoch      introduced      -> offered          this leader's own promise is durable
 //	onAckEpoch      offered         -> promised         the follower answers this offer, not an earlier one
 //	openCursor      promised        -> streaming        the leader is established
-//	                                -> sendingSnapshot  the same, but the log does not reach back far enough
+//	                                -> sendingSnapshot  the same, but the missing records are too old or too many
 //	SnapshotSent    sendingSnapshot -> streaming
 //	maybeUpToDate   streaming       -> upToDate         the follower has nearly everything that is committed
 //	abandonEpoch    later stages    -> introduced       another epoch is needed

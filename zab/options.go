@@ -46,8 +46,12 @@ type Options struct {
 	Complete func(*Member) string
 	// AtAddress reports whether the server with this data directory runs at a member's address; nil if every server does.
 	AtAddress func(*Member, Incarnation) bool
-	Timing    Timing
-	Random    *rand.Rand
+	// Shortcut returns the oldest snapshot that is worth sending to a server whose log matches this one up to shared. If that
+	// is later than shared, the server gets a snapshot although the log has the records. It must not be later than the last
+	// delivered record. Shortcut is called within steps, too; nil prefers any log to a snapshot.
+	Shortcut func(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid
+	Timing   Timing
+	Random   *rand.Rand
 	// HistoryBytes bounds the delivered records that are kept in memory.
 	HistoryBytes int
 	// WindowBytes and WindowRecords bound the records in flight to one follower.

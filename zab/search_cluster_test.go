@@ -29,6 +29,7 @@ type shape struct {
 	smallWindow bool // one record is in flight at a time, and old ones are read from the disk
 	batches     bool // a server takes all waiting messages of a link, or all work of its disk, in one step
 	adopts      bool // leaders adopt histories while they renew their epoch, like those of release 0.3.0
+	shortcuts   bool // servers with odd numbers send a snapshot whenever another one lacks a delivered record
 }
 
 // cluster is one state of the search. The search may continue from only one copy at a time, because copies share the buffers
@@ -272,6 +273,17 @@ func (w *cluster) start(n *node, chunk []byte) {
 	}
 	n.core.Tick(1)
 	n.core.Ready() // only events
+}
+
+// allowShortcuts sets or clears Options.Shortcut. It is set only during a move, because a copy of a core must not share the function.
+func (w *cluster) allowShortcuts(allowed bool) {
+	for i := 0; i < len(w.servers); i += 2 {
+		core := w.servers[i].core
+		core.opt.Shortcut = nil
+		if allowed {
+			core.opt.Shortcut = func(zxid.ServerID, zxid.Zxid) zxid.Zxid { return core.delivered }
+		}
+	}
 }
 
 // clone returns a copy that shares nothing that changes.

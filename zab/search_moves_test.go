@@ -111,6 +111,8 @@ func (w *cluster) allows(m move) bool {
 // play makes a move that the cluster allows. After each step it calls observe, unless that is nil, with the
 // number of steps so far and the server that took the last one.
 func (w *cluster) play(m move, observe func(steps int, n *node)) {
+	w.allowShortcuts(w.shape.shortcuts)
+	defer w.allowShortcuts(false)
 	defer func() {
 		if p := recover(); p != nil {
 			w.fail("a server panics: %v", p)

@@ -130,13 +130,20 @@ func (w *cluster) completeWrites(n *node) {
 }
 
 func (w *cluster) sendSnapshots(n *node) {
-	if n.disk.base == nil {
+	if n.disk.base == nil && !w.shape.shortcuts {
 		w.fail("server %d is asked for a snapshot, although it has its whole log", n.id)
 		return
 	}
 	for _, id := range n.snapshots {
-		w.send(n, id, packet{kind: carriesSnapshot, snapshot: n.disk.base})
-		n.core.SnapshotSent(id, n.disk.base.Zxid)
+		snapshot := n.disk.base
+		if w.shape.shortcuts {
+			if !n.core.AwaitsSnapshot(id) {
+				continue
+			}
+			snapshot = n.applied.upTo(n.core.OldestSnapshotFor(id))
+		}
+		w.send(n, id, packet{kind: carriesSnapshot, snapshot: snapshot})
+		n.core.SnapshotSent(id, snapshot.Zxid)
 	}
 	n.snapshots = nil
 }

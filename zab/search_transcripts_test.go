@@ -145,7 +145,13 @@ func (m move) simplifications() []move {
 
 // switches returns the shape's switches, with their names in a transcript.
 func (s *shape) switches() map[string]*bool {
-	return map[string]*bool{"pairs": &s.pairs, "narrow": &s.smallWindow, "batches": &s.batches, "adopts": &s.adopts}
+	return map[string]*bool{
+		"pairs":     &s.pairs,
+		"narrow":    &s.smallWindow,
+		"batches":   &s.batches,
+		"adopts":    &s.adopts,
+		"shortcuts": &s.shortcuts,
+	}
 }
 
 // String returns the first line of a transcript.

@@ -26,12 +26,22 @@ func (c *Core) AwaitsSnapshot(id LinkID) bool {
 	return l != nil && l.stage == sendingSnapshot
 }
 
+// OldestSnapshotFor returns the oldest snapshot that may be sent on link id. The log does not continue an older one, or the
+// receiver might lose records that it has acknowledged.
+func (c *Core) OldestSnapshotFor(id LinkID) zxid.Zxid {
+	if l := c.link(id); l != nil {
+		return max(c.base, l.shortcut)
+	}
+	return c.base
+}
+
 // SnapshotSent reports that the snapshot as of z was sent on link id. The records after z follow it.
 func (c *Core) SnapshotSent(id LinkID, z zxid.Zxid) {
 	if !c.AwaitsSnapshot(id) {
 		return
 	}
-	invariant.Hold(z >= c.base, "zab: snapshot %s is older than the log, which begins after %s", z, c.base)
+	oldest := c.OldestSnapshotFor(id)
+	invariant.Hold(z >= oldest, "zab: snapshot %s was sent, but the oldest usable one is %s", z, oldest)
 	l := c.link(id)
 	l.stage = streaming
 	l.sent = z

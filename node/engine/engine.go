@@ -94,8 +94,12 @@ type Options struct {
 
 	SnapshotRecords int
 	SnapshotBytes   int64
+	// SnapshotRecordsSet says that an operator has chosen SnapshotRecords, for which a multi then counts as one transaction.
+	SnapshotRecordsSet bool
 	// SnapshotStretch is how much log may lie between two snapshots because the tree has long values.
 	SnapshotStretch snapshotrule.Log
+	// LongLogBytes is the length from which another server may get a snapshot instead of the log; 0 for one that follows the tree.
+	LongLogBytes int64
 	// ScrubPause is the shortest time between two checks of all stored files for damage; 0 for the default.
 	ScrubPause time.Duration
 
@@ -126,6 +130,7 @@ type Engine struct {
 	healing    healing
 	members    membership
 	health     health
+	space      spaceWait
 	mismatches mismatches
 	hold       hold
 	drain      *drain // nil unless a drain is in progress
@@ -199,6 +204,7 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 	o.Replica.Zab.TableIncomplete = o.lacksOwnHost()
 	o.Replica.Zab.Complete = e.completeAddress
 	o.Replica.Zab.AtAddress = e.atAddress
+	o.Replica.Zab.Shortcut = e.shortcut
 	o.Replica.MayReconfigure = e.mayReconfigure
 	o.Replica.ReportPeriod = clock.Millis(e.sweepEvery.Milliseconds())
 	e.replica = replica.New(o.Replica, rec, shared.Current())

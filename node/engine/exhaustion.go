@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
@@ -20,11 +21,21 @@ const (
 	blockedMax = time.Second
 )
 
+// spaceWait says what the server cannot store because its disk is full.
+type spaceWait struct {
+	records  atomic.Bool
+	snapshot atomic.Bool // from another server
+}
+
+// WaitsForSpace reports whether a full disk keeps this server from storing the cluster's data. Any goroutine may call it.
+func (e *Engine) WaitsForSpace() bool { return e.space.records.Load() || e.space.snapshot.Load() }
+
 // onReserveFailed handles an error that keeps the log from getting its next segment. blocked reports that records already wait
 // for it.
 func (e *Engine) onReserveFailed(err error, blocked bool) {
 	now := e.host.Now()
 	e.health.full.Store(vfs.LacksSpace(err))
+	e.space.records.Store(blocked && vfs.LacksSpace(err))
 	if blocked && e.blockedSince == 0 {
 		e.blockedSince = now
 	}
@@ -58,6 +69,7 @@ func (e *Engine) logReserveFailure(err error, now time.Duration) {
 // onDiskSpaceFreed lets the server lead again.
 func (e *Engine) onDiskSpaceFreed() {
 	e.blockedSince = 0
+	e.space.records.Store(false)
 	e.health.full.Store(false)
 	e.opt.Log.Info().Msg("there is room for the next log segment again")
 	e.replica.SetRoom(true)

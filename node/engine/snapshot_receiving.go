@@ -4,6 +4,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -59,6 +60,7 @@ func (e *Engine) receiveFailed(err error) error {
 		return nil
 	}
 	e.Lack(err)
+	e.space.snapshot.Store(vfs.LacksSpace(err))
 	e.Post(func() {
 		failures := &e.snapshots.receiveFailures
 		failures.failures++
@@ -86,6 +88,7 @@ func (e *Engine) install(link zab.LinkID, seq uint64) {
 	e.state.Unlock()
 	e.snapshots.covered = e.replaySize()
 	e.snapshots.receiveFailures = backoff{}
+	e.space.snapshot.Store(false)
 	e.opt.Log.Info().Stringer("zxid", arrived.Zxid).Int("znodes", arrived.Tree.NodeCount()).
 		Msg("snapshot from the leader installed")
 	if o := e.opt.Observer; o != nil {

@@ -54,7 +54,8 @@ func (e *Engine) serveRecipients(verified zxid.Zxid) {
 		return
 	}
 	z := e.disk.NewestSnapshot()
-	if z == 0 || z < e.replica.Core().Base() { // there is none that the log continues
+	ready := func(r recipient) bool { return due(r) && e.suits(z, r) }
+	if !slices.ContainsFunc(sending.waiting, ready) {
 		e.needSnapshot()
 		if e.snapshots.writer != nil {
 			e.snapshots.writer.urgent.Store(true)
@@ -66,11 +67,16 @@ func (e *Engine) serveRecipients(verified zxid.Zxid) {
 		return
 	}
 	for _, r := range sending.waiting {
-		if due(r) {
+		if ready(r) {
 			e.host.Start("snapshot opener", &snapshotOpener{e, r})
 		}
 	}
-	sending.waiting = slices.DeleteFunc(sending.waiting, due)
+	sending.waiting = slices.DeleteFunc(sending.waiting, ready)
+}
+
+// suits reports whether there is a snapshot z, and it is recent enough for a recipient.
+func (e *Engine) suits(z zxid.Zxid, r recipient) bool {
+	return z != 0 && z >= e.replica.Core().OldestSnapshotFor(r.link)
 }
 
 // checkSnapshot reads a snapshot to find damage, unless such a check is running, and then serves the recipients.
@@ -154,7 +160,7 @@ func (o *openedSnapshots) finish() []*snapshot.Raw {
 // transfer begins to send an open snapshot. The link may have moved on while the file was opened, and the log may no
 // longer continue the snapshot. Then serveRecipients decides again.
 func (e *Engine) transfer(r recipient, z zxid.Zxid, raw *snapshot.Raw) {
-	if !e.sending.awaits(r.link) || z < e.replica.Core().Base() {
+	if !e.sending.awaits(r.link) || !e.suits(z, r) {
 		e.closeLater(raw)
 		e.sending.waiting = append(e.sending.waiting, r)
 		return

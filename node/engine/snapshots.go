@@ -13,7 +13,7 @@ type snapshots struct {
 	writer *snapshotWriter // nil if none is being written
 
 	// covered is what the log had when the newest snapshot began. A restart replays what was logged since then.
-	covered disk.Logged
+	covered logSize
 
 	// multiSteps counts the steps of the multis that were applied since the start, including those that were replayed at the
 	// start.
@@ -44,11 +44,18 @@ const snapshotRetry = time.Minute
 // recordsPerStep is how many records take as long to replay as one step of a multi, whose znodes are not prefetched.
 const recordsPerStep = 4
 
-// replaySize returns what a restart would have to replay without any snapshot since the start. A multi counts as many records.
-func (e *Engine) replaySize() disk.Logged {
+// logSize is an amount of log. A multi counts as many of its Records, and as one of its transactions.
+type logSize struct {
+	disk.Logged
+	transactions int64
+}
+
+// replaySize returns what a restart would have to replay without any snapshot since the start.
+func (e *Engine) replaySize() logSize {
 	snapshots := &e.snapshots
 	snapshots.multiSteps += e.state.Current().TakeMultiSteps()
-	logged := e.disk.Logged()
+	logged := logSize{Logged: e.disk.Logged()}
+	logged.transactions = logged.Records
 	logged.Records += recordsPerStep * snapshots.multiSteps
 	return logged
 }
@@ -75,18 +82,19 @@ func (e *Engine) considerSnapshot() {
 }
 
 // snapshotDue reports whether the log since the last snapshot has reached its limit.
-func (e *Engine) snapshotDue(logged disk.Logged, quiet bool) bool {
+func (e *Engine) snapshotDue(logged logSize, quiet bool) bool {
 	snapshots := &e.snapshots
 	rule := snapshotrule.State{
-		Settings: snapshotrule.Log{Records: int64(e.opt.SnapshotRecords), Bytes: e.opt.SnapshotBytes},
-		Stretch:  e.opt.SnapshotStretch,
-		Saved:    snapshots.saved,
-		Current:  e.treeSize(),
-		Quiet:    quiet,
-		Jitter:   snapshots.jitter,
+		Settings:      snapshotrule.Log{Records: int64(e.opt.SnapshotRecords), Bytes: e.opt.SnapshotBytes},
+		RecordsChosen: e.opt.SnapshotRecordsSet,
+		Stretch:       e.opt.SnapshotStretch,
+		Saved:         snapshots.saved,
+		Current:       e.treeSize(),
+		Quiet:         quiet,
+		Jitter:        snapshots.jitter,
 	}
-	limit := rule.Limit()
-	return logged.Records-snapshots.covered.Records >= limit.Records || logged.Bytes-snapshots.covered.Bytes >= limit.Bytes
+	replay := snapshotrule.Log{Records: logged.Records - snapshots.covered.Records, Bytes: logged.Bytes - snapshots.covered.Bytes}
+	return rule.Due(replay, logged.transactions-snapshots.covered.transactions)
 }
 
 func (e *Engine) treeSize() snapshotrule.Tree {
@@ -167,6 +175,7 @@ func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
 		snapshots.retryAt = e.host.Now() + snapshotRetry
 		e.Lack(err) // frees file descriptors if the server has run out of them
 		snapshots.neededRetry.failed(e.host.Now(), time.Second, snapshotRetry)
+		e.abandonShortcuts()
 		if snapshots.neededRetry.failures > 1 {
 			e.handOverForRecipients()
 		}

@@ -18,6 +18,7 @@ func busyCluster(t *testing.T, seed uint64, servers int, timeoutMs int32, change
 	p.servers, p.spares, p.migrates, p.editsTables, p.oldServers, p.slowKind = servers, 0, false, false, 0, ""
 	p.counterLimit, p.snapshotEvery, p.disconnectEvery, p.driftMax = 1<<31, 1<<20, 1<<30, 0
 	p.thinkUs, p.pipeline, p.burst, p.receiveBufferBytes, p.readUs, p.requests = 20_000, 20, 3, 1<<20, 0, 100
+	p.longLogBytes = 0
 	for _, f := range change {
 		f(p)
 	}

@@ -61,6 +61,7 @@ type parameters struct {
 	faultyUs       int64 // simulated microseconds with faults
 	thinkUs        int64 // the average time between a client's requests
 	snapshotEvery  int   // records
+	longLogBytes   int64 // see engine.Options
 	counterLimit   uint32
 	driftMax       float64 // of each server's clock
 	adviceUs       int64   // minimum time between two pieces of the oracle's advice
@@ -135,6 +136,7 @@ func (w *World) randomParameters(o Options) parameters {
 		rewritesTables: w.seed/2%2 == 0,
 		sessionMs:      sessionTimeoutMs,
 		windowBytes:    10_000,
+		longLogBytes:   []int64{1, 0, 5_000}[w.seed%3],
 	}
 	p.pipeline, p.burst = []int{1, 5, 50}[r.IntN(3)], []int{1, 3, 10}[r.IntN(3)]
 	p.disconnectEvery = []int{20, 200, 2_000}[r.IntN(3)]

@@ -99,6 +99,7 @@ func (s *server) options() engine.Options {
 				Timing: zab.DefaultTiming(), FoundAlone: 1000,
 				HistoryBytes: 20_000, WindowBytes: s.w.params.windowBytes, WindowRecords: windowRecords,
 				CounterLimit: s.w.params.counterLimit, RenewalAdopts: s.isOldRelease()}}}
+	o.LongLogBytes = s.w.params.longLogBytes
 	o.TableDiffers = s.findOwnHost
 	if p := s.w.params.priorities; p != nil {
 		o.Replica.Priority = p[s.id-1]

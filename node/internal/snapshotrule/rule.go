@@ -21,9 +21,11 @@ const (
 	recordBytes = 256
 	// recordsPerNode is how many records pay for one znode in a snapshot.
 	recordsPerNode = 2
-	// bytesPerValueByte is how many bytes of log pay for one byte of longer values.
-	bytesPerValueByte = 8
-	// keptBytesMax bounds all the log that a server keeps for that reason, because a start checks it.
+	// valueBytesPerRecord is how many bytes of longer values one record pays for. A log as long as those values pays for them, too.
+	valueBytesPerRecord = 32
+	// nodeBytes is about what a znode takes in a snapshot apart from its path and value, before compression.
+	nodeBytes = 100
+	// keptBytesMax bounds all the log that a server keeps because of long values, since a start checks it.
 	keptBytesMax = 3 << 30
 )
 
@@ -40,13 +42,20 @@ const JitterMax = 1000
 // Log is an amount of log.
 type Log struct{ Records, Bytes int64 }
 
+func (l Log) reaches(limit Log) bool { return l.Records >= limit.Records || l.Bytes >= limit.Bytes }
+
 // Tree is the size of a tree.
 type Tree struct{ Nodes, Bytes int64 }
+
+// SnapshotBytes estimates the size of the tree's snapshot.
+func (t Tree) SnapshotBytes() int64 { return t.Bytes + t.Nodes*nodeBytes }
 
 // State is what the rule depends on.
 type State struct {
 	Settings Log
-	Stretch  Log // see the function of that name; 0 where long values must not count
+	// RecordsChosen says that an operator has written Settings.Records. It then counts transactions, as ZooKeeper's snapCount does.
+	RecordsChosen bool
+	Stretch       Log // see the function of that name; 0 where long values must not count
 	// Saved is the tree when the last snapshot began. Znodes count only once they are saved, because a tree that gains one with each
 	// record would never reach its limit.
 	Saved Tree
@@ -54,6 +63,18 @@ type State struct {
 	Current Tree
 	Quiet   bool  // the server has time to spare
 	Jitter  int64 // random for each snapshot, so that servers do not take theirs together
+}
+
+// Due reports whether a snapshot is due after this log. A multi counts as many records in replay, and as one of the transactions.
+func (s *State) Due(replay Log, transactions int64) bool {
+	if !s.RecordsChosen {
+		return replay.reaches(s.Limit())
+	}
+	chosen := *s
+	chosen.Stretch.Records = 0 // a disk or a restart was sized by the setting
+	builtIn := *s
+	builtIn.Settings.Records = max(s.Settings.Records, DefaultRecords)
+	return transactions >= chosen.Limit().Records || replay.reaches(builtIn.Limit())
 }
 
 // Limit returns the amount of log at which a snapshot is due, by either measure.
@@ -73,9 +94,9 @@ func (s *State) worth() Log {
 		records = min(records, s.Settings.Records+s.Saved.Nodes/4) // decision 47
 	}
 
-	forValues := bytesPerValueByte * (s.Current.Bytes - s.Current.Nodes*recordBytes)
-	records = max(records, min(forValues/recordBytes, s.Stretch.Records))
-	bytes = max(bytes, min(forValues, s.Stretch.Bytes))
+	values := s.Current.Bytes - s.Current.Nodes*recordBytes
+	records = max(records, min(values/valueBytesPerRecord, s.Stretch.Records))
+	bytes = max(bytes, min(values, s.Stretch.Bytes))
 	return Log{Records: min(records, RecordsMax), Bytes: min(bytes, BytesMax)}
 }
 

@@ -21,8 +21,9 @@ func TestLimit(t *testing.T) {
 		{"a small tree", defaults, Tree{1000, 100_000}, true, defaults},
 		{"many znodes", defaults, manyNodes, false, Log{2_000_000, 572e6}},
 		{"many znodes, quiet", defaults, manyNodes, true, Log{650_000, 572e6}},
-		{"long values", defaults, longValues, true, Log{1_875_000, 480e6}},
-		{"many long values", defaults, Tree{1000, 700e6}, false, Log{RecordsMax, 1 << 30}},
+		{"long values", defaults, longValues, true, Log{1_875_000, DefaultBytes}},
+		{"more long values", defaults, Tree{1000, 200e6 + 1000*recordBytes}, false, Log{RecordsMax, 200e6}},
+		{"many long values", defaults, Tree{2000, 1500e6}, false, Log{RecordsMax, 1 << 30}},
 		{"a huge tree", defaults, Tree{50e6, 20e9}, false, Log{RecordsMax, BytesMax}},
 		{"the highest settings", Log{1 << 31, 1 << 40}, manyNodes, true, Log{1 << 31, 1 << 40}},
 	} {
@@ -48,4 +49,21 @@ func TestKeptLogsFitTheDisk(t *testing.T) {
 	require.EqualValues(t, 1<<30, Stretch(100<<30, 1).Bytes)
 	require.EqualValues(t, 256<<20, Stretch(100<<30, 12).Bytes)
 	require.EqualValues(t, DefaultBytes, Stretch(768<<20, 3).Bytes)
+}
+
+func TestChosenCountIsOfTransactions(t *testing.T) {
+	s := State{
+		Settings:      Log{100_000, DefaultBytes},
+		RecordsChosen: true,
+		Stretch:       Stretch(100<<30, 3),
+		Jitter:        JitterMax,
+	}
+	require.False(t, s.Due(Log{Records: DefaultRecords - 1}, 99_999))
+	require.True(t, s.Due(Log{Records: DefaultRecords}, 1), "the built-in bound on a restart")
+	require.True(t, s.Due(Log{Bytes: DefaultBytes}, 1))
+
+	s.Current = Tree{1000, 700e6}
+	require.False(t, s.Due(Log{Records: RecordsMax - 1}, 99_999))
+	require.True(t, s.Due(Log{Records: RecordsMax}, 1))
+	require.True(t, s.Due(Log{Records: 100_000}, 100_000), "long values do not raise the chosen count")
 }

@@ -87,7 +87,9 @@ type segment struct {
 	end            int64    // the end of the last frame
 	damage         error    // why it could not be read; nil if it could
 	index          []indexEntry
-	unindexedBytes int64 // total size of the frames since the last one in the index, including that one
+	unindexedBytes int64   // total size of the frames since the last one in the index, including that one
+	bytesBefore    []int64 // for each entry of the index, the total size of the earlier frames
+	frameBytes     int64   // total size of all frames
 
 	// For NoteCutShort:
 	size     int64 // the largest size that the file was seen to have
@@ -160,8 +162,10 @@ func segmentName(base zxid.Zxid) string { return vfs.NumberedName(segmentPrefix,
 func (s *segment) noteFrame(m indexEntry, size int64) {
 	if len(s.index) == 0 || s.unindexedBytes >= indexEvery {
 		s.index, s.unindexedBytes = append(s.index, m), 0
+		s.bytesBefore = append(s.bytesBefore, s.frameBytes)
 	}
 	s.unindexedBytes += size
+	s.frameBytes += size
 }
 
 // seek returns the offset of a frame at or before the record that follows after.

@@ -1,0 +1,56 @@
+package engine
+
+import (
+	"cmp"
+
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// This file decides when another server gets a snapshot although the log has the records that it lacks (decision 73).
+
+const (
+	// A log is too long to send if it exceeds both the size of longLogSnapshots snapshots and longLogBytesMin.
+	// The latter spares a follower that only lags, because a snapshot disconnects its clients.
+	longLogSnapshots = 2
+	longLogBytesMin  = 32 << 20
+)
+
+// shortcut implements zab.Options.Shortcut.
+func (e *Engine) shortcut(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
+	if to >= roster.HelperNumbers && shared != 0 {
+		return 0 // a continuous backup has reconnected, and must archive every record
+	}
+	snapshots := &e.snapshots
+	size := e.treeSize().SnapshotBytes()
+	long := cmp.Or(e.opt.LongLogBytes, max(longLogSnapshots*size, longLogBytesMin))
+	missing := e.disk.LogBytesAfter(shared)
+	if missing <= long {
+		return 0
+	}
+
+	z := e.disk.NewestSnapshot()
+	mayWrite := snapshots.neededRetry.failures == 0
+	if mayWrite && snapshots.writer != nil && e.disk.LogBytesAfter(z) > long {
+		z = snapshots.writer.snapshot.Zxid()
+	}
+	tail := e.disk.LogBytesAfter(z)
+	if mayWrite && tail > long {
+		return e.state.Applied() // writes have outrun the snapshots, or the settings ask for a long log
+	}
+	size = max(size, snapshots.saved.SnapshotBytes()) // the tree may have shrunk since
+	if size+tail >= missing {
+		return 0
+	}
+	return z
+}
+
+// abandonShortcuts lets the servers start over that wait for a snapshot which could not be written. They then get what the disk has.
+func (e *Engine) abandonShortcuts() {
+	core := e.replica.Core()
+	for _, r := range e.sending.waiting {
+		if core.OldestSnapshotFor(r.link) > max(core.Base(), e.disk.NewestSnapshot()) {
+			e.peers.CloseLink(r.link)
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package engine
+
+import (
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/node/internal/roster"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab"
+)
+
+// bootWithLongLog returns a leader without a snapshot, whose tree has 100 KB and whose log has 5 MB.
+func bootWithLongLog(t *testing.T, fsys vfs.FS) *machine {
+	t.Helper()
+	m := bootMachine(t, fsys, func(o *Options) {
+		o.SnapshotRecords = 1 << 20
+		o.LongLogBytes = 4 << 20
+	}, tableRow(1))
+	m.run(3 * time.Second)
+	m.logMegabytes(5)
+	return m
+}
+
+func (m *machine) logMegabytes(n int) {
+	for range 2 * n {
+		m.set(5, 100_000)
+	}
+}
+
+func TestShortcut(t *testing.T) {
+	m := bootWithLongLog(t, vfs.NewMemory())
+	now := m.state.Applied()
+	require.Equal(t, now, m.e.shortcut(2, 0), "an empty server")
+	require.Equal(t, now, m.e.shortcut(2, now-48), "a server that was away")
+	require.Zero(t, m.e.shortcut(2, now-30), "a server that lags")
+	require.Equal(t, now, m.e.shortcut(roster.HelperNumbers, 0), "a new backup")
+	require.Zero(t, m.e.shortcut(roster.HelperNumbers, now-48), "a continuous backup")
+
+	m.e.Post(m.e.needSnapshot)
+	m.run(time.Second)
+	m.logMegabytes(2)
+	require.Equal(t, now, m.e.shortcut(2, 0), "the snapshot has a short tail")
+	m.logMegabytes(3)
+	require.Equal(t, m.state.Applied(), m.e.shortcut(2, 0), "the snapshot has a long tail")
+}
+
+func TestLogIsSentIfNoSnapshotCanBeWritten(t *testing.T) {
+	m := bootWithLongLog(t, countingSnapshots(new(int), syscall.ENOSPC))
+	transport := &peers{}
+	m.e.SetTransport(transport)
+	for offer := range uint64(2) {
+		link := zab.LinkID(7 + offer)
+		m.e.Do(func(r *replica.Replica) {
+			core := r.Core()
+			core.LinkUp(link, 2, zab.Incarnation{2})
+			core.Step(link, &zab.Message{Kind: zab.FollowerInfo, Blank: true})
+			core.Step(link, &zab.Message{Kind: zab.AckEpoch, Epoch: core.Last().Epoch(), Seq: offer + 1})
+			require.Equal(t, offer == 0, core.AwaitsSnapshot(link))
+		})
+		m.run(5 * TickEvery)
+		require.Contains(t, transport.closed, zab.LinkID(7))
+	}
+	require.NotContains(t, transport.closed, zab.LinkID(8))
+}

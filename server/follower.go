@@ -134,13 +134,7 @@ func (f *Follower) AwaitEverything(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	ctx, stop := context.WithCancelCause(ctx)
-	go func() {
-		select {
-		case <-f.Done():
-			stop(errors.New("the follower ended"))
-		case <-ctx.Done():
-		}
-	}()
+	go func() { stop(f.awaitFailure(ctx)) }()
 	session, err := dialSelf(ctx, f.Node, client.Options{ReadOnly: true})
 	if err != nil {
 		return fmt.Errorf("the follower does not get the cluster's data: %w", errors.Join(err, context.Cause(ctx)))
@@ -148,6 +142,9 @@ func (f *Follower) AwaitEverything(ctx context.Context) error {
 	defer remote.Close(session)
 	for {
 		err := session.Sync(ctx, "/")
+		if err != nil && errors.Is(context.Cause(ctx), errFollowerLacksSpace) {
+			return errFollowerLacksSpace
+		}
 		if !errors.Is(err, client.ErrConnectionLoss) || ctx.Err() != nil {
 			return err // otherwise the follower has only lost its leader for a moment
 		}

@@ -29,6 +29,8 @@ type backupMaker struct {
 	every     time.Duration // between two backups; 0 for a single one
 	keep      int           // how many backups to keep; 0 for all
 
+	treeBytes int64 // about the size of the snapshot of the last state that was loaded; 0 before the first
+
 	continuous bool
 	output     console.Format
 }
@@ -115,7 +117,7 @@ other machine can follow it. For a server that does not run, name its data direc
 
 // createOnce fails unless it has made a backup. With --every or --continuous, a signal is the normal end.
 func (m *backupMaker) createOnce(ctx context.Context) error {
-	err := m.create(ctx)
+	err := m.explainSpace(ctx, m.create(ctx))
 	if err != nil && ctx.Err() != nil {
 		err = errors.New("interrupted before the backup was complete")
 	}
@@ -125,7 +127,7 @@ func (m *backupMaker) createOnce(ctx context.Context) error {
 // repeat runs work until ctx ends. It waits for period after a success, and at most that long after a failure.
 func (m *backupMaker) repeat(ctx context.Context, period time.Duration, work func(context.Context) error) error {
 	for retry := retryDelayMin; ; {
-		err := work(ctx)
+		err := m.explainSpace(ctx, work(ctx))
 		pause := period
 		switch {
 		case ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)):
@@ -156,6 +158,7 @@ func (m *backupMaker) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	m.treeBytes = snapshotBytes(state.Tree.NodeCount(), state.Tree.DataBytes())
 	if err := m.admit(ctx, &state, list); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"runtime/debug"
+	"syscall"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/serve"
@@ -34,6 +35,7 @@ func (m *backupMaker) load(ctx context.Context) (state backup.Loaded, err error)
 		return state, err
 	}
 	proof, err := follower.Confirm(ctx)
+	diskFull := follower.WaitsForSpace()
 	m.learnMembers(follower)
 	if err = errors.Join(err, follower.Close()); err != nil { // first, so that there is only one tree in memory
 		return state, err
@@ -41,6 +43,9 @@ func (m *backupMaker) load(ctx context.Context) (state backup.Loaded, err error)
 	debug.FreeOSMemory() // otherwise the follower's tree would stay in memory until the next one is almost complete
 	if state, err = backup.LoadCommitted(data); err == nil && state.Zxid < proof.Zxid {
 		err = fmt.Errorf("the follower's files end at %s, before %s; try again", state.Zxid, proof.Zxid)
+		if diskFull {
+			err = syscall.ENOSPC
+		}
 	}
 	state.Confirmed = proof.At
 	return state, err

@@ -1,0 +1,53 @@
+package operate
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+// The working space of a backup's follower. For a single backup, it is sent up to three times the tree, and may take three
+// snapshots of its own. In a continuous one, it keeps as many files as a server. Log files are allocated in advance.
+const (
+	singleTrees        = 6
+	singleLogBytes     = 200e6
+	continuousTrees    = 12
+	continuousLogBytes = 400e6
+)
+
+// snapshotBytes estimates the size of a snapshot before compression.
+func snapshotBytes(znodes int, dataBytes int64) int64 {
+	const znodeBytes = 100
+	return int64(znodes)*znodeBytes + dataBytes
+}
+
+// explainSpace replaces the error of a full disk by one that says how much space the backup needs.
+func (m *backupMaker) explainSpace(ctx context.Context, err error) error {
+	if !vfs.LacksSpace(err) {
+		return err
+	}
+	dir := m.folder.WorkDir()
+	free, _ := machine.DiskSpace(dir)
+	return fmt.Errorf("no space left for the backup in %s: it needs up to %s there, and the disk has %s free; "+
+		"enlarge the disk or its quota, or remove other files from it", dir, m.spaceNeeded(ctx), console.ByteText(free))
+}
+
+func (m *backupMaker) spaceNeeded(ctx context.Context) string {
+	if m.dataDir != "" {
+		return console.ByteText(m.treeBytes)
+	}
+	var trees, logBytes int64 = singleTrees, singleLogBytes
+	if m.continuous {
+		trees, logBytes = continuousTrees, continuousLogBytes
+	}
+	for _, address := range m.source.Servers {
+		s := m.source.Asker().Server(ctx, address)
+		if s.Self != nil && s.Self.Serving && s.Self.Figures != nil {
+			return console.ByteText(trees*snapshotBytes(s.Znodes, s.Self.Figures.DataBytes) + logBytes)
+		}
+	}
+	return fmt.Sprintf("%d times the size of the tree plus %s", trees, console.ByteText(logBytes))
+}

@@ -1,0 +1,33 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+)
+
+var errFollowerLacksSpace = fmt.Errorf("the follower cannot store the cluster's data: %w", syscall.ENOSPC)
+
+// fullSecondsMax is how long a follower may wait for disk space. It may free some itself, when it abandons a snapshot or trims its log.
+const fullSecondsMax = 5
+
+// awaitFailure returns why the follower cannot catch up, or nil when ctx ends.
+func (f *Follower) awaitFailure(ctx context.Context) error {
+	for fullSeconds := 0; fullSeconds < fullSecondsMax; {
+		select {
+		case <-f.Done():
+			return errors.New("the follower ended")
+		case <-ctx.Done():
+			return nil
+		case <-time.After(time.Second):
+		}
+		if f.WaitsForSpace() {
+			fullSeconds++
+		} else {
+			fullSeconds = 0
+		}
+	}
+	return errFollowerLacksSpace
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -303,6 +304,27 @@ func memberLine(self *cluster.ServerSelf) (wire.EnsembleServer, error) {
 	return line, nil
 }
 
+// reachTimeout is short, because a change often concerns a member that is silent.
+const reachTimeout = time.Second
+
+// reachable returns addresses at which these members answer soon, or else that of contact.
+func (f *memberFlags) reachable(ctx context.Context, contact *cluster.ServerSelf, members []wire.EnsembleServer) (addresses []string) {
+	var advertised []string
+	for _, m := range members {
+		advertised = append(advertised, m.ClientAddress())
+	}
+	resolver.Await(ctx, advertised...) // a slow name service must not use up the time
+	ctx, cancel := context.WithTimeout(ctx, min(reachTimeout, f.timeout/4))
+	defer cancel()
+	for _, answer := range f.target.Asker().Members(ctx, contact, members, f.target.Servers...) {
+		addresses = append(addresses, answer.Address)
+	}
+	if len(addresses) == 0 {
+		return []string{contact.Address}
+	}
+	return addresses
+}
+
 // quorumTimeout is how long servers may take to find a newly elected leader. Until then the leader counts
 // them as down.
 const quorumTimeout = 5 * time.Second
@@ -311,13 +333,7 @@ const quorumTimeout = 5 * time.Second
 // for example because the leader changed, the result is unknown. Then done checks the configuration.
 func (f *memberFlags) reconfigure(ctx context.Context, contact *cluster.ServerSelf, ensemble []wire.EnsembleServer,
 	change client.Reconfig, done func([]wire.EnsembleServer) bool) (string, error) {
-	var servers []string
-	for _, member := range f.target.Asker().Members(ctx, contact, ensemble, f.target.Servers...) {
-		servers = append(servers, member.Address)
-	}
-	if len(servers) == 0 {
-		servers = []string{contact.Address}
-	}
+	servers := f.reachable(ctx, contact, ensemble)
 	zk, err := cluster.AsOperator(ctx, f.target, servers).Dial(ctx, client.Options{Operator: true})
 	if err != nil {
 		return "", err
@@ -404,6 +420,9 @@ func (f *memberFlags) servers(ctx context.Context) ([]memberRow, error) {
 		return nil, err
 	}
 	asked := f.survey(ctx, self)
+	if len(asked) == 0 && len(self.Ensemble()) > 0 {
+		return nil, console.Exit(console.StatusNoServers, fmt.Errorf("%s no longer answers; try again", self.Address))
+	}
 	var rows []memberRow
 	leader := &self.ServerStatus
 	for _, s := range asked {

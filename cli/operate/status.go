@@ -32,7 +32,8 @@ func newStatusCommand(env *cluster.Environment) *cobra.Command {
 		Short: "Show each server's role, epoch and last transaction, and who leads",
 		Long: `Ask every server for its state. If you name some servers of a cluster, the
 command finds the others. If you name none, it begins with the server on this
-machine. With --nodes it asks those of the node table.
+machine. With --nodes it asks those of the node table. Through a forwarded port, the
+others may have the role unknown; a follower's word that one of them leads then counts.
 
 RTT is the round trip to the leader. LAG is how long a follower takes to get a
 write on its disk. Below the table comes what is wrong: a code, the evidence,

@@ -121,7 +121,8 @@ var Catalogue = []Entry{
 	{RulesDiffer, Warning, "the-access-rules-differ", "The servers have different access rules, so clients may get around them.",
 		"Give all servers the same access_file, and reload them. Upgrade those that are too old for it."},
 	{LoginsDiffer, Warning, "the-access-rules-differ", "The servers may give a Kerberos principal different rights.",
-		"Finish any upgrade. If this remains, write the same kerberos.keepUnmappedNames on all servers. Both values admit every trusted realm."},
+		"Finish any upgrade. If this remains, write the same kerberos.keepUnmappedNames on all servers. " +
+			"Both values admit every trusted realm, and true is what a cluster founded by 0.8.0 did."},
 	{ClockDiffers, Warning, "a-clock-is-wrong", "The clocks of the servers differ.",
 		"Set the clock, and keep it right with NTP. The server needs no restart."},
 	{MembersDiffer, Warning, "the-members-differ-from-the-list", "A change of the members is not complete.",

@@ -16,7 +16,7 @@ func loginFindings(servers []Server) (findings []Finding) {
 		case mode == nil:
 			continue
 		case *mode == realms.Provisional:
-			evidence = fmt.Sprintf("it %s, until an upgraded server tells it what the cluster does", mode)
+			evidence = fmt.Sprintf("it %s, because no server has told it what the cluster does", mode)
 		case *mode != *reference.realms():
 			evidence = fmt.Sprintf("it %s, but server %d %s", mode, reference.Number, reference.realms())
 		default:

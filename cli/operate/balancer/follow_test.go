@@ -153,3 +153,30 @@ func TestClusterThatIsFoundedAgainIsFollowed(t *testing.T) {
 	awaitState(t, b, 1, "up")
 	awaitState(t, b, 2, "up")
 }
+
+func TestLeftoverDoesNotHideANewCluster(t *testing.T) {
+	all := []*fake{newFake(t, 1, "leader"), newFake(t, 2, "follower"), newFake(t, 3, "follower")}
+	for _, f := range all {
+		setCluster(f, "first", all...)
+	}
+	b := startAt(t, all[0].row.Address)
+	awaitState(t, b, 3, "up")
+	for _, f := range all[:2] {
+		setCluster(f, "second", all...)
+	}
+	awaitState(t, b, 1, "refused")
+	all[2].Word("srvr", "not serving")
+	awaitState(t, b, 1, "up")
+}
+
+func TestAdvertisedAddressReplacesAGivenOneThatFails(t *testing.T) {
+	given, advertised := newFake(t, 1, "leader"), newFake(t, 1, "leader")
+	setCluster(given, "named", advertised)
+	b := startAt(t, given.row.Address)
+	require.Equal(t, given.row.Address, b.Status().Servers[0].Address)
+	setCluster(advertised, "named", advertised)
+	given.Word("self", `{"number":7}`)
+	processes.Eventually(t, "the balancer returns to the advertised address", func() bool {
+		return b.Status().Servers[0].Address == advertised.row.Address
+	})
+}

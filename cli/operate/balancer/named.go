@@ -3,6 +3,7 @@ package balancer
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/wait"
@@ -58,7 +59,7 @@ func (b *Balancer) checkCluster(s *backend, self selfAnswer) error {
 	if !s.refused { // the others may have been replaced too
 		b.probeAll()
 	}
-	return fmt.Errorf("%w: the server at %s belongs to another cluster; name an address of server %d that is valid here with --server",
+	return fmt.Errorf("%w: the server at %s belongs to another cluster; restart the balancer with a valid address of server %d in --server",
 		errWrongNumber, s.address, s.id)
 }
 
@@ -96,12 +97,11 @@ func (b *Balancer) revisitLoop() {
 	}
 }
 
-// planRevisit returns the given addresses that are worth asking. replaced is true if another cluster answers, and the known one does not.
+// planRevisit returns the addresses that are worth asking. replaced is true if another cluster has taken the known one's place.
 func (b *Balancer) planRevisit() (addresses []string, replaced bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	isAlive := slices.ContainsFunc(b.backends, func(s *backend) bool { return s.healthy || s.awaitsLeader })
-	replaced = b.named.metOther && !isAlive
+	replaced = b.named.metOther && b.isOutnumbered()
 	b.named.metOther = false
 	if replaced {
 		return b.named.given, true
@@ -109,9 +109,33 @@ func (b *Balancer) planRevisit() (addresses []string, replaced bool) {
 	if !slices.ContainsFunc(b.named.members, func(m Server) bool { return b.misses(m.ID) }) {
 		return nil, false
 	}
-	return slices.DeleteFunc(slices.Clone(b.named.given), func(address string) bool {
+	addresses = slices.DeleteFunc(slices.Clone(b.named.given), func(address string) bool {
 		return slices.ContainsFunc(b.backends, func(s *backend) bool { return s.address == address && !s.refused }) // probes go there
-	}), false
+	})
+	for m := range b.named.detours {
+		// The advertised address may work by now. But localhost would be a copy on this machine, with the same ID.
+		if b.misses(m.ID) && hasAddress(m) && !strings.HasPrefix(m.Address, "localhost:") {
+			addresses = append(addresses, m.Address)
+		}
+	}
+	return addresses, false
+}
+
+// isOutnumbered reports whether no server of the known cluster serves, and more have been replaced than are left over. The caller
+// holds b.mu.
+func (b *Balancer) isOutnumbered() bool {
+	surplus := 0
+	for _, s := range b.backends {
+		switch {
+		case s.healthy:
+			return false
+		case s.refused:
+			surplus++
+		case s.awaitsLeader:
+			surplus--
+		}
+	}
+	return surplus > 0
 }
 
 // misses reports whether a member does not answer at the address in use. The caller holds b.mu.
@@ -120,7 +144,7 @@ func (b *Balancer) misses(number uint32) bool {
 	return s == nil || !s.healthy && !s.awaitsLeader
 }
 
-// revisit uses the answer at a given address. address is the best one for that server.
+// revisit uses the answer at one of those addresses. address is the best one for that server.
 func (b *Balancer) revisit(self selfAnswer, address string, replaced bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

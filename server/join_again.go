@@ -21,8 +21,9 @@ import (
 
 // joinedBefore is a server that has joined a cluster with its default directory.
 type joinedBefore struct {
-	dir string
-	row *config.Row // nil without a stored node table
+	dir    string
+	row    *config.Row // nil without a stored node table
+	others []string    // the client addresses in that table
 }
 
 // withEarlierDirectory returns the plan of the stopped server that the same command has started before; p if there is none.
@@ -32,12 +33,20 @@ func (p *Plan) withEarlierDirectory(ctx context.Context) (*Plan, error) {
 	if len(stopped) == 0 {
 		return p, nil
 	}
-	_, contact, _ := f.findCluster(ctx, p.Config) // a joined server also starts without an answer
+	cluster, contact, err := f.findCluster(ctx, p.Config)
+	switch {
+	case contact != nil:
+		stopped = likeliest(stopped, contact)
+	case errors.Is(err, errNoAnswer): // the whole cluster may be down, or --join names another one
+		stopped = slices.DeleteFunc(stopped, func(j joinedBefore) bool {
+			return !j.hasData() || !slices.ContainsFunc(cluster.Addresses(), j.knows)
+		})
+	default:
+		return p, err
+	}
 	var dirs []string
 	for _, server := range stopped {
-		if server.mayBelongTo(contact) {
-			dirs = append(dirs, server.dir)
-		}
+		dirs = append(dirs, server.dir)
 	}
 	switch len(dirs) {
 	case 0:
@@ -66,6 +75,9 @@ func (f Flags) stoppedServers() (all []joinedBefore) {
 		server := joinedBefore{dir: filepath.Join(home, name)}
 		if t, err := config.LoadTable(joinedTable.find(server.dir)); err == nil {
 			server.row = t.Row(uint32(id))
+			for _, row := range t.Rows {
+				server.others = append(server.others, row.Server().ClientAddress())
+			}
 		}
 		runs := vfs.OS{}.IsLocked(filepath.Join(server.dir, "lock"))
 		if !runs && (server.row == nil || f.allows(server.row)) {
@@ -84,18 +96,35 @@ func (f Flags) allows(row *config.Row) bool {
 	return f.Host == "" || f.Host == row.Host
 }
 
-// mayBelongTo reports whether the server can be one of contact's cluster. contact is nil if no server answers.
-func (j joinedBefore) mayBelongTo(contact *remote.Self) bool {
-	hasData := datadir.IsUsed(vfs.OS{}, j.dir)
-	if contact == nil {
-		return hasData
+// likeliest returns the members of contact's cluster, or else its guests. Versions up to 0.8.0 have left a guest behind at each restart,
+// so only the newest one with an address counts.
+func likeliest(stopped []joinedBefore, contact *remote.Self) []joinedBefore {
+	var members, guests []joinedBefore
+	for _, j := range stopped {
+		if _, err := ownerOf(j.dir, contact); errors.Is(err, errOtherCluster) { // its start reports damage
+			continue
+		}
+		if slices.ContainsFunc(contact.Ensemble(), j.is) {
+			members = append(members, j)
+		} else if j.hasData() { // otherwise it was given up, or another process is just starting it
+			guests = append(guests, j)
+		}
 	}
-	if hasData {
-		_, err := ownerOf(j.dir, contact)
-		return !errors.Is(err, errOtherCluster) // its start reports damage
+	if len(members) > 0 {
+		return members
 	}
-	// Unless it is a member whose directory was emptied, it was given up, or another process is just starting it.
-	return j.row != nil && slices.ContainsFunc(contact.Ensemble(), func(member wire.EnsembleServer) bool {
-		return member.Number == j.row.ID && member.ElectionAddress() == j.row.ServerAddress()
-	})
+	return slices.DeleteFunc(slices.Clone(guests), func(j joinedBefore) bool { return slices.ContainsFunc(guests, j.precedes) })
+}
+
+func (j joinedBefore) hasData() bool { return datadir.IsUsed(vfs.OS{}, j.dir) }
+
+func (j joinedBefore) knows(address string) bool { return slices.Contains(j.others, address) }
+
+func (j joinedBefore) is(member wire.EnsembleServer) bool {
+	return j.row != nil && member.Number == j.row.ID && member.ElectionAddress() == j.row.ServerAddress()
+}
+
+// precedes reports whether another server has taken this one's address since.
+func (j joinedBefore) precedes(other joinedBefore) bool {
+	return j.row != nil && other.row != nil && j.row.ServerAddress() == other.row.ServerAddress() && j.row.ID < other.row.ID
 }

@@ -69,6 +69,15 @@ func TestJoinedServerReturnsWithItsCommand(t *testing.T) {
 	f.Ports = []int{int(own.ServerPort), int(own.LeaderPort), int(own.ClientPort)}
 	require.Equal(t, third.Config.Data, resolve(f).Config.Data)
 
+	f.Ports = nil
+	stopped := f.stoppedServers()
+	require.True(t, stopped[0].knows(f.Join), "the server would not return while its cluster is down")
+	contact := new(remote.Self)
+	stopped[0].row.ServerPort = own.ServerPort
+	require.Equal(t, stopped[1:], likeliest(stopped, contact), "of two guests with one address")
+	contact.Members = []string{stopped[0].row.Server().Line()}
+	require.Equal(t, stopped[:1], likeliest(stopped, contact), "of a member and a guest")
+
 	require.NoError(t, os.RemoveAll(second.Config.Data))
 	require.Equal(t, filepath.Join(home, ".zabkeeper-2"), resolve(joinNewCluster(t)).Config.Data, "server 3 is of another cluster")
 }

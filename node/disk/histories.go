@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math"
@@ -12,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -88,7 +90,7 @@ func (d *Disk) contradiction(s *replica.State) (why string, err error) {
 	return "", nil
 }
 
-// whyNotReceived says why a snapshot that would replace the log cannot have come from a leader; "" if it can.
+// whyNotReceived says why a snapshot that would replace the log is neither a leader's nor the server's own; "" if it can be.
 func (d *Disk) whyNotReceived(s *replica.State) string {
 	committed := d.committedInLog()
 	switch {
@@ -98,10 +100,44 @@ func (d *Disk) whyNotReceived(s *replica.State) string {
 		return "lacks committed writes of the log"
 	case s.ConfigZxid <= committed && d.recordAt(s.ConfigZxid).Kind == record.Transaction:
 		return "has a change of the members that the log lacks"
-	case d.isOnlyVoter(s) && s.Zxid != d.stoppedAt: // a server that has lost its log writes a snapshot when it stops
-		return "is ahead of the log, although no other server can have sent it"
+	case !d.isOnlyVoter(s):
+		return ""
+	case d.stopIsKnown && s.Zxid > d.stoppedAt:
+		return "is from after this server's stop, although no other server can have sent it"
+	case !d.stopIsKnown && d.timesDisagree(s): // otherwise a backup of the running server has copied the log before the snapshot
+		return "has writes whose times do not fit the log"
 	}
 	return ""
+}
+
+// timesDisagree reports whether the times of a snapshot's znodes speak against its continuing the log. A clock that was set back can
+// cause that too, so it counts only where no crash explains the snapshot.
+func (d *Disk) timesDisagree(s *replica.State) bool {
+	last, lastMs, _ := findWrite(d.opt.FS, d.logDir, d.log.Last())
+	var shared zxid.Zxid // the newest change of a znode that the log should have too
+	var sharedMs int64
+	for n := range d.treeOf(s).MirrorNodes {
+		changed := zxid.Zxid(n.Mzxid)
+		if changed > last && n.Mtime < lastMs && !bytes.HasPrefix(n.Path, []byte("/zookeeper/")) {
+			return true
+		}
+		if changed <= last && changed > shared {
+			shared, sharedMs = changed, n.Mtime
+		}
+	}
+	loggedMs := orderedMs(d.recordAt(shared))
+	return loggedMs != 0 && sharedMs > loggedMs // an imported znode keeps its earlier time
+}
+
+// treeOf returns the tree of a snapshot, of which load may have read only the header; an empty one if it is unreadable.
+func (d *Disk) treeOf(s *replica.State) *tree.Tree {
+	if s.Tree == nil {
+		s.Tree = tree.New()
+		if whole, err := ReadState(d.opt.FS, d.dir.SnapDir(), snapshot.Name(s.Zxid), d.opt.Together); err == nil {
+			s.Tree = whole.Tree
+		}
+	}
+	return s.Tree
 }
 
 // whyNotCovered says why a snapshot cannot stand in for the segments that a start would leave out; "" if it can.
@@ -206,15 +242,8 @@ func (d *Disk) howToKeepLog(all []snapshot.Info) string {
 
 // lastWriteOf describes the end of a snapshot, with the time of its newest znode.
 func (d *Disk) lastWriteOf(s *replica.State) string {
-	if s.Tree == nil {
-		whole, err := ReadState(d.opt.FS, d.dir.SnapDir(), snapshot.Name(s.Zxid), d.opt.Together)
-		if err != nil {
-			return describeWrite(s.Zxid, 0)
-		}
-		s = whole
-	}
 	var ms int64
-	for n := range s.Tree.MirrorNodes {
+	for n := range d.treeOf(s).MirrorNodes {
 		ms = max(ms, n.Mtime)
 	}
 	return describeWrite(s.Zxid, ms)

@@ -80,14 +80,23 @@ func TestLateMountOfAnotherRunIsLeftAlone(t *testing.T) {
 }
 
 func TestMountedCopyIsBroughtUpToDate(t *testing.T) {
-	model, o := serverInRealDirectory(t)
-	earlier := copyOf(t, o.Dir)
-	require.NoError(t, model.write(1))
-	mount(t, earlier, o.Dir)
-	require.NoError(t, model.disk.Close(true))
-	content, err := Read(o.FS, o.Dir, false)
-	require.NoError(t, err)
-	require.Equal(t, model.reportedDurable, content.Zxid)
+	for _, writes := range []struct{ before, after int }{{0, 1}, {0, 30}, {6, 30}, {30, 30}} {
+		model, o := serverInRealDirectory(t)
+		for range writes.before {
+			require.NoError(t, model.write(1))
+		}
+		earlier := copyOf(t, o.Dir)
+		for range writes.after {
+			require.NoError(t, model.write(1))
+		}
+		mount(t, earlier, o.Dir)
+		require.NoError(t, model.write(1))
+		model.repair(t)
+		require.NoError(t, model.disk.Close(false))
+		content, err := Read(o.FS, o.Dir, false)
+		require.NoError(t, err)
+		require.Equal(t, model.reportedDurable, content.Zxid)
+	}
 }
 
 // storeLaterSnapshot stores a snapshot that has one record more than the log. The log knows that its first ten are committed.
@@ -120,6 +129,10 @@ func TestOnlyVoterReceivesNoSnapshot(t *testing.T) {
 	require.NoError(t, model.write(10))
 	storeLaterSnapshot(t, model, fsys)
 	_, err := Read(fsys, "/data", false)
+	require.NoError(t, err, "a backup of the running server has copied the log first")
+
+	require.NoError(t, model.disk.Close(true))
+	_, err = Read(fsys, "/data", false)
 	require.ErrorIs(t, err, ErrTwoHistories)
 	saved, _, err := Salvage(fsys, "/data")
 	require.NoError(t, err)

@@ -363,7 +363,7 @@ func (d *Disk) supersedesLog(z zxid.Zxid) bool {
 }
 
 // repairLog removes what a crash has left in the log, and makes the log continue the snapshot. It empties the log only for a snapshot
-// in which checkHistory has found the zxids of all its committed records, and which a leader can have sent.
+// in which checkHistory has found the zxids of all its committed records, and no sign of another history.
 func (d *Disk) repairLog(state *replica.State, found *Found) error {
 	repaired, err := d.log.Repair()
 	if err != nil {

@@ -81,7 +81,7 @@ func (l *Log) Has(p Position) (bool, error) {
 // are removed and replaced by their names, so the log must not change then (rule destroy-nothing-unread). A copy of this log does not count.
 func (l *Log) IsSupplanted() (bool, error) {
 	l.mu.Lock()
-	active := l.active()
+	active, known := l.active(), l.landmarks
 	if l.noFileIdentity || active.f == nil {
 		l.mu.Unlock()
 		return false, nil
@@ -95,18 +95,22 @@ func (l *Log) IsSupplanted() (bool, error) {
 		return false, nil
 	}
 	end, err := Find(l.fs, l.o.Dir, math.MaxUint64, nil)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && (end == Position{} || end == l.openedAt) {
+	if errors.Is(err, fs.ErrNotExist) || err == nil && end == (Position{}) {
 		return false, nil
 	}
-	if err == nil && end.Zxid >= active.base { // earlier segments are not open, so their names may lead to the other log
-		var isCopy bool
+	var isCopy bool
+	if err == nil && end.Zxid >= active.base {
 		if isCopy, err = l.Has(end); err == nil {
 			return !isCopy, nil
+		}
+	} else if err == nil { // earlier segments are not open, so their names may lead to the other log
+		if isCopy, err = known.recognize(l.fs, l.o.Dir, end.Zxid); isCopy {
+			return false, nil
 		}
 	}
 	if vfs.Lacks(err) {
 		return false, fmt.Errorf("read the files in %s: %w", l.o.Dir, err)
 	}
-	// The logs cannot be compared. Ending the process keeps both, unless it has the last reference to its own.
+	// Nothing proves that it is a copy. Ending the process keeps both logs, unless it has the last reference to its own.
 	return elsewhere, nil
 }

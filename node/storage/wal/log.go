@@ -49,7 +49,6 @@ type Log struct {
 	o   Options
 	dir vfs.Dir
 
-	openedAt   Position // where the log ended when it was opened
 	unrepaired *scanned // nil after Repair
 
 	// Used only by the writer's goroutine.
@@ -79,6 +78,8 @@ type Log struct {
 	chain  uint64
 	failed error
 	stats  Stats
+
+	landmarks landmarks
 }
 
 func (l *Log) active() *segment { return l.segs[len(l.segs)-1] }
@@ -155,6 +156,7 @@ func (l *Log) append(recs []record.Record, syncNext bool) error {
 	for i := range recs {
 		l.spans = record.ExtendSpans(l.spans, recs[i].Zxid)
 	}
+	l.landmarks.addFrom(Position{l.last, l.chain}, recs)
 	l.last, l.chain, l.sealed = last, chain, false
 	l.stats.Batches++
 	l.stats.Records += uint64(len(recs))

@@ -88,7 +88,7 @@ func Scan(fsys vfs.FS, o Options) (*Log, error) {
 		return nil, l.abandon(err)
 	}
 	l.last, l.chain, l.spans, l.committed = scan.last, scan.chain, scan.spans, scan.committed
-	l.openedAt = Position{l.last, l.chain}
+	l.landmarks = scan.landmarks
 	l.unrepaired = &scanned{scan, names, invalidated}
 	return l, nil
 }

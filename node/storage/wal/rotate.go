@@ -74,6 +74,9 @@ func (l *Log) begin(h header) (*segment, error) {
 		return nil, err
 	}
 	l.next, l.generation = spare{}, h.generation
+	l.mu.Lock()
+	l.landmarks.add(Position{h.base, h.chain})
+	l.mu.Unlock()
 	return &segment{header: h, name: next.name, f: next.f, end: segmentHeader, users: 1}, nil
 }
 

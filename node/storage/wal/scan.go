@@ -22,6 +22,7 @@ type scanner struct {
 	spans     []record.Span
 	recs      []record.Record // reused
 	blocks    unpacker
+	landmarks landmarks
 	committed zxid.Zxid
 
 	count     uint32    // of the records in the frame that is being read
@@ -46,6 +47,7 @@ func (sc *scanner) scanAll(l *Log) error {
 		sc.spans = record.ExtendSpans(nil, sc.last)
 	}
 	for i, s := range l.segs {
+		sc.landmarks.add(Position{s.base, s.header.chain})
 		err := l.hold(s)
 		if err == nil {
 			err = sc.scanSegment(s, l.segs[i+1:])
@@ -151,6 +153,7 @@ func (sc *scanner) addFrame(body []byte, count uint32) error {
 	for _, r := range recs {
 		sc.spans = record.ExtendSpans(sc.spans, r.Zxid)
 	}
+	sc.landmarks.addFrom(Position{sc.last, sc.chain}, recs)
 	sc.last, sc.chain = last, chain
 	return nil
 }

@@ -49,12 +49,12 @@ func (s *search) ageOf(log string) (age, error) {
 		return behind, end.Err
 	case stopIsKnown && end.Last.Zxid == stoppedAt:
 		return current, nil
+	case start < s.stamp.Start && (start > 0 || epoch < meta.Accepted): // a move of only the records leaves the stamp behind
+		return behind, errors.New("it is a copy from before the server's last start")
 	case epoch == meta.Accepted && meta.PromisedTo == s.Server: // an epoch ends with its leader's run
 		return plausible, nil
 	case start > s.stamp.Start:
 		return ahead, nil
-	case start < s.stamp.Start && (start > 0 || epoch < meta.Accepted): // a move of only the records leaves the stamp behind
-		return behind, errors.New("it is a copy from before the server's last start")
 	case epoch < meta.Accepted:
 		return doubtful, fmt.Errorf("it ends in epoch %d, but the server has reached epoch %d", epoch, meta.Accepted)
 	}

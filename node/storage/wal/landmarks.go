@@ -1,0 +1,53 @@
+package wal
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// landmarks are positions by which a log recognizes its own earlier copies when it can no longer read their records: the base of each
+// segment, and the first records and the last one of each epoch. A copy that runs separately begins its own epoch, so it differs there.
+type landmarks []Position
+
+const (
+	// firstRecords reaches past the records without a time, which two histories can have in common.
+	firstRecords = 8
+	landmarksMax = 1 << 16
+)
+
+func (m *landmarks) add(p Position) {
+	if len(*m) == landmarksMax {
+		*m = (*m)[1:]
+	}
+	*m = append(*m, p)
+}
+
+// addFrom adds the landmarks among records that follow previous.
+func (m *landmarks) addFrom(previous Position, recs []record.Record) {
+	if len(recs) == 0 || previous.Zxid.Counter() >= firstRecords && recs[len(recs)-1].Zxid.Epoch() == previous.Zxid.Epoch() {
+		return
+	}
+	for _, r := range recs {
+		if r.Zxid.Epoch() != previous.Zxid.Epoch() {
+			m.add(previous)
+		}
+		previous = Position{r.Zxid, r.Chain}
+		if r.Zxid.Counter() <= firstRecords {
+			m.add(previous)
+		}
+	}
+}
+
+// recognize reports whether the log in dir, which ends at end, has only records that this log has had.
+func (m landmarks) recognize(fsys vfs.FS, dir string, end zxid.Zxid) (bool, error) {
+	bases, err := Bases(fsys, dir)
+	if err != nil || len(bases) == 0 {
+		return false, err
+	}
+	shared, err := Find(fsys, dir, max(slices.Max(bases), zxid.New(end.Epoch(), firstRecords)), nil)
+	reachesEnd := func(p Position) bool { return p.Zxid.Epoch() == end.Epoch() && p.Zxid >= end }
+	return err == nil && slices.Contains(m, shared) && slices.ContainsFunc(m, reachesEnd), err
+}

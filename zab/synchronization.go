@@ -86,27 +86,28 @@ func (c *Core) startSync(l *link) {
 func (c *Core) openCursor(l *link, spans []record.Span, last, base zxid.Zxid) syncMode {
 	l.cursor = cursor{}
 	common, ok := c.resumePoint(spans, base)
-	mode := syncDiff
-	if ok && last != common {
-		// This also precedes a shortcut, so that the other server can refuse to lose committed records.
-		c.send(l.id, Message{Kind: Truncate, Epoch: c.epoch, Zxid: common})
-		mode = syncTruncate
-	}
 	if c.opt.Shortcut != nil {
 		l.shortcut = c.opt.Shortcut(l.peer, common)
 	}
-	if !ok || l.shortcut > common {
-		l.stage = sendingSnapshot
-		c.ready.SendSnapshot = append(c.ready.SendSnapshot, l.id)
+	if !ok || last == 0 && l.shortcut > 0 {
+		c.askForSnapshot(l)
 		return syncSnapshot
 	}
 	l.stage = streaming
 	l.sent = common
+	mode := syncDiff
+	if last != common {
+		c.send(l.id, Message{Kind: Truncate, Epoch: c.epoch, Zxid: common})
+		mode = syncTruncate
+	}
 	// An empty proposal tells the other server that its log is now a prefix of this one. There may
 	// be nothing else to send, and the other server may have to repeat an acknowledgement that was
 	// lost with an earlier link. If the chain hash is only on disk, records follow, and the first of them shows the same.
 	if chain, inMemory := c.chainAt(common); inMemory {
 		c.send(l.id, Message{Kind: Proposal, Epoch: c.epoch, Prev: common, Chain: chain, Commit: c.committed})
+	}
+	if l.shortcutAhead() {
+		return syncSnapshot // after the first records; see maybeTakeShortcut
 	}
 	return mode
 }
@@ -179,6 +180,9 @@ func (c *Core) maybeUpToDate(l *link) {
 		return
 	}
 	if !l.hasCursor() || l.stage == upToDate {
+		return
+	}
+	if l.shortcutAhead() {
 		return
 	}
 	if l.matched < zxid.New(c.epoch, 0) {

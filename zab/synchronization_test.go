@@ -3,6 +3,8 @@ package zab
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -61,4 +63,32 @@ func TestSynchronizationDecisions(t *testing.T) {
 			t.Errorf("%s: the stream begins with %v, want an empty proposal after %s", test.name, p, test.from)
 		}
 	}
+}
+
+// Rule same-zxid-same-history: a follower with another history refuses records, but could not refuse a snapshot.
+func TestShortcutWaitsUntilRecordsAreAccepted(t *testing.T) {
+	c := newTestCore(1)
+	c.members.learn(configAt{1, threeVoters()})
+	c.Lead()
+	promise(c, 2, 2, 0)
+	commit := func() {
+		persisted(c, c.Ready())
+		c.Step(2, &Message{Kind: Acknowledge, Zxid: c.last})
+	}
+	commit()
+	shared := c.last
+	c.opt.HistoryBytes = 1 << 20
+	for range 5 {
+		c.Propose(func(dst []byte) []byte { return append(dst, make([]byte, 600)...) })
+		commit()
+	}
+	c.opt.Shortcut = func(zxid.ServerID, zxid.Zxid) zxid.Zxid { return c.delivered }
+	promise(c, 3, 3, shared)
+	require.Empty(t, c.Ready().SendSnapshot)
+
+	c.Step(3, &Message{Kind: Acknowledge, Zxid: shared + 1})
+	rd := c.Ready()
+	require.Equal(t, []LinkID{3}, rd.SendSnapshot)
+	require.Empty(t, sent(rd, UpToDate))
+	require.Equal(t, c.delivered, c.OldestSnapshotFor(3))
 }

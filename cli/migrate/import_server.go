@@ -75,8 +75,8 @@ func (im serverImport) run(c *cobra.Command, args []string) error {
 	summary, err := im.transfer(ctx, reader, counts, copier)
 	warnings := limits.warnings(counts.Demands)
 	if len(summary.LowCounters) > 0 {
-		warnings = append(warnings, "the old server cannot show counters above 2147483647, so new sequential znodes will sort before "+
-			"the existing ones below "+files.Sample(summary.LowCounters)+"; empty these queues first")
+		warnings = append(warnings, "the old server cannot show counters above 2147483647, so new sequential znodes may sort before "+
+			"the existing ones below "+files.Sample(summary.LowCounters)+"; if their order matters, let the applications consume them first")
 	}
 	printWarnings(im.env.Stderr, warnings) // they may explain a failure, too
 	if widest := reader.Widest(); errors.Is(err, client.ErrProtocol) && widest != "" {

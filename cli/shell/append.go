@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
@@ -18,6 +19,9 @@ var errAppendUnknown = errors.New("the connection was lost and the node has been
 // that moment, runAppend takes that for its own write.
 func runAppend(ctx context.Context, sh *shell, in *input) (result, error) {
 	path, text := in.args[0], in.args[1]+"\n"
+	if in.args[1] == "-" && sh.bare {
+		_, _ = fmt.Fprintln(sh.Stderr, `this appends the text -; to append standard input, write "$(cat)"`)
+	}
 	for {
 		data, stat, err := sh.read(ctx, path)
 		if err != nil {

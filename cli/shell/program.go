@@ -220,6 +220,9 @@ func (c *command) checkNoServerArgument(args []string) error {
 		return errors.New("a flag follows the arguments; " + dashAdvice)
 	}
 	if i := slices.IndexFunc(args, cluster.HasPort); i >= 0 {
+		if c.restOfLine {
+			return fmt.Errorf("%s looks like a server: name it with --server, or put the whole text between quotation marks", args[i])
+		}
 		return fmt.Errorf("%s is a server: name it with --server %[1]s (for a node with that name, write /%[1]s)", args[i])
 	}
 	return nil

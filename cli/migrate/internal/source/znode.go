@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -101,15 +100,17 @@ func counter(stat client.Stat, keeper bool) int64 {
 	return int64(uint32(stat.Cversion+stat.NumChildren) / 2)
 }
 
-// hasWrapped reports whether a child has a sequence number that the 32 bits of cversion cannot show, and that next has not reached.
-// Longer numbers are times or hashes.
+// hasWrapped reports whether the highest sequence number of the children is above next, only because cversion has too few bits.
+// Other names end with numbers too, such as times and IDs. So the bits that are left must fit the counter.
 func hasWrapped(next int64, children []string) bool {
-	const digitsMax = 11
-	return slices.ContainsFunc(children, func(child string) bool {
+	const period, numberMax = 1 << 31, 1e11
+	var highest int64
+	for _, child := range children {
 		digits := child[len(strings.TrimRight(child, "0123456789")):]
-		number, err := strconv.ParseInt(digits, 10, 64)
-		return err == nil && len(digits) <= digitsMax && number >= max(next, math.MaxInt32)
-	})
+		number, _ := strconv.ParseInt(digits, 10, 64) // 0 for none, and the maximum for too many
+		highest = max(highest, number)
+	}
+	return highest >= next && highest < numberMax && highest%period < next
 }
 
 func (r *Reader) readACL(ctx context.Context, path string) (none wire.ACLs, _ error) {

@@ -110,7 +110,7 @@ containers kubernetes: ## as root, run the manual's commands on podman, or on a 
 	./systemtest/install.sh
 	./systemtest/runtimes/run.sh $@ $(FLAGS)
 
-try: build ## start three servers, use them, kill the leader, and leave the cluster running
+try: ## start three servers, use them, kill the leader, and leave the cluster running
 	./test_scripts/try.sh
 
 test: ## run the quick tests that need only Go and make: unit tests, simulator seeds, the scripts, real clusters
@@ -171,7 +171,7 @@ bench-compare: ## measure ZooKeeper and zabkeeper in turn; writes docs/reference
 site: ## build the documentation as a website with search, in bin/site (needs Python)
 	./tools/site/build.sh
 
-run: build ## start three servers in the background
+run: ## start three servers in the background
 	./test_scripts/run3.sh
 
 stop: ## stop the servers that 'make run' or 'make try' started

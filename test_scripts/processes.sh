@@ -2,6 +2,13 @@
 # neither /proc, ps nor setsid, and works with the bash 3.2 of macOS.
 binary=${ZABKEEPER:-$here/../bin/zabkeeper}
 
+# data_path DIRECTORY prints the absolute path that its servers have in their command lines. A symbolic link may give it several.
+data_path() {
+  local known
+  known=$(dirname "$(cat "$1/table" 2>/dev/null)")
+  if [ "$known" != . ] && [ "$known" -ef "$1" ]; then echo "$known"; else (cd "$1" && pwd); fi
+}
+
 # launch N COMMAND...: runs server N in a process group of its own, so that neither Ctrl-C nor a closed terminal ends it.
 # The shell around the server removes N.pid when the server ends.
 launch() {

@@ -11,8 +11,8 @@ usage="usage: [DATA=DIR] kill.sh [NUMBER | leader | all] [KILL | TERM | STOP | C
 case $which in -h | --help) echo "$usage"; exit ;; esac
 case $which in all | leader) ;; *[!0-9]*) echo "$which: use a server number, leader or all" >&2; exit 2 ;; esac
 [ -d "$data" ] || { echo "no servers were started in $data; set DATA to their directory" >&2; exit 1; }
-data=$(cd "$data" && pwd)
 . "$here/processes.sh"
+data=$(data_path "$data")
 if [ "$which" = all ]; then signal=${3:-TERM}; else signal=${3:-KILL}; fi
 case $signal in KILL | TERM | STOP | CONT) ;; *) echo "signal $signal: use KILL, TERM, STOP or CONT" >&2; exit 2 ;; esac
 
@@ -44,7 +44,8 @@ case $which in
     done
     ;;
   leader)
-    for ((i = 0; i < 100; i++)); do # the last one may just have died
+    [ -n "$(cat "$data"/*.pid 2>/dev/null)" ] || { echo "no server is running" >&2; exit 1; }
+    while ((SECONDS < 15)); do # the last one may just have died
       n=$("$binary" status --nodes "$(cat "$data/table")" -o json 2>/dev/null | sed -n 's/.*"leader":{"number":\([0-9]*\).*/\1/p' | head -1) || true
       [ -z "$n" ] || break
       sleep 0.1

@@ -8,6 +8,7 @@
 #   table      the path of table.copy, which is the servers' copy of the node table
 #   members    the rows that the cluster follows; empty while that is unknown
 #   N.table    the program and the rows with which server N was started
+#   launcher   the process ID of this script, while it runs
 #   source/    a data directory whose tree the servers have yet to get
 set -euo pipefail
 unset CDPATH
@@ -49,7 +50,18 @@ build() {
     return
   fi
   [ -x "$binary" ] || echo "building bin/zabkeeper, which takes a minute or two the first time" >&2
-  make -s -C "$here/.." --no-print-directory build >&2
+  # With git's state in the program, any new file in the checkout would restart the servers.
+  GOFLAGS="$(go env GOFLAGS 2>/dev/null) -buildvcs=false" make -s -C "$here/.." --no-print-directory build >&2
+}
+
+# lock keeps two runs from overwriting each other's process IDs.
+lock() {
+  local other
+  if other=$(cat "$data/launcher" 2>/dev/null) && [ -n "$other" ] && ! kill -0 "$other" 2>/dev/null; then rm -f "$data/launcher"; fi
+  [ -w "$data" ] || fail "cannot write to $data; name another DATA_DIR"
+  (set -C && echo $$ >"$data/launcher") 2>/dev/null ||
+    fail "another run is starting servers in $data; wait for it, or remove $data/launcher if there is none"
+  trap 'rm -f "$data/launcher"' EXIT
 }
 
 running() { pid "$1" >/dev/null; }
@@ -125,30 +137,25 @@ choose_source() {
   [ -z "$newest" ] || mv "$data/$newest" "$data/source"
 }
 
-# prepare_change stops the servers of another table. If their cluster cannot follow the new one, it makes room for a new cluster.
+# prepare_change stops the servers if their rows change. If their cluster cannot follow the new table, it makes room for a new cluster.
 # A run that is interrupted anywhere leaves what the next one needs to finish the change.
 prepare_change() {
   local old n
   old=$(members)
   if [ ! -d "$data/source" ] && [ "$old" = "$new_rows" ]; then return; fi
-  stop all
   if [ -d "$data/source" ] || ! can_follow "$old" "$new_rows"; then
+    stop all
     [ -d "$data/source" ] || choose_source
     for n in $(known); do retire "$n"; done
+  elif ! includes "$old" "$new_rows" && ! includes "$new_rows" "$old"; then
+    stop all # a server that moves alone would take itself for a copy
   fi
   if [ -n "$(known)" ]; then : >"$data/members"; else echo "$new_rows" >"$data/members"; fi
 }
 
 # finish_change is for a cluster whose members are those of the table.
 finish_change() {
-  local n report
-  if [ -d "$data/source" ]; then
-    report=$("$binary" backup restore --sessions "$data/source" "$addresses" 2>&1) ||
-      fail "$report" "the new servers did not get the znodes, which are safe in $data/source; stop all clients, and run this again"
-    retire source
-    echo "the table differs too much for a change of members, so a new cluster has taken over the znodes and sessions"
-    await_service
-  fi
+  local n
   for n in $(known); do
     if grep -q "^$n " <<<"$listed"; then continue; fi
     if running "$n"; then stop "$n"; fi
@@ -157,11 +164,64 @@ finish_change() {
   echo "$new_rows" >"$data/members"
 }
 
+# start N [FLAG...]
 start() {
   echo "$wanted" >"$data/$1.table"
   # shellcheck disable=SC2086
-  launch "$1" "$binary" serve --id "$1" --nodes "$table" --data "$data/$1" ${ZABKEEPER_FLAGS:-}
+  launch "$1" "$binary" serve --id "$1" --nodes "$table" --data "$data/$1" ${ZABKEEPER_FLAGS:-} "${@:2}"
   echo "server $1 started (process $(cat "$data/$1.pid" "$data/$1.ended" 2>/dev/null), log $data/$1.log)"
+}
+
+check_running() {
+  local n
+  for n in $numbers; do
+    running "$n" || fail "server $n has ended; the last lines of its log:" "$(tail -n 5 "$data/$n.log")"
+  done
+}
+
+# await_server ADDRESS SECONDS waits until one server serves, or the time is over. The next step reports what is wrong.
+await_server() {
+  local deadline=$((SECONDS + $2))
+  until "$binary" status --local "$1" >/dev/null 2>&1 || ((SECONDS > deadline)); do
+    check_running
+    sleep 0.1
+  done
+}
+
+# restore_source gives a new cluster the tree. It uses ports that no client knows, because clients would take the empty tree for the real one.
+restore_source() {
+  local n report port=$((9100 + RANDOM % 800))
+  echo "the servers that stay may be no majority, so a new cluster takes over the znodes and sessions"
+  for n in $numbers; do
+    port=$((port + 1))
+    while grep -qw $port <<<"$new_rows" || (: <"/dev/tcp/127.0.0.1/$port") 2>/dev/null; do port=$((port + 1)); done
+    start "$n" --client-address "127.0.0.1:$port" >/dev/null
+  done
+  await_server "127.0.0.1:$port" 60
+  report=$("$binary" backup restore --sessions "$data/source" "127.0.0.1:$port" 2>&1) ||
+    fail "$report" "the new servers did not get the znodes, which are safe in $data/source; run this again"
+  stop all >/dev/null
+  retire source
+}
+
+# start_all starts the missing servers, and then restarts the outdated ones one at a time, so that clients keep their service.
+start_all() {
+  local n process
+  for n in $numbers; do
+    if process=$(pid "$n"); then
+      kill -CONT "$process" # kill.sh may have frozen it
+      if is_current "$n"; then echo "server $n is already running (process $process)"; fi
+    else
+      start "$n"
+    fi
+  done
+  for n in $numbers; do
+    if is_current "$n" || ! running "$n"; then continue; fi
+    echo "server $n restarts, because the table or the program has changed"
+    stop "$n" >/dev/null
+    start "$n"
+    await_server "$(sed -n "s/^$n //p" <<<"$listed")" 10
+  done
 }
 
 # is_settled: according to $status, the servers serve, and the members are those of the table.
@@ -186,12 +246,10 @@ check_members() {
 
 # await_service waits until the cluster is settled, and leaves its report in $status.
 await_service() {
-  local n began=$SECONDS
+  local began=$SECONDS
   while ((SECONDS - began < 60)); do
     status=$("$binary" status --nodes "$table" 2>/dev/null) || true
-    for n in $numbers; do
-      running "$n" || fail "server $n has ended; the last lines of its log:" "$(tail -n 5 "$data/$n.log")"
-    done
+    check_running
     if is_settled; then return; fi
     if ((SECONDS - began > 2)); then check_members; fi
     sleep 0.1
@@ -203,12 +261,13 @@ case " ${1:-} ${2:-} " in *" --help "* | *" -h "*) usage; exit ;; esac
 [ $# -ge 2 ] || { usage >&2; exit 2; }
 given=$1 directory=$2
 shift 2
-[ -f "$given" ] || { echo "node table $given does not exist; see --help" >&2; exit 2; }
+[ -f "$given" ] || { echo "node table $given does not exist, or is no ordinary file; see --help" >&2; exit 2; }
 build
 binary=$(command -v "$binary") || fail "\$ZABKEEPER does not name a program"
 "$binary" config check --nodes "$given" >&2
-mkdir -p "$directory"
-data=$(cd "$directory" && pwd)
+mkdir -p "$directory" || fail "the second argument must be a directory for the data; see --help"
+data=$(data_path "$directory")
+lock
 table=$data/table.copy
 listed=$(servers "$given")
 numbers=${*:-$(cut -d' ' -f1 <<<"$listed")}
@@ -220,24 +279,17 @@ wanted=$(echo "program $(cksum <"$binary")" && echo "$new_rows")
 if grep -q ':0$' <<<"$listed"; then fail "a row of $given has no client_port; this script needs one for each server"; fi
 for n in $numbers; do is_current "$n" || check_addresses "$n"; done
 
-# Servers that lack the znodes must not keep running, or clients would take their empty tree for the real one.
-trap '[ ! -d "$data/source" ] || stop all' EXIT
-if [ $# -eq 0 ]; then prepare_change; fi
-for n in $numbers; do
-  if running "$n" && ! is_current "$n"; then stop "$n"; fi
-done
+if [ $# -eq 0 ]; then
+  prepare_change
+elif [ -d "$data/source" ]; then
+  fail "a change of the table is unfinished; run this without numbers"
+fi
 cat "$given" >"$table.new"
 mv "$table.new" "$table"
 echo "$table" >"$data/table"
 printf 'export PATH=%q:"$PATH" ZABKEEPER_SERVERS=%s\n' "$(cd "$(dirname "$binary")" && pwd)" "'$addresses'" >"$data/env"
-for n in $numbers; do
-  if process=$(pid "$n"); then
-    kill -CONT "$process" # kill.sh may have frozen it
-    echo "server $n is already running (process $process)"
-  else
-    start "$n"
-  fi
-done
+if [ -d "$data/source" ]; then restore_source; fi
+start_all
 await_service
 if [ $# -eq 0 ]; then finish_change; fi
 printf 'to point your shell to these servers: . %q\n' "$directory/env"

@@ -14,14 +14,17 @@ rows() (
 # voters ROWS prints the number, the weight and the group of each voter. A server without ports for others counts as a different one.
 voters() { sed -E '/role=observer/d; s/ (admin|priority|role)=[^ ]*//g; s/^([0-9]+) [^ ]+( [0-9]+){3}/\1/' <<<"$1"; }
 
+# includes ROWS OTHER_ROWS: each of the other rows is among the first.
+includes() { ! grep -qvxF -e "$1" <<<"$2"; }
+
 # can_follow OLD_ROWS NEW_ROWS: a cluster can make this change of its members by itself, because the voters that stay are a
-# majority before and after it.
+# majority.
 can_follow() {
   local old new staying
   old=$(voters "$1")
   new=$(voters "$2")
   [ "$old" != "$new" ] || return 0
-  case "$old $new" in *weight=* | *group=*) return 1 ;; esac
+  case $old in *weight=* | *group=*) return 1 ;; esac
   staying=$(grep -cxF -e "$old" <<<"$new") || return 1
-  ((2 * staying > $(grep -c . <<<"$old") && 2 * staying > $(grep -c . <<<"$new")))
+  ((2 * staying > $(grep -c . <<<"$old")))
 }

@@ -5,6 +5,7 @@ cd "$(dirname "$0")/.."
 DATA=${DATA:-run}
 export DATA
 table=test_scripts/nodes3.txt
+program=${ZABKEEPER:-bin/zabkeeper} # run3.sh builds it
 say() { printf '\n== %s\n' "$*"; }
 
 # Use other ports if another program, such as ZooKeeper, uses 2181.
@@ -22,27 +23,27 @@ say "three servers"
 servers=$(. "$DATA/env" && echo "$ZABKEEPER_SERVERS")
 
 say "the client runs an input file"
-printf 'deleteall notes\n' | bin/zabkeeper cli $servers >/dev/null 2>&1 || true
+printf 'deleteall notes\n' | "$program" cli $servers >/dev/null 2>&1 || true
 cat test_scripts/tour.txt
 echo "-- answers:"
-bin/zabkeeper cli $servers <test_scripts/tour.txt 2>&1 || echo "-- exit status $?: the last three commands failed, but the client continued"
+"$program" cli $servers <test_scripts/tour.txt 2>&1 || echo "-- exit status $?: the last three commands failed, but the client continued"
 
 say "the leader is killed (kill -9)"
 ./test_scripts/kill.sh leader
 for ((i = 0; i < 300; i++)); do
-  if bin/zabkeeper status --nodes "$table" >/dev/null 2>&1; then break; fi
+  if "$program" status --nodes "$table" >/dev/null 2>&1; then break; fi
   sleep 0.1
 done
-bin/zabkeeper status --nodes "$table" || true # not captured, because a terminal gets a shorter report
+"$program" status --nodes "$table" || true # not captured, because a terminal gets a shorter report
 
 say "the file is still there, and takes another line"
-printf 'append notes written after the leader died\nread notes\n' | bin/zabkeeper cli --strict $servers
+printf 'append notes written after the leader died\nread notes\n' | "$program" cli --strict $servers
 
 say "the killed server restarts"
 ./test_scripts/run3.sh "$table" "$DATA" | tail -n 5
 
 say "the cluster is still running"
 printf 'commands: %-33s (then zabkeeper ls /, and so on)\n' ". $DATA/env"
-echo "connect:  bin/zabkeeper cli $servers        (or any ZooKeeper client)"
+echo "connect:  $program cli $servers        (or any ZooKeeper client)"
 sed -n 's|^1 .*admin=\([0-9]*\).*|web page: http://localhost:\1|p' "$table"
 echo "stop:     . ./test_scripts/kill.sh          (the data stays in $DATA/)"

@@ -116,11 +116,13 @@ func (r *reader) start() {
 		m.run(addAddresses)
 	}
 	m.run(installPrograms)
+	program := "/root/zabkeeper/bin/zabkeeper"
 	if !strings.Contains(r.text, "sudo dpkg -i") {
 		m.run(installPackageFiles)
+		program = "/usr/bin/zabkeeper" // it survives 'make clean'
 	}
 	r.session = m.open("/root/zabkeeper", "HOME=/root", "EDITOR=sed -i s/8/9/",
-		"ZABKEEPER=/root/zabkeeper/bin/zabkeeper", // or run3.sh would link the program again for each page
+		"ZABKEEPER="+program, // or run3.sh would link the program again for each page
 		"PATH=/usr/local/go/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin")
 	if r.ordinary {
 		r.session.dropRoot()

@@ -185,3 +185,22 @@ func TestAdviceForMissingTransactions(t *testing.T) {
 		}
 	}
 }
+
+// TestDroppedLogDirIsNamedAsACause: the fence is in dataLogDir, so it seems to be gone without that setting.
+func TestDroppedLogDirIsNamedAsACause(t *testing.T) {
+	opts := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
+	opts.Logs = t.TempDir()
+	require.NoError(t, os.Mkdir(opts.logs(), 0o700))
+	logs, err := filepath.Glob(filepath.Join(folder(opts.Data), "log.*"))
+	require.NoError(t, err)
+	for _, log := range logs {
+		require.NoError(t, os.Rename(log, filepath.Join(opts.logs(), filepath.Base(log))))
+	}
+	require.NoError(t, opts.Standalone())
+	open(t, opts)
+
+	opts.Logs = ""
+	_, err = opts.Owner()
+	require.ErrorIs(t, err, ErrBoth)
+	require.ErrorContains(t, err, "dataLogDir has changed")
+}

@@ -71,9 +71,9 @@ func TestWholeProgramEncryptsAfterFind(t *testing.T) {
 	_, err := flags.Find(address)
 	require.NoError(t, err)
 
-	_, err = cluster.AskSelf(t.Context(), address)
-	require.ErrorIs(t, err, client.ErrNotZabkeeper) // the fake server has answered
-	answer, err := cluster.Word(t.Context(), address, "srvr", time.Minute)
+	_, err = cluster.AskSelf(t.Context(), address)                         //nolint:staticcheck // the released function is the subject
+	require.ErrorIs(t, err, client.ErrNotZabkeeper)                        // the fake server has answered
+	answer, err := cluster.Word(t.Context(), address, "srvr", time.Minute) //nolint:staticcheck // the released function is the subject
 	require.NoError(t, err)
 	require.Contains(t, answer, "srvr is not executed")
 	zk, err := client.Dial(t.Context(), client.Options{Servers: []string{address}})
@@ -82,7 +82,7 @@ func TestWholeProgramEncryptsAfterFind(t *testing.T) {
 
 	_, plain := newServer(t)
 	require.True(t, flags.DropInheritedTLS())
-	_, err = cluster.Word(t.Context(), plain, "srvr", time.Minute)
+	_, err = cluster.Word(t.Context(), plain, "srvr", time.Minute) //nolint:staticcheck // the released function is the subject
 	require.NoError(t, err)
 }
 

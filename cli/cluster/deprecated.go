@@ -18,6 +18,8 @@ func (f *Flags) shareDialer(dial client.Dialer) {
 }
 
 // Questions that need no session. Word sends a four-letter word.
+//
+// Deprecated: Use Cluster.Asker.
 var (
 	Word          = remote.Word
 	AskSelf       = remote.AskSelf
@@ -25,26 +27,36 @@ var (
 )
 
 // Operate sends an operator's command to a server.
+//
+// Deprecated: Use Cluster.Asker.
 func Operate(ctx context.Context, address, command string) (string, error) {
 	return new(Cluster).Asker().Operate(ctx, address, command)
 }
 
 // AskServers fills in what the servers at these addresses answer. timeout is as for Word.
+//
+// Deprecated: Use the methods of Cluster.
 func AskServers(ctx context.Context, servers []ServerStatus, timeout time.Duration) {
 	askServers(ctx, remote.Asker{Timeout: timeout}, servers)
 }
 
 // Probe is Cluster.Probe for the server at an address.
+//
+// Deprecated: Use Cluster.Probe.
 func Probe(ctx context.Context, address string, env *Environment) error {
 	return (&Cluster{Servers: []string{address}}).Probe(ctx, env.Stdout)
 }
 
 // ReasonOrTLS is Cluster.Reason.
+//
+// Deprecated: Use Cluster.Reason.
 func ReasonOrTLS(ctx context.Context, server string, err error) string {
 	return new(Cluster).Reason(ctx, server, err)
 }
 
 // Old is Cluster.Old.
+//
+// Deprecated: Use Cluster.Old.
 func Old(ctx context.Context, address string) (*Cluster, error) {
 	return new(Cluster).Old(ctx, address)
 }

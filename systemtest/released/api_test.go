@@ -542,7 +542,7 @@ var (
 	_ func(*auth.Providers, *auth.Login, []byte) ([]byte, []tree.Identity, error) = (*auth.Providers).Respond
 	_ func(auth.Operators, *auth.Connection, []tree.Identity) bool                = auth.Operators.Include
 	_ func(auth.Operators, *auth.Connection) string                               = auth.Operators.Refuse
-	_ func(*clients.Service, string, []byte, *auth.Connection) (bool, error)      = (*clients.Service).Governs //nolint:staticcheck // released, so it must stay
+	_ func(*clients.Service, string, []byte, *auth.Connection) (bool, error)      = (*clients.Service).Governs
 	_ func(*monitor.Monitor, string, monitor.Trees) http.Handler                  = (*monitor.Monitor).Commands
 	_ func(*replica.Replica) []uint64                                             = (*replica.Replica).Expired
 )

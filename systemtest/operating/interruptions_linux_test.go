@@ -56,6 +56,7 @@ var finiteCommands = map[string]string{
 	"node replace":   "$SERVER",
 	"put":            "$P/b new",
 	"read":           "$P",
+	"append":         "$P more",
 	"set":            "$P new",
 	"stat":           "$P",
 	"status":         "",

@@ -96,6 +96,17 @@ func (s *sidecar) awaitServers(t *testing.T, up int) (status balancer.Status) {
 	return status
 }
 
+// serverWithClients returns the address of one of three servers that has this role and clients; "" if there is none.
+func (s *sidecar) serverWithClients(t *testing.T, role string) string {
+	t.Helper()
+	for _, row := range s.awaitServers(t, 3).Servers {
+		if row.Role == role && row.Clients > 0 {
+			return row.Address
+		}
+	}
+	return ""
+}
+
 // counterUser is a client that keeps several writes to its znode in flight, and watches that znode.
 type counterUser struct {
 	session     *client.Client
@@ -190,10 +201,12 @@ func TestSidecarHidesRestarts(t *testing.T) {
 			for range 6 {
 				users = append(users, startCounterUser(t, s.address))
 			}
-			servers := s.awaitServers(t, 3).Servers
-			i := slices.IndexFunc(servers, func(row balancer.ServerStatus) bool { return row.Role == role && row.Clients > 0 })
-			require.NotEqual(t, -1, i, "no %s has clients: %+v", role, servers)
-			stopped := c.ServerAt(servers[i].Address)
+			// The sidecar need not spread so few clients over all servers.
+			for s.serverWithClients(t, role) == "" {
+				require.Less(t, len(users), 60, "no %s gets clients", role)
+				users = append(users, startCounterUser(t, s.address))
+			}
+			stopped := c.ServerAt(s.serverWithClients(t, role))
 			stopped.Signal(signal)
 			stopped.Wait()
 			for _, u := range users {

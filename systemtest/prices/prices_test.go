@@ -35,7 +35,7 @@ type price struct {
 	margin float64 // the factor by which it may exceed that of the releases
 }
 
-// The margins cover the spread between runs of one program. Most of that comes from the random moments of snapshots.
+// The margins are estimates of the spread between runs of one program, whose snapshots come at random moments.
 var (
 	toReturning = price{"MB sent to a returning server", 1.7}
 	toEmptied   = price{"MB sent to an emptied server", 1.7}

@@ -111,22 +111,31 @@ func (d *Disk) whyNotReceived(s *replica.State) string {
 }
 
 // timesDisagree reports whether the times of a snapshot's znodes speak against its continuing the log. A clock that was set back can
-// cause that too, so it counts only where no crash explains the snapshot.
+// cause that too, so it stops a server only where no crash explains the snapshot.
 func (d *Disk) timesDisagree(s *replica.State) bool {
 	last, lastMs, _ := findWrite(d.opt.FS, d.logDir, d.log.Last())
-	var shared zxid.Zxid // the newest change of a znode that the log should have too
-	var sharedMs int64
 	for n := range d.treeOf(s).MirrorNodes {
-		changed := zxid.Zxid(n.Mzxid)
-		if changed > last && n.Mtime < lastMs && !bytes.HasPrefix(n.Path, []byte("/zookeeper/")) {
+		if zxid.Zxid(n.Mzxid) > last && n.Mtime < lastMs && !bytes.HasPrefix(n.Path, []byte("/zookeeper/")) {
 			return true
 		}
-		if changed <= last && changed > shared {
+	}
+	return d.hasLaterWrite(s, last)
+}
+
+// hasLaterWrite reports whether a snapshot's newest change of a znode up to z was made later than the log's record with the same zxid.
+func (d *Disk) hasLaterWrite(s *replica.State, z zxid.Zxid) bool {
+	var shared zxid.Zxid
+	var sharedMs, loggedMs int64
+	for n := range d.treeOf(s).MirrorNodes {
+		if changed := zxid.Zxid(n.Mzxid); changed <= z && changed > shared {
 			shared, sharedMs = changed, n.Mtime
 		}
 	}
-	loggedMs := orderedMs(d.recordAt(shared))
-	return loggedMs != 0 && sharedMs > loggedMs // an imported znode keeps its earlier time
+	logged, err := wal.Find(d.opt.FS, d.logDir, shared, func(r record.Record) { loggedMs = orderedMs(r) })
+	if err != nil || logged.Zxid != shared || loggedMs == 0 {
+		return false
+	}
+	return sharedMs > loggedMs // an imported znode keeps its earlier time
 }
 
 // treeOf returns the tree of a snapshot, of which load may have read only the header; an empty one if it is unreadable.
@@ -149,7 +158,10 @@ func (d *Disk) whyNotCovered(s *replica.State) string {
 		if !includesAll(s, record.ExtendSpans(nil, damage.After)) {
 			return "lacks writes of " + damage.File
 		}
-		_, beforeGapMs, _ := findWrite(d.opt.FS, d.logDir, min(damage.After, d.logFrom-1))
+		beforeGap, beforeGapMs, _ := findWrite(d.opt.FS, d.logDir, min(damage.After, d.logFrom-1))
+		if d.hasLaterWrite(s, beforeGap) {
+			return "has other writes than " + damage.File
+		}
 		afterGapMs := orderedMs(d.recordAt(d.logFrom + 1))
 		if damage.After.Epoch() == d.logFrom.Epoch() && afterGapMs != 0 && beforeGapMs > afterGapMs { // one leader has one clock
 			return "belongs to segments that were written before the end of " + damage.File
@@ -191,11 +203,14 @@ func (d *Disk) isOnlyVoter(s *replica.State) bool {
 // endsAtStop reports whether the server has stopped cleanly, with the record that is the log's last.
 func (d *Disk) endsAtStop() bool { return d.stopIsKnown && d.log.Last() == d.stoppedAt }
 
-// stateAtStop returns the state with which the server has stopped, in place of a snapshot that would replace its complete log. Such a
-// snapshot has arrived during the stop and was never acknowledged, or it is another copy's. Nothing tells which, but the log is right in both
-// cases.
-func (d *Disk) stateAtStop(newest *replica.State, all []snapshot.Info, found *Found) (*replica.State, error) {
-	if newest.Zxid == 0 || !d.endsAtStop() || !d.supersedesLog(newest.Zxid) {
+// stateOfLog returns the state that the log continues, in place of a doubtful snapshot that would replace the log: one from after a clean
+// stop, or whose times do not fit. Such a snapshot has arrived just before the end of the run and was never acknowledged, or it is another
+// copy's. Nothing tells which, but the log is right in both cases.
+func (d *Disk) stateOfLog(newest *replica.State, all []snapshot.Info, found *Found) (*replica.State, error) {
+	if newest.Zxid == 0 || !d.supersedesLog(newest.Zxid) {
+		return newest, nil
+	}
+	if isDoubtful := d.endsAtStop() || !d.stopIsKnown && d.timesDisagree(newest); !isDoubtful {
 		return newest, nil
 	}
 	if !d.log.Continues(d.dir.Meta().Config) { // the installation has begun

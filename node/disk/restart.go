@@ -84,7 +84,7 @@ type loading struct {
 	skipped      []*wal.CorruptError // damage in segments that the snapshot covers
 	logFrom      zxid.Zxid           // the base of the first segment after these
 	hasLeftovers bool                // there are segments before the log's base: skipped ones, or those of an interrupted installation
-	unused       []string            // the snapshots that stateAtStop has passed over
+	unused       []string            // the snapshots that stateOfLog has passed over
 }
 
 // Open recovers the state from the newest good snapshot and the log after it. It fails if records are missing
@@ -209,7 +209,7 @@ func (d *Disk) load(found *Found) (state *replica.State, err error) {
 	if err := d.checkHistory(state, list); err != nil {
 		return nil, err
 	}
-	return d.stateAtStop(state, list, found)
+	return d.stateOfLog(state, list, found)
 }
 
 // skipDamaged leaves out the log up to the damage that err reports, if the state has all that is in that part.

@@ -110,7 +110,7 @@ func (s *site) rehearseMove(affected []*machine) {
 	trial.stop()
 	if !whileRunning || s.random.IntN(2) == 0 {
 		s.start()
-		s.stopBy(len(s.machines) == 1 && s.random.IntN(2) == 0) // see the limits in decision 70
+		s.stopBy(s.random.IntN(2) == 0)
 	}
 	for _, m := range affected {
 		original := m.Data

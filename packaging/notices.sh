@@ -18,12 +18,13 @@ print_notices() {
 
 echo "zabkeeper contains the following works of others."
 # Some distributions move Go's licence. golang.org/x/sys has the same text.
-print_notices Go "$(go env GOROOT)" || print_notices Go "$(go list -m -f '{{.Dir}}' golang.org/x/sys)"
+print_notices Go "$(go env GOROOT)" || print_notices Go "$(go list -f '{{.Dir}}' golang.org/x/sys/unix)/.."
 
 format='{{if and .Module (not .Module.Main)}}{{.Module.Path}}|{{.Module.Version}}|{{.Module.Dir}}|{{.Dir}}{{end}}'
 packages=$(GOOS=linux go list -deps -f "$format" . && GOOS=darwin go list -deps -f "$format" .)
 seen='|'
 while IFS='|' read -r module version root directory; do
+  root=${root:-$PWD/vendor/$module} # a vendored module has no directory of its own
   # Code that a module has copied from elsewhere has its licence in a folder between the package and the module's root.
   while [[ $directory == "$root"* && $seen != *"|$directory|"* ]]; do
     seen+="$directory|"

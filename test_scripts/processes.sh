@@ -47,13 +47,15 @@ forget() {
   rm -f "$data/$1.pid" "$data/$1.shell"
 }
 
+# command_line PID prints nothing if the system does not show it.
+command_line() { { tr '\0' ' ' <"/proc/$1/cmdline" || ps -ww -o args= -p "$1"; } 2>/dev/null || true; }
+
 # pid N prints the process ID of server N, and fails if it does not run. After a reboot, the ID may be that of another
 # program, so it compares the command line wherever the system shows it.
 pid() {
-  local p line
+  local p
   p=$(cat "$data/$1.pid" 2>/dev/null) && kill -0 "$p" 2>/dev/null || return 1
-  line=$({ tr '\0' ' ' <"/proc/$p/cmdline" || ps -ww -o args= -p "$p"; } 2>/dev/null) || true
-  case "$line " in
+  case "$(command_line "$p") " in
     " " | *"--data $data/$1 "*) echo "$p" ;;
     *) return 1 ;;
   esac

@@ -33,7 +33,8 @@ DATA_DIR is $DATA, or run by default. It gets:
   N, N.log, N.pid  the data, the log and the process ID of server N
   retired          the latest data directories that are no longer in use
 
-$ZABKEEPER_FLAGS has more flags for the servers that this run starts.
+$ZABKEEPER_FLAGS has more flags for the servers that this run starts. If it is
+unset, a server that restarts for a new program keeps its flags.
 $ZABKEEPER names a program to run instead of building one.
 USAGE
 }
@@ -113,7 +114,7 @@ members() {
   local path
   if [ -e "$data/members" ]; then
     cat "$data/members"
-  elif path=$(cat "$data/table" 2>/dev/null) && [ -f "$path" ] && [ ! "$path" -nt "$data/table" ]; then
+  elif path=$(cat "$data/table" 2>/dev/null) && [ -f "$path" ]; then
     rows "$path" # 0.8.0, or a run with numbers, has left only that
   fi
 }
@@ -172,6 +173,13 @@ start() {
   echo "server $1 started (process $(cat "$data/$1.pid" "$data/$1.ended" 2>/dev/null), log $data/$1.log)"
 }
 
+# flags_of N prints what $ZABKEEPER_FLAGS has given to a running server.
+flags_of() {
+  local line
+  line=$(command_line "$(pid "$1")")
+  echo "${line#*"--data $data/$1"}"
+}
+
 check_running() {
   local n
   for n in $numbers; do
@@ -206,7 +214,7 @@ restore_source() {
 
 # start_all starts the missing servers, and then restarts the outdated ones one at a time, so that clients keep their service.
 start_all() {
-  local n process
+  local n process flags
   for n in $numbers; do
     if process=$(pid "$n"); then
       kill -CONT "$process" # kill.sh may have frozen it
@@ -218,8 +226,9 @@ start_all() {
   for n in $numbers; do
     if is_current "$n" || ! running "$n"; then continue; fi
     echo "server $n restarts, because the table or the program has changed"
+    flags=${ZABKEEPER_FLAGS-$(flags_of "$n")}
     stop "$n" >/dev/null
-    start "$n"
+    ZABKEEPER_FLAGS=$flags start "$n"
     await_server "$(sed -n "s/^$n //p" <<<"$listed")" 10
   done
 }

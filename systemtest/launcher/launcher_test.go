@@ -208,3 +208,21 @@ func TestFailedStarts(t *testing.T) {
 	require.Contains(t, out, "unknown flag")
 	u.start("test_scripts/run3.sh mine.txt", rows)
 }
+
+func TestUpgradeKeepsClusterAndFlags(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("-short runs only one sequence")
+	}
+	u := newUser(t)
+	u.do(`test_scripts/kill.sh all && echo 'enforce_auth = ["digest"]' >logins.toml`)
+	u.do("ZABKEEPER_FLAGS='--config logins.toml' test_scripts/run3.sh")
+
+	// These are the files of 0.8.0's launcher, after a script has written the same table again.
+	u.do(`rm run/members && echo "$PWD/test_scripts/nodes3.txt" | tee run/table run/?.table && touch -t 200101010000 run/table`)
+	require.Contains(t, u.do("test_scripts/run3.sh"), "server 1 restarts")
+	require.NoDirExists(t, filepath.Join(u.dir, "run/retired"))
+	require.Contains(t, u.do(". run/env && zabkeeper get /log --auth digest:a:b"), u.written)
+	out, err := u.try(". run/env && zabkeeper get /log")
+	require.Error(t, err, out)
+}

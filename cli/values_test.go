@@ -51,6 +51,7 @@ func TestSetChecksItsFlags(t *testing.T) {
 	at := cleanAddress(t)
 	runAt(t, at, 0, "", "create /a")
 	runAt(t, at, console.StatusUsage, "", "set -v 4294967296 /a x")
+	runAt(t, at, 0, "", "set -v 4294967295 /a x") // -1 without a sign
 	runAt(t, at, console.StatusUsage, "", "set -b /a ?")
 	runAt(t, at, 0, "", "set -b /a aGVsbG8=")
 	require.Equal(t, "hello", runAt(t, at, 0, "", "read /a"))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -174,7 +175,7 @@ func (c *command) newInput(args []string, flags *pflag.FlagSet) (*input, error) 
 		}
 		return in, c.withUsage(errors.New("too many arguments"))
 	}
-	if version, err := flags.GetInt("version"); err == nil && int(int32(version)) != version {
+	if version, err := flags.GetInt("version"); err == nil && (version < math.MinInt32 || int64(version) > math.MaxUint32) {
 		return in, c.withUsage(fmt.Errorf("%d is out of range for a version", version))
 	}
 	return in, nil

@@ -9,6 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/node/internal/snapshotrule"
 	"github.com/zabkeeper/zabkeeper/node/monitor"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
@@ -38,8 +39,8 @@ func (n *Node) recover() (zab.Recovered, error) {
 			"this node table, and no client has written to it: its files are set aside and can be deleted")
 	}
 	if found.Unused != "" {
-		n.log.Warn().Str("files", found.Unused).Msg("set aside files that do not fit the log; they can be deleted, " +
-			"unless a directory was copied over this one: then copy it again, into empty folders")
+		n.log.Warn().Str("files", found.Unused).Msg("set aside files that do not fit the log, as after a stop while a snapshot arrived; " +
+			"they can be deleted, unless a directory was copied over this one: then copy it again, into empty folders")
 	}
 	if found.Damaged != nil {
 		n.log.Error().Err(found.Damaged).Str("instead", found.Instead).
@@ -111,6 +112,9 @@ func (n *Node) createEngine(rec zab.Recovered) {
 	free, _ := machine.DiskSpace(logDir)
 	e.SnapshotStretch = o.snapshotStretch(free)
 	e.SnapshotRecordsSet = o.snapshotRecordsChosen()
+	if o.SnapshotBytes > snapshotrule.DefaultBytes {
+		e.WantedLogBytes = o.SnapshotBytes
+	}
 	if o.ReadOnly {
 		e.ReadOnlyAfter = max(2*time.Second, time.Duration(o.TickMs)*time.Millisecond)
 	}

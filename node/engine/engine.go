@@ -100,6 +100,9 @@ type Options struct {
 	SnapshotStretch snapshotrule.Log
 	// LongLogBytes is the length from which another server may get a snapshot instead of the log; 0 for one that follows the tree.
 	LongLogBytes int64
+	// WantedLogBytes is how much log an operator wants between snapshots, if that is more than usual. No snapshot is written
+	// sooner to shorten a transfer, because it would trim the log, and with it the moments that can be restored.
+	WantedLogBytes int64
 	// ScrubPause is the shortest time between two checks of all stored files for damage; 0 for the default.
 	ScrubPause time.Duration
 

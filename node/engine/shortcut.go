@@ -21,6 +21,9 @@ func (e *Engine) shortcut(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
 	if to >= roster.HelperNumbers && shared != 0 {
 		return 0 // a continuous backup has reconnected, and must archive every record
 	}
+	if to < roster.HelperNumbers && e.transfersFail(to) {
+		return 0 // it may have room only for records, and a log keeps its progress if the link breaks
+	}
 	snapshots := &e.snapshots
 	size := e.treeSize().SnapshotBytes()
 	long := cmp.Or(e.opt.LongLogBytes, max(longLogSnapshots*size, longLogBytesMin))
@@ -35,14 +38,20 @@ func (e *Engine) shortcut(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
 		z = snapshots.writer.snapshot.Zxid()
 	}
 	tail := e.disk.LogBytesAfter(z)
-	if mayWrite && tail > long {
-		return e.state.Applied() // writes have outrun the snapshots, or the settings ask for a long log
+	if mayWrite && tail > max(long, e.opt.WantedLogBytes) {
+		return e.state.Applied() // writes have outrun the snapshots
 	}
 	size = max(size, snapshots.saved.SnapshotBytes()) // the tree may have shrunk since
 	if size+tail >= missing {
 		return 0
 	}
 	return z
+}
+
+// transfersFail reports whether several snapshots in a row have not reached a server, the last one recently.
+func (e *Engine) transfersFail(to zxid.ServerID) bool {
+	retry := e.transferRetry(to)
+	return retry.failures > 1 && e.host.Now() < retry.at+transferRetryMax
 }
 
 // abandonShortcuts lets the servers start over that wait for a snapshot which could not be written. They then get what the disk has.

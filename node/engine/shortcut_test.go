@@ -48,6 +48,26 @@ func TestShortcut(t *testing.T) {
 	require.Equal(t, m.state.Applied(), m.e.shortcut(2, 0), "the snapshot has a long tail")
 }
 
+func TestLogIsSentIfSnapshotsDoNotArrive(t *testing.T) {
+	m := bootWithLongLog(t, vfs.NewMemory())
+	shared := m.state.Applied() - 48
+	m.e.transferEnded(2, syscall.EPIPE)
+	require.NotZero(t, m.e.shortcut(2, shared))
+	m.e.transferEnded(2, syscall.EPIPE)
+	require.Zero(t, m.e.shortcut(2, shared))
+	require.NotZero(t, m.e.shortcut(3, shared), "another server")
+	m.run(2 * transferRetryMax)
+	require.NotZero(t, m.e.shortcut(2, shared), "much later")
+}
+
+func TestShortcutDoesNotTrimAWantedLog(t *testing.T) {
+	m := bootWithLongLog(t, vfs.NewMemory())
+	m.e.opt.WantedLogBytes = 6 << 20
+	require.Zero(t, m.e.shortcut(roster.HelperNumbers, 0))
+	m.logMegabytes(2)
+	require.Equal(t, m.state.Applied(), m.e.shortcut(roster.HelperNumbers, 0))
+}
+
 func TestLogIsSentIfNoSnapshotCanBeWritten(t *testing.T) {
 	m := bootWithLongLog(t, countingSnapshots(new(int), syscall.ENOSPC))
 	transport := &peers{}

@@ -214,6 +214,12 @@ func (d *Disk) Idle(committed zxid.Zxid) error {
 	return d.log.Seal()
 }
 
+// SealLazily is like Idle, but a power cut may undo it until the next append is durable, or Idle is called.
+func (d *Disk) SealLazily(committed zxid.Zxid) error {
+	d.log.NoteCommitted(committed)
+	return d.log.SealLazily()
+}
+
 // Last returns the newest record of the log.
 func (d *Disk) Last() zxid.Zxid { return d.log.Last() }
 

@@ -17,10 +17,14 @@ import (
 )
 
 // sealDelay returns how long the log must be idle before it is sealed, which marks its records as durable. A write that arrives
-// during the seal's sync waits for two syncs, so a slow disk is sealed later.
+// while the disk works on the seal has to wait, so a slow disk is sealed later.
 func sealDelay(lastSync time.Duration) time.Duration {
 	return min(max(4*lastSync, 10*time.Millisecond), 2*time.Second)
 }
+
+// sealSyncDelay is how long a seal waits for the sync of the next write, before it gets one of its own. Until then a power cut can
+// remove it (rule damage-is-not-a-torn-tail).
+const sealSyncDelay = time.Second
 
 // diskFullRetry is how often a full disk is checked again, and exhaustionRetry how often disk work is repeated that failed
 // for lack of space, file descriptors or memory.
@@ -43,7 +47,7 @@ type logWriter struct {
 	loopEnded bool // the event loop has ended, so the queue gets no more
 
 	pending  atomic.Int64 // unfinished operations
-	isSealed atomic.Bool  // the log is sealed
+	isSealed atomic.Bool  // the log is sealed, although the seal may not be synced yet
 
 	// decided is the newest record that is applied and durable, as the event loop reports it. A seal marks the records
 	// up to it as committed, so that a restarted server can apply them without a leader.
@@ -57,6 +61,7 @@ type logWriter struct {
 	ops          []zab.PersistOp // taken from queue, and not complete yet
 	lastSync     time.Duration   // how long the latest operations took
 	sealAt       time.Duration   // when to seal the log; 0 while it is sealed
+	sealSyncAt   time.Duration   // when to sync the seal; 0 if none waits for that
 	sealedUpTo   zxid.Zxid       // the newest record that the seal marks as decided
 	spaceCheckAt time.Duration   // when to check for disk space again; 0 unless the disk is full
 	retryAt      time.Duration   // when to repeat ops that failed for lack of resources
@@ -65,6 +70,7 @@ type logWriter struct {
 func (w *logWriter) init(e *Engine) {
 	w.e = e
 	w.sealAt = e.host.Now() + sealDelay(0)
+	w.sealSyncAt = w.sealAt // if the start has copied the newest segment, all its records depend on this seal
 }
 
 func (w *logWriter) enqueue(ops []zab.PersistOp) {
@@ -117,7 +123,10 @@ func (w *logWriter) Step() worker.Next {
 	case done:
 		return worker.Next{State: worker.Done}
 	case w.sealAt > 0 && now >= w.sealAt:
-		err = w.seal()
+		err = w.seal(now)
+	case w.sealSyncAt > 0 && now >= w.sealSyncAt:
+		w.sealSyncAt = 0
+		err = w.e.disk.Idle(w.sealedUpTo)
 	case w.spaceCheckAt > 0 && now >= w.spaceCheckAt:
 		w.reserveSegment()
 	default:
@@ -140,7 +149,7 @@ func (w *logWriter) idle(now time.Duration) worker.Next {
 	if w.sealAt == 0 && w.sealedUpTo < zxid.Zxid(w.decided.Load()) {
 		w.sealAt = now + sealDelay(w.lastSync)
 	}
-	return worker.Next{State: worker.Parked, At: earliest(w.sealAt, w.spaceCheckAt)}
+	return worker.Next{State: worker.Parked, At: earliest(earliest(w.sealAt, w.sealSyncAt), w.spaceCheckAt)}
 }
 
 // retryLater postpones all disk work, because the machine lacks space, file descriptors or memory.
@@ -171,10 +180,11 @@ func earliest(a, b time.Duration) time.Duration {
 }
 
 // seal marks the idle log's records as durable, and the decided ones as committed.
-func (w *logWriter) seal() error {
+func (w *logWriter) seal(now time.Duration) error {
 	w.sealAt = 0
+	w.sealSyncAt = earliest(w.sealSyncAt, now+sealSyncDelay)
 	w.sealedUpTo = zxid.Zxid(w.decided.Load())
-	err := w.e.disk.Idle(w.sealedUpTo)
+	err := w.e.disk.SealLazily(w.sealedUpTo)
 	w.sealIsBehind.Store(w.sealedUpTo < w.e.disk.Last())
 	w.isSealed.Store(err == nil)
 	return err
@@ -208,6 +218,7 @@ func (w *logWriter) execute() error {
 	w.countSync(took, records)
 	if records > 0 {
 		w.e.syncTime.Observe(took, bytes)
+		w.sealSyncAt = 0 // their sync has covered the seal
 	}
 	w.lastSync = took
 	w.sealAt = now + sealDelay(took)

@@ -16,8 +16,12 @@ func (w *World) flipBits(s *server, r *rand.Rand) {
 	if r.IntN(3) == 0 {
 		w.atLeader(func(leader *server) { s = leader })
 	}
-	if !s.up || !s.engine.Sealed() || !w.canLoseDirectory(s) {
+	if !s.up || !s.engine.Sealed() || s.failSyncs || !w.canLoseDirectory(s) {
 		return // damage to an unsealed last write looks like a torn write
+	}
+	// A power cut must not remove the seal either. Few logs here are idle until the server syncs it, so do that now.
+	if err := s.disk.Idle(0); s.endIfPowerFailed() || err != nil {
+		return
 	}
 	name, size := s.randomFile(r)
 	if size == 0 {

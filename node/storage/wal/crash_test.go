@@ -77,6 +77,12 @@ func script(l *Log, allowed *allowedState) error {
 			if err := sync(); err != nil {
 				return err
 			}
+			for range (i + round) % 3 {
+				l.NoteCommitted(l.Committed() + 1)
+				if err := l.SealLazily(); err != nil {
+					return err
+				}
+			}
 			if i%3 == 2 {
 				if err := l.Seal(); err != nil {
 					return err
@@ -285,6 +291,7 @@ func TestFailureIsFinal(t *testing.T) {
 			"Append":      func() error { return l.Append(h.run(1, 1)) },
 			"Sync":        l.Sync,
 			"Seal":        l.Seal,
+			"SealLazily":  l.SealLazily,
 			"Headroom":    l.Headroom,
 			"Rebase":      func() error { return l.Rebase(1, 1) },
 			"TrimThrough": func() error { return l.TrimThrough(last) },

@@ -30,6 +30,9 @@
 // change fails with ErrFailed (rule failed-sync-is-final). The process must then end, and the next
 // Open copies everything that was not known to be durable into a new file before using it.
 //
+// A seal of SealLazily is part of the uncertain tail, like the batch that follows it. No frame calls it
+// durable before a sync has covered it, so a power cut that loses it leaves at most a torn tail.
+//
 // # Recovery
 //
 // Open reads the whole log up to the first invalid frame of the newest segment. If a later frame
@@ -42,6 +45,6 @@
 //
 // # Concurrency
 //
-// Only one goroutine may call the methods that change the log: Append, Sync, Seal, Headroom,
+// Only one goroutine may call the methods that change the log: Append, Sync, Seal, SealLazily, Headroom,
 // TruncateAfter, Rebase, TrimThrough, LeaveDamage, Unlinked, Relink, BindCluster, Close. All other methods are safe for concurrent use.
 package wal

@@ -56,7 +56,8 @@ type Log struct {
 	frames          []bufferedFrame // the frames in buf
 	packer          packer
 	durable         int64     // offset in the active segment
-	sealed          bool      // the last frame of the active segment is a seal
+	sealed          bool      // the last frame of the active segment is a seal that calls all earlier ones durable
+	onlySealsDirty  bool      // every frame after durable is a seal
 	partialWriteEnd int64     // where a partial write ends that failed because the disk was full; 0 for none
 	committed       zxid.Zxid // stored in frames, as a hint for recovery
 	generation      uint64    // the highest generation used so far
@@ -147,6 +148,7 @@ func (l *Log) append(recs []record.Record, syncNext bool) error {
 	}
 	s := l.active()
 	l.encode(s, recs, l.durable)
+	l.onlySealsDirty = false
 	if err := l.write(s, syncNext); err != nil {
 		return err
 	}
@@ -242,6 +244,14 @@ func (l *Log) noteWritten(s *segment) {
 
 // Sync makes everything appended durable.
 func (l *Log) Sync() error {
+	if l.onlySealsDirty { // an election must not wait for them
+		return l.failed
+	}
+	return l.syncFrames()
+}
+
+// syncFrames makes all frames durable, including seals.
+func (l *Log) syncFrames() error {
 	if l.failed != nil {
 		return l.failed
 	}
@@ -259,20 +269,39 @@ func (l *Log) Sync() error {
 // Seal durably notes that everything appended is durable, so that later damage is not mistaken for
 // a torn tail. Call it when the log is idle; further calls are cheap.
 func (l *Log) Seal() error {
+	if err := l.syncFrames(); err != nil || l.sealed {
+		return err
+	}
+	if err := l.writeSeal(true); err != nil {
+		return err
+	}
+	return l.syncFrames()
+}
+
+// SealLazily is like Seal, but does not sync the seal. Readers see it at once, and it survives the end of the process. It survives a
+// power cut after the Sync of the next records, or after Seal.
+func (l *Log) SealLazily() error {
 	if err := l.Sync(); err != nil || l.sealed {
 		return err
 	}
+	l.onlySealsDirty = true
+	return l.writeSeal(false)
+}
+
+// writeSeal adds a seal to the active segment. syncNext is as for write.
+func (l *Log) writeSeal(syncNext bool) error {
 	s := l.active()
+	coversAll := l.durable == s.end // if an earlier seal is not synced yet, Seal must add one more, or Open would copy the segment
 	l.buf = append(l.buf[:0], make([]byte, frameHeader)...)
 	putFrame(l.buf, s.end, s.generation, frame{durable: l.durable, committed: l.committed})
-	if err := l.write(s, true); err != nil {
+	if err := l.write(s, syncNext); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	s.end += frameHeader
 	l.mu.Unlock()
-	l.sealed = true
-	return l.Sync()
+	l.sealed = coversAll
+	return nil
 }
 
 // errUnfinished prevents the shutdown from counting as clean. After a clean shutdown, the next start would mistake the

@@ -115,7 +115,7 @@ func (l *Log) rotate() error {
 	if err := l.prepare(); err != nil {
 		return err // nothing was written, so the log stays usable
 	}
-	if err := l.Sync(); err != nil {
+	if err := l.syncFrames(); err != nil {
 		return err
 	}
 	s, err := l.begin(header{

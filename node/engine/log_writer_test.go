@@ -1,0 +1,34 @@
+package engine
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+func TestSealSharesTheSyncOfTheNextWrite(t *testing.T) {
+	syncs := 0
+	m := bootMachine(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
+		if op == vfs.OpSync {
+			syncs++
+		}
+		return nil
+	}}, nil, Member{ID: 1, Voter: true})
+	m.run(3 * time.Second)
+	syncs = 0
+	const writes = 30
+	for range writes {
+		m.create(1)
+		m.run(5 * TickEvery)
+		require.True(t, m.e.Sealed())
+	}
+	require.Equal(t, writes, syncs)
+
+	require.NotZero(t, m.e.log.Step().At, "the worker must wake up for the last seal")
+	m.run(time.Second)
+	require.Equal(t, writes+1, syncs)
+	require.Zero(t, m.e.log.Step().At)
+}

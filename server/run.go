@@ -231,7 +231,7 @@ func (p *Plan) startBackgroundTasks(n *node.Node, o *node.Options, ports *ports)
 		return err
 	}
 	go func() { <-n.Done(); ports.close() }()
-	go collector.Pace(n.Done())
+	go collector.Pace(machine.Memory().Bytes, n.Done())
 	go reportToSystemd(n)
 	go p.warnOfStoredMembers(n, log)
 	go reloadKeytab(o.Auth, n.Done(), log)

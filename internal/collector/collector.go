@@ -20,12 +20,14 @@ const (
 	gcPercentEnvVar = "GOGC"
 )
 
-// After each load, an idle server returns memory to the operating system once.
+// After each load, an idle server returns memory to the operating system once. It first waits for another burst, which would
+// spend much of its time on getting the pages back.
 const (
 	idleCheckEvery     = time.Second
 	idleAllocatedBytes = 512 << 10 // an idle server allocates at most this much between two checks
 	idleChecks         = 2         // a server is idle after this many such checks in a row
 	loadAllocatedBytes = 16 << 20  // less than this does not count as load
+	keepChecks         = 30        // memory stays for this many checks after a burst, unless it is scarce
 )
 
 // Relax makes garbage collections rare. That suits a load generator, which
@@ -54,21 +56,21 @@ func setPercent(percent int) {
 
 // Pace adjusts the garbage collector to the size of the live heap, and
 // returns memory to the operating system when the server is idle, until stop is
-// closed. It does nothing if the operator has set GOGC.
-func Pace(stop <-chan struct{}) {
+// closed. memory is as for Limit. It does nothing if the operator has set GOGC.
+func Pace(memory int64, stop <-chan struct{}) {
 	if os.Getenv(gcPercentEnvVar) != "" {
 		return
 	}
 	ticker := time.NewTicker(idleCheckEvery)
 	defer ticker.Stop()
-	pace(ticker.C, stop)
+	pace(memory, ticker.C, stop)
 }
 
 // pace sets the percentage at each tick, and after each collection: one that suits a small heap would let a growing one multiply
 // between two ticks.
-func pace(ticks <-chan time.Time, stop <-chan struct{}) {
+func pace(memory int64, ticks <-chan time.Time, stop <-chan struct{}) {
 	current := 0
-	var idle idleDetector
+	idle := idleDetector{checked: sumOf("/gc/heap/allocs:bytes")} // recovery is no burst, because it does not recur
 	collected := nextCollection()
 	for {
 		// GOGC is a percentage of the live heap and the roots.
@@ -81,13 +83,19 @@ func pace(ticks <-chan time.Time, stop <-chan struct{}) {
 		case <-collected:
 			collected = nextCollection()
 		case <-ticks:
-			if idle.check(sumOf("/gc/heap/allocs:bytes")) {
+			if idle.check(sumOf("/gc/heap/allocs:bytes"), isScarce(memory)) {
 				debug.FreeOSMemory()
 			}
 		case <-stop:
 			return
 		}
 	}
+}
+
+// isScarce reports whether the process holds more than two thirds of memory, which is as for Limit.
+func isScarce(memory int64) bool {
+	held := int64(sumOf("/memory/classes/total:bytes")) - int64(sumOf("/memory/classes/heap/released:bytes"))
+	return memory > 0 && held > memory/3*2
 }
 
 // nextCollection returns a channel that is closed during the sweep of the next garbage collection that begins.
@@ -121,22 +129,33 @@ func gcPercent(baseBytes uint64) int {
 	return int(min(max(heapSlackBytes*100/baseBytes, gcPercentMin), gcPercentMax))
 }
 
-// idleDetector tells when a load is over. Its fields are totals of allocated bytes.
+// idleDetector tells when a load is over.
 type idleDetector struct {
-	checked uint64 // at the last check
-	freed   uint64 // when memory was last returned
+	checked uint64 // the total of allocated bytes at the last check
+	freed   uint64 // that total when memory was last returned
+	burst   uint64 // the bytes allocated since the server was last idle
 	idle    int    // how many checks in a row found the server idle
+	keep    int    // for how many more checks the memory of the last burst stays
 }
 
 // check gets the total of bytes allocated so far, and reports whether to return
 // memory now.
-func (d *idleDetector) check(allocated uint64) bool {
+func (d *idleDetector) check(allocated uint64, scarce bool) bool {
 	d.idle++
-	if allocated-d.checked > idleAllocatedBytes {
+	d.keep = max(d.keep-1, 0)
+	if added := allocated - d.checked; added > idleAllocatedBytes {
 		d.idle = 0
+		d.burst += added
+		if d.burst >= loadAllocatedBytes { // otherwise regular small work, such as monitoring, would keep the memory for ever
+			d.keep = keepChecks
+		}
 	}
 	d.checked = allocated
-	if d.idle < idleChecks || allocated-d.freed < loadAllocatedBytes {
+	if d.idle < idleChecks {
+		return false
+	}
+	d.burst = 0
+	if allocated-d.freed < loadAllocatedBytes || d.keep > 0 && !scarce {
 		return false
 	}
 	d.freed = allocated

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestMemoryIsReturnedOnceAfterEachLoad(t *testing.T) {
+func TestScarceMemoryIsReturnedOnceAfterEachLoad(t *testing.T) {
 	const mb = 1 << 20
 	var d idleDetector
 	for i, step := range []struct {
@@ -31,10 +31,40 @@ func TestMemoryIsReturnedOnceAfterEachLoad(t *testing.T) {
 		{950 * mb, false},
 		{950 * mb, true},
 	} {
-		if got := d.check(step.allocated); got != step.want {
+		if got := d.check(step.allocated, true); got != step.want {
 			t.Errorf("check %d at %d bytes: got %v, want %v", i, step.allocated, got, step.want)
 		}
 	}
+}
+
+func TestMemoryStaysBetweenBursts(t *testing.T) {
+	for name, c := range map[string]struct {
+		recovery  uint64
+		megabytes map[int]uint64 // allocated in each second
+		want      []int          // the seconds in which memory is returned
+	}{
+		"recovery":   {recovery: 500 << 20, want: []int{2}},
+		"one burst":  {megabytes: map[int]uint64{1: 10, 2: 10}, want: []int{32}},
+		"bursts":     {megabytes: map[int]uint64{1: 50, 20: 50, 60: 50}, want: []int{50, 90}},
+		"monitoring": {megabytes: map[int]uint64{1: 50, 10: 1, 25: 1, 40: 1}, want: []int{31}},
+	} {
+		allocated := c.recovery
+		d := idleDetector{checked: allocated}
+		var got []int
+		for second := 1; second < 100; second++ {
+			allocated += c.megabytes[second] << 20
+			if d.check(allocated, false) {
+				got = append(got, second)
+			}
+		}
+		require.Equal(t, c.want, got, name)
+	}
+}
+
+func TestMemoryIsScarceNearItsLimit(t *testing.T) {
+	require.True(t, isScarce(1<<20))
+	require.False(t, isScarce(1<<40))
+	require.False(t, isScarce(0))
 }
 
 // TestCollectorPace: the heap grows by the same number of bytes whatever its size, within limits.
@@ -57,7 +87,7 @@ func TestPaceFollowsAGrowingHeap(t *testing.T) {
 	defer running.Wait()
 	stop := make(chan struct{})
 	defer close(stop)
-	running.Go(func() { pace(nil, stop) })
+	running.Go(func() { pace(0, nil, stop) })
 	awaitPercent := func(least, most uint64) {
 		t.Helper()
 		require.Eventually(t, func() bool {

@@ -75,6 +75,8 @@ part_race() {
   export CGO_ENABLED=1
   # TestEndlessNodeIsRefused is about sizes, and would take minutes with the detector.
   check go_test -race -p 2 -parallel 4 -skip "^($long_tests|$pointer_tests|TestEndlessNodeIsRefused)\$" $(race_packages)
+  # With fewer than four processors, a server has only one sender.
+  GOMAXPROCS=16 check go_test -race -p 2 -count=5 -run '^TestSenders' ./node
   if $full; then go_test -race -p 2 -parallel 4 -run "^$concurrent_tests\$" $(folders_with "$concurrent_tests"); fi
 }
 

@@ -12,7 +12,7 @@
 //	snapshot openers     one for each follower that needs a snapshot, short-lived
 //	accept               the listener
 //	one per client       reads and steps its connection; answers reads from the state
-//	senders              one each for the loop's replies, queued long reads, and long series of events
+//	senders              up to eight each for the loop's output and long series of events; one for queued long reads
 //	shedder              closes connections at the limits for unread output and watches
 //	one per slow client  sends what its socket did not accept at once, short-lived
 //	peer transport       sockets to other servers; calls the engine

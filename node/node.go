@@ -145,12 +145,16 @@ func (n *Node) connectParts(providers *auth.Providers) {
 		Settings: o.Settings, Auth: providers, Limits: o.Limits, LocalSessions: o.LocalSessions,
 		Reconfig: o.Reconfig.Enabled, ServerZero: o.ServerZero, MemberList: o.MemberList, Operators: o.Operators,
 		Word: n.answerWord, Log: o.Log, CostlySteps: processors - processors/4,
+		Senders: min(processors/2, sendersMax),
 	}, n.engine, n.state, n.host)
 	n.monitor.Watch(n.clients)
 	n.top = n.newTop()
 	n.loop = loop{engine: n.engine, host: n.host, signal: make(chan struct{}, 1)}
 	n.engine.Start(n.clients, n.loop.wake)
 }
+
+// sendersMax limits the senders on a large machine, because one event loop produces all their work.
+const sendersMax = 8
 
 // fail stops the server because of err, such as a disk that cannot be trusted. No acknowledged write is lost by that.
 func (n *Node) fail(err error) {

@@ -66,6 +66,8 @@ type Options struct {
 	// CostlySteps is the number of turns for long replies: how many connections may encode one at the same time. Changes of many
 	// watches have a single turn of their own. 0 lifts both limits.
 	CostlySteps int
+	// Senders is how many connections can be sent events and replies to writes at the same time; 0 for one.
+	Senders int
 
 	Reconfig   bool
 	ServerZero bool // clients know the server wire.NumberOfZero as 0

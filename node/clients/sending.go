@@ -11,18 +11,20 @@ import (
 const outBytesMax = 64 << 20
 
 // senders serve connections whose own goroutines wait for input. Each kind of work has its own, so that the reply to a write never
-// waits behind long replies or a replay.
+// waits behind long replies or a replay. The order of a connection's output does not depend on them: it is fixed in Conn.out, from which
+// one goroutine at a time sends.
 type senders struct {
-	answers *sender.Sender[*Conn] // sends the event loop's replies, and answers the requests that were queued behind them
+	answers *sender.Group[*Conn]  // sends the event loop's replies, and answers the requests that were queued behind them
 	turns   *sender.Sender[*Conn] // answers queued reads in their turns
-	events  *sender.Sender[*Conn] // encodes long series of events, a buffer at a time
+	events  *sender.Group[*Conn]  // encodes long series of events, a buffer at a time
 }
 
-func startSenders(host worker.Host) senders {
+func startSenders(host worker.Host, count int) senders {
+	number := func(c *Conn) uint64 { return c.id }
 	return senders{
-		answers: sender.Start(host, (*Conn).answerDeferred),
+		answers: sender.StartGroup(host, count, number, (*Conn).answerDeferred),
 		turns:   sender.Start(host, (*Conn).answerDeferred),
-		events:  sender.Start(host, (*Conn).send),
+		events:  sender.StartGroup(host, count, number, (*Conn).send),
 	}
 }
 

@@ -137,7 +137,7 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 	s.initLimits()
 	s.replyCache = replycache.New(o.UnreadBytesMax)
 	s.events = events.NewHub(shared, s.log, o.ReplayEvents, s.thresholds.replayStep)
-	s.senders = startSenders(host)
+	s.senders = startSenders(host, o.Senders)
 	s.shedder.s = s
 	s.shedder.wake = host.Start("sender", &s.shedder)
 	return s

@@ -84,6 +84,7 @@ type parameters struct {
 	windowBytes                      int    // that a leader may have in flight to one follower
 	slowKind                         string // the kind of worker that is always slow; "" for none
 	imageNodes                       int
+	senders                          int   // of each server; 0 for one
 	longBytes                        int   // replies of this length are shared, and windows can be this narrow; 0 for the usual one
 	unreadBytesMax                   int64 // 0 for no limit
 	replays                          replays

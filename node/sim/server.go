@@ -201,6 +201,7 @@ func (s *server) clientOptions() clients.Options {
 		StepBytes:     s.w.params.stepBytes,
 		LongBytes:     s.w.params.longBytes,
 		CostlySteps:   1,
+		Senders:       s.w.params.senders,
 		LocalSessions: clients.LocalSessions{Enabled: s.w.params.localSessions, Upgrade: true},
 		Operators:     auth.Operators{netip.MustParsePrefix(operatorAddress + "/32")}, Log: zerolog.Nop()}
 }

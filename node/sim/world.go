@@ -104,6 +104,7 @@ func Run(seed uint64, o Options) Result {
 	w.params.timing = w.randomTiming()
 	w.params.throttle = w.randomThrottle()
 	w.params.longBytes = []int{0, 48}[w.randomStream(62).IntN(2)]
+	w.params.senders = 1 + w.randomStream(68).IntN(4)
 	w.params.replays = w.randomReplays()
 	w.chooseSidecars()
 	w.chooseTenants()

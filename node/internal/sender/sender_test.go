@@ -30,3 +30,24 @@ func TestConnectionsAreServedInOrderUntilTheEnd(t *testing.T) {
 	require.Equal(t, worker.Done, s.Step().State)
 	require.Equal(t, 3, h.wakes)
 }
+
+func TestEachConnectionKeepsItsSender(t *testing.T) {
+	for count, want := range map[int][][]uint64{
+		0: {{1, 2, 3, 4, 2}},
+		3: {{3}, {1, 4}, {2, 2}},
+	} {
+		var served []uint64
+		g := StartGroup(new(host), count, func(c uint64) uint64 { return c }, func(c uint64) { served = append(served, c) })
+		g.Add(1, 2, 3)
+		g.Add(4, 2)
+		g.Close()
+		require.Len(t, g.senders, len(want))
+		for i, s := range g.senders {
+			served = nil
+			for s.Step().State == worker.Again {
+			}
+			require.Equal(t, want[i], served)
+			require.Equal(t, worker.Done, s.Step().State)
+		}
+	}
+}

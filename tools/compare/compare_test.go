@@ -154,7 +154,7 @@ func TestOnlyWritesDuringTheSnapshotCount(t *testing.T) {
 		writes = append(writes, timedWrite{at(1000 + i), time.Duration(2000-i) * time.Millisecond})
 	}
 	got, err := snapshotValues(writes, at(1000), at(3000))
-	if want := (values{"snapshot-p50": 1000.5, "snapshot-p999": 1999, "snapshot-seconds": 2}); err != nil || !maps.Equal(got, want) {
+	if want := (values{"snapshot-p50": 1000.5, "snapshot-p99": 1981, "snapshot-p999": 1999, "snapshot-seconds": 2}); err != nil || !maps.Equal(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
 	if got, err := snapshotValues(writes, at(1000), at(1500)); err == nil {

@@ -213,5 +213,10 @@ func snapshotValues(writes []timedWrite, from, to time.Time) (values, error) {
 		return nil, fmt.Errorf("a snapshot of %v had only %d writes, too few for p99.9", to.Sub(from), len(took))
 	}
 	slices.Sort(took)
-	return values{"snapshot-p50": median(took), "snapshot-p999": took[len(took)*999/1000], "snapshot-seconds": to.Sub(from).Seconds()}, nil
+	return values{
+		"snapshot-p50":     median(took),
+		"snapshot-p99":     took[len(took)*99/100],
+		"snapshot-p999":    took[len(took)*999/1000],
+		"snapshot-seconds": to.Sub(from).Seconds(),
+	}, nil
 }

@@ -56,6 +56,7 @@ var sections = []section{
 	{"Lock throughput with six contenders", "lock", lockRows()},
 	{"2,000 writes a second while 1,000,000 znodes are snapshotted", "snapshot", []tableRow{
 		{id: "snapshot-p50", measure: "snapshot", title: "write during a snapshot, p50", unit: "ms", digits: 1, lowerIsBetter: true},
+		{id: "snapshot-p99", measure: "snapshot", title: "write during a snapshot, p99", unit: "ms", digits: 1, lowerIsBetter: true},
 		{id: "snapshot-p999", measure: "snapshot", title: "write during a snapshot, p99.9", unit: "ms", digits: 1, lowerIsBetter: true},
 		{id: "snapshot-seconds", measure: "snapshot", title: "length of the snapshot", unit: "s", digits: 1, lowerIsBetter: true},
 	}},

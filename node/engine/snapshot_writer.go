@@ -20,12 +20,13 @@ type snapshotWriter struct {
 	urgent   atomic.Bool   // a follower waits for it
 }
 
-// The writer works for a moment and pauses for several, so that it hardly slows down reads and writes. While
-// no client writes, it pauses only as long as it has worked. It does not pause while a follower waits for the
-// snapshot, or while the tree's image for the snapshot takes too much memory.
+// The writer works for a moment and pauses for longer, so that no read or write waits long for it. While no client writes, it works
+// in longer pieces, because the timers of an idle process are coarse, and pauses only as long as it has worked. It does not pause while
+// a follower waits for the snapshot, or while the tree's image for the snapshot takes too much memory.
 const (
-	paceWork        = time.Millisecond
-	pacePauseFactor = 7 // times the work
+	paceWork        = 250 * time.Microsecond
+	paceIdleWork    = time.Millisecond
+	pacePauseFactor = 2 // times the work
 	pacePauseMax    = 50 * time.Millisecond
 )
 
@@ -57,12 +58,12 @@ func (w *snapshotWriter) Step() worker.Next {
 	}
 	now := w.e.host.Now()
 	w.worked += now - start
-	if w.worked < paceWork || w.urgent.Load() || s.Behind() {
-		return worker.Next{State: worker.Again}
-	}
-	pause := pacePauseFactor * w.worked
+	work, pause := paceWork, pacePauseFactor*w.worked
 	if w.e.log.isSealed.Load() {
-		pause = w.worked
+		work, pause = paceIdleWork, w.worked
+	}
+	if w.worked < work || w.urgent.Load() || s.Behind() {
+		return worker.Next{State: worker.Again}
 	}
 	w.worked = 0
 	return worker.Next{State: worker.Parked, At: now + min(pause, pacePauseMax)}

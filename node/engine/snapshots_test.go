@@ -164,7 +164,7 @@ func TestSnapshotForAFollowerIsNotPaced(t *testing.T) {
 		m.create(20)
 		m.run(TickEvery)
 	}
-	m.advancePerNow = paceWork
+	m.advancePerNow = paceIdleWork
 	m.e.Post(func() { m.askForSnapshot(7) })
 	for range 3 {
 		m.settle()

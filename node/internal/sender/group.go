@@ -1,6 +1,10 @@
 package sender
 
-import "github.com/zabkeeper/zabkeeper/node/worker"
+import (
+	"math/bits"
+
+	"github.com/zabkeeper/zabkeeper/node/worker"
+)
 
 // Group divides connections among senders, which work at the same time. A connection always has the same sender.
 type Group[C any] struct {
@@ -24,8 +28,15 @@ func (g *Group[C]) Add(conns ...C) {
 		return
 	}
 	for _, c := range conns {
-		g.senders[g.number(c)%uint64(len(g.senders))].Add(c)
+		g.senderOf(c).Add(c)
 	}
+}
+
+// senderOf uses Fibonacci hashing. A remainder would leave half of the senders idle if each client probes the server before it connects.
+func (g *Group[C]) senderOf(c C) *Sender[C] {
+	const goldenRatio = 0x9e3779b97f4a7c15
+	i, _ := bits.Mul64(g.number(c)*goldenRatio, uint64(len(g.senders)))
+	return g.senders[i]
 }
 
 // Close ends each worker when its queue is empty.

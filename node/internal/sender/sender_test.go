@@ -34,7 +34,7 @@ func TestConnectionsAreServedInOrderUntilTheEnd(t *testing.T) {
 func TestEachConnectionKeepsItsSender(t *testing.T) {
 	for count, want := range map[int][][]uint64{
 		0: {{1, 2, 3, 4, 2}},
-		3: {{3}, {1, 4}, {2, 2}},
+		3: {{2, 2}, {1, 4}, {3}},
 	} {
 		var served []uint64
 		g := StartGroup(new(host), count, func(c uint64) uint64 { return c }, func(c uint64) { served = append(served, c) })
@@ -48,6 +48,18 @@ func TestEachConnectionKeepsItsSender(t *testing.T) {
 			}
 			require.Equal(t, want[i], served)
 			require.Equal(t, worker.Done, s.Step().State)
+		}
+	}
+}
+
+func TestSendersGetEqualShares(t *testing.T) {
+	for stride := uint64(1); stride <= 4; stride++ {
+		g := StartGroup(new(host), 8, func(c uint64) uint64 { return c * stride }, nil)
+		for c := range uint64(800) {
+			g.Add(c)
+		}
+		for _, s := range g.senders {
+			require.InDelta(t, 100, len(s.queue), 10, "stride %d", stride)
 		}
 	}
 }

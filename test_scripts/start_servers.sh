@@ -109,12 +109,15 @@ check_addresses() {
 # is_current N: server N runs with this program and this table.
 is_current() { running "$1" && [ "$(cat "$data/$1.table" 2>/dev/null)" = "$wanted" ]; }
 
+# was_edited TABLE: it was written after the last run, and has other servers than this directory.
+was_edited() { [ "$1" -nt "$data/table" ] && [ "$(servers "$1" | cut -d' ' -f1 | sort -n)" != "$(known | sort -n)" ]; }
+
 # members prints the rows that the cluster follows, or nothing if they are unknown.
 members() {
   local path
   if [ -e "$data/members" ]; then
     cat "$data/members"
-  elif path=$(cat "$data/table" 2>/dev/null) && [ -f "$path" ]; then
+  elif path=$(cat "$data/table" 2>/dev/null) && [ -f "$path" ] && ! was_edited "$path"; then
     rows "$path" # 0.8.0, or a run with numbers, has left only that
   fi
 }
@@ -178,6 +181,15 @@ flags_of() {
   local line
   line=$(command_line "$(pid "$1")")
   echo "${line#*"--data $data/$1"}"
+}
+
+# warn_of_flags names servers whose flags differ, because only some of them may demand logins.
+warn_of_flags() {
+  local n all
+  all=$(for n in $numbers; do echo "  server $n:$(flags_of "$n")"; done)
+  if (($(cut -d: -f2- <<<"$all" | sort -u | wc -l) > 1)); then
+    printf '%s\n' "warning: the servers run with different \$ZABKEEPER_FLAGS; to change that, stop them, and run this again" "$all" >&2
+  fi
 }
 
 check_running() {
@@ -300,6 +312,7 @@ printf 'export PATH=%q:"$PATH" ZABKEEPER_SERVERS=%s\n' "$(cd "$(dirname "$binary
 if [ -d "$data/source" ]; then restore_source; fi
 start_all
 await_service
+warn_of_flags
 if [ $# -eq 0 ]; then finish_change; fi
 printf 'to point your shell to these servers: . %q\n' "$directory/env"
 echo "$status"

@@ -225,4 +225,6 @@ func TestUpgradeKeepsClusterAndFlags(t *testing.T) {
 	require.Contains(t, u.do(". run/env && zabkeeper get /log --auth digest:a:b"), u.written)
 	out, err := u.try(". run/env && zabkeeper get /log")
 	require.Error(t, err, out)
+
+	require.Contains(t, u.do("test_scripts/kill.sh 1 && test_scripts/run3.sh"), "different $ZABKEEPER_FLAGS")
 }

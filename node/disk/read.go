@@ -2,6 +2,7 @@ package disk
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -67,6 +68,9 @@ func readOnce(fsys vfs.FS, dir string, onlyCommitted bool) (c Content, err error
 		return Content{}, err
 	}
 	c.Spared = errors.Join(found.Damaged, found.Dropped)
+	if len(d.unused) > 0 && !d.endsAtStop() { // in a copy of a running server, it may have later writes
+		c.Spared = errors.Join(c.Spared, fmt.Errorf("%s is not used, because the times of its writes do not fit the log", d.unused[0]))
+	}
 	if d.supersedesLog(c.Zxid) {
 		return c, nil
 	}

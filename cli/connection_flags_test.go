@@ -25,7 +25,7 @@ var connectingCommands = map[string]string{
 	"backup restore": "--dry-run DATA", "balance": "--listen 127.0.0.1:0", "bench": "", "chat": "--room a --name a", "cli": "ls /",
 	"cp": "/a /b", "create": "/a", "delete": "/a", "deleteall": "/a", "diff": "/a /b", "du": "", "edit": "/missing", "elect": "/a true",
 	"export": "", "fault": "", "find": "/", "get": "/", "import": "", "lock": "/a true", "ls": "", "mv": "/a /b", "node add": "2",
-	"node invite": "", "node list": "", "node remove": "2", "read": "/", "set": "/a x", "stat": "/", "status": "", "top": "--once",
+	"node invite": "", "node list": "", "node format": "", "node remove": "2", "read": "/", "set": "/a x", "stat": "/", "status": "", "top": "--once",
 	"top end": "0x1", "top owner": "/", "top release": "10.0.0.1", "top slow": "10.0.0.1", "tree": "", "watch": "/", "word": "dump",
 	"multi": "", "put": "/a x", "append": "/a x",
 }
@@ -34,7 +34,7 @@ var (
 	// needingAnEnsemble are the commands that do not get far enough with a single server.
 	needingAnEnsemble = []string{"backup create", "follow", "lead", "migrate", "node replace"}
 	// askingWithWords send only four-letter words here, which need no login.
-	askingWithWords = []string{"balance", "node add", "node list", "node remove", "status", "word"}
+	askingWithWords = []string{"balance", "node add", "node format", "node list", "node remove", "status", "word"}
 	// refusingTheLogin need admin rights for a word, which cannot carry a login. They must say so.
 	refusingTheLogin = []string{"fault"}
 )

@@ -27,7 +27,7 @@ func CheckAccess(guard *access.Guard, code wire.OpCode, body []byte) *Forbidden 
 		m := wire.NewMultiReader(body)
 		for op, more := m.Next(); more; op, more = m.Next() {
 			step.decodeInMulti(&m.Reader, op)
-			if !guard.Allows(step.Path, step.need()) {
+			if !guard.Allows(step.Path, step.needAt(int(index))) {
 				forbidden.Index = index
 				break
 			}
@@ -36,13 +36,75 @@ func CheckAccess(guard *access.Guard, code wire.OpCode, body []byte) *Forbidden 
 	case accessRead, accessWrite, accessCreate, accessControl:
 		r := wire.NewReader(body)
 		step.decode(&r, code)
-		guard.Allows(step.Path, step.need())
+		guard.Allows(step.Path, step.needAt(0))
 		forbidden.MayExist = guard.ExcusesExisting()
 	}
 	if !guard.Refused() {
 		return nil
 	}
 	return new(forbidden)
+}
+
+// stepSet has a bit for each of the first steps of a transaction.
+type stepSet uint64
+
+const (
+	stepSetBytes = 8
+	stepSetMax   = 8 * stepSetBytes
+)
+
+func (s stepSet) has(index int) bool { return s>>uint(index)&1 != 0 }
+
+// Restrict completes CheckAccess for a transaction with Format3. ClickHouse sends a createIfNotExists for each ancestor of its subtree,
+// and only Apply knows which of them exist. So the transaction names the steps that must fail if they would create their znode.
+func (txn *Transaction) Restrict(guard *access.Guard) {
+	for index, s := range txn.restrictable {
+		if guard.Forbids(s.Path, access.Create) {
+			txn.mustExist |= 1 << index
+		}
+	}
+}
+
+// LateRefusal returns the refusal that Restrict has led to, or that a rule on trial would have led to.
+func (txn *Transaction) LateRefusal(guard *access.Guard, res *Result) (_ access.Refusal, found bool) {
+	for index, s := range txn.restrictable {
+		result := &res.OpResult
+		if index < len(res.Multi) {
+			result = &res.Multi[index]
+		}
+		created := !res.Failed() && !result.Skipped
+		if !created && result.Err != wire.ErrNoAuth {
+			continue
+		}
+		guard.Allows(s.Path, access.Create)
+		if r := guard.Take(); r.UnlessExists && r.Trial == created {
+			return r, true
+		}
+	}
+	return access.Refusal{}, false
+}
+
+// restrictable yields the steps that are left to Restrict, with their indexes.
+func (txn *Transaction) restrictable(yield func(int, Step) bool) {
+	index := 0
+	for s := range txn.Steps {
+		if index == stepSetMax || s.isRestrictable(index) && !yield(index, *s) {
+			return
+		}
+		index++
+	}
+}
+
+func (s *Step) isRestrictable(index int) bool {
+	return s.Op == wire.OpCreateIfNotExists && index < stepSetMax
+}
+
+// needAt returns what the access rules must allow before the step with this index is proposed.
+func (s *Step) needAt(index int) access.Need {
+	if s.isRestrictable(index) {
+		return access.Pass // its result reveals whether the znode exists
+	}
+	return s.need()
 }
 
 // need returns what the access rules must allow at the step's path.

@@ -85,13 +85,16 @@ func (t *Tree) apply(c *change, txn *Transaction, res *Result) wire.ErrorCode {
 		return t.attachSession(c, txn.Body, res)
 	case OpCloseSession:
 		return t.closeSession(c, res)
+	case OpSetFormat: // also if the operator's session has ended, because earlier releases cannot pass this record anyway
+		t.format3 = true
+		return wire.OK
 	}
 	if code := checkOwner(c, t.recentSession(c.session)); code != wire.OK {
 		return code
 	}
 	switch txn.Op {
 	case OpMulti:
-		return t.multi(c, txn.Body, res)
+		return t.multi(c, txn.Body, txn.mustExist, res)
 	case OpSetConfig:
 		return t.setConfig(c, txn.Body, res)
 	case OpMirror:
@@ -107,6 +110,7 @@ func (t *Tree) apply(c *change, txn *Transaction, res *Result) wire.ErrorCode {
 	if !r.OK() {
 		return wire.ErrMarshalling
 	}
+	step.mustExist = txn.mustExist.has(0)
 	res.Target = step.Path
 	res.DataBytes = len(step.Data)
 	return t.applyStep(c, &step, &res.OpResult)
@@ -137,6 +141,16 @@ func (t *Tree) applyStep(c *change, step *Step, res *OpResult) wire.ErrorCode {
 		return t.checkCzxid(c, step)
 	case actionReap:
 		return t.reap(c, step.Path)
+	case actionKeeperCheckNotExists:
+		return t.keeperCheckNotExists(c, step)
+	case actionCreateIfNotExists:
+		return t.createIfNotExists(c, step, res)
+	case actionRemoveRecursive:
+		return t.removeRecursive(c, step, res)
+	case actionCheckStat:
+		return t.checkStat(c, step)
+	case actionTryRemove:
+		return t.tryRemove(c, step, res)
 	case actionOwn: // a Step never has this action
 	}
 	return wire.ErrMarshalling

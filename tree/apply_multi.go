@@ -50,7 +50,7 @@ func (t *Tree) undoStep(u *undo) {
 
 // multi applies all operations or none. It reports failures only in res.Multi; the reply's header
 // says OK in both cases.
-func (t *Tree) multi(c *change, body []byte, res *Result) wire.ErrorCode {
+func (t *Tree) multi(c *change, body []byte, mustExist stepSet, res *Result) wire.ErrorCode {
 	if _, code := checkMulti(body, false); code != wire.OK {
 		return wire.ErrMarshalling
 	}
@@ -60,6 +60,9 @@ func (t *Tree) multi(c *change, body []byte, res *Result) wire.ErrorCode {
 	var s Step
 	for op, more := m.Next(); more; op, more = m.Next() {
 		s.decode(&m.Reader, op)
+		if mustExist != 0 {
+			s.mustExist = mustExist.has(len(res.Multi))
+		}
 		res.Multi = append(res.Multi, OpResult{})
 		result := &res.Multi[len(res.Multi)-1]
 		if failed != wire.OK {

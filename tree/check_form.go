@@ -32,12 +32,14 @@ func CheckForm(op wire.OpCode, body []byte, ids Identities, settings Settings) w
 		return firstCode(checkCreateMode(op, &s, settings), checkSlash(s.Path), checkACL(s.ACL, ids, settings, ACLEntriesMax))
 	case actionCreateParents:
 		return firstCode(checkCreateParents(&s, settings), checkACL(s.ACL, ids, settings, ACLEntriesMax))
-	case actionDelete:
+	case actionCreateIfNotExists:
+		return firstCode(checkCreateIfNotExists(&s, settings), checkACL(s.ACL, ids, settings, ACLEntriesMax))
+	case actionDelete, actionRemoveRecursive, actionTryRemove:
 		return checkDeletePath(s.Path)
 	case actionDeleteRecursive:
 		s.lowerLimit(body[:len(body)-len(r.Rest())])
 		return checkDeleteRecursive(&s, wire.DeleteLimitMax)
-	case actionSetData:
+	case actionSetData, actionKeeperCheckNotExists, actionCheckStat:
 		return wire.CheckPath(s.Path)
 	case actionSetACL:
 		return firstCode(wire.CheckPath(s.Path), checkACL(s.ACL, ids, settings, ACLEntriesMax))
@@ -98,6 +100,8 @@ func checkDeletePath(path []byte) wire.ErrorCode {
 type MultiShape struct {
 	// WellFormed tells a multi without steps from a request that is not a proper multi.
 	WellFormed bool
+	// Format3 is set if a step needs that format.
+	Format3 bool
 
 	Steps int32
 	// FirstGrowing is the index of the first step that can enlarge the tree; 0 if none can.
@@ -123,6 +127,9 @@ func checkMulti(body []byte, fromClient bool) (MultiShape, wire.ErrorCode) {
 		if !grows && s.Grows() {
 			grows = true
 			shape.FirstGrowing = shape.Steps
+		}
+		if op.IsKeeperWrite() {
+			shape.Format3 = true
 		}
 		shape.Steps++
 	}

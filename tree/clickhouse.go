@@ -4,9 +4,12 @@ import "github.com/zabkeeper/zabkeeper/wire"
 
 // keeperNode returns the node that tells ClickHouse what this server can do, or nil. Like extensionsNode, it is not part of any tree.
 // Only getData sees it, so that clients can create a node of that name, as in ZooKeeper, and then get that one.
-func keeperNode(path []byte) *znode {
+func (t *Tree) keeperNode(path []byte) *znode {
 	switch string(path) {
 	case wire.PathKeeperFlags:
+		if t.format3 {
+			return keeperWritesNode
+		}
 		return keeperFlagsNode
 	case wire.PathKeeperVersion:
 		return keeperVersionNode
@@ -16,6 +19,7 @@ func keeperNode(path []byte) *znode {
 
 var (
 	keeperFlagsNode   = virtualNode(wire.PathKeeperFlags, wire.KeeperFlags())
+	keeperWritesNode  = virtualNode(wire.PathKeeperFlags, wire.KeeperFlagsWithWrites())
 	keeperVersionNode = virtualNode(wire.PathKeeperVersion, []byte(wire.KeeperVersion))
 )
 

@@ -38,7 +38,10 @@ func (t *Tree) deleteRecursive(c *change, req *Step, res *OpResult) wire.ErrorCo
 	if code != wire.OK {
 		return code
 	}
-	limit := int(cmp.Or(req.Limit, wire.DeleteLimitDefault))
+	limit := int(req.Limit)
+	if limit == 0 && req.Op == wire.OpDeleteRecursive {
+		limit = wire.DeleteLimitDefault
+	}
 	if c.rules.DeletionsMax > 0 {
 		limit = min(limit, c.rules.DeletionsMax-c.deleted)
 	}
@@ -51,7 +54,7 @@ func (t *Tree) deleteRecursive(c *change, req *Step, res *OpResult) wire.ErrorCo
 		if budget -= n.changeCost(); budget < 0 && !c.rules.Unbounded || c.exhausted() {
 			return wire.ErrLimitExceeded
 		}
-		if n.childCount() == 0 {
+		if n.childCount() == 0 && req.Op != wire.OpRemoveRecursive { // ClickHouse Keeper also asks the ACL of a leaf
 			continue
 		}
 		if !t.allowed(c, n, wire.PermDelete) {

@@ -25,6 +25,7 @@ type fixture struct {
 	res         Result
 	changes     [][]byte // output of AppendChanges, if keepChanges is set
 	keepChanges bool
+	format3     bool
 }
 
 type firedEvent struct {
@@ -68,7 +69,7 @@ func (f *fixture) apply(op Op, body []byte) wire.ErrorCode {
 func (f *fixture) transaction(op Op, body []byte) Transaction {
 	return Transaction{
 		Op: op, Settings: f.settings, TimeMs: f.nowMs, Origin: f.origin, Request: RequestNumber(f.conn, 7),
-		Session: f.session, Identities: NewIdentities(f.ids), Body: body,
+		Session: f.session, Identities: NewIdentities(f.ids), Body: body, Format3: f.format3,
 	}
 }
 

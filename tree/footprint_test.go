@@ -24,10 +24,11 @@ func TestChangesForZooKeeperAreComplete(t *testing.T) {
 		f.mustMirror(wire.MirrorRequest{Step: wire.MirrorSessions, Entries: list})
 		f.mustMirror(wire.MirrorRequest{Step: wire.MirrorFollow, Zxid: int64(original.lastZxid)})
 		original.keepChanges = true
+		original.apply(OpSetFormat, nil)
 		for range 150 {
 			path := fmt.Sprintf("/%c", 'a'+r.IntN(4))
 			original.session = original.sessions[r.IntN(len(original.sessions))]
-			switch r.IntN(8) {
+			switch r.IntN(9) {
 			case 0:
 				original.deleteRecursive(path, -1, 0)
 			case 1:
@@ -43,6 +44,10 @@ func TestChangesForZooKeeperAreComplete(t *testing.T) {
 					subOp{wire.OpDelete, pathVersion("/none", -1)}))
 			case 4:
 				original.apply(OpCreateTTL, wire.AppendLong(createBody(path+"/ttl", "", wire.FlagTTL, openACL), 5000))
+			case 5:
+				s := step{op: keeperWrites[r.IntN(len(keeperWrites))], path: path, version: -1, limit: -1}
+				op, _ := OpFor(s.op)
+				original.apply(op, s.body())
 			default:
 				original.step()
 			}

@@ -199,7 +199,7 @@ func TestTransactionCodec(t *testing.T) {
 			t.Errorf("truncated to %d bytes: got %v", cut, err)
 		}
 	}
-	b[offsetVersion] = formats.TransactionVersion + 1
+	b[offsetVersion] = formats.NewestTransactionVersion + 1
 	if err := DecodeTransaction(b, new(Transaction)); !formats.IsUnknown(err) {
 		t.Errorf("a later version: got %v", err)
 	}

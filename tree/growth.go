@@ -45,7 +45,7 @@ func (g growthType) bytesPerByte() int64 {
 		return 4
 	case addsNodeAndParents, growthOfSteps: // two bytes of a path can make a parent
 		return 700
-	case growthNone, freesNode, freesSubtree, growthUnlimited:
+	case growthNone, freesNode, mayFreeNode, freesSubtree, growthUnlimited:
 	}
 	return 0
 }
@@ -70,7 +70,7 @@ func (t *Tree) Growth(txn *Transaction) (g Growth) {
 		case changesData:
 			added = dataGrowth(s, n)
 		case changesACL:
-		case growthNone, freesNode, freesSubtree, growthOfSteps, growthUnlimited:
+		case growthNone, freesNode, mayFreeNode, freesSubtree, growthOfSteps, growthUnlimited:
 			continue
 		}
 		*sum += max(0, added)

@@ -17,16 +17,19 @@ func (t *Tree) Enlarges(txn *Transaction) bool {
 	for s := range txn.Steps {
 		switch operationOf(s.Op).growth {
 		case addsNode, addsNodeAndParents:
-			if net.collides(s) {
+			if !net.collides(s) {
+				net.create(s)
+			} else if s.Op != wire.OpCreateIfNotExists {
 				return false
 			}
-			net.create(s)
 		case changesData:
 			net.setData(s)
 		case changesACL:
 			net.addACL(s.ACL)
 		case freesNode:
 			net.delete(s.Path)
+		case mayFreeNode: // it earns no credit, but a later create may succeed
+			net.changed[string(s.Path)] = net.find(s.Path)
 		case freesSubtree:
 			net.deleteRecursive(s.Path)
 		case growthNone, growthOfSteps, growthUnlimited:
@@ -88,7 +91,7 @@ func (b *netGrowth) isRemoved(n *znode) bool {
 	return false
 }
 
-// collides reports whether a create is sure to fail, because its znode exists and no step has touched it.
+// collides reports whether a create is sure to add nothing, because its znode exists and no step has touched it.
 func (b *netGrowth) collides(s *Step) bool {
 	if _, touched := b.changed[string(s.Path)]; touched || s.Flags.Sequential() {
 		return false

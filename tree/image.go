@@ -38,6 +38,7 @@ func (t *Tree) BeginImage() *Image {
 	img := &Image{tree: t, skipSessions: make(map[uint64]struct{}), header: imageHeader{
 		lastApplied: t.lastApplied, nodes: uint64(t.nodes.len()),
 		sessions: uint64(len(t.sessions)), acls: uint32(len(t.acls.byRaw)), digest: t.Digest(), mirror: t.mirror,
+		format3: t.format3,
 	}}
 	img.pending = appendImageHeader(nil, img.header)
 	// No node has the next mark yet, so the image must write each of them. An abandoned image

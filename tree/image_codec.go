@@ -38,6 +38,7 @@ type imageHeader struct {
 	acls            uint32
 	digest          uint64
 	mirror          Mirror
+	format3         bool // stored as the version, so that earlier releases refuse the image
 }
 
 func beginRecord(dst []byte, kind byte) ([]byte, int) {
@@ -51,7 +52,11 @@ func endRecord(dst []byte, start int) []byte {
 
 func appendImageHeader(dst []byte, h imageHeader) []byte {
 	dst, start := beginRecord(dst, recordHeader)
-	dst = append(dst, formats.ImageVersion)
+	if h.format3 {
+		dst = append(dst, formats.NewestImageVersion)
+	} else {
+		dst = append(dst, formats.ImageVersion)
+	}
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(h.lastApplied))
 	dst = binary.LittleEndian.AppendUint64(dst, h.nodes)
 	dst = binary.LittleEndian.AppendUint64(dst, h.sessions)

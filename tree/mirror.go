@@ -20,7 +20,7 @@ func (t *Tree) checkOwnTree(txn *Transaction) wire.ErrorCode {
 // transactions end its sessions. Servers can join, because their invitations are not part of the copy.
 func (t *Tree) allowedInMirror(txn *Transaction) bool {
 	switch txn.Op {
-	case OpMirror, OpCreateSession, OpSetConfig, OpReconfig:
+	case OpMirror, OpCreateSession, OpSetConfig, OpReconfig, OpSetFormat:
 		return true
 	case OpAttachSession, OpCloseSession:
 		return !t.FromOriginal(txn.Session)

@@ -171,7 +171,13 @@ type step struct {
 
 func (s step) body() []byte {
 	switch s.op {
-	case wire.OpCreate, wire.OpCreate2:
+	case wire.OpRemoveRecursive:
+		return pathVersion(s.path, s.limit)
+	case wire.OpCheckStat:
+		stat := anyStat()
+		stat.NumChildren = s.limit
+		return stat.Append(pathVersion(s.path, s.version))
+	case wire.OpCreate, wire.OpCreate2, wire.OpCreateIfNotExists:
 		return createBody(s.path, s.data, s.flags, openACL)
 	case wire.OpSetData:
 		return setBody(s.path, s.data, s.version)
@@ -188,6 +194,9 @@ func (s step) body() []byte {
 }
 
 func (m *model) step(z int64, s step, session uint64) (string, wire.ErrorCode) {
+	if s.op.IsKeeperWrite() {
+		return m.keeperStep(z, s, session)
+	}
 	switch s.op {
 	case wire.OpCreate, wire.OpCreate2:
 		return m.create(z, s.path, s.data, s.flags, session)
@@ -222,6 +231,7 @@ var randomPath = rapid.Custom(func(t *rapid.T) string {
 func randomStep(t *rapid.T, check bool) step {
 	ops := []wire.OpCode{wire.OpCreate, wire.OpCreate, wire.OpCreate2, wire.OpDelete, wire.OpSetData, wire.OpSetData,
 		wire.OpCreateParents, wire.OpCreateParents, wire.OpDeleteRecursive}
+	ops = append(ops, keeperWrites...)
 	if check {
 		ops = append(ops, wire.OpCheck, wire.OpCheckNotExists, wire.OpCheckCzxid)
 	}

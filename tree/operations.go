@@ -40,6 +40,8 @@ const (
 	recordSetACL
 	recordDeleteRecursive
 	recordCheckCzxid
+	recordCheckStat
+	recordPathLimit
 )
 
 // action says how a Step is checked and applied.
@@ -57,6 +59,11 @@ const (
 	actionCheckNotExists
 	actionCheckCzxid
 	actionReap
+	actionKeeperCheckNotExists
+	actionCreateIfNotExists
+	actionRemoveRecursive
+	actionCheckStat
+	actionTryRemove
 )
 
 // accessType says what the access rules must allow.
@@ -82,6 +89,7 @@ const (
 	changesData
 	changesACL
 	freesNode
+	mayFreeNode
 	freesSubtree
 	growthOfSteps
 	growthUnlimited // a copy must follow its original, and the servers must store their members
@@ -134,6 +142,15 @@ var operations = [...]operation{
 	// Only servers send these.
 	{wire.OpCreateSession, OpCreateSession, alone, recordOwn, actionOwn, accessElsewhere, growthNone, replyEmpty, notAudited},
 	{wire.OpDeleteContainer, OpReap, alone, recordPath, actionReap, accessElsewhere, growthNone, replyEmpty, notAudited},
+
+	// These need format 3.
+	{wire.OpKeeperCheckNotExists, opKeeperCheckNotExists, anywhere, recordPathVersion, actionKeeperCheckNotExists, accessRead, growthNone,
+		replyEmpty, notAudited},
+	{wire.OpCreateIfNotExists, opCreateIfNotExists, anywhere, recordCreate, actionCreateIfNotExists, accessCreate, addsNode, replyPath, "create"},
+	{wire.OpRemoveRecursive, opRemoveRecursive, anywhere, recordPathLimit, actionRemoveRecursive, accessControl, freesSubtree,
+		replyEmpty, "delete"},
+	{wire.OpCheckStat, opCheckStat, anywhere, recordCheckStat, actionCheckStat, accessRead, growthNone, replyEmpty, notAudited},
+	{wire.OpTryRemove, opTryRemove, anywhere, recordPathVersion, actionTryRemove, accessControl, mayFreeNode, replyEmpty, "delete"},
 }
 
 // noOperation stands for every number without a row. No record decodes as its Step.
@@ -196,6 +213,9 @@ func (op Op) code() wire.OpCode {
 
 // AuditName returns the name of a transaction's operation in the audit log; "" if that has no entry for it.
 func (op Op) AuditName() string {
+	if op == OpSetFormat {
+		return op.String()
+	}
 	if op == OpSetConfig { // what a reconfig becomes if the leader accepts it
 		op = OpReconfig
 	}

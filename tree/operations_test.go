@@ -54,6 +54,12 @@ func TestOperationTableMatchesBehaviour(t *testing.T) {
 		wire.OpCheck:          pathVersion("/a", -1),
 		wire.OpCheckNotExists: wire.AppendString(nil, "/new"),
 		wire.OpCheckCzxid:     nil, // needs the znode
+
+		wire.OpKeeperCheckNotExists: pathVersion("/new", -1),
+		wire.OpCreateIfNotExists:    createBody("/new", long, 0, openACL),
+		wire.OpRemoveRecursive:      pathVersion("/a", 1),
+		wire.OpCheckStat:            anyStat().Append(pathVersion("/a", -1)),
+		wire.OpTryRemove:            pathVersion("/a", -1),
 	}
 	for _, row := range operations {
 		if row.action == actionOwn || row.action == actionReap {

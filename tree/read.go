@@ -172,7 +172,7 @@ func (t *Tree) readWatched(op wire.OpCode, req *wire.PathWatchRequest, q *query,
 	n, code := t.accessible(req.Path, need, q)
 	// A node with czxid 0 can be a copy of ClickHouse Keeper's own, which describes that server.
 	if op == wire.OpGetData && (code == wire.ErrNoNode || code == wire.OK && n.czxid == 0) {
-		if own := keeperNode(req.Path); own != nil {
+		if own := t.keeperNode(req.Path); own != nil {
 			n, code, q.Keeper = own, wire.OK, true
 		}
 	}

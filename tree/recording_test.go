@@ -17,6 +17,8 @@ import (
 
 var record = flag.String("record", "", "write random transactions and their outcomes to this file, for TestReleasedTransactions")
 
+var recordFormat3 = flag.Bool("format3", false, "with -record: use the writes of format 3")
+
 // TestRecordTransactions writes a file for TestReleasedTransactions. Run it at the commit of each release that has
 // a new version of transactions.
 func TestRecordTransactions(t *testing.T) {
@@ -26,11 +28,16 @@ func TestRecordTransactions(t *testing.T) {
 	f, err := os.Create(*record)
 	require.NoError(t, err)
 	r := &recorder{Rand: rand.New(rand.NewPCG(1, 1)), out: gzip.NewWriter(f), tree: New(), z: zxid.New(1, 0), ms: 1e12, paths: []string{"/"}}
+	if *recordFormat3 {
+		r.apply(&Transaction{Op: OpSetFormat})
+	}
 	for range 3000 {
 		r.next()
 	}
-	r.hugeDeletion()
-	r.copyOriginal(t)
+	if !*recordFormat3 {
+		r.hugeDeletion()
+		r.copyOriginal(t)
+	}
 	require.NoError(t, r.out.Close())
 	require.NoError(t, f.Close())
 	t.Logf("%d transactions, of which %d failed, left %d znodes", r.z.Counter(), r.failed, r.tree.NodeCount())
@@ -54,6 +61,10 @@ func (r *recorder) apply(txn *Transaction) *Result {
 	r.z++
 	r.ms += r.Int64N(300)
 	txn.TimeMs = r.ms
+	if *recordFormat3 {
+		txn.Format3 = true
+		txn.mustExist = pick[stepSet](r, 0, 0, 0, 1, 2)
+	}
 	raw := AppendTransaction(nil, txn)
 	var decoded Transaction
 	if err := DecodeTransaction(raw, &decoded); err != nil {
@@ -131,13 +142,18 @@ func (r *recorder) path() string {
 
 // step returns an operation on a znode: one that a client can send alone or in a multi, or one of the others.
 func (r *recorder) step(others ...wire.OpCode) subOp {
+	if *recordFormat3 {
+		others = append(others, keeperWrites...)
+	}
 	op := pick(r, append(others, wire.OpCreate, wire.OpCreate2, wire.OpCreateParents, wire.OpCreateParents, wire.OpSetData, wire.OpDelete, wire.OpDeleteRecursive)...)
 	version := pick[int32](r, -1, -1, -1, 0, 1)
 	data := pick(r, "", "x", "longer data", "countHardLimit=5,byteHardLimit=50", "count=9,bytes=-1")
 	acl := pick(r, openACL, openACL, openACL, wire.NewACLs(aclOf(wire.PermAll, "auth", "")), wire.NewACLs(aclOf(1, "ip", "10.0.0.0/8"), aclOf(31, "digest", "u:p")),
 		wire.NewACLs(aclOf(31, "x509", "CN=u")), wire.NewACLs())
 	switch op {
-	case wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer:
+	case wire.OpCheckStat:
+		return subOp{op, step{op: op, path: r.path(), version: version, limit: pick[int32](r, -1, 0, 1)}.body()}
+	case wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateIfNotExists:
 		return subOp{op, createBody(r.path(), data, wire.CreateFlags(r.IntN(5)), acl)}
 	case wire.OpCreateTTL:
 		req := wire.CreateRequest{Path: []byte(r.path()), ACL: acl, Flags: wire.FlagTTL, TTLMs: 500}

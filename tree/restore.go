@@ -91,7 +91,7 @@ func (rs *restorer) record(kind byte, b []byte) error {
 		return fmt.Errorf("%w: %w: %q after %d nodes", ErrCorrupt, errRecordOrder, kind, rs.nodes)
 	case kind == recordHeader:
 		if len(b) > 0 {
-			if err := formats.Check("the snapshot", int(b[0]), formats.ImageVersion); err != nil {
+			if err := formats.Check("the snapshot", int(b[0]), formats.NewestImageVersion); err != nil {
 				return err
 			}
 		}
@@ -111,7 +111,7 @@ func (rs *restorer) record(kind byte, b []byte) error {
 
 func (rs *restorer) readHeader(b []byte) bool {
 	b = formats.ImageHeader(b)
-	if len(b) < headerBytes || len(b) > headerBytes+forwardBytesMax || b[0] != formats.ImageVersion {
+	if len(b) < headerBytes || len(b) > headerBytes+forwardBytesMax || b[0] < formats.ImageVersion {
 		return false
 	}
 	rs.headerRead = true
@@ -121,6 +121,7 @@ func (rs *restorer) readHeader(b []byte) bool {
 		acls: binary.LittleEndian.Uint32(b[25:]), digest: u64(b[29:]),
 		mirror: Mirror{phase: wire.MirrorPhase(b[37]), Readable: b[38] != 0, zxid: zxid.Zxid(u64(b[39:])),
 			Forward: string(b[headerBytes:])},
+		format3: b[0] == formats.NewestImageVersion,
 	}
 	m := &rs.header.mirror
 	return b[38] <= 1 && m.phase <= wire.MirrorGone && (m.phase != wire.MirrorNone || *m == Mirror{})
@@ -298,6 +299,7 @@ func (rs *restorer) finish() error {
 	got := imageHeader{
 		nodes: rs.nodes, sessions: uint64(len(t.sessions)), acls: uint32(len(t.acls.byRaw)),
 		lastApplied: rs.header.lastApplied, digest: rs.header.digest, mirror: rs.header.mirror,
+		format3: rs.header.format3,
 	}
 	if binary.LittleEndian.Uint64(rs.endRecord) != got.nodes || got != rs.header {
 		return fmt.Errorf("%w: the totals differ from the header: got %+v, want %+v", ErrCorrupt, got, rs.header)
@@ -320,6 +322,7 @@ func (rs *restorer) finish() error {
 	}
 	t.dropDirtyQuotas() // the statistics are in the image
 	t.lastApplied, t.mirror = rs.header.lastApplied, rs.header.mirror
+	t.format3 = rs.header.format3
 	if t.Digest() != rs.header.digest {
 		return fmt.Errorf("%w: digest %x, want %x", ErrCorrupt, t.Digest(), rs.header.digest)
 	}

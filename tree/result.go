@@ -11,6 +11,9 @@ type OpResult struct {
 	Path  string    // for create and setACL
 	Stat  wire.Stat // for the same operations and setData
 	Count int32     // nodes deleted by deleteRecursive, or parents created by createParents
+
+	// Skipped is set if one of ClickHouse Keeper's writes has succeeded, but has found nothing to create or to remove.
+	Skipped bool
 }
 
 // Result is the outcome of a transaction. A caller reuses one Result for every Apply.

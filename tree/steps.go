@@ -15,6 +15,9 @@ type Step struct {
 	// Version is the version that the znode must have, if HasVersion is true; -1 means any.
 	Version    int32
 	HasVersion bool
+
+	mustExist bool                  // see Transaction.Restrict
+	stat      *[wire.StatBytes]byte // what a checkStat expects
 }
 
 // Grows reports whether the step's operation can enlarge the tree.
@@ -58,8 +61,22 @@ func (s *Step) decode(r *wire.Reader, op wire.OpCode) {
 		req.Decode(r)
 		s.setTarget(req.Path, req.Version)
 		s.Czxid = req.Czxid
+	case recordCheckStat:
+		s.decodeCheckStat(r)
+	case recordPathLimit:
+		s.Path = r.Buffer()
+		s.Limit = int32(min(uint32(r.Int()), wire.DeleteLimitMax))
 	case recordOwn:
 		r.Fail()
+	}
+}
+
+func (s *Step) decodeCheckStat(r *wire.Reader) {
+	s.setTarget(r.Buffer(), r.Int())
+	encoded := r.Rest()
+	new(wire.Stat).Decode(r)
+	if r.OK() {
+		s.stat = (*[wire.StatBytes]byte)(encoded)
 	}
 }
 

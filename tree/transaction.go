@@ -31,6 +31,15 @@ const (
 	OpCloseSession    Op = 102 // no body
 	OpSetConfig       Op = 103 // replaces the text of /zookeeper/config; body is the text
 	OpMirror          Op = 104 // see mirror.go
+
+	// These need format 3.
+
+	OpSetFormat            Op = 105 // turns that format on; no body
+	opKeeperCheckNotExists Op = 32
+	opCreateIfNotExists    Op = 33
+	opRemoveRecursive      Op = 34
+	opCheckStat            Op = 35
+	opTryRemove            Op = 36
 )
 
 // Settings are the leader's settings that affect the outcome. They are part of the transaction,
@@ -61,6 +70,7 @@ const TimeMsMax = 1<<48 - 1
 type Transaction struct {
 	Op         Op
 	Settings   Settings
+	Format3    bool          // it has the version of format 3, at which earlier releases stop
 	TimeMs     int64         // the leader's clock, ms since the Unix epoch
 	Origin     zxid.ServerID // the client's server
 	Request    uint64        // a RequestNumber
@@ -68,7 +78,8 @@ type Transaction struct {
 	Identities Identities
 	Body       []byte // for a client's operation, its unchanged jute record
 
-	rules formats.Rules // by which it is applied; only DecodeTransaction sets them
+	mustExist stepSet       // only with Format3; see Restrict
+	rules     formats.Rules // by which it is applied; only DecodeTransaction sets them
 }
 
 // AppendSessionBody appends the body of OpCreateSession and OpAttachSession. The nonce is the
@@ -103,6 +114,8 @@ func (op Op) String() string {
 		return "attachSession"
 	case OpSetConfig:
 		return "setConfig"
+	case OpSetFormat:
+		return "setFormat"
 	default:
 		return op.code().String()
 	}

@@ -41,6 +41,7 @@ type Tree struct {
 	versionsWrap bool  // a version is or was below -1
 	ephemerals   int   // the number of ephemeral nodes
 	mirror       Mirror
+	format3      bool
 
 	image     *Image // the image that is being taken; nil for none
 	imageMark uint16 // identifies the current image; see znode.imageMark
@@ -105,6 +106,9 @@ func (t *Tree) SetLastApplied(z zxid.Zxid) {
 // Digest returns a sum over all nodes and sessions. Equal states have equal digests, whatever their
 // history. LastApplied is not part of it.
 func (t *Tree) Digest() uint64 { return t.digest + t.mirror.digestTerm() }
+
+// Format3 reports whether an operator has turned on data format 3. That belongs to the cluster, so a restore or a copy does not change it.
+func (t *Tree) Format3() bool { return t.format3 }
 
 // NodeCount returns the number of nodes, the root and system nodes included.
 func (t *Tree) NodeCount() int { return t.nodes.len() }

@@ -23,7 +23,7 @@ func (txn *Transaction) CheckKnown() error {
 func (txn *Transaction) unknownFeature() string {
 	r := wire.NewReader(txn.Body)
 	switch txn.Op {
-	case OpAttachSession, OpSetConfig: // they have no row, because they are never requests
+	case OpAttachSession, OpSetConfig, OpSetFormat: // they have no row, because they are never requests
 		return ""
 	case OpMulti:
 		return unknownInMulti(txn.Body)

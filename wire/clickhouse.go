@@ -6,6 +6,18 @@ const (
 	OpListWithData OpCode = 506 // the same, and the Stat and the data of each child
 )
 
+// The writes of ClickHouse Keeper that ZooKeeper does not have. They need data format 3, and work alone or in a multi.
+const (
+	OpKeeperCheckNotExists OpCode = 501 // unlike OpCheckNotExists, it has a version
+	OpCreateIfNotExists    OpCode = 502
+	OpRemoveRecursive      OpCode = 503
+	OpCheckStat            OpCode = 504
+	OpTryRemove            OpCode = 505
+)
+
+// IsKeeperWrite reports whether the operation is a write that only ClickHouse Keeper has.
+func (o OpCode) IsKeeperWrite() bool { return o >= OpKeeperCheckNotExists && o <= OpTryRemove }
+
 const (
 	keeperOpFirst = OpFilteredList
 	keeperOpLast  = OpListWithData
@@ -20,20 +32,33 @@ const (
 // KeeperVersion is the data of PathKeeperVersion: filtered lists and multiRead.
 const KeeperVersion = "2"
 
-// The positions of ClickHouse Keeper's features in KeeperFlags. Missing here are multiWatches (5) and the writes that this server does
-// not have: checkNotExists (2), createIfNotExists (3), removeRecursive (4), checkStat (6) and tryRemove (9).
+// The positions of ClickHouse Keeper's features in KeeperFlags. This server lacks multiWatches (5). It has removeRecursive (4), but does
+// not announce it: some versions of ClickHouse would drop a queue of any size in one multi, and fail beyond DeleteLimitMax.
 const (
 	keeperFilteredList      = 0
 	keeperMultiRead         = 1
+	keeperCheckNotExists    = 2
+	keeperCreateIfNotExists = 3
+	keeperCheckStat         = 6
 	keeperPersistentWatches = 7
 	keeperCreateWithStat    = 8
+	keeperTryRemove         = 9
 	keeperListWithData      = 10
 )
 
 // KeeperFlags returns the data of PathKeeperFlags: one bit for each feature, beginning with the highest bit of the first byte.
 func KeeperFlags() []byte {
 	flags := make([]byte, keeperListWithData/8+1)
-	for _, f := range [...]int{keeperFilteredList, keeperMultiRead, keeperPersistentWatches, keeperCreateWithStat, keeperListWithData} {
+	return withFeatures(flags, keeperFilteredList, keeperMultiRead, keeperPersistentWatches, keeperCreateWithStat, keeperListWithData)
+}
+
+// KeeperFlagsWithWrites is KeeperFlags for a cluster with data format 3.
+func KeeperFlagsWithWrites() []byte {
+	return withFeatures(KeeperFlags(), keeperCheckNotExists, keeperCreateIfNotExists, keeperCheckStat, keeperTryRemove)
+}
+
+func withFeatures(flags []byte, features ...int) []byte {
+	for _, f := range features {
 		flags[f/8] |= 0x80 >> (f % 8)
 	}
 	return flags

@@ -93,7 +93,7 @@ func DecodeMultiResponse(b []byte, each func(*MultiResult)) error {
 
 func (res *MultiResult) decode(r *Reader) {
 	switch res.Type {
-	case OpCreate:
+	case OpCreate, OpCreateIfNotExists:
 		res.Path = r.Buffer()
 	case OpCreate2:
 		res.Path = r.Buffer()
@@ -113,7 +113,7 @@ func (res *MultiResult) decode(r *Reader) {
 		var created CreateParentsResponse
 		created.Decode(r)
 		res.Path, res.Stat, res.Count = created.Path, created.Stat, created.Parents
-	case OpDelete, OpCheck, OpCheckNotExists, OpCheckCzxid:
+	case OpDelete, OpCheck, OpCheckNotExists, OpCheckCzxid, OpKeeperCheckNotExists, OpRemoveRecursive, OpCheckStat, OpTryRemove:
 	default:
 		r.Fail()
 	}

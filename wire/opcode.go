@@ -105,6 +105,12 @@ var (
 	keeperOperations = [...]opInfo{
 		OpFilteredList - keeperOpFirst: {"filteredList", ClassRead},
 		OpListWithData - keeperOpFirst: {"listWithData", ClassRead},
+
+		OpKeeperCheckNotExists - keeperOpFirst: {"checkNotExists", ClassWrite},
+		OpCreateIfNotExists - keeperOpFirst:    {"createIfNotExists", ClassWrite},
+		OpRemoveRecursive - keeperOpFirst:      {"removeRecursive", ClassWrite},
+		OpCheckStat - keeperOpFirst:            {"checkStat", ClassWrite},
+		OpTryRemove - keeperOpFirst:            {"tryRemove", ClassWrite},
 	}
 	extensionOperations = [...]opInfo{
 		OpLinearizable - extensionFirst:    {"linearizable", ClassSync},

@@ -38,6 +38,9 @@ type ServerStatus struct {
 	// The members' weights above 1 and their groups, by server number; since 0.8.0.
 	Weights map[uint32]uint16 `json:"weights,omitempty"`
 	Groups  map[uint32]uint16 `json:"groups,omitempty"`
+
+	// Format is the data format that an operator has turned on; 0 for none.
+	Format int `json:"format,omitempty"`
 }
 
 // ClientRules are what a server demands of its clients. Servers before 0.4.0 do not report them.

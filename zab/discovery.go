@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/deviation"
+	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -18,6 +19,7 @@ func (c *Core) sendInfo(l *link) {
 		Zxid:       c.durable,
 		Blank:      c.Blank(),
 		Table:      c.opt.TableHash,
+		Format:     formats.Newest,
 		ConfigZxid: c.members.committed.at,
 	})
 }
@@ -25,7 +27,7 @@ func (c *Core) sendInfo(l *link) {
 // onFollowerInfo begins the exchange with a follower. A follower that comes after the epoch was chosen gets the
 // offer at once.
 func (c *Core) onFollowerInfo(l *link, m *Message) {
-	l.followerInfo = followerInfo{accepted: m.Accepted, empty: m.Blank, table: m.Table}
+	l.followerInfo = followerInfo{accepted: m.Accepted, empty: m.Blank, table: m.Table, format: m.Format}
 	l.exchange = exchange{stage: introduced}
 	if c.epoch == 0 {
 		c.maybeChooseEpoch()

@@ -25,8 +25,9 @@ type followerInfo struct {
 	// may not be durable. That does no harm, because the leader uses it only to choose a higher epoch.
 	accepted zxid.Epoch
 
-	empty bool   // it had no history and no cluster
-	table uint64 // the hash of the node table that it was started with
+	empty  bool   // it had no history and no cluster
+	table  uint64 // the hash of the node table that it was started with
+	format uint8  // the newest data format that it reads
 }
 
 // exchange is what has happened on a link since the latest offer of an epoch. Both ends replace it with

@@ -13,7 +13,7 @@ type Kind uint8
 // The message kinds, with the direction: F from follower to leader, L from leader to follower.
 // Kinds from PassThrough on belong to the layer above; the core ignores them.
 const (
-	FollowerInfo Kind = leaderport.FollowerInfo // F: Accepted, Zxid (last), Blank, ConfigZxid, Table
+	FollowerInfo Kind = leaderport.FollowerInfo // F: Accepted, Zxid (last), Blank, ConfigZxid, Table, Format
 	AskInfo      Kind = leaderport.AskInfo      // L: asks for a fresh FollowerInfo on a live link (renewal)
 	NewEpoch     Kind = leaderport.NewEpoch     // L: Epoch, Seq
 	AckEpoch     Kind = leaderport.AckEpoch     // F: Epoch, Seq, Vote, Zxid, Spans, Base, ConfigZxid, Config
@@ -59,6 +59,8 @@ type Message struct {
 	Blank    bool       // the sender has no history, and belongs to no cluster
 	// AdoptsNothing says that the leader obeys rule renewal-adopts-nothing.
 	AdoptsNothing bool
+	// Format is the newest data format that the sender reads; 0 from releases before 0.9.0.
+	Format uint8
 	// Seq numbers an offer, a ping or a round of reads, and the answer repeats it. In HandOver it is the successor.
 	Seq        uint64
 	Time       clock.Millis  // when the leader sent the ping; the pong repeats it

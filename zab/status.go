@@ -143,7 +143,8 @@ type FollowerStatus struct {
 	Behind   bool         // it was up to date, and is no longer
 	Lag      clock.Millis // how long it takes to acknowledge a record
 	Matched  zxid.Zxid
-	InFlight int // bytes
+	InFlight int   // bytes
+	Format   uint8 // see Message.Format
 }
 
 // Followers returns the state of a leader's followers, by server number.
@@ -160,6 +161,7 @@ func (c *Core) Followers() []FollowerStatus {
 			Lag:      l.lag.at(c.now),
 			Matched:  l.matched,
 			InFlight: l.windowBytes,
+			Format:   l.format,
 		})
 	}
 	return out

@@ -191,6 +191,9 @@ func (c *Core) maybeUpToDate(l *link) {
 	if c.committed > l.matched+upToDateLag {
 		return
 	}
+	if c.opt.MayServe != nil && !c.opt.MayServe(l.format) {
+		return
+	}
 	l.stage = upToDate
 	l.serveFrom = c.committed
 	c.send(l.id, Message{Kind: UpToDate, Epoch: c.epoch, Zxid: c.committed, AdoptsNothing: !c.opt.RenewalAdopts})

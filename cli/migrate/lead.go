@@ -167,6 +167,9 @@ func lead(ctx context.Context, env *cluster.Environment, join serve.Flags, from 
 	}
 	observer.Locked(func(s *replica.State) {
 		leader.Begin(int64(s.Zxid))
+		if s.Tree.Format3() {
+			env.SayTime("warning: ZooKeeper gets all znodes, but lacks the writes of data format 3, which ClickHouse may need")
+		}
 		if _, copies := s.Tree.Mirror().Original(); copies {
 			err = errFollower
 		}

@@ -80,6 +80,7 @@ the damage, and says what is lost. It does not change the directory.`,
 			if err != nil {
 				return console.Exit(console.StatusFailed, err)
 			}
+			r.noteFormat(c.Context(), state)
 			if r.path != "" {
 				return console.Failed(r.restoreSubtree(c.Context(), state))
 			}
@@ -150,6 +151,17 @@ func (r *restorer) read(ctx context.Context, from string, until time.Time, last 
 		err = printResult(r.env.Stdout, r.output, fmt.Sprint(loss), map[string]any{"loss": fmt.Sprint(loss)})
 	}
 	return state, err
+}
+
+// noteFormat says if the backup's clients may need a format that the cluster lacks. Only the operator may give up the way back.
+func (r *restorer) noteFormat(ctx context.Context, state backup.Loaded) {
+	if !state.Tree.Format3() {
+		return
+	}
+	if members := askMembers(ctx, r.target); len(members) > 0 && members[0].Format == 0 {
+		backupPrinter(r.env)("the backup has data format 3, which is off in this cluster and stays off; " +
+			"if ClickHouse needs it, run 'zabkeeper node format 3'")
+	}
 }
 
 // restoreTree replaces the cluster's tree.

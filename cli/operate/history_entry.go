@@ -48,6 +48,7 @@ type historyDetails struct {
 	Version *int32 `json:"version,omitempty"`
 	Flags   int32  `json:"flags,omitempty"`
 	Created string `json:"created,omitempty"`
+	Skipped bool   `json:"skipped,omitempty"` // only after a replay; see tree.OpResult
 
 	op wire.OpCode
 }
@@ -112,9 +113,14 @@ func (e *historyEntry) addSteps(t *tree.Transaction, res *tree.Result) {
 		if step.HasVersion {
 			d.Version = &step.Version
 		}
-		if res != nil && !res.Failed() && step.Flags.Sequential() {
-			if d.Created = res.Path; len(e.Ops) < len(res.Multi) {
-				d.Created = res.Multi[len(e.Ops)].Path
+		if res != nil && !res.Failed() {
+			result := &res.OpResult
+			if len(e.Ops) < len(res.Multi) {
+				result = &res.Multi[len(e.Ops)]
+			}
+			d.Skipped = result.Skipped
+			if step.Flags.Sequential() {
+				d.Created = result.Path
 			}
 		}
 		if t.Op != tree.OpMulti {

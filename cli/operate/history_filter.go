@@ -89,7 +89,7 @@ func (f *historyFilter) touches(d *historyDetails) bool {
 		return true
 	case d.Path == "":
 		return false
-	case d.op == wire.OpDeleteRecursive && top.Within(f.path, d.Path):
+	case (d.op == wire.OpDeleteRecursive || d.op == wire.OpRemoveRecursive) && top.Within(f.path, d.Path):
 		return true
 	case d.Created == "" && wire.CreateFlags(d.Flags).Sequential() && strings.HasPrefix(f.path, d.Path) && wire.Parent(f.path) == wire.Parent(d.Path+"0"):
 		return true

@@ -79,7 +79,9 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 		Args:  cobra.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return f.list(cmd.Context(), env) },
 	}
-	for _, c := range []*cobra.Command{add, replace, remove, list} {
+	format := f.newFormatCommand(env)
+	addTimeoutFlag(format)
+	for _, c := range []*cobra.Command{add, replace, remove, list, format} {
 		f.output.AddTo(c)
 		c.PreRunE = func(*cobra.Command, []string) (err error) {
 			f.named = c.Flag("server").Value.String() != "" || c.Flag("cluster").Value.String() != ""
@@ -87,7 +89,7 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 			return err
 		}
 	}
-	cmd.AddCommand(newInviteCommand(env), add, replace, remove, list)
+	cmd.AddCommand(newInviteCommand(env), add, replace, remove, list, format)
 	return cmd
 }
 

@@ -200,7 +200,11 @@ func statusDocument(servers []diagnosis.Server, verdict diagnosis.Verdict) map[s
 			leaderRow = &rows[i]
 		}
 	}
-	return map[string]any{"servers": rows, "leader": leaderRow, "margin": leader.Margin(), "verdict": verdict}
+	document := map[string]any{"servers": rows, "leader": leaderRow, "margin": leader.Margin(), "verdict": verdict}
+	if format := formatTurnedOn(servers); format != 0 {
+		document["format"] = format
+	}
+	return document
 }
 
 // leaderOutOfReach returns the leader that one of the servers follows, if the members' addresses do not lead to it; otherwise 0.

@@ -54,6 +54,9 @@ func (screen statusScreen) lines(servers []diagnosis.Server, verdict diagnosis.V
 	if screen.terminal && len(findings) > 1 { // the line of the margin says the same
 		findings = slices.DeleteFunc(slices.Clone(findings), func(f diagnosis.Finding) bool { return f.Code == diagnosis.NoSpare })
 	}
+	if format := formatTurnedOn(servers); format != 0 {
+		lines = append(lines, describeFormat(format))
+	}
 	lines = append(lines, screen.findings(findings)...)
 	if leader == nil {
 		return lines

@@ -59,6 +59,11 @@ func (r *Rules) Guard(ids []Identity) *Guard {
 // Allows reports whether the rules in force let the client do something. The nearest rule at or above the path decides.
 func (g *Guard) Allows(path []byte, need Need) bool { return g == nil || g.allows(path, need) }
 
+// Forbids is the opposite of Allows, but keeps no refusal.
+func (g *Guard) Forbids(path []byte, need Need) bool {
+	return g != nil && g.enforced.table != nil && g.enforced.refuses(&g.client, path, need) != nil
+}
+
 // allows differs between the rules in force and those on trial only in what it answers.
 func (g *Guard) allows(path []byte, need Need) bool {
 	if g.enforced.table != nil && g.check(&g.enforced, path, need) {

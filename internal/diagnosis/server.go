@@ -30,6 +30,14 @@ type Self struct {
 	TimeMs int64 `json:"time_ms,omitempty"`
 	// Realms is how the server treats Kerberos principals; nil if it has no rules for them, and before 0.9.0.
 	Realms *realms.Mode `json:"realms,omitempty"`
+	// NextFormat is nil unless the server leads, and knows a later data format than the cluster's.
+	NextFormat *NextFormat `json:"next_format,omitempty"`
+}
+
+// NextFormat is a data format that an operator can turn on, once nothing prevents that.
+type NextFormat struct {
+	Number    int      `json:"number"`
+	Obstacles []string `json:"obstacles,omitempty"`
 }
 
 // Figures describe a server's size and load. Counters begin at its start, and the four-letter command srst resets them.

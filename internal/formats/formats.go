@@ -9,9 +9,8 @@
 //
 //  1. The new version reads everything that earlier versions wrote. What differs is described here, and
 //     the packages that decode it ask this one.
-//  2. The new version increases Number, and writes the new format only once all members can read it.
-//     Until then it writes the format of the oldest member, because servers are upgraded one at a time,
-//     and any of them can go back until the last one is done.
+//  2. The new version increases Newest, and writes the new format only after an operator has turned it on (decision 76).
+//     Until then, any server can go back to an earlier version.
 //  3. Before a server writes the first byte of a new format into its data directory, it records the format's number there
 //     (package datadir). So an earlier program refuses the directory with a clear message, instead of reporting it as
 //     damaged.
@@ -31,8 +30,20 @@ import (
 	"fmt"
 )
 
-// Number is the format that this program writes. It reads all formats up to this one.
+// Number is the format that this program writes unless an operator turns on a later one.
 const Number = 2
+
+// Newest is the last format that this program reads. Format 3 adds the writes of ClickHouse Keeper.
+const Newest = 3
+
+// Format 3 has these versions. Only the transactions that need the format have its version.
+const (
+	NewestTransactionVersion = 4
+	NewestImageVersion       = 5
+)
+
+// SwitchRequest asks for format 3, in the place of a reconfig's joining servers. Earlier releases refuse it as a malformed line.
+const SwitchRequest = "format=3"
 
 // UnknownError reports something that a later version of zabkeeper wrote. It is not damaged.
 type UnknownError struct {
@@ -86,7 +97,7 @@ type Rules struct {
 	EarlyStatistics bool
 }
 
-// TransactionVersion is the version of transactions that this program writes.
+// TransactionVersion is the version of transactions in format 2.
 const TransactionVersion = 3
 
 // TransactionRules returns the rules by which a transaction of this version is applied. The error is an
@@ -95,7 +106,7 @@ func TransactionRules(version byte) (Rules, error) {
 	if version < TransactionVersion { // format 1 had versions 1 and 2, which differ only in their operations
 		return Rules{Unbounded: true, DeletionsMax: 100_000, AnyConnection: true, EarlyStatistics: true}, nil
 	}
-	return Rules{}, Check("a transaction", int(version), TransactionVersion)
+	return Rules{}, Check("a transaction", int(version), NewestTransactionVersion)
 }
 
 // HelloElements is the number of elements in the hello message between servers. In format 1
@@ -106,7 +117,7 @@ const HelloElements = 12
 // another cluster.
 const imageHeaderBytes = 37
 
-// ImageVersion is the version of tree images that this program writes.
+// ImageVersion is the version of tree images in format 2.
 const ImageVersion = 4
 
 // ImageHeader converts the header of a tree image of format 1 to the current format. It returns anything else unchanged.

@@ -18,6 +18,8 @@ func known(op wire.OpCode) bool {
 	case wire.OpGetData, wire.OpExists, wire.OpGetChildren, wire.OpGetChildren2, wire.OpFilteredList, wire.OpListWithData, wire.OpListPage,
 		wire.OpGetACL, wire.OpGetEphemerals, wire.OpGetAllChildrenNumber, wire.OpMultiRead, wire.OpSync, wire.OpLinearizable:
 		return true
+	case wire.OpKeeperCheckNotExists, wire.OpCreateIfNotExists, wire.OpRemoveRecursive, wire.OpCheckStat, wire.OpTryRemove:
+		return true
 	case wire.OpAddWatch, wire.OpCheckWatches, wire.OpRemoveWatches, wire.OpSetWatches, wire.OpSetWatches2:
 		return true
 	case wire.OpPing, wire.OpAuth, wire.OpSASL, wire.OpWhoAmI, wire.OpSetReplyLimit:

@@ -120,7 +120,7 @@ func (c *Conn) execute(r *pipeline.Request, turns *budget.Turns) (answered bool)
 	z := c.s.state.Current().Zxid
 	header := wire.ReplyHeader{Xid: r.Xid, Zxid: int64(z), Err: r.Code}
 	// ZooKeeper has no zxid in the answer to an unknown operation, to a login, and to a client that it disconnects.
-	unknownOp := r.Code == wire.ErrUnimplemented && r.Op.Class() == wire.ClassUnknown
+	unknownOp := r.Code == wire.ErrUnimplemented && (r.Op.Class() == wire.ClassUnknown || r.Op.IsKeeperWrite())
 	if unknownOp {
 		header.Zxid = -1
 	}

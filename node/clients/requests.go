@@ -9,7 +9,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/flow"
 	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
 	"github.com/zabkeeper/zabkeeper/node/worker"
-	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -179,7 +178,7 @@ func (c *Conn) request(payload []byte) (handled bool) {
 	}
 	if r.Code != wire.OK {
 		if op == wire.OpMulti {
-			r.Multi, _ = tree.CheckMulti(body) // a malformed one has no steps to answer
+			r.Multi, _ = c.checkMulti(body) // a malformed one has no steps to answer
 		}
 		return c.answerOrEnqueue(&r)
 	}

@@ -66,7 +66,8 @@ func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tre
 
 // noteResult reports and counts the result of a client's write, and gives a refusal an error that the client can handle. c.mu is held.
 func (s *Service) noteResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
-	if s.audit != nil {
+	audited := txn.Format3 && c.who.ReportLateRefusal(txn, res)
+	if s.audit != nil && !audited {
 		s.audit.Write(c.who.Actor(), txn, res)
 	}
 	if res.Failed() {
@@ -90,13 +91,13 @@ func (s *Service) Written(txn *tree.Transaction, res *tree.Result) {
 	if txn.Op == tree.OpMirror { // a copy sets Stats as it likes
 		s.replyCache.Clear()
 	}
-	if txn.Op != tree.OpMulti {
+	if txn.Op != tree.OpMulti && !txn.Format3 {
 		s.batch.writtenBytes.Add(res.Target, res.DataBytes)
 		return
 	}
 	for step := range txn.Steps {
 		switch step.Op {
-		case wire.OpCheck, wire.OpCheckNotExists, wire.OpCheckCzxid:
+		case wire.OpCheck, wire.OpCheckNotExists, wire.OpCheckCzxid, wire.OpKeeperCheckNotExists, wire.OpCheckStat:
 		default:
 			s.batch.writtenBytes.Add(step.Path, len(step.Data))
 		}

@@ -45,9 +45,12 @@ func (c *Conn) write(r *pipeline.Request, body []byte) {
 	case wire.OpMirror:
 		r.Code = c.checkMirror(body)
 	case wire.OpMulti:
-		r.Multi, r.Code = tree.CheckMulti(body)
+		r.Multi, r.Code = c.checkMulti(body)
 	default:
 		r.Code = tree.CheckForm(r.Op, body, c.who.Reader().Identities, c.s.opt.Settings)
+		if r.Op.IsKeeperWrite() && !c.s.state.Format3() {
+			r.Code = wire.ErrUnimplemented
+		}
 	}
 	if r.Code == wire.OK {
 		r.Forbidden = c.who.CheckWrite(r.Op, body)
@@ -96,6 +99,9 @@ func (c *Conn) encode(r *pipeline.Request, body []byte) {
 	op, _ := tree.OpFor(r.Op)
 	txn := tree.Transaction{Op: op, Origin: c.s.opt.Server, Request: tree.RequestNumber(c.id, r.Sequence), Body: body}
 	c.who.Sign(&txn)
+	if r.Multi.Format3 || r.Op.IsKeeperWrite() {
+		txn = c.inFormat3(txn)
+	}
 	if c.terms.local {
 		txn.Settings |= tree.SettingLocalSession
 		if op != tree.OpReconfig { // the reply to a reconfig does not name the session
@@ -108,6 +114,13 @@ func (c *Conn) encode(r *pipeline.Request, body []byte) {
 	c.pending.add(&txn)
 	c.pending.writes++
 	c.pending.bytes += r.InFlight
+}
+
+// inFormat3 completes a transaction with writes of ClickHouse Keeper. A pointer would move every transaction to the heap.
+func (c *Conn) inFormat3(txn tree.Transaction) tree.Transaction {
+	txn.Format3 = true
+	txn.Restrict(c.who.Guard())
+	return txn
 }
 
 // upgrade turns the session into a global one, with a transaction before the one that needs it. Later
@@ -158,6 +171,16 @@ func (c *Conn) submit() bool {
 	output.Recycle(p.framed)
 	*p = submission{}
 	return true
+}
+
+// checkMulti validates the form of a multi. Until format 3 is on, its steps are as unknown as in earlier releases. The client's own
+// server must see to that, because the leader may run such a release.
+func (c *Conn) checkMulti(body []byte) (tree.MultiShape, wire.ErrorCode) {
+	shape, code := tree.CheckMulti(body)
+	if shape.Format3 && !c.s.state.Format3() {
+		return tree.MultiShape{}, wire.ErrMarshalling
+	}
+	return shape, code
 }
 
 // checkReconfig validates the form of a reconfig and checks that reconfigs are enabled. That setting is about ZooKeeper's

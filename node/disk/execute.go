@@ -106,7 +106,7 @@ func (d *Disk) append(ops []zab.PersistOp, i int) (int, error) {
 		d.batch = append(d.batch, ops[i+1].Records...)
 		bytes += rawBytes(ops[i+1].Records)
 	}
-	if err := checkFormats(d.batch); err != nil {
+	if err := d.admitFormats(d.batch); err != nil {
 		return i, err
 	}
 	d.log.NoteCommitted(ops[i].Committed)
@@ -173,6 +173,11 @@ func (d *Disk) install(op *zab.PersistOp) error {
 	}
 	if err := d.bind(cfg.Cluster); err != nil {
 		return err
+	}
+	if received.Tree.Format3() {
+		if err := d.dir.UseFormat3(); err != nil {
+			return err
+		}
 	}
 	if err := d.dir.MarkConfig(received.ConfigZxid); err != nil {
 		return err

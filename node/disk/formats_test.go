@@ -11,6 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 )
@@ -77,10 +78,36 @@ func TestLaterVersions(t *testing.T) {
 	t.Run("transaction", func(t *testing.T) {
 		model := withFewRecords(t, vfs.NewMemory())
 		last := model.records[len(model.records)-1]
-		r := record.View(record.Append(nil, last.Chain, last.Zxid+1, record.Transaction, []byte{formats.TransactionVersion + 1, 0, 0}))
+		r := record.View(record.Append(nil, last.Chain, last.Zxid+1, record.Transaction, []byte{formats.NewestTransactionVersion + 1, 0, 0}))
 		_, err := model.disk.Execute([]zab.PersistOp{{Kind: zab.PersistAppend, Records: []record.Record{r}}}, func(*zab.PersistOp) {})
 		if !formats.IsUnknown(err) || model.disk.Last() != last.Zxid {
 			t.Errorf("got %v, the log ends with %s", err, model.disk.Last())
 		}
 	})
+}
+
+func TestFirstRecordOfFormat3MarksTheDirectory(t *testing.T) {
+	m := vfs.NewMemory()
+	requireFormat := func(text string, identityVersion byte) {
+		t.Helper()
+		format, err := vfs.ReadFile(m, "/data/format", 100)
+		require.NoError(t, err)
+		require.Contains(t, string(format), text)
+		identity, err := vfs.ReadFile(m, "/data/identity", 100)
+		require.NoError(t, err)
+		require.Equal(t, identityVersion, identity[8])
+	}
+	model := withFewRecords(t, m)
+	requireFormat("format 2\n", 1)
+
+	last := model.records[len(model.records)-1]
+	txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpSetFormat, Format3: true})
+	r := record.View(record.Append(nil, last.Chain, last.Zxid+1, record.Transaction, txn))
+	_, err := model.disk.Execute([]zab.PersistOp{{Kind: zab.PersistAppend, Records: []record.Record{r}}}, func(*zab.PersistOp) {})
+	require.NoError(t, errors.Join(err, model.disk.Close(true)))
+	requireFormat("format 3\n", 3)
+
+	_, _, _, _, err = Open(options(m)) // the record is not known to be committed
+	require.NoError(t, err)
+	requireFormat("format 3\n", 3)
 }

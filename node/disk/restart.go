@@ -153,6 +153,9 @@ func (d *Disk) restart() (state *replica.State, rec zab.Recovered, found Found, 
 	if err = d.replay(meta, state, &rec, &found); err == nil && rec.Committed != nil {
 		err = d.bind(rec.Committed.Cluster) // in case of a crash before the directory was bound
 	}
+	if err == nil && state.Tree.Format3() {
+		err = d.dir.UseFormat3() // in case of a crash before a received snapshot was installed
+	}
 	return state, rec, found, err
 }
 
@@ -449,15 +452,18 @@ func CheckFormat(r record.Record) error {
 	return nil
 }
 
-// checkFormats is CheckFormat for a batch. Its records are seldom in this processor's cache, and a loop without calls lets the
-// processor load many of them at once.
-func checkFormats(batch []record.Record) error {
+// admitFormats is CheckFormat for a batch, and marks the directory before its first record of format 3. The records are seldom in
+// this processor's cache, and a loop without calls lets the processor load many of them at once.
+func (d *Disk) admitFormats(batch []record.Record) error {
 	for i := range batch {
 		raw := batch[i].Raw
-		if len(raw) == record.HeaderSize || raw[record.HeaderSize] <= formats.TransactionVersion {
+		if len(raw) == record.HeaderSize || raw[record.HeaderSize] <= formats.TransactionVersion || batch[i].Kind != record.Transaction {
 			continue
 		}
 		if err := CheckFormat(batch[i]); err != nil {
+			return err
+		}
+		if err := d.dir.UseFormat3(); err != nil {
 			return err
 		}
 	}

@@ -462,7 +462,7 @@ func TestLackOfDescriptorsShedsClients(t *testing.T) {
 
 // TestLaterVersionIsNoDamage: a server that gets records of a later version must not blame its disk.
 func TestLaterVersionIsNoDamage(t *testing.T) {
-	_, later := formats.TransactionRules(formats.TransactionVersion + 1)
+	_, later := formats.TransactionRules(formats.NewestTransactionVersion + 1)
 	for _, test := range []struct {
 		err   error
 		blame bool

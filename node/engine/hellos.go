@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/refusal"
@@ -23,6 +24,9 @@ func (e *Engine) noteOwnProgress() {
 
 // Greet decides whether to accept a server; see peer.Options.Greet.
 func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
+	if h.Progress == 0 && e.disk.Identity().Format3 { // release 0.2.0 would not stop, but skip the records that it cannot read
+		return false, fmt.Errorf("%w: the cluster has data format 3, which server %d cannot read; upgrade that server", peer.ErrVersion, h.Server)
+	}
 	if h.TableHash != 0 && h.TableHash != e.opt.TableHash {
 		e.noteFile(e.readTable().members)
 	}

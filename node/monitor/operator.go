@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/faults"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -103,7 +104,12 @@ func (m *Monitor) wordSelf(c *clients.Conn) string {
 		return jsonLine(&diagnosis.Self{ServerStatus: m.status().Self})
 	}
 	var self diagnosis.Self
-	m.runInLoop(func(r *replica.Replica) { self.ServerStatus = m.describeSelf(r) })
+	m.runInLoop(func(r *replica.Replica) {
+		self.ServerStatus = m.describeSelf(r)
+		if r.Core().IsLeader() && self.Format == 0 {
+			self.NextFormat = &diagnosis.NextFormat{Number: formats.Newest, Obstacles: r.FormatObstacles()}
+		}
+	})
 	self.Limits = m.opt.Limits
 	self.Warning = m.warning()
 	self.Observations = m.observe(c)
@@ -137,6 +143,9 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 		LagMs: int64(core.Lag())}
 	d.TreeBytesMax = r.TreeBytesMax()
 	d.KeepsResults = r.State().Results != nil
+	if m.state.Format3() {
+		d.Format = formats.Newest
+	}
 	if own.Row != "" {
 		d.Row = own.Line()
 	}

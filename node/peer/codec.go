@@ -40,6 +40,7 @@ const (
 	// Earlier releases do not send the fields from here on.
 	fieldAdoptsNothing
 	fieldChain
+	fieldFormat
 )
 
 // content says what the second element of a message holds.
@@ -61,7 +62,7 @@ type layout struct {
 }
 
 var layouts = [zab.PassThrough]layout{
-	zab.FollowerInfo:    {true, noContent, []field{fieldAccepted, fieldBlank, fieldTable, fieldConfigZxid}},
+	zab.FollowerInfo:    {true, noContent, []field{fieldAccepted, fieldBlank, fieldTable, fieldConfigZxid, fieldFormat}},
 	zab.AskInfo:         {true, noContent, nil},
 	zab.NewEpoch:        {true, noContent, []field{fieldSeq}},
 	zab.AckEpoch:        {true, config, []field{fieldVote, fieldBase, fieldConfigZxid, fieldSpans, fieldSeq}},
@@ -170,6 +171,8 @@ func (e *encoder) field(f field, m *zab.Message) {
 		e.flag(m.AdoptsNothing)
 	case fieldChain:
 		e.uint(m.Chain)
+	case fieldFormat:
+		e.uint(uint64(m.Format))
 	case fieldSeq:
 		e.uint(m.Seq)
 	case fieldTime:
@@ -283,6 +286,8 @@ func (d *decoder) field(f field, m *zab.Message) {
 		m.AdoptsNothing = d.uint(1) == 1
 	case fieldChain:
 		m.Chain = d.uint(1<<64 - 1)
+	case fieldFormat:
+		m.Format = uint8(d.uint(math.MaxUint8))
 	case fieldSeq:
 		m.Seq = d.uint(1<<64 - 1)
 	case fieldTime:

@@ -24,18 +24,25 @@ type Reconfig struct {
 }
 
 // reconfigure carries out a client's reconfig. If the reconfig is refused, it returns a transaction that
-// reports the error to the client; otherwise nil.
+// reports the error to the client; otherwise nil, or the transaction that changes the format.
 func (r *Replica) reconfigure(encoded []byte) []byte {
 	var txn tree.Transaction
 	if tree.DecodeTransaction(encoded, &txn) != nil {
 		return nil
 	}
+	if asksForFormat(&txn) {
+		return r.switchFormat(&txn)
+	}
 	code := r.tryReconfigure(&txn)
 	if code == wire.OK {
 		return nil
 	}
+	return refuseReconfig(&txn, code)
+}
+
+func refuseReconfig(txn *tree.Transaction, code wire.ErrorCode) []byte {
 	txn.Body = wire.AppendInt(nil, int32(code))
-	return tree.AppendTransaction(nil, &txn)
+	return tree.AppendTransaction(nil, txn)
 }
 
 // tryReconfigure makes the same checks as ZooKeeper, in the same order.

@@ -129,9 +129,8 @@ type Replica struct {
 // New returns a Replica that continues from the recovered rec and state.
 func New(o Options, rec zab.Recovered, state *State) *Replica {
 	o.Zab.Random = o.Random
-	return &Replica{
-		opt:  o,
-		core: zab.New(o.Zab, rec),
+	r := &Replica{
+		opt: o,
 		election: election.New(election.Options{
 			Self:     o.Zab.Self,
 			Timing:   o.ElectionTiming,
@@ -143,6 +142,9 @@ func New(o Options, rec zab.Recovered, state *State) *Replica {
 		preferred:      make(map[zxid.ServerID]*preferred),
 		outbox:         outbox{interrupted: true},
 	}
+	r.opt.Zab.MayServe = r.mayServe
+	r.core = zab.New(r.opt.Zab, rec)
+	return r
 }
 
 // Core returns the broadcast. The caller reports links and completed disk work to it.

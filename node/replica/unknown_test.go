@@ -15,7 +15,7 @@ import (
 
 func TestStateHaltsBeforeAWriteOfALaterVersion(t *testing.T) {
 	laterFormat := createTransaction(2, "/b")
-	laterFormat[0] = formats.TransactionVersion + 1
+	laterFormat[0] = formats.NewestTransactionVersion + 1
 	laterMode := (&wire.CreateRequest{Path: []byte("/b"), Flags: 99}).Append(nil)
 	for name, txn := range map[string][]byte{
 		"format":          laterFormat,

@@ -34,6 +34,7 @@ type Shared struct {
 
 	current  *replica.State
 	applied  atomic.Uint64
+	format3  atomic.Bool
 	serving  serving.Machine
 	baseline window.Baseline
 }
@@ -54,8 +55,16 @@ func (s *Shared) Replace(next *replica.State) {
 	s.NoteApplied()
 }
 
-// NoteApplied publishes the last applied zxid. The write lock is held.
-func (s *Shared) NoteApplied() { s.applied.Store(uint64(s.current.Zxid)) }
+// NoteApplied publishes the last applied zxid, and the format. The write lock is held.
+func (s *Shared) NoteApplied() {
+	if s.current.Tree.Format3() {
+		s.format3.Store(true) // first, because a client that has seen this zxid may rely on it
+	}
+	s.applied.Store(uint64(s.current.Zxid))
+}
+
+// Format3 returns Tree.Format3 without a lock.
+func (s *Shared) Format3() bool { return s.format3.Load() }
 
 // Applied returns the last applied zxid without a lock.
 func (s *Shared) Applied() zxid.Zxid { return zxid.Zxid(s.applied.Load()) }

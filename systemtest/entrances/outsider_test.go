@@ -79,6 +79,7 @@ restore = true
 `, rules, teamA.metrics, teamA.admin))
 	teamA.server = cluster.Servers[0]
 	teamA.member = processes.Connect(t, client.Options{Servers: cluster.Addresses(), Digest: &client.Digest{User: "bob", Password: "pw"}})
+	processes.Must(t, processes.Binary, "node", "format", "--server", teamA.server.Client, "--auth", "digest:super:test", "3")
 	teamA.fill()
 	return teamA
 }
@@ -225,6 +226,7 @@ func requestBodies(path string) [][]byte {
 		slices.Concat(acl, number(-1)),                     // setACL
 		slices.Concat(text(""), acl, number(0), long(-1)),  // creates
 		slices.Concat(text(""), acl, number(5), long(1e6)), // with a TTL
+		bytes.Repeat([]byte{0xff}, 4+wire.StatBytes),       // checkStat
 		slices.Concat(text(""), text(""), number(0), number(wire.PageStats)),
 	} {
 		all = append(all, slices.Concat(text(path), rest))

@@ -50,6 +50,7 @@ var finiteCommands = map[string]string{
 	"multi":          "",
 	"mv":             "$P/a $P/b",
 	"node add":       "$SERVER",
+	"node format":    "",
 	"node invite":    "",
 	"node list":      "",
 	"node remove":    "9",

@@ -38,6 +38,9 @@ func (t *Trail) Write(who Actor, txn *tree.Transaction, res *tree.Result) {
 
 // step records what a step has changed, with the client and the result in e.
 func (t *Trail) step(e *Audited, step *tree.Step, res *tree.OpResult) {
+	if res.Skipped {
+		return
+	}
 	e.Operation = step.AuditName()
 	e.Znode = string(step.Path)
 	e.ZnodeType = ""

@@ -71,6 +71,20 @@ func (c *Client) Resolve(f *Forbidden, found bool) (exists bool) {
 	return false
 }
 
+// ReportLateRefusal reports a createIfNotExists to which the access rules object, because its znode was missing. It returns true if
+// the audit log needs no other entry for the transaction.
+func (c *Client) ReportLateRefusal(txn *tree.Transaction, res *tree.Result) (audited bool) {
+	refusal, found := txn.LateRefusal(c.Guard(), res)
+	if !found {
+		return false
+	}
+	c.reportRefusal(txn.Op.String(), refusal)
+	if !refusal.Trial {
+		c.auditRefusal(txn.Op.AuditName(), refusal)
+	}
+	return !refusal.Trial
+}
+
 // Sign gives a transaction the client's session and identities. Operators copy clusters and invite servers as the super user.
 func (c *Client) Sign(txn *tree.Transaction) {
 	txn.Session = c.reader.Session

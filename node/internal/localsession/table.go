@@ -119,7 +119,7 @@ func (l *Table[C]) AddWritesInFlight(id uint64, n int) {
 
 // Finished notes that a transaction was applied, or never will be.
 func (l *Table[C]) Finished(txn *tree.Transaction) {
-	if txn.Settings&tree.SettingLocalSession != 0 && txn.Op != tree.OpReconfig {
+	if txn.Settings&tree.SettingLocalSession != 0 && txn.Op != tree.OpReconfig && txn.Op != tree.OpSetFormat {
 		l.AddWritesInFlight(txn.Session, -1)
 	}
 }

@@ -64,7 +64,8 @@ func (r *Receipt) frame() []byte {
 
 // writes has the requests whose replies every server can compute, and 0 for the others. The result of any other prevents a move.
 var writes = byTransaction(wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateParents,
-	wire.OpDelete, wire.OpDeleteRecursive, wire.OpSetData, wire.OpSetACL, wire.OpMulti)
+	wire.OpDelete, wire.OpDeleteRecursive, wire.OpSetData, wire.OpSetACL, wire.OpMulti,
+	wire.OpKeeperCheckNotExists, wire.OpCreateIfNotExists, wire.OpRemoveRecursive, wire.OpCheckStat, wire.OpTryRemove)
 
 func byTransaction(requests ...wire.OpCode) (table [256]wire.OpCode) {
 	for _, request := range requests {

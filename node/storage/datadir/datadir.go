@@ -57,6 +57,7 @@ type Dir struct {
 	identity atomic.Pointer[Identity]  // only the owner's goroutine sets it
 	meta     metaFile
 	failed   error
+	program  string
 	// noFileIdentity is set if the file system cannot tell whether a name still refers to an open file.
 	noFileIdentity bool
 }
@@ -89,7 +90,7 @@ func Open(fsys vfs.FS, dir string, o Options) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	d := &Dir{fs: fsys, dir: dir, noFileIdentity: vfs.Unlinked(lock, path.Join(dir, lockFile))}
+	d := &Dir{fs: fsys, dir: dir, program: o.Program, noFileIdentity: vfs.Unlinked(lock, path.Join(dir, lockFile))}
 	d.lock.Store(&lock)
 	err = d.checkFormat()
 	if err == nil {
@@ -99,7 +100,7 @@ func Open(fsys vfs.FS, dir string, o Options) (*Dir, error) {
 		err = d.open(o)
 	}
 	if err == nil {
-		err = d.writeFormatFile(o.Program)
+		err = d.writeFormatFile(d.Identity())
 	}
 	if err != nil {
 		if d.meta.f != nil {
@@ -356,13 +357,17 @@ func (d *Dir) BindCluster(id [16]byte) error {
 	}
 	bound := d.Identity()
 	bound.ClusterID = id
-	if err := vfs.WriteFile(d.fs, d.path(IdentityFile), bound.encode()); vfs.Lacks(err) {
+	return d.changeIdentity(bound)
+}
+
+func (d *Dir) changeIdentity(next Identity) error {
+	if err := vfs.WriteFile(d.fs, d.path(IdentityFile), next.encode()); vfs.Lacks(err) {
 		return fmt.Errorf("write identity: %w", err)
 	} else if err != nil {
 		d.failed = fmt.Errorf("%w: write identity: %w", ErrFailed, err)
 		return d.failed
 	}
-	d.identity.Store(&bound)
+	d.identity.Store(&next)
 	return nil
 }
 

@@ -64,7 +64,7 @@ func TestStateSurvivesReopening(t *testing.T) {
 		if d.Meta() != want {
 			t.Errorf("Meta: got %+v, want %+v", d.Meta(), want)
 		}
-		if id := (Identity{3, options.Incarnation, [16]byte{5}}); d.Identity() != id || d.Fresh() {
+		if id := (Identity{Server: 3, Incarnation: options.Incarnation, ClusterID: [16]byte{5}}); d.Identity() != id || d.Fresh() {
 			t.Errorf("Identity: got %+v, fresh %v, want %+v", d.Identity(), d.Fresh(), id)
 		}
 		if n, err := d.Boot(); n != 2 || err != nil || d.Meta().Clean {

@@ -2,7 +2,7 @@
 // that the server must never forget.
 //
 //	lock      held while the process runs
-//	identity  the owner of the directory; written at creation, and again when a cluster is founded or joined
+//	identity  the owner of the directory; written at creation, when a cluster is founded or joined, and for format 3
 //	meta      the promised epoch and the other numbers of Meta, in two slots
 //	format    the number of the content's format (package formats), and the program's version
 //	refused   exists only if the cluster has refused the directory as an older copy; holds the reason

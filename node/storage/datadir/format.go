@@ -22,7 +22,7 @@ func (d *Dir) checkFormat() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	unknown := formats.UnknownError{What: "the data directory " + d.dir, Known: formats.Number}
+	unknown := formats.UnknownError{What: "the data directory " + d.dir, Known: formats.Newest}
 	if n, _ := fmt.Sscanf(string(b), formatText, &unknown.Format, &unknown.By); n > 0 && unknown.Format > unknown.Known {
 		return &unknown
 	}
@@ -34,16 +34,36 @@ const formatWithoutFile = 2
 
 // writeFormatFile records the format and this program's version. If the disk is full and only the version has changed, it
 // skips the write, so that the server still starts after an upgrade.
-func (d *Dir) writeFormatFile(program string) error {
-	text := fmt.Sprintf(formatText, formats.Number, program)
+func (d *Dir) writeFormatFile(id Identity) error {
+	format := formats.Number
+	if id.Format3 {
+		format = formats.Newest
+	}
+	text := fmt.Sprintf(formatText, format, d.program)
 	b, err := vfs.ReadFile(d.fs, d.path(formatFile), slotBytes)
 	if err == nil && string(b) == text {
 		return nil
 	}
 	storedFormat := formatWithoutFile
 	_, _ = fmt.Sscanf(string(b), formatText, &storedFormat)
-	if err := vfs.WriteFile(d.fs, d.path(formatFile), []byte(text)); err != nil && (!vfs.LacksSpace(err) || storedFormat != formats.Number) {
+	if err := vfs.WriteFile(d.fs, d.path(formatFile), []byte(text)); err != nil && (!vfs.LacksSpace(err) || storedFormat < format) {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	return nil
+}
+
+// UseFormat3 makes earlier releases refuse the directory, durably and permanently.
+func (d *Dir) UseFormat3() error {
+	id := d.Identity()
+	if d.failed != nil || id.Format3 {
+		return d.failed
+	}
+	if err := d.Reclaim(); err != nil {
+		return err
+	}
+	id.Format3 = true
+	if err := d.writeFormatFile(id); err != nil { // first, because it gives the clearer message
+		return err
+	}
+	return d.changeIdentity(id)
 }

@@ -14,7 +14,7 @@ import (
 func TestFormats(t *testing.T) {
 	for _, c := range []struct{ text, refusal string }{
 		{"", ""}, {"damaged", ""}, {"format 1\nwritten by zabkeeper 0.1.0\n", ""}, {"format 2\nwritten by zabkeeper \n", ""},
-		{"format 3\nwritten by zabkeeper 0.9.0\n", "start zabkeeper 0.9.0 or a later one"},
+		{"format 4\nwritten by zabkeeper 0.9.0\n", "start zabkeeper 0.9.0 or a later one"},
 		{"format 12\nand more", "start that version or a later one"},
 	} {
 		m := vfs.NewMemory()

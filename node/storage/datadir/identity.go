@@ -16,6 +16,9 @@ const (
 	identityMagic   = "ZKPRIDEN"
 	identityVersion = 1
 	identityBytes   = 52
+
+	// identityVersionFormat3 stops the releases that ignore the format file. They would skip the records that they cannot read.
+	identityVersionFormat3 = 3
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -25,6 +28,7 @@ type Identity struct {
 	Server      zxid.ServerID
 	Incarnation [16]byte // chosen at random when the directory was created
 	ClusterID   [16]byte // zero until the server belongs to a cluster
+	Format3     bool     // the directory may have records or snapshots of that format
 }
 
 // Bound reports whether a data directory exists and belongs to a cluster. It may be in use.
@@ -43,7 +47,11 @@ func Bound(fsys vfs.FS, dir string) (bool, error) {
 func (id Identity) encode() []byte {
 	b := make([]byte, 0, identityBytes)
 	b = append(b, identityMagic...)
-	b = binary.LittleEndian.AppendUint32(b, identityVersion)
+	if id.Format3 {
+		b = binary.LittleEndian.AppendUint32(b, identityVersionFormat3)
+	} else {
+		b = binary.LittleEndian.AppendUint32(b, identityVersion)
+	}
 	b = binary.LittleEndian.AppendUint32(b, uint32(id.Server))
 	b = append(b, id.Incarnation[:]...)
 	b = append(b, id.ClusterID[:]...)
@@ -58,10 +66,11 @@ func decodeIdentity(b []byte) (Identity, error) {
 	if got, want := crc32.Checksum(b[:sum], castagnoli), binary.LittleEndian.Uint32(b[sum:]); got != want {
 		return Identity{}, fmt.Errorf("the identity has checksum %08x, want %08x", got, want)
 	}
-	if v := binary.LittleEndian.Uint32(b[8:]); v != identityVersion {
-		return Identity{}, fmt.Errorf("the identity has format %d, but this program reads format %d", v, identityVersion)
+	v := binary.LittleEndian.Uint32(b[8:])
+	if v != identityVersion && v != identityVersionFormat3 {
+		return Identity{}, fmt.Errorf("the identity has format %d, but this program reads formats %d and %d", v, identityVersion, identityVersionFormat3)
 	}
-	id := Identity{Server: zxid.ServerID(binary.LittleEndian.Uint32(b[12:]))}
+	id := Identity{Server: zxid.ServerID(binary.LittleEndian.Uint32(b[12:])), Format3: v == identityVersionFormat3}
 	copy(id.Incarnation[:], b[16:])
 	copy(id.ClusterID[:], b[32:])
 	return id, nil

@@ -1,0 +1,68 @@
+package replica
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/internal/formats"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+func formatRequest(settings tree.Settings) []byte {
+	req := wire.ReconfigRequest{Joining: []byte(formats.SwitchRequest), ConfigID: -1}
+	super := tree.NewIdentities([]tree.Identity{tree.Super}) // which passes the ACL of /zookeeper/config
+	const unappliedSession = 7
+	txn := tree.Transaction{Op: tree.OpReconfig, Settings: settings, Session: unappliedSession, Identities: super, Body: req.Append(nil)}
+	return tree.AppendTransaction(nil, &txn)
+}
+
+func TestLeaderChecksTheSwitch(t *testing.T) {
+	cluster := newThreeReplicas(t)
+	leader := cluster.replicas[cluster.server(zab.Leading)]
+	proposed := func(settings tree.Settings) tree.Op {
+		return tree.TransactionOp(leader.reconfigure(formatRequest(settings)))
+	}
+	require.Equal(t, tree.OpSetFormat, proposed(tree.SettingOperator))
+	require.Equal(t, tree.OpReconfig, proposed(0))
+
+	for i, id := range []zxid.ServerID{9, HelperNumbers} {
+		link := zab.LinkID(100 + i)
+		leader.core.LinkUp(link, id, zab.Incarnation{byte(link)})
+		leader.Message(link, &zab.Message{Kind: zab.FollowerInfo, Blank: true})
+	}
+	for i, link := range cluster.links {
+		if link[0] == 0 {
+			leader.Message(zab.LinkID(i+1), &zab.Message{Kind: zab.Goodbye})
+		}
+	}
+	require.Equal(t, []string{
+		"server 9 runs an earlier version",
+		"a backup or another command (number 2000000000) runs an earlier version",
+		"server 1 is not connected to the leader",
+	}, leader.FormatObstacles())
+	require.Equal(t, tree.OpReconfig, proposed(tree.SettingOperator))
+}
+
+func TestEarlierReleaseServesOnlyBeforeTheSwitch(t *testing.T) {
+	for _, switched := range []bool{false, true} {
+		cluster := newThreeReplicas(t)
+		if switched {
+			cluster.replicas[0].Submit(formatRequest(tree.SettingOperator))
+			cluster.settle()
+		}
+		cluster.drop = func(m *zab.Message) bool {
+			m.Format = 0
+			return false
+		}
+		follower := cluster.replicas[cluster.server(zab.Following)]
+		follower.core.Leave("its program is replaced")
+		for range 200 {
+			cluster.tick()
+		}
+		require.Equal(t, !switched, follower.core.Serving())
+	}
+}

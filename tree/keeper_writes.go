@@ -1,0 +1,94 @@
+package tree
+
+import "github.com/zabkeeper/zabkeeper/wire"
+
+// This file applies the writes of ClickHouse Keeper. docs/reference/extension-records.md says where they differ from Keeper's own.
+
+func checkCreateIfNotExists(s *Step, settings Settings) wire.ErrorCode {
+	if s.Flags.Sequential() || s.Flags.TTL() {
+		return wire.ErrBadArguments
+	}
+	return firstCode(checkCreateMode(s.Op, s, settings), checkSlash(s.Path))
+}
+
+// createIfNotExists asks no ACL if the znode exists, although Keeper does. ClickHouse sends it for ancestors that it never touches
+// in format 2, so the switch would lock it out for good.
+func (t *Tree) createIfNotExists(c *change, s *Step, res *OpResult) wire.ErrorCode {
+	if code := checkCreateIfNotExists(s, c.settings); code != wire.OK {
+		return code
+	}
+	c.cost += 1 + pathCost(len(s.Path))
+	switch {
+	case t.node(s.Path) != nil:
+		res.Path = string(s.Path)
+		return res.skip()
+	case s.mustExist:
+		return wire.ErrNoAuth
+	}
+	return t.create(c, s, res)
+}
+
+// keeperCheckNotExists succeeds unless the znode exists with the step's version.
+func (t *Tree) keeperCheckNotExists(c *change, s *Step) wire.ErrorCode {
+	switch code := t.check(c, s); code {
+	case wire.OK:
+		return wire.ErrNodeExists
+	case wire.ErrNoNode, wire.ErrBadVersion:
+		return wire.OK
+	default:
+		return code
+	}
+}
+
+// checkStat is a check that also compares each field of a Stat that is not -1.
+func (t *Tree) checkStat(c *change, s *Step) wire.ErrorCode {
+	if code := t.check(c, s); code != wire.OK {
+		return code
+	}
+	var expected wire.Stat
+	r := wire.NewReader(s.stat[:])
+	expected.Decode(&r)
+	actual := statFields(t.node(s.Path).stat())
+	for i, want := range statFields(expected) {
+		if want != -1 && want != actual[i] {
+			return wire.ErrBadVersion
+		}
+	}
+	return wire.OK
+}
+
+func statFields(s wire.Stat) [11]int64 {
+	return [...]int64{
+		s.Czxid, s.Mzxid, s.Pzxid, s.Ctime, s.Mtime, s.EphemeralOwner,
+		int64(s.Version), int64(s.Cversion), int64(s.Aversion), int64(s.DataLength), int64(s.NumChildren),
+	}
+}
+
+// removeRecursive answers ErrNotEmpty at the client's limit, and also at the server's. Keeper's clients then remove the znodes in batches.
+func (t *Tree) removeRecursive(c *change, s *Step, res *OpResult) wire.ErrorCode {
+	switch code := t.deleteRecursive(c, &Step{Op: s.Op, Path: s.Path, Version: -1, Limit: s.Limit}, res); code {
+	case wire.ErrLimitExceeded:
+		return wire.ErrNotEmpty
+	case wire.ErrNoNode:
+		c.cost += 1 + pathCost(len(s.Path))
+		return res.skip()
+	default:
+		return code
+	}
+}
+
+// tryRemove is a delete that fails only for its path or for lack of permission.
+func (t *Tree) tryRemove(c *change, s *Step, res *OpResult) wire.ErrorCode {
+	switch code := t.delete(c, s); code {
+	case wire.ErrNoNode, wire.ErrBadVersion, wire.ErrNotEmpty:
+		c.cost += 1 + pathCost(len(s.Path))
+		return res.skip()
+	default:
+		return code
+	}
+}
+
+func (r *OpResult) skip() wire.ErrorCode {
+	r.Skipped = true
+	return wire.OK
+}

@@ -165,6 +165,7 @@ func (ch *checker) checkNewRecord(s *server, r record.Record) {
 		ch.w.fail("server %d logs %s, which cannot be decoded: %v", s.id, r.Zxid, err)
 		return
 	}
+	ch.checkFormatOfRecord(s, r, &txn)
 	switch {
 	case txn.IsBarrier():
 	case txn.Request != 0:
@@ -388,6 +389,7 @@ func (ch *checker) compareState(s *server, st *replica.State) {
 	if !ch.order.holds(entry{st.Zxid, st.Chain}) {
 		ch.w.fail("server %d has applied %s, which is not committed (apply-what-is-committed)", s.id, st.Zxid)
 	}
+	ch.checkFormatOfState(s, st)
 	d := st.Tree.Digest()
 	if have, ok := ch.digests[st.Zxid]; ok && have != d {
 		ch.w.fail("server %d has a different state at %s than other servers (same-record-same-state)", s.id, st.Zxid)

@@ -57,6 +57,8 @@ func (s *server) SnapshotWritten(z zxid.Zxid, digest uint64) {
 			s.id, z, s.history.durable.last().zxid)
 	case err != nil:
 		ch.w.fail("server %d: snapshot %s: %v", s.id, z, err)
+	case written.Tree.Format3() && !s.disk.Identity().Format3:
+		ch.w.fail("server %d has snapshot %s in format 3, but has not marked its directory", s.id, z)
 	case written.Tree.Digest() != digest || written.Zxid != z:
 		ch.w.fail("server %d: snapshot %s is not the state as of its record (exact-snapshots)", s.id, z)
 	case ch.digests[z] != 0 && ch.digests[z] != digest:

@@ -79,9 +79,19 @@ func (ch *checker) noteWrite(s *server, txn *tree.Transaction, res *tree.Result)
 		return
 	}
 	sc.lastWrite = z
-	if sc.hasClient() { // the operations of simulated clients have the numbers of their transactions
-		sc.unanswered = append(sc.unanswered, carriedWrite{z, slices.Clone(txn.Body), res.AppendReply(nil, wire.OpCode(txn.Op))})
+	if sc.hasClient() {
+		sc.unanswered = append(sc.unanswered, carriedWrite{z, slices.Clone(txn.Body), res.AppendReply(nil, requestOf(txn))})
 	}
+}
+
+// requestOf returns the operation with which a client has asked for a transaction.
+func requestOf(txn *tree.Transaction) wire.OpCode {
+	if txn.Op != tree.OpMulti {
+		for step := range txn.Steps {
+			return step.Op
+		}
+	}
+	return wire.OpCode(txn.Op)
 }
 
 // checkReply checks that each write that was carried out gets its own reply, and that no earlier reply shows it. So none is carried out

@@ -55,6 +55,7 @@ func TestSeeds(t *testing.T) {
 				sum.Crashes += r.Crashes
 				sum.Installed += r.Installed
 				sum.moves += r.moves
+				sum.keeperRounds += r.keeperRounds
 				sum.pauses.add(&r.pauses)
 			}
 			t.Logf("%.0f simulated seconds, %d answered operations, %d leaders, %d crashes, %d snapshots received, %d moves",
@@ -62,6 +63,7 @@ func TestSeeds(t *testing.T) {
 			if sum.Writes == 0 || sum.Established == 0 || sum.Crashes == 0 {
 				t.Error("the runs had no writes, no leaders or no crashes")
 			}
+			t.Logf("%d multis with Keeper's writes", sum.keeperRounds)
 			sum.pauses.log(t)
 		})
 	}

@@ -203,6 +203,9 @@ func (t *transport) SendNow(id zab.LinkID, messages []zab.Message) { t.Send(id, 
 func (t *transport) Send(id zab.LinkID, messages []zab.Message) {
 	n := t.s.w.network
 	for _, m := range messages {
+		if n.w.format.outdated[t.s] {
+			m.Format = 0
+		}
 		if l := n.links[id]; l != nil && !t.s.isCopy {
 			n.w.check.checkSend(t.s, l, &m)
 			if l.skip && len(m.Runs) > 0 {

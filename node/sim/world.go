@@ -30,6 +30,7 @@ type World struct {
 	changes       changes
 	live          liveEvents
 	pauses        pauses
+	format        formatSwitch
 	err           error
 	lines         []string
 	hash          uint64
@@ -78,8 +79,9 @@ type Result struct {
 	Faults      map[string]int
 	Reach       deviation.Tally // how often leaders were in each rare situation of the protocol
 
-	pauses pauses
-	moves  int
+	pauses       pauses
+	moves        int
+	keeperRounds int
 }
 
 // randomStream returns the random generator with this number for the run's seed.
@@ -115,6 +117,7 @@ func Run(seed uint64, o Options) Result {
 	if w.params.tenants.present {
 		w.startTenants()
 	}
+	w.maybeSwitchFormat()
 	if w.params.sidecars.resultBytes > 0 {
 		w.startSidecars()
 	}
@@ -130,7 +133,8 @@ func Run(seed uint64, o Options) Result {
 		Seconds: float64(w.sched.now) / 1e6,
 		Events:  w.events, Writes: w.check.answers, Established: w.check.established, Crashes: w.crashed,
 		Installed: w.check.snapshots,
-		Clients:   len(w.clients), Faults: w.faults, Reach: w.check.reach, pauses: w.pauses, moves: w.check.moves}
+		Clients:   len(w.clients), Faults: w.faults, Reach: w.check.reach, pauses: w.pauses, moves: w.check.moves,
+		keeperRounds: w.format.rounds}
 	if w.err != nil {
 		res.FailedAt = res.Seconds
 	}

@@ -1,0 +1,107 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/formats"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/zab/record"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// formatSwitch is an operator who upgrades servers amid the faults, and keeps asking for format 3.
+type formatSwitch struct {
+	random   *rand.Rand
+	outdated map[*server]bool // these report no format, like earlier releases
+	records  []entry          // all that would turn the format on, committed or not
+	rounds   int              // that users of Keeper's writes have completed
+}
+
+// maybeSwitchFormat starts that operator and a user of Keeper's writes, in a third of the random runs that could have them.
+func (w *World) maybeSwitchFormat() {
+	r := w.randomStream(111)
+	if w.params.migrates || w.mode == Lasting || w.params.throttle.RefuseWait > 0 || r.IntN(3) > 0 {
+		return
+	}
+	w.format = formatSwitch{random: r, outdated: map[*server]bool{}}
+	for range r.IntN(3) {
+		s := w.servers[r.IntN(len(w.servers))]
+		w.format.outdated[s] = true
+		w.sched.after(r.Int64N(w.params.faultyUs/2+1), func() { w.upgrade(s) })
+	}
+	w.sched.after(r.Int64N(w.params.faultyUs/3+1), w.askForFormat)
+
+	c := w.newConnectingClient(len(w.clients)+len(w.others), clientAddress)
+	c.timeoutMs = patientTimeoutMs
+	c.user = &keeperUser{c: c}
+	w.others = append(w.others, c)
+}
+
+func (w *World) upgrade(s *server) {
+	if w.format.outdated[s] {
+		delete(w.format.outdated, s)
+		w.kill(s, w.format.random)
+	}
+}
+
+// askForFormat sometimes changes the members at the same time, or cuts the leader's power while the record is on its way.
+func (w *World) askForFormat() {
+	r := w.format.random
+	if !w.faulty || w.check.hasFormat3(w.check.committed.zxid) {
+		return
+	}
+	w.sched.after(r.Int64N(1_000_000), w.askForFormat)
+	s := w.servers[r.IntN(len(w.servers))]
+	if !s.serving() {
+		return
+	}
+	switch r.IntN(8) {
+	case 0:
+		w.reconfigure(s, r)
+	case 1:
+		w.sched.after(r.Int64N(5_000), func() {
+			if w.faulty {
+				w.atLeader(func(leader *server) { w.crash(leader, r) })
+			}
+		})
+	}
+	s.askForMembers([]string{formats.SwitchRequest}, nil)
+}
+
+// hasFormat3 reports whether a committed record up to z has turned that format on.
+func (ch *checker) hasFormat3(z zxid.Zxid) bool {
+	return slices.ContainsFunc(ch.w.format.records, func(e entry) bool { return e.zxid <= z && ch.order.holds(e) })
+}
+
+// checkFormatOfRecord checks that a leader proposes nothing at which a member would stop, or which an earlier release would misread.
+func (ch *checker) checkFormatOfRecord(leader *server, r record.Record, txn *tree.Transaction) {
+	w := ch.w
+	for step := range txn.Steps {
+		if step.Op.IsKeeperWrite() && (!txn.Format3 || !ch.hasFormat3(r.Zxid)) {
+			w.fail("server %d logs a %s in %s without format 3", leader.id, step.Op, r.Zxid)
+		}
+	}
+	if txn.Op != tree.OpSetFormat {
+		return
+	}
+	w.format.records = append(w.format.records, entry{r.Zxid, r.Chain})
+	for _, s := range w.servers {
+		if !w.format.outdated[s] {
+			continue
+		}
+		// A simulated leader cannot ignore the request as an earlier release does, and a second machine may answer for a member.
+		if s != leader && w.network.twins == nil && leader.core().Configuration().Member(s.id) != nil {
+			w.fail("server %d turns format 3 on in %s, although member %d cannot read it", leader.id, r.Zxid, s.id)
+		}
+		w.sched.after(0, func() { w.upgrade(s) })
+	}
+}
+
+// checkFormatOfState checks that restarts and snapshots keep the format.
+func (ch *checker) checkFormatOfState(s *server, st *replica.State) {
+	if st.Tree.Format3() != ch.hasFormat3(st.Zxid) {
+		ch.w.fail("server %d has the wrong format at %s (same-record-same-state)", s.id, st.Zxid)
+	}
+}

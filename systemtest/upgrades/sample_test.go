@@ -20,15 +20,22 @@ import (
 var sampleOf = flag.String("sample", "", "write a data directory of this commit's version to node/disk/testdata")
 
 // TestSample makes the data directories that package node/disk opens in its tests. Run it with -sample for each
-// version that introduces a format.
+// version that introduces a format. The name format3 stands for the current program with that format.
 func TestSample(t *testing.T) {
 	if *sampleOf == "" {
 		t.Skip("-sample is not set")
 	}
 	c := processes.Prepare(t, processes.Loopback(t, 3), settings+"segment_bytes = 1048576\nextended_types = true\n")
-	c.Program = releases.Program(t, *sampleOf)
+	format3 := *sampleOf == "format3"
+	if !format3 {
+		c.Program = releases.Program(t, *sampleOf)
+	}
 	c.StartAll()
 	for i := range 3 {
+		if format3 && i > 0 {
+			turnOnFormat3(t, c)
+			writeLikeKeeper(t, c.Servers[0].Client, fmt.Sprint("/house-", i))
+		}
 		work(t, processes.Connect(t, client.Options{Servers: c.Addresses(), SessionTimeout: 40 * time.Second}), uint64(i))
 	}
 	s := c.Servers[0]

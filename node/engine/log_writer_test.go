@@ -7,11 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/node/storage/wal"
+	"github.com/zabkeeper/zabkeeper/zab/record"
 )
 
 func TestSealSharesTheSyncOfTheNextWrite(t *testing.T) {
 	syncs := 0
-	m := bootMachine(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
+	fsys := vfs.NewMemory()
+	m := bootMachine(t, vfs.Faulty{Base: fsys, Hook: func(op vfs.Op, _ string) error {
 		if op == vfs.OpSync {
 			syncs++
 		}
@@ -24,6 +27,9 @@ func TestSealSharesTheSyncOfTheNextWrite(t *testing.T) {
 		m.create(1)
 		m.run(5 * TickEvery)
 		require.True(t, m.e.Sealed())
+		_, marked, err := wal.Inspect(fsys, "/data/log", func(record.Record) error { return nil })
+		require.NoError(t, err)
+		require.Equal(t, m.e.disk.Last(), marked, "readers see the seal before its sync")
 	}
 	require.Equal(t, writes, syncs)
 
@@ -31,4 +37,18 @@ func TestSealSharesTheSyncOfTheNextWrite(t *testing.T) {
 	m.run(time.Second)
 	require.Equal(t, writes+1, syncs)
 	require.Zero(t, m.e.log.Step().At)
+}
+
+func TestFirstSealIsSyncedAtOnce(t *testing.T) {
+	var last vfs.Op
+	m := bootMachine(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
+		if op.Changes() {
+			last = op
+		}
+		return nil
+	}}, nil, tableRow(1), tableRow(2), tableRow(3))
+	m.e.SetTransport(&peers{})
+	m.run(5 * TickEvery)
+	require.True(t, m.e.Sealed())
+	require.Equal(t, vfs.OpSync, last)
 }

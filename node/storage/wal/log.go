@@ -291,7 +291,7 @@ func (l *Log) SealLazily() error {
 // writeSeal adds a seal to the active segment. syncNext is as for write.
 func (l *Log) writeSeal(syncNext bool) error {
 	s := l.active()
-	coversAll := l.durable == s.end // if an earlier seal is not synced yet, Seal must add one more, or Open would copy the segment
+	coversAll := l.durable == s.end // if an earlier seal is not synced yet, Seal adds one more; older releases would copy the segment
 	l.buf = append(l.buf[:0], make([]byte, frameHeader)...)
 	putFrame(l.buf, s.end, s.generation, frame{durable: l.durable, committed: l.committed})
 	if err := l.write(s, syncNext); err != nil {

@@ -144,11 +144,12 @@ func (l *Log) Repair() (Recovered, error) {
 		if err := l.install(fresh); err != nil {
 			return Recovered{}, err
 		}
-		l.segs[len(l.segs)-1], scan.sealed = fresh, false
+		l.segs[len(l.segs)-1], scan.seals = fresh, 0
 	}
 	l.noFileIdentity = vfs.Unlinked(l.active().f, l.path(l.active().name))
 	l.durable = l.active().end
-	if scan.sealed {
+	for range scan.seals { // all of them, because one that remained after the end would look like a torn tail
+		l.sealed = false
 		if err := l.Seal(); err != nil {
 			return Recovered{}, err
 		}

@@ -26,7 +26,7 @@ type scanner struct {
 	committed zxid.Zxid
 
 	count     uint32    // of the records in the frame that is being read
-	sealed    bool      // the last frame is a seal
+	seals     int64     // how many of the last frames are seals that no frame calls durable
 	maybeTorn bool      // the end of the newest segment was not known to be durable
 	torn      *TornTail // the removed end of the newest segment
 }
@@ -80,9 +80,7 @@ func (sc *scanner) scanSegment(s *segment, later []*segment) error {
 	if err := sc.checkEnd(s, w, st); err != nil {
 		return err
 	}
-	if sc.sealed {
-		s.end -= frameHeader // Open writes it again, because it may be in the page cache only
-	}
+	s.end -= sc.seals * frameHeader // Open writes them again, because they may be in the page cache only
 	sc.maybeTorn = sc.torn != nil || s.end > max(knownDurable, segmentHeader)
 	return nil
 }
@@ -91,7 +89,7 @@ func (sc *scanner) scanSegment(s *segment, later []*segment) error {
 // they report as durable.
 func (sc *scanner) scanFrames(s *segment, w *window) (knownDurable int64, st scanEnd, err error) {
 	off := int64(segmentHeader)
-	sc.sealed = false
+	sc.seals = 0
 	for {
 		s.end, sc.count = off, 0
 		if w.limit-off < frameHeader {
@@ -121,10 +119,13 @@ func (sc *scanner) scanFrames(s *segment, w *window) (knownDurable int64, st sca
 		if err := sc.addFrame(body, h.count); err != nil {
 			return knownDurable, scanEnd{off, err.Error(), h.length}, nil
 		}
-		if !h.isSeal() {
+		knownDurable = max(knownDurable, h.durable)
+		if h.isSeal() {
+			sc.seals = 1 + min(sc.seals, max(off-knownDurable, 0)/frameHeader)
+		} else {
+			sc.seals = 0
 			s.noteFrame(indexEntry{sc.recs[0].Zxid, off}, int64(frameHeader+len(body)))
 		}
-		knownDurable, sc.sealed = max(knownDurable, h.durable), h.isSeal()
 		sc.committed = max(sc.committed, h.committed)
 		off += frameHeader + h.length
 	}
@@ -175,7 +176,7 @@ func (sc *scanner) checkEnd(s *segment, w *window, st scanEnd) error {
 			return fmt.Errorf("read %s: %w", s.name, err)
 		}
 	}
-	if sc.clean && (!sc.sealed || hasFrames) {
+	if sc.clean && (sc.seals == 0 || hasFrames) {
 		return &CorruptError{s.name, st.off, sc.last, st.reason + ", although the shutdown was clean"}
 	}
 	return nil

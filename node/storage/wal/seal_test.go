@@ -71,3 +71,29 @@ func TestCleanShutdownAfterLazySeals(t *testing.T) {
 		require.Equal(t, h.last, l.Committed())
 	}
 }
+
+// A copy of the segment would take time, and space that the disk may lack.
+func TestLazySealsNeedNoCopyAfterAKill(t *testing.T) {
+	for seed := range uint64(30) {
+		fsys := vfs.NewMemory()
+		o := smallSegments()
+		l, _ := mustOpen(t, fsys, o)
+		var h history
+		records := h.run(1+int(seed%5), 100)
+		mustAppend(t, l, records)
+		for _, r := range records {
+			l.NoteCommitted(r.Zxid)
+			require.NoError(t, l.SealLazily())
+		}
+		size := l.Bytes()
+		fsys.Kill()
+		l, found := mustOpen(t, fsys, o)
+		require.Equal(t, Recovered{Last: h.last}, found)
+		require.Equal(t, size, l.Bytes())
+
+		o.Clean = true
+		l, found = mustOpen(t, fsys.Crash(rand.New(rand.NewPCG(seed, 1))), o)
+		require.Equal(t, Recovered{Last: h.last}, found)
+		require.Equal(t, h.last, l.Committed())
+	}
+}

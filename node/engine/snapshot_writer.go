@@ -25,8 +25,9 @@ type snapshotWriter struct {
 // a follower waits for the snapshot, or while the tree's image for the snapshot takes too much memory.
 const (
 	paceWork        = 250 * time.Microsecond
-	paceIdleWork    = time.Millisecond
+	paceLongWork    = time.Millisecond
 	pacePauseFactor = 2 // times the work
+	paceQuotaFactor = 7 // the same with Options.LessThanACore
 	pacePauseMax    = 50 * time.Millisecond
 )
 
@@ -58,15 +59,24 @@ func (w *snapshotWriter) Step() worker.Next {
 	}
 	now := w.e.host.Now()
 	w.worked += now - start
-	work, pause := paceWork, pacePauseFactor*w.worked
-	if w.e.log.isSealed.Load() {
-		work, pause = paceIdleWork, w.worked
-	}
+	work, pause := w.pace()
 	if w.worked < work || w.urgent.Load() || s.Behind() {
 		return worker.Next{State: worker.Again}
 	}
 	w.worked = 0
 	return worker.Next{State: worker.Parked, At: now + min(pause, pacePauseMax)}
+}
+
+// pace returns after how much work the writer pauses, and the pause for the work so far.
+func (w *snapshotWriter) pace() (work, pause time.Duration) {
+	switch {
+	case w.e.log.isSealed.Load():
+		return paceLongWork, w.worked
+	case w.e.opt.LessThanACore:
+		return paceLongWork, paceQuotaFactor * w.worked
+	default:
+		return paceWork, pacePauseFactor * w.worked
+	}
 }
 
 // end releases the image of the tree, removes the file after an error, and reports to the event loop.

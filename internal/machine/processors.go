@@ -1,0 +1,37 @@
+package machine
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+)
+
+// HasLessThanACore reports whether a control group limits the process to less than one core. GOMAXPROCS does not show that.
+// It looks only where control groups are usually mounted.
+func HasLessThanACore() bool { return hasLessThanACore(os.DirFS("/")) }
+
+func hasLessThanACore(root fs.FS) bool {
+	for line := range strings.Lines(read(root, "/proc/self/cgroup")) {
+		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
+		controllers, group, _ := strings.Cut(rest, ":")
+		m := mount{dir: "/sys/fs/cgroup", group: "/"}
+		if slices.Contains(strings.Split(controllers, ","), "cpu") {
+			m.dir += "/cpu"
+		} else if controllers != "" {
+			continue
+		}
+		for _, dir := range m.dirsOf(group) {
+			quota, period, isVersion2 := strings.Cut(read(root, path.Join(dir, "cpu.max")), " ")
+			if !isVersion2 {
+				quota = read(root, path.Join(dir, "cpu.cfs_quota_us"))
+				period = read(root, path.Join(dir, "cpu.cfs_period_us"))
+			}
+			if number(quota) > 0 && number(quota) < number(period) {
+				return true
+			}
+		}
+	}
+	return false
+}

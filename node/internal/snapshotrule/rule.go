@@ -21,8 +21,10 @@ const (
 	recordBytes = 256
 	// recordsPerNode is how many records pay for one znode in a snapshot.
 	recordsPerNode = 2
-	// valueBytesPerRecord is how many bytes of longer values one record pays for. A log as long as those values pays for them, too.
+	// valueBytesPerRecord is how many bytes of longer values one record pays for.
 	valueBytesPerRecord = 32
+	// logPercentOfValues is how long a log pays for them, too. It leaves room for more than the writes that have created them.
+	logPercentOfValues = 150
 	// nodeBytes is about what a znode takes in a snapshot apart from its path and value, before compression.
 	nodeBytes = 100
 	// keptBytesMax bounds all the log that a server keeps because of long values, since a start checks it.
@@ -96,7 +98,7 @@ func (s *State) worth() Log {
 
 	values := s.Current.Bytes - s.Current.Nodes*recordBytes
 	records = max(records, min(values/valueBytesPerRecord, s.Stretch.Records))
-	bytes = max(bytes, min(values, s.Stretch.Bytes))
+	bytes = max(bytes, min(values*logPercentOfValues/100, s.Stretch.Bytes))
 	return Log{Records: min(records, RecordsMax), Bytes: min(bytes, BytesMax)}
 }
 

@@ -20,9 +20,10 @@ type formatSwitch struct {
 }
 
 // maybeSwitchFormat starts that operator and a user of Keeper's writes, in a third of the random runs that could have them.
+// Runs with a single client keep their light load.
 func (w *World) maybeSwitchFormat() {
 	r := w.randomStream(111)
-	if w.params.migrates || w.mode == Lasting || w.params.throttle.RefuseWait > 0 || r.IntN(3) > 0 {
+	if w.params.clients == 1 || w.params.migrates || w.mode == Lasting || w.params.throttle.RefuseWait > 0 || r.IntN(3) > 0 {
 		return
 	}
 	w.format = formatSwitch{random: r, outdated: map[*server]bool{}}

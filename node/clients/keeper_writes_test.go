@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/access"
+	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -114,4 +115,18 @@ func TestAuditLogOmitsSkippedSteps(t *testing.T) {
 		client.expect(op, keeperRequests("/a")[op], wire.OK)
 	}
 	require.Equal(t, []string{"create /a", "delete /a"}, audited)
+}
+
+func TestKeeperWritesAtAReadOnlyServer(t *testing.T) {
+	srv := newServer(t)
+	srv.service.SetMode(state.ReadOnly, false)
+	for _, want := range []wire.ErrorCode{wire.ErrUnimplemented, wire.ErrNotReadOnly} {
+		client := srv.dial()
+		req := wire.ConnectRequest{TimeoutMs: 10_000, Password: make([]byte, wire.PasswordBytes), HasReadOnly: true, ReadOnly: true}
+		client.in = wire.AppendBuffer(nil, req.Append(nil))
+		srv.settle()
+		client.readConnectResponse()
+		client.expect(wire.OpCreateIfNotExists, create("/a", 0), want)
+		srv.useFormat3()
+	}
 }

@@ -180,6 +180,9 @@ func (c *Conn) request(payload []byte) (handled bool) {
 		if op == wire.OpMulti {
 			r.Multi, _ = c.checkMulti(body) // a malformed one has no steps to answer
 		}
+		if r.Code == wire.ErrNotReadOnly && c.needsLaterFormat(op) {
+			r.Code = wire.ErrUnimplemented
+		}
 		return c.answerOrEnqueue(&r)
 	}
 	switch op.Class() {

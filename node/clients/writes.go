@@ -48,7 +48,7 @@ func (c *Conn) write(r *pipeline.Request, body []byte) {
 		r.Multi, r.Code = c.checkMulti(body)
 	default:
 		r.Code = tree.CheckForm(r.Op, body, c.who.Reader().Identities, c.s.opt.Settings)
-		if r.Op.IsKeeperWrite() && !c.s.state.Format3() {
+		if c.needsLaterFormat(r.Op) {
 			r.Code = wire.ErrUnimplemented
 		}
 	}
@@ -171,6 +171,10 @@ func (c *Conn) submit() bool {
 	output.Recycle(p.framed)
 	*p = submission{}
 	return true
+}
+
+func (c *Conn) needsLaterFormat(op wire.OpCode) bool {
+	return op.IsKeeperWrite() && !c.s.state.Format3()
 }
 
 // checkMulti validates the form of a multi. Until format 3 is on, its steps are as unknown as in earlier releases. The client's own

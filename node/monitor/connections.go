@@ -63,6 +63,8 @@ func lastOpName(op wire.OpCode, received uint64) string {
 		wire.OpGetAllChildrenNumber: "GETACN",
 		wire.OpCheckWatches:         "CHKW", wire.OpRemoveWatches: "REMW", wire.OpWhoAmI: "HOMI", wire.OpGetEphemerals: "GETE",
 		wire.OpLinearizable: "LINR", wire.OpListPage: "LSTP", wire.OpDeleteRecursive: "DELR", wire.OpCreateParents: "CREP",
+		wire.OpCreateIfNotExists: "CREA", wire.OpTryRemove: "DELE", wire.OpRemoveRecursive: "DELR",
+		wire.OpKeeperCheckNotExists: "CHEC", wire.OpCheckStat: "CHEC",
 		wire.OpSetReplyLimit: "RPLM"}
 	if name := names[op]; name != "" && received > 0 {
 		return name

@@ -66,3 +66,14 @@ func TestEarlierReleaseServesOnlyBeforeTheSwitch(t *testing.T) {
 		require.Equal(t, !switched, follower.core.Serving())
 	}
 }
+
+func TestFullTreeAdmitsACreateThatWillBeSkipped(t *testing.T) {
+	leader := newLeaderWithFullTree(t)
+	op, _ := tree.OpFor(wire.OpCreateIfNotExists)
+	for path, want := range map[string]verdict{"/": admit, "/missing": refuseGrowth} {
+		create := wire.CreateRequest{Path: []byte(path), Data: make([]byte, 500_000)}
+		txn := tree.AppendTransaction(nil, &tree.Transaction{Op: op, Format3: true, Session: 1, Body: create.Append(nil)})
+		_, got := leader.judgeGrowth(txn, tree.GrowthMax(txn))
+		require.Equal(t, want, got, path)
+	}
+}

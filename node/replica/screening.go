@@ -110,7 +110,8 @@ func (r *Replica) judgeGrowth(txn []byte, growthMax int64) (growth int64, v verd
 	if v == admit || v == postpone {
 		return growth, v
 	}
-	if decoded.Op != tree.OpMulti || r.state.Tree.Enlarges(&decoded) {
+	mayBeNeutral := decoded.Op == tree.OpMulti || decoded.Format3 // a createIfNotExists may find its znode
+	if !mayBeNeutral || r.state.Tree.Enlarges(&decoded) {
 		return 0, v
 	}
 	if r.hasUnapplied() { // an earlier transaction may shorten what this one deletes

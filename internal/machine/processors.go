@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// HasLessThanACore reports whether a control group limits the process to less than one core. GOMAXPROCS does not show that.
+// HasOneCoreAtMost reports whether a control group limits the process to one core or less. GOMAXPROCS does not show that.
 // It looks only where control groups are usually mounted.
-func HasLessThanACore() bool { return hasLessThanACore(os.DirFS("/")) }
+func HasOneCoreAtMost() bool { return hasOneCoreAtMost(os.DirFS("/")) }
 
-func hasLessThanACore(root fs.FS) bool {
+func hasOneCoreAtMost(root fs.FS) bool {
 	for line := range strings.Lines(read(root, "/proc/self/cgroup")) {
 		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
 		controllers, group, _ := strings.Cut(rest, ":")
@@ -28,7 +28,7 @@ func hasLessThanACore(root fs.FS) bool {
 				quota = read(root, path.Join(dir, "cpu.cfs_quota_us"))
 				period = read(root, path.Join(dir, "cpu.cfs_period_us"))
 			}
-			if number(quota) > 0 && number(quota) < number(period) {
+			if number(quota) > 0 && number(quota) <= number(period) {
 				return true
 			}
 		}

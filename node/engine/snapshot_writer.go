@@ -27,7 +27,7 @@ const (
 	paceWork        = 250 * time.Microsecond
 	paceLongWork    = time.Millisecond
 	pacePauseFactor = 2 // times the work
-	paceQuotaFactor = 7 // the same with Options.LessThanACore
+	paceQuotaFactor = 7 // the same with Options.OneCoreAtMost
 	pacePauseMax    = 50 * time.Millisecond
 )
 
@@ -72,7 +72,7 @@ func (w *snapshotWriter) pace() (work, pause time.Duration) {
 	switch {
 	case w.e.log.isSealed.Load():
 		return paceLongWork, w.worked
-	case w.e.opt.LessThanACore:
+	case w.e.opt.OneCoreAtMost:
 		return paceLongWork, paceQuotaFactor * w.worked
 	default:
 		return paceWork, pacePauseFactor * w.worked

@@ -158,7 +158,7 @@ func TestSnapshotRestsMoreUnderAQuota(t *testing.T) {
 	w := snapshotWriter{e: new(Engine), worked: time.Millisecond}
 	_, pause := w.pace()
 	require.Equal(t, 2*time.Millisecond, pause)
-	w.e.opt.LessThanACore = true
+	w.e.opt.OneCoreAtMost = true
 	_, pause = w.pace()
 	require.Equal(t, 7*time.Millisecond, pause)
 }

@@ -35,15 +35,16 @@ type price struct {
 	margin float64 // the factor by which it may exceed that of the releases
 }
 
-// The margins are estimates of the spread between runs of one program, whose snapshots come at random moments.
+// Between two or three runs of one program, memory differed by up to 11 %, a restart's reads by 16 %, and the others by 1 %.
+// The margins are at least twice that, and leave room for one more segment or a later snapshot.
 var (
-	toReturning = price{"MB sent to a returning server", 1.7}
-	toEmptied   = price{"MB sent to an emptied server", 1.7}
-	toBackup    = price{"MB sent to a backup", 1.7}
-	diskSpace   = price{"most MB on disk", 1.4}
-	memory      = price{"most MB in memory", 1.4}
-	restartRead = price{"MB read by a restart", 1.5}
-	syncs       = price{"syncs for a lone write", 1.2}
+	toReturning = price{"MB sent to a returning server", 1.3}
+	toEmptied   = price{"MB sent to an emptied server", 1.3}
+	toBackup    = price{"MB sent to a backup", 1.3}
+	diskSpace   = price{"most MB on disk", 1.2}
+	memory      = price{"most MB in memory", 1.3}
+	restartRead = price{"MB read by a restart", 1.4}
+	syncs       = price{"syncs for a lone write", 1.1}
 
 	prices = []price{toReturning, toEmptied, toBackup, diskSpace, memory, restartRead, syncs}
 )

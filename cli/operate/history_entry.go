@@ -167,11 +167,17 @@ func (e *historyEntry) line(long bool, f *historyFilter) string {
 	add(" operator=%q", e.Operator)
 	add(" result=%s", e.Result)
 	add(" created=%q", e.Created)
+	if e.Skipped {
+		add(" skipped=%q", e.Path)
+	}
 	shown := 0
 	for op, d := range e.parts {
 		if f.touches(d) && shown < pathsShownMax {
 			shown++
 			add(" "+op+"=%q", d.name())
+			if d.Skipped {
+				add(" skipped=%q", d.Path)
+			}
 		}
 	}
 	if more := len(e.Ops) + len(e.Ephemerals) - shown; more > 0 {

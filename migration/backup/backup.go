@@ -85,6 +85,8 @@ type Loaded struct {
 	unrelated bool
 	// harmlessDamage is damage to files that the state does not need.
 	harmlessDamage error
+	// doubtful is disk.Content.Doubtful.
+	doubtful string
 	// reachedLogEnd is set if the log has no transaction after the time that was asked for.
 	reachedLogEnd bool
 }
@@ -138,7 +140,7 @@ func loadDirectory(dir string, onlyCommitted bool) (Loaded, error) {
 }
 
 func loaded(dir string, c disk.Content) Loaded {
-	l := Loaded{State: c.State, At: time.UnixMilli(c.TimeMs), harmlessDamage: c.Spared}
+	l := Loaded{State: c.State, At: time.UnixMilli(c.TimeMs), harmlessDamage: c.Spared, doubtful: c.Doubtful}
 	if c.TimeMs != 0 {
 		return l
 	}

@@ -65,6 +65,9 @@ func read(ctx context.Context, address string, until moment, report func(string)
 		if state.harmlessDamage != nil {
 			report(fmt.Sprintf("warning: %s has damaged files, but does not need them (lost: nothing): %v", address, state.harmlessDamage))
 		}
+		if state.doubtful != "" {
+			report("warning: " + state.doubtful + " is not used, because its times do not fit the log; keep it, as it may have later writes")
+		}
 		return state, err
 	}
 	if highest := highestOf(list); until.isNewest() && state.Zxid < highest {

@@ -2,7 +2,6 @@ package disk
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -20,6 +19,9 @@ type Content struct {
 	TimeMs int64
 	// Spared reports damage to files that were not needed to recover the state. A server would start in spite of it.
 	Spared error
+	// Doubtful names a snapshot that was not used, because its times do not fit the log. In a copy of a running server, it may
+	// have later writes.
+	Doubtful string
 }
 
 // Read returns what a server would recover from its directory, using the same code as a server's start (rule one-reader). It
@@ -68,8 +70,8 @@ func readOnce(fsys vfs.FS, dir string, onlyCommitted bool) (c Content, err error
 		return Content{}, err
 	}
 	c.Spared = errors.Join(found.Damaged, found.Dropped)
-	if len(d.unused) > 0 && !d.endsAtStop() { // in a copy of a running server, it may have later writes
-		c.Spared = errors.Join(c.Spared, fmt.Errorf("%s is not used, because the times of its writes do not fit the log", d.unused[0]))
+	if len(d.unused) > 0 && !d.endsAtStop() {
+		c.Doubtful = d.unused[0]
 	}
 	if d.supersedesLog(c.Zxid) {
 		return c, nil

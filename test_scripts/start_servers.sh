@@ -186,7 +186,7 @@ flags_of() {
 # warn_of_flags names servers whose flags differ, because only some of them may demand logins.
 warn_of_flags() {
   local n all
-  all=$(for n in $numbers; do echo "  server $n:$(flags_of "$n")"; done)
+  all=$(for n in $(known); do ! running "$n" || echo "  server $n:$(flags_of "$n")"; done)
   if (($(cut -d: -f2- <<<"$all" | sort -u | wc -l) > 1)); then
     printf '%s\n' "warning: the servers run with different \$ZABKEEPER_FLAGS; to change that, stop them, and run this again" "$all" >&2
   fi
@@ -220,6 +220,7 @@ restore_source() {
   await_server "127.0.0.1:$port" 60
   report=$("$binary" backup restore --sessions "$data/source" "127.0.0.1:$port" 2>&1) ||
     fail "$report" "the new servers did not get the znodes, which are safe in $data/source; run this again"
+  grep 'data format' <<<"$report" >&2 || true
   stop all >/dev/null
   retire source
 }
@@ -312,7 +313,7 @@ printf 'export PATH=%q:"$PATH" ZABKEEPER_SERVERS=%s\n' "$(cd "$(dirname "$binary
 if [ -d "$data/source" ]; then restore_source; fi
 start_all
 await_service
-warn_of_flags
 if [ $# -eq 0 ]; then finish_change; fi
+warn_of_flags
 printf 'to point your shell to these servers: . %q\n' "$directory/env"
 echo "$status"

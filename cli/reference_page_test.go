@@ -40,6 +40,7 @@ var guides = map[string]string{
 	"lock":          "../develop/locks-and-recipes.md",
 	"migrate":       "../migrate/migrating-live.md",
 	"node":          "../operate/members.md",
+	"node format":   "../operate/upgrading.md#data-format-3",
 	"simulate":      "../internals/correctness.md#the-simulator",
 	"status":        "../operate/monitoring.md",
 	"top":           "../operate/clients.md",

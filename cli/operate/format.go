@@ -30,7 +30,7 @@ func (f *memberFlags) newFormatCommand(env *cluster.Environment) *cobra.Command 
 
 Format 3 is experimental. It adds the writes of ClickHouse Keeper, which no other program
 needs. Only operators may turn it on. All members must be running. They, joined servers
-and continuous backups must have a version that reads it.
+and all that make backups must have a version that reads it.
 
 ` + noWayBack,
 		Example: "  zabkeeper node format\n  zabkeeper node format 3",

@@ -111,7 +111,6 @@ func (n *Node) createEngine(rec zab.Recovered) {
 	_, logDir := n.disk.Dirs()
 	free, _ := machine.DiskSpace(logDir)
 	e.SnapshotStretch = o.snapshotStretch(free)
-	e.OneCoreAtMost = machine.HasOneCoreAtMost()
 	e.SnapshotRecordsSet = o.snapshotRecordsChosen()
 	if o.SnapshotBytes > snapshotrule.DefaultBytes {
 		e.WantedLogBytes = o.SnapshotBytes

@@ -98,8 +98,6 @@ type Options struct {
 	SnapshotRecordsSet bool
 	// SnapshotStretch is how much log may lie between two snapshots because the tree has long values.
 	SnapshotStretch snapshotrule.Log
-	// OneCoreAtMost says that a quota limits the processor time. Snapshots then rest more, because a process that uses it up is paused.
-	OneCoreAtMost bool
 	// LongLogBytes is the length from which another server may get a snapshot instead of the log; 0 for one that follows the tree.
 	LongLogBytes int64
 	// WantedLogBytes is how much log an operator wants between snapshots, if that is more than usual. No snapshot is written

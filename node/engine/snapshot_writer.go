@@ -20,14 +20,12 @@ type snapshotWriter struct {
 	urgent   atomic.Bool   // a follower waits for it
 }
 
-// The writer works for a moment and pauses for longer, so that no read or write waits long for it. While no client writes, it works
-// in longer pieces, because the timers of an idle process are coarse, and pauses only as long as it has worked. It does not pause while
-// a follower waits for the snapshot, or while the tree's image for the snapshot takes too much memory.
+// The writer works for a moment and pauses for several, so that it hardly slows down reads and writes. While
+// no client writes, it pauses only as long as it has worked. It does not pause while a follower waits for the
+// snapshot, or while the tree's image for the snapshot takes too much memory.
 const (
-	paceWork        = 250 * time.Microsecond
-	paceLongWork    = time.Millisecond
-	pacePauseFactor = 2 // times the work
-	paceQuotaFactor = 7 // the same with Options.OneCoreAtMost
+	paceWork        = time.Millisecond
+	pacePauseFactor = 7 // times the work
 	pacePauseMax    = 50 * time.Millisecond
 )
 
@@ -59,24 +57,15 @@ func (w *snapshotWriter) Step() worker.Next {
 	}
 	now := w.e.host.Now()
 	w.worked += now - start
-	work, pause := w.pace()
-	if w.worked < work || w.urgent.Load() || s.Behind() {
+	if w.worked < paceWork || w.urgent.Load() || s.Behind() {
 		return worker.Next{State: worker.Again}
+	}
+	pause := pacePauseFactor * w.worked
+	if w.e.log.isSealed.Load() {
+		pause = w.worked
 	}
 	w.worked = 0
 	return worker.Next{State: worker.Parked, At: now + min(pause, pacePauseMax)}
-}
-
-// pace returns after how much work the writer pauses, and the pause for the work so far.
-func (w *snapshotWriter) pace() (work, pause time.Duration) {
-	switch {
-	case w.e.log.isSealed.Load():
-		return paceLongWork, w.worked
-	case w.e.opt.OneCoreAtMost:
-		return paceLongWork, paceQuotaFactor * w.worked
-	default:
-		return paceWork, pacePauseFactor * w.worked
-	}
 }
 
 // end releases the image of the tree, removes the file after an error, and reports to the event loop.

@@ -154,15 +154,6 @@ func TestRestartsDoNotDelaySnapshots(t *testing.T) {
 	}
 }
 
-func TestSnapshotRestsMoreUnderAQuota(t *testing.T) {
-	w := snapshotWriter{e: new(Engine), worked: time.Millisecond}
-	_, pause := w.pace()
-	require.Equal(t, 2*time.Millisecond, pause)
-	w.e.opt.OneCoreAtMost = true
-	_, pause = w.pace()
-	require.Equal(t, 7*time.Millisecond, pause)
-}
-
 // TestSnapshotForAFollowerIsNotPaced: a snapshot is written without pauses if a follower needs it.
 func TestSnapshotForAFollowerIsNotPaced(t *testing.T) {
 	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.SnapshotRecords = 1 << 20 }, tableRow(1))
@@ -173,7 +164,7 @@ func TestSnapshotForAFollowerIsNotPaced(t *testing.T) {
 		m.create(20)
 		m.run(TickEvery)
 	}
-	m.advancePerNow = paceLongWork
+	m.advancePerNow = paceWork
 	m.e.Post(func() { m.askForSnapshot(7) })
 	for range 3 {
 		m.settle()

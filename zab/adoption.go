@@ -25,7 +25,14 @@ func (c *Core) pullFrom(l *link) {
 	c.noteDeviation(deviation.Pull)
 	c.lead.pull = pull{donor: l.id, donorLast: l.answer.Zxid}
 	c.event(Event{Kind: HistoryAdopted, Server: l.peer, Zxid: l.answer.Zxid})
-	c.send(l.id, Message{Kind: HistoryPull, Epoch: c.epoch, Zxid: c.last, Spans: slices.Clone(c.spans), Base: c.base})
+	c.send(l.id, Message{
+		Kind:       HistoryPull,
+		Epoch:      c.epoch,
+		Zxid:       c.last,
+		Spans:      slices.Clone(c.spans),
+		Base:       c.base,
+		HasClients: c.hasClients(),
+	})
 }
 
 // onHistoryPull begins to send this follower's history to its leader. The follower must not conclude that the leader
@@ -34,7 +41,7 @@ func (c *Core) onHistoryPull(l *link, m *Message) {
 	if !c.inEpoch(m) {
 		return
 	}
-	c.openCursor(l, m.Spans, m.Zxid, m.Base)
+	c.openCursor(l, m)
 	l.limit = c.last
 }
 

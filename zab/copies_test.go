@@ -37,14 +37,14 @@ func TestEmptyProposalHasTheChainHash(t *testing.T) {
 	c := servingLeader(t).Core
 	l := c.lead.peer(2)
 	c.Ready()
-	c.openCursor(l, c.spans, c.last, 0)
+	c.openCursor(l, &Message{Spans: c.spans, Zxid: c.last})
 	if p := sent(c.Ready(), Proposal); len(p) != 1 || p[0].Chain != c.lastChain {
 		t.Errorf("an equal log gets %+v, want the chain hash %x", p, c.lastChain)
 	}
 
 	c.tail.trim(c.delivered, 0)
 	behind := zxid.New(2, 0)
-	c.openCursor(l, []record.Span{{Epoch: 2}}, behind, 0)
+	c.openCursor(l, &Message{Spans: []record.Span{{Epoch: 2}}, Zxid: behind})
 	rd := c.Ready()
 	if p := sent(rd, Proposal); len(p) != 0 || len(rd.ReadLog) != 1 {
 		t.Errorf("a log that ends before the records in memory gets %+v, and the leader reads %+v", p, rd.ReadLog)

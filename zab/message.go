@@ -16,9 +16,9 @@ const (
 	FollowerInfo Kind = leaderport.FollowerInfo // F: Accepted, Zxid (last), Blank, ConfigZxid, Table, Format
 	AskInfo      Kind = leaderport.AskInfo      // L: asks for a fresh FollowerInfo on a live link (renewal)
 	NewEpoch     Kind = leaderport.NewEpoch     // L: Epoch, Seq
-	AckEpoch     Kind = leaderport.AckEpoch     // F: Epoch, Seq, Vote, Zxid, Spans, Base, ConfigZxid, Config
+	AckEpoch     Kind = leaderport.AckEpoch     // F: Epoch, Seq, Vote, Zxid, Spans, Base, ConfigZxid, Config, HasClients
 	NackEpoch    Kind = leaderport.NackEpoch    // F: Accepted
-	HistoryPull  Kind = leaderport.HistoryPull  // L: Epoch, Zxid, Spans, Base; asks a follower (the donor) for its history
+	HistoryPull  Kind = leaderport.HistoryPull  // L: Epoch, Zxid, Spans, Base, HasClients; asks a follower (the donor) for its history
 	Truncate     Kind = leaderport.Truncate     // both: Zxid, the last common record
 	Proposal     Kind = leaderport.Proposal     // both: Prev, Runs, Commit; without Runs also Chain
 	Acknowledge  Kind = leaderport.Acknowledge  // both: Zxid, cumulative
@@ -61,6 +61,8 @@ type Message struct {
 	AdoptsNothing bool
 	// Format is the newest data format that the sender reads; 0 from releases before 0.9.0.
 	Format uint8
+	// HasClients says that a snapshot would disconnect clients of the sender. Releases before 0.9.0 never say so.
+	HasClients bool
 	// Seq numbers an offer, a ping or a round of reads, and the answer repeats it. In HandOver it is the successor.
 	Seq        uint64
 	Time       clock.Millis  // when the leader sent the ping; the pong repeats it

@@ -50,6 +50,9 @@ type Options struct {
 	// is later than shared, the server gets a snapshot although the log has the records. It must not be later than the last
 	// delivered record. Shortcut is called within steps, too; nil prefers any log to a snapshot.
 	Shortcut func(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid
+	// HasClients reports whether this server still has clients. Others then send it their log, whatever their Shortcut returns.
+	// It is called within steps; nil if it never has any.
+	HasClients func() bool
 	// MayServe reports whether a follower with this Message.Format may serve clients; nil if all may. It is called within steps.
 	MayServe func(format uint8) bool
 	Timing   Timing

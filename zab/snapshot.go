@@ -19,6 +19,8 @@ type Snapshot struct {
 	ConfigZxid zxid.Zxid
 }
 
+func (c *Core) hasClients() bool { return c.opt.HasClients != nil && c.opt.HasClients() }
+
 func (c *Core) askForSnapshot(l *link) {
 	l.stage = sendingSnapshot
 	c.ready.SendSnapshot = append(c.ready.SendSnapshot, l.id)

@@ -67,7 +67,7 @@ func (m syncMode) String() string {
 
 // startSync begins to send the leader's history to l's server, whose answer describes its log.
 func (c *Core) startSync(l *link) {
-	mode := c.openCursor(l, l.answer.Spans, l.answer.Zxid, l.answer.Base)
+	mode := c.openCursor(l, &l.answer)
 	switch mode {
 	case syncSnapshot:
 		c.noteDeviation(deviation.Snapshot)
@@ -81,12 +81,14 @@ func (c *Core) startSync(l *link) {
 	c.event(Event{Kind: SyncStarted, Server: l.peer, Zxid: l.sent, Detail: mode.String(), Snapshot: mode == syncSnapshot})
 }
 
-// openCursor places l's cursor after the last record that this log shares with the other one, which has the epoch
-// vector spans and the records after base up to last. From there, sendProposals sends the records.
-func (c *Core) openCursor(l *link, spans []record.Span, last, base zxid.Zxid) syncMode {
+// openCursor places l's cursor after the last record that this log shares with the other one, which an ack_epoch
+// or a history_pull describes. From there, sendProposals sends the records.
+func (c *Core) openCursor(l *link, other *Message) syncMode {
 	l.cursor = cursor{}
-	common, ok := c.resumePoint(spans, base)
-	if c.opt.Shortcut != nil {
+	last := other.Zxid
+	common, ok := c.resumePoint(other.Spans, other.Base)
+	keepsClients := ok && other.HasClients
+	if c.opt.Shortcut != nil && !keepsClients {
 		l.shortcut = c.opt.Shortcut(l.peer, common)
 	}
 	if !ok || last == 0 && l.shortcut > 0 {

@@ -47,7 +47,7 @@ func TestSynchronizationDecisions(t *testing.T) {
 		core.role, core.epoch, core.base, core.spans = Leading, 7, test.base, test.leader
 		core.delivered, core.deliveredChain = test.from, 77
 		l := &link{id: 2, peer: 2}
-		mode := core.openCursor(l, test.follower, test.last, test.followerBase)
+		mode := core.openCursor(l, &Message{Spans: test.follower, Zxid: test.last, Base: test.followerBase})
 		rd := core.ready
 		if mode != test.mode || test.mode != syncSnapshot && l.sent != test.from {
 			t.Errorf("%s: got %s from %s, want %s from %s", test.name, mode, l.sent, test.mode, test.from)
@@ -91,4 +91,34 @@ func TestShortcutWaitsUntilRecordsAreAccepted(t *testing.T) {
 	require.Equal(t, []LinkID{3}, rd.SendSnapshot)
 	require.Empty(t, sent(rd, UpToDate))
 	require.Equal(t, c.delivered, c.OldestSnapshotFor(3))
+}
+
+func TestServerWithClientsGetsTheLog(t *testing.T) {
+	for hasClients, want := range map[bool]syncMode{false: syncSnapshot, true: syncDiff} {
+		c := newTestCore(1)
+		c.members.learn(configAt{1, threeVoters()})
+		c.Lead()
+		promise(c, 2, 2, 0)
+		persisted(c, c.Ready())
+		c.Step(2, &Message{Kind: Acknowledge, Zxid: c.last})
+		c.opt.Shortcut = func(zxid.ServerID, zxid.Zxid) zxid.Zxid { return c.delivered }
+
+		behind := newTestCore(2)
+		behind.opt.HasClients = func() bool { return hasClients }
+		behind.answerEpoch(&link{id: 1})
+		answers := sent(behind.Ready(), AckEpoch)
+		require.Len(t, answers, 1)
+		require.Equal(t, want, c.openCursor(c.lead.link(2), &answers[0]))
+	}
+}
+
+func TestLeaderWithClientsAsksForTheLog(t *testing.T) {
+	c := newTestCore(1)
+	c.opt.HasClients = func() bool { return true }
+	c.members.learn(configAt{1, threeVoters()})
+	c.Lead()
+	promise(c, 2, 2, zxid.New(1, 5))
+	pulls := sent(c.Ready(), HistoryPull)
+	require.Len(t, pulls, 1)
+	require.True(t, pulls[0].HasClients)
 }

@@ -208,6 +208,7 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 	o.Replica.Zab.Complete = e.completeAddress
 	o.Replica.Zab.AtAddress = e.atAddress
 	o.Replica.Zab.Shortcut = e.shortcut
+	o.Replica.Zab.HasClients = e.hasClients
 	o.Replica.MayReconfigure = e.mayReconfigure
 	o.Replica.ReportPeriod = clock.Millis(e.sweepEvery.Milliseconds())
 	e.replica = replica.New(o.Replica, rec, shared.Current())

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -11,7 +12,7 @@ import (
 
 const (
 	// A log is too long to send if it exceeds both the size of longLogSnapshots snapshots and longLogBytesMin.
-	// The latter spares a follower that only lags, because a snapshot disconnects its clients.
+	// Below the latter, a snapshot would save little.
 	longLogSnapshots = 2
 	longLogBytesMin  = 32 << 20
 )
@@ -46,6 +47,15 @@ func (e *Engine) shortcut(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
 		return 0
 	}
 	return z
+}
+
+// hasClients implements zab.Options.HasClients. The Clients of a program for an earlier release need not count them.
+func (e *Engine) hasClients() bool {
+	if !e.holding() && e.serving.State() != serving.ReadWrite {
+		return false
+	}
+	connections, counts := e.clients.(interface{ Count() int })
+	return !counts || connections.Count() > 0
 }
 
 // transfersFail reports whether several snapshots in a row have not reached a server, the last one recently.

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
+	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -85,4 +86,22 @@ func TestLogIsSentIfNoSnapshotCanBeWritten(t *testing.T) {
 		require.Contains(t, transport.closed, zab.LinkID(7))
 	}
 	require.NotContains(t, transport.closed, zab.LinkID(8))
+}
+
+type countedClients struct {
+	clientService
+	count int
+}
+
+func (c countedClients) Count() int { return c.count }
+
+func TestOnlyWaitingClientsPreventAShortcut(t *testing.T) {
+	m := bootWithLongLog(t, vfs.NewMemory())
+	m.e.serving.Become(serving.Holding)
+	m.e.clients = countedClients{m.e.clients, 0}
+	require.False(t, m.e.hasClients())
+	m.e.clients = countedClients{m.e.clients, 1}
+	require.True(t, m.e.hasClients())
+	m.e.serving.Become(serving.Closed)
+	require.False(t, m.e.hasClients(), "a probe at a server that does not serve")
 }

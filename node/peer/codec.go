@@ -41,6 +41,7 @@ const (
 	fieldAdoptsNothing
 	fieldChain
 	fieldFormat
+	fieldHasClients
 )
 
 // content says what the second element of a message holds.
@@ -65,9 +66,9 @@ var layouts = [zab.PassThrough]layout{
 	zab.FollowerInfo:    {true, noContent, []field{fieldAccepted, fieldBlank, fieldTable, fieldConfigZxid, fieldFormat}},
 	zab.AskInfo:         {true, noContent, nil},
 	zab.NewEpoch:        {true, noContent, []field{fieldSeq}},
-	zab.AckEpoch:        {true, config, []field{fieldVote, fieldBase, fieldConfigZxid, fieldSpans, fieldSeq}},
+	zab.AckEpoch:        {true, config, []field{fieldVote, fieldBase, fieldConfigZxid, fieldSpans, fieldSeq, fieldHasClients}},
 	zab.NackEpoch:       {true, noContent, []field{fieldAccepted}},
-	zab.HistoryPull:     {true, noContent, []field{fieldBase, fieldSpans}},
+	zab.HistoryPull:     {true, noContent, []field{fieldBase, fieldSpans, fieldHasClients}},
 	zab.Truncate:        {true, noContent, nil},
 	zab.Proposal:        {true, runs, []field{fieldPrev, fieldCommit, fieldChain}},
 	zab.Acknowledge:     {true, noContent, nil},
@@ -173,6 +174,8 @@ func (e *encoder) field(f field, m *zab.Message) {
 		e.uint(m.Chain)
 	case fieldFormat:
 		e.uint(uint64(m.Format))
+	case fieldHasClients:
+		e.flag(m.HasClients)
 	case fieldSeq:
 		e.uint(m.Seq)
 	case fieldTime:
@@ -288,6 +291,8 @@ func (d *decoder) field(f field, m *zab.Message) {
 		m.Chain = d.uint(1<<64 - 1)
 	case fieldFormat:
 		m.Format = uint8(d.uint(math.MaxUint8))
+	case fieldHasClients:
+		m.HasClients = d.uint(1) == 1
 	case fieldSeq:
 		m.Seq = d.uint(1<<64 - 1)
 	case fieldTime:

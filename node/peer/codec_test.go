@@ -76,6 +76,10 @@ func randomMessage(t *rapid.T) zab.Message {
 			m.Blank = rapid.Bool().Draw(t, "blank")
 		case fieldAdoptsNothing:
 			m.AdoptsNothing = rapid.Bool().Draw(t, "adopts nothing")
+		case fieldFormat:
+			m.Format = rapid.Uint8().Draw(t, "format")
+		case fieldHasClients:
+			m.HasClients = rapid.Bool().Draw(t, "has clients")
 		case fieldSeq:
 			m.Seq = rapid.Uint64().Draw(t, "seq")
 		case fieldTime:

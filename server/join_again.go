@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/rs/zerolog"
+
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -37,6 +39,9 @@ func (p *Plan) withEarlierDirectory(ctx context.Context) (*Plan, error) {
 	switch {
 	case contact != nil:
 		stopped = likeliest(stopped, contact)
+		if len(stopped) > 0 && !slices.ContainsFunc(contact.Ensemble(), stopped[0].is) {
+			return p.withGuestDirectory(stopped)
+		}
 	case errors.Is(err, errNoAnswer): // the whole cluster may be down, or --join names another one
 		stopped = slices.DeleteFunc(stopped, func(j joinedBefore) bool {
 			return !j.hasData() || !slices.ContainsFunc(cluster.Addresses(), j.knows)
@@ -44,19 +49,42 @@ func (p *Plan) withEarlierDirectory(ctx context.Context) (*Plan, error) {
 	default:
 		return p, err
 	}
-	var dirs []string
-	for _, server := range stopped {
-		dirs = append(dirs, server.dir)
-	}
-	switch len(dirs) {
+	switch len(stopped) {
 	case 0:
 		return p, nil
 	case 1:
-		f.Data = dirs[0]
+		f.Data = stopped[0].dir
 		return Resolve(f)
 	}
 	return p, fmt.Errorf("several servers have joined from this machine, and do not run: %s. "+
-		"Name this server's directory with --data, or an empty one for a new server", strings.Join(dirs, ", "))
+		"Name this server's directory with --data, or an empty one for a new server", listDirectories(stopped))
+}
+
+// withGuestDirectory is withEarlierDirectory for guests. No quorum needs them, so in doubt the server joins anew.
+func (p *Plan) withGuestDirectory(guests []joinedBefore) (*Plan, error) {
+	f := p.Flags
+	if len(guests) == 1 && f.held.claim(guests[0].row) {
+		f.Data = guests[0].dir
+		return Resolve(f)
+	}
+	p.otherGuests = guests
+	return p, nil
+}
+
+// warnOfOtherGuests tells of the directories that a server which joins anew could have returned to.
+func (p *Plan) warnOfOtherGuests(log zerolog.Logger) {
+	if len(p.otherGuests) > 0 {
+		log.Warn().Msgf("this server has joined anew; to choose one that has joined before, name its directory with --data: %s",
+			listDirectories(p.otherGuests))
+	}
+}
+
+func listDirectories(servers []joinedBefore) string {
+	var dirs []string
+	for _, server := range servers {
+		dirs = append(dirs, server.dir)
+	}
+	return strings.Join(dirs, ", ")
 }
 
 // stoppedServers returns the joined servers in the home directory that do not run, and that the flags do not rule out.

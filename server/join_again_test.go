@@ -59,9 +59,17 @@ func TestJoinedServerReturnsWithItsCommand(t *testing.T) {
 	again := resolve(f)
 	require.Equal(t, second.Config.Data, again.Config.Data)
 	require.Equal(t, second.clientAddress(), again.clientAddress())
+	require.Greater(t, resolve(f).Config.ID, third.Config.ID, "another start has claimed server 2")
+	runJoined(t, again)()
 
 	stopThird()
-	_, err := resolveToStart(t.Context(), f)
+	added := resolve(f)
+	added.held.release()
+	require.Equal(t, second.Config.Data+", "+third.Config.Data, listDirectories(added.otherGuests))
+
+	whileDown := f
+	whileDown.Find = func(string) (remote.Cluster, error) { return clusterAt{f.Join}, errNoAnswer }
+	_, err := resolveToStart(t.Context(), whileDown)
 	require.ErrorContains(t, err, second.Config.Data+", "+third.Config.Data)
 	require.ErrorContains(t, err, "--data")
 
@@ -70,7 +78,7 @@ func TestJoinedServerReturnsWithItsCommand(t *testing.T) {
 	require.Equal(t, third.Config.Data, resolve(f).Config.Data)
 
 	f.Ports = nil
-	stopped := f.stoppedServers()
+	stopped := f.stoppedServers()[:2]
 	require.True(t, stopped[0].knows(f.Join), "the server would not return while its cluster is down")
 	contact := new(remote.Self)
 	stopped[0].row.ServerPort = own.ServerPort

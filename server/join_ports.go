@@ -36,6 +36,20 @@ func (h *heldPorts) hold(own *config.Row, required bool) error {
 	return nil
 }
 
+// claim opens the server_port of a stopped server, so that only one of several simultaneous starts becomes that server.
+// It returns false if it cannot. h and own may be nil, which leaves nothing to claim.
+func (h *heldPorts) claim(own *config.Row) bool {
+	if h == nil || own == nil {
+		return true
+	}
+	l, err := listenTCP(own.ServerAddress())
+	if err != nil {
+		return false
+	}
+	h.peers = map[string]net.Listener{own.ServerAddress(): l}
+	return true
+}
+
 // lend passes the ports to a node. It closes those for which the settings name another address to listen at.
 func (h *heldPorts) lend(o *node.Options) {
 	o.PeerPorts = h.peers

@@ -54,6 +54,8 @@ type Flags struct {
 
 	keepPort func(net.Listener) // takes the server_port that a Follower has chosen; see openFollower
 	held     *heldPorts         // takes the ports that any other joining server has chosen; nil outside Serve
+
+	otherGuests []joinedBefore // those that a joining server could have been
 }
 
 // Plan is what a server would do with its files and flags. The paths to which it writes are absolute.

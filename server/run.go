@@ -88,6 +88,7 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 	for _, w := range p.Warnings {
 		log.Warn().Msg(w.String())
 	}
+	p.warnOfOtherGuests(log)
 	resolver.Report(func(host string, err error) { logLookups(log, host, err) })
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()

@@ -7,6 +7,7 @@
 #
 #   table      the path of table.copy, which is the servers' copy of the node table
 #   members    the rows that the cluster follows; empty while that is unknown
+#   from, to   the rows before and after the latest change
 #   N.table    the program and the rows with which server N was started
 #   launcher   the process ID of this script, while it runs
 #   source/    a data directory whose tree the servers have yet to get
@@ -52,7 +53,8 @@ build() {
   fi
   [ -x "$binary" ] || echo "building bin/zabkeeper, which takes a minute or two the first time" >&2
   # With git's state in the program, any new file in the checkout would restart the servers.
-  GOFLAGS="$(go env GOFLAGS 2>/dev/null) -buildvcs=false" make -s -C "$here/.." --no-print-directory build >&2
+  GOFLAGS="$(go env GOFLAGS 2>/dev/null) -buildvcs=false" make -s -C "$here/.." --no-print-directory build >&2 ||
+    fail "the build has failed; to run a program that is already built, name it in \$ZABKEEPER"
 }
 
 # lock keeps two runs from overwriting each other's process IDs.
@@ -122,6 +124,16 @@ members() {
   fi
 }
 
+# unfinished_change prints the rows to change from, if this run repeats a change that has failed, or undoes it.
+unfinished_change() {
+  [ -e "$data/to" ] || return 0
+  if [ "$(cat "$data/to")" = "$new_rows" ]; then
+    cat "$data/from"
+  elif [ "$(cat "$data/from")" = "$new_rows" ]; then
+    cat "$data/to"
+  fi
+}
+
 # retire NAME moves a data directory out of the way.
 retire() {
   mkdir -p "$data/retired"
@@ -146,6 +158,7 @@ choose_source() {
 prepare_change() {
   local old n
   old=$(members)
+  old=${old:-$(unfinished_change)}
   if [ ! -d "$data/source" ] && [ "$old" = "$new_rows" ]; then return; fi
   if [ -d "$data/source" ] || ! can_follow "$old" "$new_rows"; then
     stop all
@@ -154,6 +167,8 @@ prepare_change() {
   elif ! includes "$old" "$new_rows" && ! includes "$new_rows" "$old"; then
     stop all # a server that moves alone would take itself for a copy
   fi
+  echo "$old" >"$data/from"
+  echo "$new_rows" >"$data/to"
   if [ -n "$(known)" ]; then : >"$data/members"; else echo "$new_rows" >"$data/members"; fi
 }
 

@@ -200,6 +200,14 @@ func TestFailedStarts(t *testing.T) {
 	require.Contains(t, out, "is in use")
 	u.check()
 
+	// A failed change is undone, and then one is repeated. Neither needs a new cluster.
+	for _, table := range [][]row{u.five[:3], u.five} {
+		out, err = u.try("ZABKEEPER_FLAGS=--mistake test_scripts/run5.sh")
+		require.Error(t, err, out)
+		u.start(fmt.Sprintf("test_scripts/run%d.sh", len(table)), table)
+		require.NoDirExists(t, filepath.Join(u.dir, "run/retired/source"))
+	}
+
 	// Server 1 lacks the last write, and the change fails after the data directories have been moved.
 	u.do("test_scripts/kill.sh 1 && . run/env && zabkeeper cli append log late")
 	u.written += "late\n"

@@ -40,7 +40,7 @@ func (n *Node) recover() (zab.Recovered, error) {
 	}
 	if found.Unused != "" {
 		n.log.Warn().Str("files", found.Unused).Msg("set aside files that do not fit the log, as after a stop while a snapshot arrived; " +
-			"they can be deleted, unless a directory was copied over this one: then copy it again, into empty folders")
+			"keep them until you know that no write is missing; if a directory was copied over this one, copy it again, into empty folders")
 	}
 	if found.Damaged != nil {
 		n.log.Error().Err(found.Damaged).Str("instead", found.Instead).

@@ -27,7 +27,8 @@ type diskModel struct {
 	// An operation that shortens the log may be complete before it is reported.
 	mayEndAt zxid.Zxid
 	// voter is the directory of the only voter. By default it is another one, so that this server can receive snapshots.
-	voter zab.Incarnation
+	voter  zab.Incarnation
+	timeMs int64 // of the next transaction
 }
 
 func options(fsys vfs.FS) Options {
@@ -47,7 +48,7 @@ func (model *diskModel) next() record.Record {
 		return record.View(record.Append(nil, 0, zxid.New(1, 0), record.Epoch, zab.AppendConfiguration(nil, &cfg)))
 	}
 	body := (&wire.CreateRequest{Path: fmt.Appendf(nil, "/n%06d", last.Zxid.Counter()), Data: make([]byte, 100), ACL: wire.NewACLs(wire.WorldAnyone(31))}).Append(nil)
-	txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, Body: body})
+	txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, TimeMs: model.timeMs, Body: body})
 	return record.View(record.Append(nil, last.Chain, last.Zxid+1, record.Transaction, txn))
 }
 

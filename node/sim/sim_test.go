@@ -10,10 +10,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/flow"
 )
 
+const defaultSeeds = 6
+
 var (
 	seedFlag  = flag.Uint64("seed", 0, "run only this seed")
 	modeFlag  = flag.String("mode", "", "run only this mode")
-	seedsFlag = flag.Int("seeds", 6, "how many seeds to run in each mode")
+	seedsFlag = flag.Int("seeds", defaultSeeds, "how many seeds to run in each mode")
 )
 
 func modes(t *testing.T) []Mode {
@@ -64,6 +66,9 @@ func TestSeeds(t *testing.T) {
 				t.Error("the runs had no writes, no leaders or no crashes")
 			}
 			t.Logf("%d multis with Keeper's writes", sum.keeperRounds)
+			if mode == Liveness && *seedsFlag >= defaultSeeds {
+				require.Positive(t, sum.keeperRounds, "no run has used format 3")
+			}
 			sum.pauses.log(t)
 		})
 	}

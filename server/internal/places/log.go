@@ -87,6 +87,9 @@ func (s *search) chooseOfTwo(wanted string) error {
 	}
 	linked, named := s.end(s.link), s.end(wanted)
 	if linked.Contradicts(named) {
+		if owner := s.otherOwner(wanted, "log"); owner != "" && isRunning(owner) {
+			return nil // this is a copy beside its original, and no move
+		}
 		return s.twoLogs("have different writes")
 	}
 	continues := named.Last.Zxid > linked.Last.Zxid

@@ -4,7 +4,8 @@
 // link, so it can contradict the settings, or lead into another server's files. Three rules settle that (decision 70):
 //
 //  1. The log is in dataLogDir if the records there are proven to be current. Otherwise it stays where it is, and the server says so,
-//     unless the log in dataLogDir continues or contradicts it: then the server stops.
+//     unless the log in dataLogDir continues or contradicts it: then the server stops. A log with other writes does not count while its
+//     own server runs.
 //  2. A linked folder belongs to the data directory that used it last.
 //  3. A log that is known to lack this server's records is never used.
 //

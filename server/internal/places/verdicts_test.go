@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
 var update = flag.Bool("update", false, "rewrite the verdicts in testdata/verdicts.txt")
@@ -35,6 +37,19 @@ func TestVerdicts(t *testing.T) {
 			require.Equal(t, blocks[i], got)
 		})
 	}
+}
+
+func TestCopyWithItsOwnWritesRunsBesideTheOriginal(t *testing.T) {
+	m := newMachine(t)
+	m.do("run a; cp -RLp data data2; run b; dataDir data2; dataLogDir none; run x; dataLogDir txn")
+	verdict, _ := m.verdict()
+	require.Contains(t, verdict, "REFUSES", "the original has stopped, so this may be a rehearsed move")
+
+	original, err := vfs.OS{}.Lock(m.root + "/data/lock")
+	require.NoError(t, err)
+	defer original.Close()
+	verdict, _ = m.verdict()
+	require.Equal(t, "serves [a x] from "+m.root+"/data2/log, with a caveat", verdict)
 }
 
 // verdicts returns a line for each different verdict, with the kinds of server that get it.

@@ -234,7 +234,8 @@ restore_source() {
   done
   await_server "127.0.0.1:$port" 60
   report=$("$binary" backup restore --sessions "$data/source" "127.0.0.1:$port" 2>&1) ||
-    fail "$report" "the new servers did not get the znodes, which are safe in $data/source; run this again"
+    fail "$report" "the new servers did not get the znodes, which are safe in $data/source" \
+      "run this again, with \$ZABKEEPER_AUTH if the servers demand a login"
   grep 'data format' <<<"$report" >&2 || true
   stop all >/dev/null
   retire source
@@ -304,7 +305,7 @@ binary=$(command -v "$binary") || fail "\$ZABKEEPER does not name a program"
 "$binary" config check --nodes "$given" >&2
 mkdir -p "$directory" || fail "the second argument must be a directory for the data; see --help"
 data=$(data_path "$directory")
-lock
+[ $# -gt 0 ] || lock # runs for single servers must overlap, because each waits for a quorum
 table=$data/table.copy
 listed=$(servers "$given")
 numbers=${*:-$(cut -d' ' -f1 <<<"$listed")}
@@ -321,8 +322,8 @@ if [ $# -eq 0 ]; then
 elif [ -d "$data/source" ]; then
   fail "a change of the table is unfinished; run this without numbers"
 fi
-cat "$given" >"$table.new"
-mv "$table.new" "$table"
+cat "$given" >"$table.$$"
+mv "$table.$$" "$table"
 echo "$table" >"$data/table"
 printf 'export PATH=%q:"$PATH" ZABKEEPER_SERVERS=%s\n' "$(cd "$(dirname "$binary")" && pwd)" "'$addresses'" >"$data/env"
 if [ -d "$data/source" ]; then restore_source; fi

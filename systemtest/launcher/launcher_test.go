@@ -236,3 +236,13 @@ func TestUpgradeKeepsClusterAndFlags(t *testing.T) {
 
 	require.Contains(t, u.do("test_scripts/kill.sh 1 && test_scripts/run3.sh"), "different $ZABKEEPER_FLAGS")
 }
+
+func TestServersStartFromSeparateTerminals(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("-short runs only one sequence")
+	}
+	u := newUser(t)
+	u.do("test_scripts/kill.sh all")
+	u.start("echo 1 2 3 | xargs -n 1 -P 3 bash test_scripts/start_servers.sh test_scripts/nodes3.txt run", u.five[:3])
+}

@@ -34,7 +34,8 @@ func (e *Engine) shortcut(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
 	}
 
 	z := e.disk.NewestSnapshot()
-	mayWrite := snapshots.neededRetry.failures == 0
+	// In an election, the whole cluster would wait for a new snapshot.
+	mayWrite := snapshots.neededRetry.failures == 0 && e.replica.Core().Serving()
 	if mayWrite && snapshots.writer != nil && e.disk.LogBytesAfter(z) > long {
 		z = snapshots.writer.snapshot.Zxid()
 	}

@@ -61,6 +61,12 @@ func TestLogIsSentIfSnapshotsDoNotArrive(t *testing.T) {
 	require.NotZero(t, m.e.shortcut(2, shared), "much later")
 }
 
+func TestElectionWaitsForNoNewSnapshot(t *testing.T) {
+	m := bootWithLongLog(t, vfs.NewMemory())
+	m.e.replica.Core().Leave("a test")
+	require.Zero(t, m.e.shortcut(2, 0))
+}
+
 func TestShortcutDoesNotTrimAWantedLog(t *testing.T) {
 	m := bootWithLongLog(t, vfs.NewMemory())
 	m.e.opt.WantedLogBytes = 6 << 20

@@ -63,7 +63,7 @@ func (p *Plan) withEarlierDirectory(ctx context.Context) (*Plan, error) {
 // withGuestDirectory is withEarlierDirectory for guests. No quorum needs them, so in doubt the server joins anew.
 func (p *Plan) withGuestDirectory(guests []joinedBefore) (*Plan, error) {
 	f := p.Flags
-	if len(guests) == 1 && f.held.claim(guests[0].row) {
+	if len(guests) == 1 && (f.ID != 0 || f.held.claim(guests[0].row)) {
 		f.Data = guests[0].dir
 		return Resolve(f)
 	}
@@ -74,7 +74,7 @@ func (p *Plan) withGuestDirectory(guests []joinedBefore) (*Plan, error) {
 // warnOfOtherGuests tells of the directories that a server which joins anew could have returned to.
 func (p *Plan) warnOfOtherGuests(log zerolog.Logger) {
 	if len(p.otherGuests) > 0 {
-		log.Warn().Msgf("this server has joined anew; to choose one that has joined before, name its directory with --data: %s",
+		log.Warn().Msgf("this server has joined anew; to choose an earlier one, name its directory with --data, or remove the unused ones: %s",
 			listDirectories(p.otherGuests))
 	}
 }

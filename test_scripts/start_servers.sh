@@ -57,11 +57,12 @@ build() {
     fail "the build has failed; to run a program that is already built, name it in \$ZABKEEPER"
 }
 
-# lock keeps two runs from overwriting each other's process IDs.
+# lock [NUMBER...] keeps two runs from overwriting each other's process IDs. Runs with numbers may overlap, because each waits for a quorum.
 lock() {
   local other
   if other=$(cat "$data/launcher" 2>/dev/null) && [ -n "$other" ] && ! kill -0 "$other" 2>/dev/null; then rm -f "$data/launcher"; fi
   [ -w "$data" ] || fail "cannot write to $data; name another DATA_DIR"
+  if [ $# -gt 0 ] && [ ! -e "$data/launcher" ]; then return; fi
   (set -C && echo $$ >"$data/launcher") 2>/dev/null ||
     fail "another run is starting servers in $data; wait for it, or remove $data/launcher if there is none"
   trap 'rm -f "$data/launcher"' EXIT
@@ -305,7 +306,7 @@ binary=$(command -v "$binary") || fail "\$ZABKEEPER does not name a program"
 "$binary" config check --nodes "$given" >&2
 mkdir -p "$directory" || fail "the second argument must be a directory for the data; see --help"
 data=$(data_path "$directory")
-[ $# -gt 0 ] || lock # runs for single servers must overlap, because each waits for a quorum
+lock "$@"
 table=$data/table.copy
 listed=$(servers "$given")
 numbers=${*:-$(cut -d' ' -f1 <<<"$listed")}

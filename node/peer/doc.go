@@ -29,10 +29,10 @@
 // the payload of the layer above. Epoch and counter are the message's zxid, and the originator is
 // the sender. The further elements depend on the type:
 //
-//	follower_info         accepted, blank, table, config zxid
-//	ack_epoch             vote, base, config zxid, [epoch, last, ...]
+//	follower_info         accepted, blank, table, config zxid, format (since 0.9.0)
+//	ack_epoch             vote, base, config zxid, [epoch, last, ...], seq, has clients (since 0.9.0)
 //	nack_epoch            accepted
-//	history_pull          base, [epoch, last, ...]
+//	history_pull          base, [epoch, last, ...], has clients (since 0.9.0)
 //	transaction_proposal  prev, commit (epoch and counter are the first record's); without records also chain, since 0.6.0
 //	ping                  seq, time, commit
 //	pong                  seq, time

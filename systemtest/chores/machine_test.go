@@ -40,6 +40,8 @@ type machine struct {
 
 	shownLog      string          // dataLogDir as the last run has shown it; "" after an earlier release
 	storedAtStart map[string]bool // see storedWrites
+
+	takesNoSnapshots bool
 }
 
 func newMachine(t *testing.T, id int, members []processes.Spec, seed int) *machine {
@@ -93,7 +95,10 @@ func (m *machine) flags() []string {
 	id := strconv.Itoa(m.ID)
 	if m.style == byZooCfg {
 		m.write(m.Data, "myid", id)
-		text := lines + "admin.enableServer=false\n4lw.commands.whitelist=*\nsnapCount=8\ntxnLogSizeLimitInKb=1024\ndataDir=" + m.Data + "\n"
+		text := lines + "admin.enableServer=false\n4lw.commands.whitelist=*\ntxnLogSizeLimitInKb=1024\ndataDir=" + m.Data + "\n"
+		if !m.takesNoSnapshots {
+			text += "snapCount=8\n"
+		}
 		if m.logDir != "" {
 			text += "dataLogDir=" + m.logDir + "\n"
 		}

@@ -74,7 +74,7 @@ func (p *Plan) withGuestDirectory(guests []joinedBefore) (*Plan, error) {
 // warnOfOtherGuests tells of the directories that a server which joins anew could have returned to.
 func (p *Plan) warnOfOtherGuests(log zerolog.Logger) {
 	if len(p.otherGuests) > 0 {
-		log.Warn().Msgf("this server has joined anew; to choose an earlier one, name its directory with --data, or remove the unused ones: %s",
+		log.Warn().Msgf("this server has joined anew; to choose an earlier one, name its directory with --data: %s",
 			listDirectories(p.otherGuests))
 	}
 }

@@ -50,7 +50,7 @@ func (e *Engine) shortcut(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
 	return z
 }
 
-// hasClients implements zab.Options.HasClients. The Clients of a program for an earlier release need not count them.
+// hasClients implements zab.Options.HasClients. It assumes that there are some if an earlier implementation of Clients has no Count.
 func (e *Engine) hasClients() bool {
 	if !e.holding() && e.serving.State() != serving.ReadWrite {
 		return false

@@ -41,7 +41,7 @@ func TestOutdatedLog(t *testing.T) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			t.Parallel()
 			s, m := siteWithLogDir(t)
-			m.takesNoSnapshots = true // one of the last record would have every write, and so allow the start
+			m.takesNoSnapshots = true // a snapshot at the last record would have every write, and so allow the start
 			s.runOnce(test.before, test.crash)
 			copied := m.newPlace()
 			m.command("cp", "-a", m.logDir, copied)

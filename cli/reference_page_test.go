@@ -26,7 +26,7 @@ pages have the whole text, with examples. [The command line](command-line.md) ex
 
 // guides are the pages that explain a command and those below it. The reference does not say the same again.
 var guides = map[string]string{
-	"backup create": "../operate/disaster-recovery.md",
+	"backup create": "../operate/backups.md",
 	"balance":       "../operate/balance.md",
 	"bench":         "../operate/bench.md",
 	"cert":          "../operate/certificates.md",

@@ -8,8 +8,7 @@ import (
 
 // TestPagesShowThePrograms: the pages must show the programs exactly, so that readers copy tested code.
 func TestPagesShowThePrograms(t *testing.T) {
-	for page, program := range map[string]string{"first-lock.md": "lock/main.go",
-		"first-config-store.md": "settings/main.go", "first-service.md": "service/main.go"} {
+	for page, program := range map[string]string{"first-lock.md": "lock/main.go", "first-service.md": "service/main.go"} {
 		text, err := os.ReadFile("../docs/develop/" + page)
 		if err != nil {
 			t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 // troubleshootingCases has a test for each entry of troubleshooting.md, in its order.
 var troubleshootingCases = []struct {
 	heading   string
-	procedure string // has the commands, if the entry only links to them
+	procedure string // has the commands, if they are on another page
 	test      func(*entry)
 	changes   siteChanges
 }{

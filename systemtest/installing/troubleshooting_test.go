@@ -25,7 +25,9 @@ func TestEveryTroubleHasATest(t *testing.T) {
 		headings = append(headings, h[1])
 	}
 	for _, trouble := range troubleshootingCases {
-		tested = append(tested, trouble.heading)
+		if trouble.procedure == "" { // a procedure is on another page
+			tested = append(tested, trouble.heading)
+		}
 	}
 	if !slices.Equal(headings, tested) {
 		t.Errorf("%s has the entries\n%q\nbut there are tests for\n%q", troubleshooting, headings, tested)
@@ -53,9 +55,11 @@ func TestTroubleshooting(t *testing.T) {
 		all.Go(func() {
 			defer func() { <-slots }()
 			t.Run(trouble.heading, func(t *testing.T) {
-				e := &entry{T: t, site: newSite(t, trouble.changes), blocks: section(t, page, trouble.heading)}
+				e := &entry{T: t, site: newSite(t, trouble.changes)}
 				if trouble.procedure != "" {
 					e.blocks = blocks(proceduresOfManual(t)[trouble.procedure])
+				} else {
+					e.blocks = section(t, page, trouble.heading)
 				}
 				e.awaitHealthy()
 				trouble.test(e)

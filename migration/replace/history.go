@@ -86,6 +86,7 @@ func (l *links) SnapshotBegin(id zab.LinkID, z zxid.Zxid, _ int64) (peer.Snapsho
 	if want == nil || want.link != id || want.disk.Last != z {
 		return nil, errUnexpected
 	}
+	defer l.silences.excuseSender()()
 	f, err := l.newDraft()
 	if err != nil {
 		return nil, err
@@ -93,11 +94,18 @@ func (l *links) SnapshotBegin(id zab.LinkID, z zxid.Zxid, _ int64) (peer.Snapsho
 	return &incoming{links: l, want: *want, draft: f}, nil
 }
 
+// Write implements peer.SnapshotSink.
+func (in *incoming) Write(p []byte) (int, error) {
+	defer in.links.silences.excuseSender()()
+	return in.draft.Write(p)
+}
+
 // Abort implements peer.SnapshotSink.
 func (in *incoming) Abort() { _ = in.discard() }
 
 // Finish implements peer.SnapshotSink. It reads the history before that replaces the server's own.
 func (in *incoming) Finish() error {
+	defer in.links.silences.excuseSender()()
 	var begin [4]byte
 	if _, err := in.ReadAt(begin[:], 0); err == nil && files.IsLog(begin[:]) {
 		return in.finishTail()

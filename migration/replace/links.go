@@ -40,6 +40,7 @@ type links struct {
 	sending   sync.WaitGroup // the goroutines that send histories
 	ensemble  *Ensemble
 	expected  atomic.Pointer[expected]
+	silences  silences
 
 	// Only the stand-in's goroutine uses these.
 	linked     map[zxid.ServerID]zab.LinkID
@@ -58,6 +59,7 @@ func (l *links) open(e *Ensemble, newDraft func() (*draft, error)) (err error) {
 	o := e.Network
 	l.events, l.failed, l.ended = make(chan func(*server), eventsMax), make(chan error, 1), make(chan struct{})
 	l.linked, l.problems = make(map[zxid.ServerID]zab.LinkID), make(map[zxid.ServerID]linkProblem)
+	l.silences.byLink = make(map[zab.LinkID]time.Duration)
 	o.Handler, o.Greet, l.ensemble, l.newDraft = l, l.greet, e, newDraft
 	l.transport, err = peer.Start(o)
 	return err
@@ -207,6 +209,7 @@ func (l *links) LinkUp(id zab.LinkID, from zxid.ServerID, _ zab.Incarnation) {
 // LinkDown implements peer.Handler.
 func (l *links) LinkDown(id zab.LinkID, _ error) {
 	l.post(func(s *server) {
+		delete(l.silences.byLink, id)
 		for from, other := range l.linked {
 			if other == id {
 				delete(l.linked, from)
@@ -225,6 +228,7 @@ func (l *links) DialFailed(zxid.ServerID, bool) {}
 
 // Messages implements peer.Handler.
 func (l *links) Messages(id zab.LinkID, all []*zab.Message) {
+	l.post(func(*server) { delete(l.silences.byLink, id) })
 	for _, message := range all {
 		switch message.Kind {
 		case statusKind:

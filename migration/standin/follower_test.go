@@ -230,6 +230,13 @@ func TestOutdatedMembers(t *testing.T) {
 	}
 }
 
+func TestAdviceNamesAllMissingServers(t *testing.T) {
+	const want = "the servers have no leader; start server 1 and server 3"
+	if got := started(Disk{}).Situation().Next; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestSituation(t *testing.T) {
 	core, attempt := joining(t, Disk{Accepted: 1, Current: 1})
 	core.Receive(attempt, Packet{Kind: LeaderInfo, Zxid: epochOf(2)})

@@ -2,6 +2,8 @@ package standin
 
 import (
 	"fmt"
+	"strconv"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -50,22 +52,34 @@ func (c *Core) advice(situation *Situation, next zxid.ServerID) string {
 		}
 	}
 	switch waits := c.waitsFor(); {
-	case waits != 0:
-		return fmt.Sprintf("start zabkeeper on server %d: it may know whether the servers have already left the ensemble",
-			c.options.Theirs(waits))
+	case len(waits) > 1:
+		return fmt.Sprintf("start zabkeeper on %s: they may know whether the servers have already left the ensemble",
+			c.nameServers(waits))
+	case len(waits) == 1:
+		return fmt.Sprintf("start zabkeeper on %s: it may know whether the servers have already left the ensemble",
+			c.nameServers(waits))
 	case situation.Leader == 0 && len(situation.Missing) > 0:
-		return fmt.Sprintf("the servers have no leader; start server %d", c.options.Theirs(situation.Missing[0]))
+		return "the servers have no leader; start " + c.nameServers(situation.Missing)
 	case situation.Leader == 0:
 		return "wait: the servers are looking for a leader"
 	case behind != 0:
 		return fmt.Sprintf("wait until server %d follows the leader", c.options.Theirs(behind))
 	case !situation.Tolerates && len(situation.Missing) > 0:
-		return fmt.Sprintf("start server %d before you stop another one", c.options.Theirs(situation.Missing[0]))
+		return fmt.Sprintf("start %s before you stop another one", c.nameServers(situation.Missing))
 	case next != 0:
 		return fmt.Sprintf("replace ZooKeeper on server %d", c.options.Theirs(next))
 	}
 	return fmt.Sprintf("replace ZooKeeper on server %d, the leader; the other servers then continue without ZooKeeper",
 		c.options.Theirs(situation.Leader))
+}
+
+// nameServers returns a text such as "server 1 and server 3".
+func (c *Core) nameServers(ids []zxid.ServerID) string {
+	var names []string
+	for _, id := range ids {
+		names = append(names, "server "+strconv.FormatInt(c.options.Theirs(id), 10))
+	}
+	return strings.Join(names, " and ")
 }
 
 // statusOf returns nil unless the server is this one, or a connected stand-in.
@@ -94,19 +108,18 @@ func (c *Core) toleratesOneFailure() bool {
 	return true
 }
 
-// waitsFor returns a founder of a record that may already have founded a cluster, but that does not run zabkeeper now; 0 if this
-// server waits for none.
-func (c *Core) waitsFor() zxid.ServerID {
+// waitsFor returns the missing founders of a record that may already have founded a cluster.
+func (c *Core) waitsFor() (founders []zxid.ServerID) {
 	f := c.self.Disk.Founding
 	if f == nil || c.self.Role == Ended {
-		return 0
+		return nil
 	}
 	for _, m := range c.options.Members {
 		if m.ID != c.options.Self && c.peers[m.ID] == nil && f.isFounder(m.ID) {
-			return m.ID
+			founders = append(founders, m.ID)
 		}
 	}
-	return 0
+	return founders
 }
 
 // Obstacle says why this server could not start without ZooKeeper; "" if it could. It then takes no part in a founding, so that

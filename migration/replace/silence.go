@@ -1,0 +1,44 @@
+package replace
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+)
+
+// silences measures how long nothing has arrived on each link. Stand-ins of all versions repeat their status every
+// second, and the transport reports the progress of a history. So a silent link is dead, although the kernel would keep
+// it for a quarter of an hour.
+type silences struct {
+	// byLink grows with ticks instead of the clock, so that a pause of this server does not count against the others.
+	// Only the stand-in's goroutine uses it.
+	byLink map[zab.LinkID]time.Duration
+	// storing is above 0 while this server writes or verifies a history. The sender has to wait, and so has its status.
+	storing atomic.Int32
+}
+
+// excuseSender stops counting the silence of the server that sends a history, until done is called.
+func (s *silences) excuseSender() (done func()) {
+	s.storing.Add(1)
+	return func() { s.storing.Add(-1) }
+}
+
+// closeSilentLinks is called at each tick. The server with the lower number then connects again.
+func (s *server) closeSilentLinks() {
+	silences := &s.links.silences
+	if history := s.links.expected.Load(); history != nil && silences.storing.Load() > 0 {
+		delete(silences.byLink, history.link)
+	}
+	limit := s.ensemble.silenceLimit(s.ensemble.SyncLimit, syncTicks)
+	for from, id := range s.links.linked {
+		silences.byLink[id] += tickEvery
+		if silences.byLink[id] <= limit {
+			continue
+		}
+		s.Log.Warn().Int64("peer", s.ensemble.Theirs(from)).Dur("silent_for", limit).
+			Msg("another server has stopped answering; closing the connection to it")
+		delete(silences.byLink, id)
+		s.links.transport.CloseLink(id)
+	}
+}

@@ -25,6 +25,8 @@ var (
 	// A letter and a number, which readers cannot look up.
 	ruleCode = regexp.MustCompile(`\((?:rules? )?[A-Z]{1,2}[0-9]{1,2}[a-z]?\b[^)]*\)|^[A-Z][0-9]{1,2}\b[^:.]{0,20}:`)
 	mutant   = regexp.MustCompile(`^[A-Z][0-9]+[a-z]?$`)
+	// The word that tells readers what the codes after it are.
+	mutantLabel = regexp.MustCompile(`\bmutants? `)
 )
 
 // definedRules returns the guards of each rule in docs/internals/rules.md.
@@ -37,7 +39,7 @@ func definedRules(t *testing.T) map[string][]string {
 		if rules[section[1]] != nil {
 			t.Errorf("docs/internals/rules.md defines the rule %s twice", section[1])
 		}
-		rules[section[1]] = strings.Split(section[2], ", ")
+		rules[section[1]] = strings.Split(mutantLabel.ReplaceAllString(section[2], ""), ", ")
 	}
 	if headings := strings.Count(string(page), "\n### "); len(rules) != headings || strings.Contains(string(page), "\n| `") {
 		t.Fatalf("docs/internals/rules.md: %d of %d rules have a heading, one paragraph and a guard; a table must not define one",

@@ -14,6 +14,8 @@ cp CONTRIBUTING.md CHANGELOG.md "$work/docs"
 cp tools/site/zensical.toml "$work"
 sed -i -E 's#\]\(docs/#](#g; s#\]\(([A-Z]+\.md)\)#](\1)#g' "$work"/docs/{CONTRIBUTING,CHANGELOG}.md
 find "$work/docs" -name '*.md' -exec sed -i -E 's#\]\(\.\./((\.\./)?(CONTRIBUTING|CHANGELOG)\.md)#](\1#g; s#\]\(\.\./\.\./(([a-z]+/|README)[^)]*)\)#](https://github.com/zabkeeper/zabkeeper/blob/main/\1)#g' {} +
+# The search ranks headings first, so decisions and rules would come before the users' pages. It leaves them out.
+sed -i '1i ---\nsearch:\n  exclude: true\n---\n' "$work"/docs/decisions/[0-9]*.md "$work/docs/internals/rules.md"
 # The navigation has the headings of the first page, with the links below them, and those of the index of a folder below that.
 "$python" - "$work" <<'END'
 import json, pathlib, re, sys

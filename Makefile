@@ -1,6 +1,7 @@
 # The targets for people who work on zabkeeper. They only need Go, unless the description says otherwise.
 SHELL := /bin/bash
 VERSION := $(shell sed -n 's/^const number = "\(.*\)"/\1/p' cli/console/version.go)
+TOOLCHAIN := $(shell sed -n 's/^toolchain //p' go.mod)
 LINT_VERSION := 2.12.2
 VULNCHECK_VERSION := v1.11.0
 APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
@@ -11,7 +12,7 @@ GO_BUILD := CGO_ENABLED=0 go build -trimpath -gcflags=all=-dwarf=false -ldflags 
 # Relative, because make cannot have a space in the name of a target.
 TOOLS := bin/tools
 GO_INSTALL := GOBIN="$(CURDIR)/$(TOOLS)" go install
-ARCHITECTURES ?= $(shell go env GOARCH)
+ARCHITECTURES ?= $(shell GOTOOLCHAIN=local go env GOARCH)
 PREFIX ?= /usr/local
 SCENARIO ?=
 CYCLES ?= 2000
@@ -37,6 +38,13 @@ workloads: PARALLEL ?= 2
 search: DURATION ?= 2h
 search: PARALLEL ?= 0
 search: SEED ?= $(shell date +%s)
+
+# Targets that need no Go must not wait for its download.
+ifneq ($(filter-out help stop clean site,$(MAKECMDGOALS)),)
+ifeq ($(shell ./tools/fallback_go.sh),local)
+export GOTOOLCHAIN := local
+endif
+endif
 
 .PHONY: help go-version build install files packages release test-release manifests containers kubernetes try test test-all check layout lint exports vulncheck site fuzz explore cost bench bench-compare search mutants faults cycles failover workloads procedures migrations applications states upstream run stop clients clean
 
@@ -146,8 +154,9 @@ $(TOOLS)/golangci-lint:
 	fi
 
 # The linter's cache remembers absolute paths, so each checkout has its own.
+# It cannot read the standard library of a later Go.
 lint: $(TOOLS)/golangci-lint ## run golangci-lint with .golangci.yml
-	GOLANGCI_LINT_CACHE="$(CURDIR)/bin/lint" $(TOOLS)/golangci-lint run --allow-parallel-runners ./...
+	GOTOOLCHAIN=$(TOOLCHAIN) GOLANGCI_LINT_CACHE="$(CURDIR)/bin/lint" $(TOOLS)/golangci-lint run --allow-parallel-runners ./...
 
 $(TOOLS)/apidiff:
 	$(GO_INSTALL) golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
@@ -155,8 +164,8 @@ $(TOOLS)/apidiff:
 exports: $(TOOLS)/apidiff ## check that Go programs written for the last release still compile, and that new exported names are listed
 	./systemtest/released/compare_exports.sh $(TOOLS)/apidiff
 
-vulncheck: ## look for known vulnerabilities in dependencies at vuln.go.dev
-	go run golang.org/x/vuln/cmd/govulncheck@$(VULNCHECK_VERSION) ./...
+vulncheck: ## look for known vulnerabilities in dependencies and in go.mod's toolchain, at vuln.go.dev
+	GOTOOLCHAIN=$(TOOLCHAIN) go run golang.org/x/vuln/cmd/govulncheck@$(VULNCHECK_VERSION) ./...
 
 fuzz: ## run every fuzz target for FUZZTIME (10s)
 	./tools/explore.sh fuzz

@@ -2,6 +2,9 @@ module github.com/zabkeeper/zabkeeper
 
 go 1.26.0
 
+// We test with this version, and an earlier Go downloads it. Raise it to the newest patch before a release.
+toolchain go1.26.8
+
 // Older authorities have negative serial numbers, which Java accepts.
 godebug x509negativeserial=1
 

@@ -131,5 +131,5 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
-        with: {go-version: '1.26', check-latest: true} # as in the image, so that the standard library has its fixes
+        with: {go-version-file: go.mod} # so this job fails when that toolchain lacks a security fix
       - run: make vulncheck

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -142,6 +143,8 @@ func isPermanent(err error) bool {
 	switch {
 	case !ok:
 		return false
+	case answer.StatusCode == http.StatusMovedPermanently: // the bucket is in another region
+		return true
 	case answer.Code == minio.NoSuchUpload, answer.Code == "RequestTimeout": // a new upload can succeed
 		return false
 	case answer.StatusCode == http.StatusRequestTimeout, answer.StatusCode == http.StatusTooManyRequests:
@@ -152,8 +155,26 @@ func isPermanent(err error) bool {
 
 // explainRefusal explains a refusal. The library sends requests unsigned if it finds no credentials, and does not say so.
 func (b *bucket) explainRefusal(err error) error {
+	if advice := adviseOnRegion(err); advice != "" {
+		return fmt.Errorf("%w; %w: %s", err, ErrRefused, advice)
+	}
 	if credential, _ := b.creds.GetWithContext(nil); credential.AccessKeyID == "" {
 		return fmt.Errorf("%w; %w: neither AWS_ACCESS_KEY_ID, ~/.aws/credentials nor the machine's role gave any", err, ErrRefused)
 	}
 	return fmt.Errorf("%w; %w", err, ErrRefused)
 }
+
+// adviseOnRegion returns "" unless a request was sent to another region than the bucket's, or was signed for one.
+func adviseOnRegion(err error) string {
+	answer, _ := errors.AsType[minio.ErrorResponse](err)
+	moved := answer.StatusCode == http.StatusMovedPermanently
+	switch {
+	case answer.Region != "" && (moved || slices.Contains(wrongRegionCodes, answer.Code)):
+		return fmt.Sprintf("the bucket is in the region %s; set AWS_REGION=%[1]s", answer.Region)
+	case moved:
+		return "the bucket is in another region or at another address; check AWS_REGION and AWS_ENDPOINT_URL"
+	}
+	return ""
+}
+
+var wrongRegionCodes = []string{"AuthorizationHeaderMalformed", "InvalidRegion", "IllegalLocationConstraintException"}

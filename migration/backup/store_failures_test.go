@@ -80,6 +80,27 @@ func TestStoreWithPrivateCA(t *testing.T) {
 	}
 }
 
+func TestBucketInAnotherRegion(t *testing.T) {
+	for _, tt := range []struct {
+		status             int
+		code, region, want string
+	}{
+		{http.StatusMovedPermanently, "PermanentRedirect", "eu-west-1", "set AWS_REGION=eu-west-1$"},
+		{http.StatusMovedPermanently, "PermanentRedirect", "", "check AWS_REGION and AWS_ENDPOINT_URL$"},
+		{http.StatusBadRequest, "AuthorizationHeaderMalformed", "eu-west-1", "set AWS_REGION=eu-west-1$"},
+		{http.StatusForbidden, "AccessDenied", "us-east-1", "their rights$"},
+	} {
+		storetest.Start(t).Fail(func(w http.ResponseWriter, r *http.Request) bool {
+			w.Header().Set("X-Amz-Bucket-Region", tt.region)
+			return storetest.Error(tt.status, tt.code)(w, r)
+		})
+		f, _ := openStore(t, quickRetries)
+		_, err := f.List(t.Context())
+		require.ErrorIs(t, err, ErrRefused)
+		require.Regexp(t, tt.want, err.Error())
+	}
+}
+
 // TestStoreFails checks that a continuous backup says so when its store fails, and loses nothing.
 func TestStoreFails(t *testing.T) {
 	for name, tt := range map[string]struct {

@@ -17,7 +17,7 @@ build() {
     return
   fi
   # With git's state in the program, any new file in the checkout would restart the servers.
-  GOFLAGS="$(go env GOFLAGS 2>/dev/null) -buildvcs=false" make -s -C "$here/.." --no-print-directory build >&2 ||
+  GOFLAGS="$(GOTOOLCHAIN=local go env GOFLAGS 2>/dev/null) -buildvcs=false" make -s -C "$here/.." --no-print-directory build >&2 ||
     fail "the build has failed; to run a program that is already built, name it in \$ZABKEEPER"
 }
 

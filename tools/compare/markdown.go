@@ -29,7 +29,7 @@ func writeSection(b *strings.Builder, s *section, results *report) {
 	table := [][]string{slices.Concat([]string{""}, peerNames, []string{"to ZooKeeper", "to floor", "runs"})}
 	for _, r := range s.rows {
 		if sum, ok := results.row(r.id); ok {
-			table = append(table, cells(&r, sum, usualRuns(results)))
+			table = append(table, cells(&r, sum, results))
 		}
 	}
 	if len(table) == 1 {
@@ -69,9 +69,13 @@ func takeCommonRuns(table [][]string) string {
 	return runs
 }
 
-// runsOf says how many runs a row has, of which commit, and whether they are from another machine.
-func runsOf(s *summary) string {
-	text := fmt.Sprintf("%d of commit `%s`", s.Runs, s.Commit)
+// runsOf says how many runs a row has, and whether they are from another machine. It names their commit only if the
+// report has several.
+func runsOf(s *summary, results *report) string {
+	text := strconv.Itoa(s.Runs)
+	if len(commits(results)) > 1 {
+		text += fmt.Sprintf(" of commit `%s`", s.Commit)
+	}
 	if s.Machine != "" {
 		text += " on an earlier machine"
 	}
@@ -82,7 +86,7 @@ func runsOf(s *summary) string {
 func usualRuns(results *report) (usual string) {
 	counts := map[string]int{}
 	for i := range results.Rows {
-		runs := runsOf(&results.Rows[i])
+		runs := runsOf(&results.Rows[i], results)
 		counts[runs]++
 		if counts[runs] > counts[usual] {
 			usual = runs
@@ -91,13 +95,13 @@ func usualRuns(results *report) (usual string) {
 	return usual
 }
 
-func cells(r *tableRow, s *summary, usualRuns string) []string {
+func cells(r *tableRow, s *summary, results *report) []string {
 	list := []string{r.title}
 	for _, peer := range peerNames {
 		list = append(list, figureCell(r, s, peer))
 	}
-	runs := runsOf(s)
-	if runs == usualRuns {
+	runs := runsOf(s, results)
+	if runs == usualRuns(results) {
 		runs = ""
 	}
 	return append(list, ratioCell(r, s, zooKeeper), ratioCell(r, s, floor), runs)

@@ -45,10 +45,10 @@ func TestMarkdown(t *testing.T) {
 		"|  | zabkeeper | ZooKeeper | to ZooKeeper | runs |\n|---|---|---|---|---|\n",
 		"| set 50x10 | 200,000/s<br>(100,000–300,000) | 20,000/s<br>(10,000–30,000) | 10x |  |\n",
 		"| set 50x10, p99 | 10.0 ms | 8.0 ms | 1.2x |\n",
-		"| get 50x10 | 1,000,000/s | failed |  | 1 of commit `abc` |\n",
+		"| get 50x10 | 1,000,000/s | failed |  | 1 |\n",
 		"- **set 50x10, p99**: zabkeeper is behind ZooKeeper. Batches wait for the sync.\n",
 		"- ZooKeeper, get, round 1: `it | 'broke' quite`\n",
-		"names others: 3 of commit `abc`.",
+		"names others: 3.",
 		"on 2 cores of a <CPU>", "on version 17", "- 1.2.3 at commit `abc`: 2026-01-02, loads of up to 5 s.\n",
 	} {
 		if !strings.Contains(text, want) {

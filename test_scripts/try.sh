@@ -46,7 +46,12 @@ say "the file is still there, and takes another line"
 printf 'append notes written after the leader died\nread notes\n' | "$program" cli --strict $servers
 
 say "the killed server restarts"
-./test_scripts/run3.sh "$table" "$DATA" | tail -n 5
+if [ -t 1 ]; then # a pipe would get the words for scripts
+  ./test_scripts/run3.sh "$table" "$DATA" >/dev/null
+  print_status
+else
+  ./test_scripts/run3.sh "$table" "$DATA" | tail -n 5
+fi
 
 say "the cluster is still running"
 printf 'commands: %-33s (then zabkeeper ls /, and so on)\n' ". $DATA/env"

@@ -77,10 +77,19 @@ func (screen statusScreen) margin(margin *wire.Margin, shown []diagnosis.Finding
 		return []string{wording.PrintableLine(margin.Summary)}
 	case slices.ContainsFunc(shown, func(f diagnosis.Finding) bool { return f.Code == diagnosis.NoSpare }):
 		return nil
-	case margin.Spare > 0:
-		return []string{fmt.Sprintf("The cluster can survive the loss of %s.", console.Plural(margin.Spare, "server"))}
 	}
-	return wrap(wording.PrintableLine(margin.Summary), screen.width)
+	return wrap(describeMargin(margin), screen.width)
+}
+
+// describeMargin words a margin for people, to whom the leader's "One more server may fail" sounds like a warning.
+func describeMargin(margin *wire.Margin) string {
+	switch {
+	case margin.Spare == 1:
+		return "The cluster tolerates the failure of one server."
+	case margin.Spare > 1:
+		return fmt.Sprintf("The cluster tolerates the failure of %d servers.", margin.Spare)
+	}
+	return wording.PrintableLine(margin.Summary)
 }
 
 // next returns a finding's next step. A person who looks at status is not told to run it.

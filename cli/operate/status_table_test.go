@@ -127,3 +127,18 @@ func TestWrapKeepsAChainOfCommandsWhole(t *testing.T) {
 	lines := wrap("as the server's user run 'test ! -e b && mv a b', and start it", 20)
 	require.Equal(t, []string{"as the server's user", "    run", "    'test ! -e b && mv a b',", "    and start it"}, lines)
 }
+
+func TestMarginIsRewordedOnlyForPeople(t *testing.T) {
+	const summary = "The leader's own words."
+	terminal := statusScreen{width: defaultWidth, terminal: true}
+	pipe := statusScreen{width: defaultWidth}
+	for spare, want := range map[int]string{
+		0: summary,
+		1: "The cluster tolerates the failure of one server.",
+		2: "The cluster tolerates the failure of 2 servers.",
+	} {
+		margin := &wire.Margin{Spare: spare, Summary: summary}
+		require.Equal(t, []string{want}, terminal.margin(margin, nil))
+		require.Equal(t, []string{summary}, pipe.margin(margin, nil))
+	}
+}

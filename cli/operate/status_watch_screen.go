@@ -46,7 +46,7 @@ func (w *statusWatch) leadership(width int) []string {
 	}
 	lines := wrap(wording.PrintableLine(text), width)
 	if margin := leader.Margin(); margin != nil && len(margin.Servers) > 1 {
-		lines = append(lines, wrap(wording.PrintableLine(margin.Summary), width)...)
+		lines = append(lines, wrap(describeMargin(margin), width)...)
 	}
 	return lines
 }

@@ -185,7 +185,7 @@ func TestPage(t *testing.T) {
 
 	page.open("")
 	page.awaitText("leads")
-	page.awaitText("One more server may fail.")
+	page.awaitText("The cluster tolerates the failure of one server.")
 	page.awaitVerdict("ok", "The cluster is healthy.")
 	checkFigures(page, session)
 	for _, scheme := range []string{"light", "dark"} {

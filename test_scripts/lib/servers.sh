@@ -88,8 +88,7 @@ all_settled() {
 }
 
 print_status() {
-  # Captured, because a terminal would get a shorter report.
-  echo "$("$program" status --nodes "$table" 2>/dev/null)"
+  "$program" status --nodes "$table" 2>/dev/null || true
 }
 
 # await_cluster is the wait for a cluster on this machine.

@@ -24,7 +24,15 @@ function banner(verdict, note) {
 function leadership(servers, leader) {
   if (!leader) return `Servers that answer: ${servers.filter(s => s.connections !== undefined).length} of ${servers.length}. None of them leads.`
   if (servers.length === 1) return 'One server, on its own.'
-  return `Server ${leader.number} leads. ${leader.margin?.summary ?? 'It does not tell which servers may stop.'}`
+  return `Server ${leader.number} leads. ${describeMargin(leader.margin)}`
+}
+
+// The same words as those of status on a terminal.
+function describeMargin(margin) {
+  if (!margin) return 'It does not tell which servers may stop.'
+  if (margin.spare === 1) return 'The cluster tolerates the failure of one server.'
+  if (margin.spare > 1) return `The cluster tolerates the failure of ${margin.spare} servers.`
+  return margin.summary
 }
 
 // Evidence may begin with a name or a path, whose case counts.

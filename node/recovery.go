@@ -84,7 +84,8 @@ const saveTimeout = 8 * time.Second
 func (n *Node) saveState() {
 	damaged, err := n.disk.PrepareStop()
 	if err != nil {
-		n.log.Error().Err(err).Msg("could not replace deleted files before the server stops")
+		n.log.Error().Err(err).Msg("could not replace deleted files before the server stops; " +
+			"its copy of the data may be incomplete, so check the data directory before the next start")
 	}
 	if damaged {
 		n.log.Warn().Err(n.disk.Damage().Err).Msg("stored data is damaged, so the next start may need a last snapshot; writing it")

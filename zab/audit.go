@@ -153,8 +153,8 @@ func (c *Core) auditAgainst(other *Core) error {
 		return nil
 	}
 	if c.committed <= other.committed && !other.has(c.committed) {
-		return fmt.Errorf("it has committed %s, but the other has committed %s without that record",
-			c.committed, other.committed)
+		return fmt.Errorf("server %d has committed %s, but server %d lacks that record and has committed up to %s",
+			c.opt.Self, c.committed, other.opt.Self, other.committed)
 	}
 	if l := c.lead.peer(other.opt.Self); l != nil && l.incarnation == other.opt.Incarnation {
 		return c.auditFollower(l, other)

@@ -118,7 +118,7 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 		}
 		if named != nil && named.Cluster != "" && named.Cluster != self.Cluster {
 			return console.Exit(console.StatusFailed, fmt.Errorf("the server at %s belongs to another cluster than %s; "+
-				"name an address of the new server that is valid here", address, named.Address))
+				"name the address at which this machine reaches the new server", address, named.Address))
 		}
 		line, err := memberLine(self)
 		if err != nil {

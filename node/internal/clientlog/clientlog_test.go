@@ -52,7 +52,7 @@ func TestNoticesHaveALimit(t *testing.T) {
 	f.Refuse(LoginFailed, "10.0.0.1:5", Details{})
 	require.Equal(t, 1, f.lines("could not log in"), "notices leave space for refusals")
 	f.now += Interval
-	require.Equal(t, 1, f.lines("more clients in a minute"))
+	require.Equal(t, 1, f.lines("further ones were suppressed"))
 	require.True(t, f.Notify(Notice{Message: "noticed", Who: "0"}, Request{}))
 	require.True(t, f.Notify(Notice{Message: "noticed", Who: "new"}, Request{}))
 }

@@ -133,6 +133,7 @@ func (l *Log) Flush() {
 		write(l.logger.Warn()) //nolint:zerologlint // write sends the message
 	}
 	if omitted {
-		l.logger.Warn().Int("limit", linesMax).Msg("access rules or old passwords have concerned more clients in a minute than the log names")
+		l.logger.Warn().Int("limit", linesMax).Msg("too many warnings about access rules or old passwords " +
+			"in one minute; further ones were suppressed")
 	}
 }

@@ -81,7 +81,9 @@ func Scan(fsys vfs.FS, o Options) (*Log, error) {
 		return nil, l.abandon(err)
 	}
 	if len(l.segs) == 0 && !o.Create {
-		return nil, l.abandon(fmt.Errorf("%w: %s has no segment, but this server had one", ErrMissing, o.Dir))
+		err := fmt.Errorf("%w: %s has no segment files, although this server has written its transaction log there",
+			ErrMissing, o.Dir)
+		return nil, l.abandon(err)
 	}
 	scan := scanner{clean: o.Clean}
 	if err := scan.scanAll(l); err != nil {

@@ -88,6 +88,7 @@ type Balancer struct {
 	version  uint64        // of the configuration that the backends come from
 	changed  chan struct{} // closed and replaced when there is news of a server
 	named    namedCluster
+	listedID string // the cluster in use if named has no ID, as with a node table; "" until a server tells its own
 	sessions routes.Sessions
 	serving  bool
 	refused  uint64 // connections that could not be routed

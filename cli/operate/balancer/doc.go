@@ -11,6 +11,9 @@
 // with a different number than the table has for it, the router refuses it: it is not
 // the server that the table means. If conf is not allowed, the router trusts the table.
 //
+// All clients are in one cluster. The router closes the connections of a server that turns out to belong to another
+// one, and all connections when it changes its cluster. ZooKeepers tell no cluster, so it trusts them.
+//
 // A server that is not healthy gets no new clients, but keeps its connections. The router closes one only if its
 // own request stays unanswered (package steering). The client then resumes its session on another server.
 // Draining a server is gentle: it gets no new clients, and the router closes

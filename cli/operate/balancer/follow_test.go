@@ -197,17 +197,3 @@ func TestRestoredClusterIsFoundWithoutTheGivenAddress(t *testing.T) {
 	all[0].Word("self", "")
 	awaitState(t, b, 4, "up")
 }
-
-func TestClusterAtTheGivenAddressWinsWhenItIsBack(t *testing.T) {
-	one, two := newFake(t, 1, "leader"), newFake(t, 2, "follower")
-	setCluster(one, "named", one, two)
-	setCluster(two, "named", one, two)
-	b := startAt(t, one.row.Address)
-	awaitState(t, b, 2, "up")
-	one.Word("self", `{"number":7}`)
-	setCluster(two, "other", two)
-	awaitState(t, b, 1, "")
-	setCluster(one, "named", one, two)
-	awaitState(t, b, 1, "up")
-	awaitState(t, b, 2, "refused")
-}

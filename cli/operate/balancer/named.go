@@ -1,7 +1,6 @@
 package balancer
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -56,26 +55,6 @@ func (c *namedCluster) confirm(address, cluster string) {
 	}
 }
 
-// checkCluster returns an error if a server belongs to another cluster than the one that the user named.
-func (b *Balancer) checkCluster(s *backend, self selfAnswer) error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	id := self.status.Cluster
-	if b.named.id == "" || id == "" || id == b.named.id {
-		s.servedCluster = id
-		b.named.confirm(s.address, id)
-		return nil
-	}
-	b.named.metOther = true
-	// Any standalone server has number 1 by default, so its number proves nothing.
-	s.keepsNumber = self.number == s.id && !self.standalone
-	if !s.refused { // the others may have been replaced too
-		b.probeAll()
-	}
-	return fmt.Errorf("%w: the server at %s belongs to another cluster; restart the balancer with a valid address of server %d in --server",
-		errWrongNumber, s.address, s.id)
-}
-
 // probeAll asks for a probe of every server. The caller holds b.mu.
 func (b *Balancer) probeAll() {
 	for _, s := range b.backends {
@@ -100,14 +79,19 @@ func (b *Balancer) revisitLoop() {
 		if !replaced && time.Since(last) < pause {
 			continue
 		}
-		for _, address := range addresses {
-			if self, err := b.o.askSelf(b.ctx, address, discoverTimeout); err == nil {
-				b.revisit(self, b.o.addressOf(b.ctx, self), replaced)
-				replaced = replaced && !self.servesCluster() // the first cluster that serves wins
-			}
-		}
+		b.revisitAll(addresses, replaced)
 		last = time.Now()
 		pause = min(2*pause+b.o.ProbeInterval, revisitPauseMax)
+	}
+}
+
+// revisitAll asks the addresses in their order.
+func (b *Balancer) revisitAll(addresses []string, replaced bool) {
+	for _, address := range addresses {
+		if self, err := b.o.askSelf(b.ctx, address, discoverTimeout); err == nil {
+			b.revisit(self, b.o.addressOf(b.ctx, self), replaced)
+			replaced = replaced && !self.servesCluster() // the first cluster that serves wins
+		}
 	}
 }
 
@@ -136,14 +120,15 @@ func (b *Balancer) planRevisit() (addresses []string, replaced bool) {
 }
 
 // takenAddresses returns where the named cluster has served, and another one answers now. An address that was only advertised does not
-// count, because a staging copy advertises those of production. A minority of the addresses may simply have been reused, so there the
-// server must also have its predecessor's number. The caller holds b.mu.
+// count, because a staging copy advertises those of production. A minority of the addresses may simply have been reused, so it
+// does not count either. The caller holds b.mu.
 func (b *Balancer) takenAddresses() (addresses []string) {
 	taken := slices.DeleteFunc(slices.Clone(b.backends), func(s *backend) bool { return !s.refused || s.servedCluster != b.named.id })
+	if 2*len(taken) <= len(b.backends) {
+		return nil
+	}
 	for _, s := range taken {
-		if s.keepsNumber || 2*len(taken) > len(b.backends) {
-			addresses = append(addresses, s.address)
-		}
+		addresses = append(addresses, s.address)
 	}
 	return addresses
 }
@@ -193,7 +178,7 @@ func (b *Balancer) revisit(self selfAnswer, address string, replaced bool) {
 		b.named.id = self.status.Cluster
 		b.named.setMembers(self.members)
 		b.version = self.version
-		b.probeAll()
+		b.leaveOtherClusters()
 	case isOther, !b.misses(self.number):
 		return
 	}

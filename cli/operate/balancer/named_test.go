@@ -1,9 +1,12 @@
 package balancer
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
 
 func TestOnlyAddressesThatHaveServedLeadToANewCluster(t *testing.T) {
@@ -11,6 +14,7 @@ func TestOnlyAddressesThatHaveServedLeadToANewCluster(t *testing.T) {
 	advertised := &backend{address: "production:3", refused: true}
 	b := &Balancer{
 		named:    namedCluster{id: "staging", given: []string{"staging:1"}},
+		changed:  make(chan struct{}),
 		backends: []*backend{served, advertised},
 	}
 	var own, other selfAnswer
@@ -22,20 +26,11 @@ func TestOnlyAddressesThatHaveServedLeadToANewCluster(t *testing.T) {
 
 	addresses, replaced := b.planRevisit()
 	require.True(t, replaced)
-	require.Equal(t, []string{"staging:1", "staging:2"}, addresses)
-
-	other.number = 7
-	require.Error(t, b.checkCluster(served, other))
-	require.Empty(t, b.takenAddresses(), "an unrelated server has reused one address")
-
-	other.number = served.id
-	other.standalone = true
-	require.Error(t, b.checkCluster(served, other))
-	require.Empty(t, b.takenAddresses(), "the number of a standalone server proves nothing")
+	require.Equal(t, []string{"staging:1"}, addresses, "an unrelated server may have reused one address")
 
 	require.NoError(t, b.checkCluster(advertised, own))
 	require.Error(t, b.checkCluster(advertised, other))
-	require.Len(t, b.takenAddresses(), 2, "a majority of the addresses needs no matching numbers")
+	require.Len(t, b.takenAddresses(), 2, "a majority of the addresses leads to the new cluster")
 }
 
 func TestRevivedClusterDoesNotDisplaceAConfirmedSuccessor(t *testing.T) {
@@ -50,4 +45,34 @@ func TestRevivedClusterDoesNotDisplaceAConfirmedSuccessor(t *testing.T) {
 	revived.status.Serving = true
 	b.revisit(revived, "given:1", false)
 	require.Equal(t, "restored", b.named.id)
+}
+
+func TestFirstClusterThatServesWins(t *testing.T) {
+	var addresses []string
+	for _, cluster := range []string{"at the given address", "at a taken address"} {
+		server := clienttest.New()
+		address, stop, err := server.Listen()
+		require.NoError(t, err)
+		t.Cleanup(stop)
+		const self = `{"number":1,"cluster":%q,"serving":true,"members":["server.1=127.0.0.1:1:2;%s"]}`
+		server.Word("self", fmt.Sprintf(self, cluster, address))
+		addresses = append(addresses, address)
+	}
+	b, err := New(Options{
+		Servers: []Server{{ID: 1, Address: addresses[0]}},
+		named:   namedCluster{id: "lost", given: addresses[:1]},
+	})
+	require.NoError(t, err)
+	b.revisitAll(addresses, true)
+	b.Close()
+	require.Equal(t, "at the given address", b.named.id)
+}
+
+func TestOtherClusterStaysRefusedIfItsAnswerIsLost(t *testing.T) {
+	b := &Balancer{ctx: t.Context(), changed: make(chan struct{}), named: namedCluster{id: "own"}}
+	s := &backend{cluster: "other"}
+	b.update(s, health{role: "follower"})
+	require.False(t, s.healthy)
+	b.update(s, health{role: "follower", hasNoCluster: true})
+	require.True(t, s.healthy, "a ZooKeeper has taken its place")
 }

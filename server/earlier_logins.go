@@ -54,6 +54,7 @@ func lastUsedUpTo07(dir string) bool {
 
 // noteEarlierLogins records an upgrade before the version in the format file is overwritten.
 func (p *Plan) noteEarlierLogins() error {
+	realms.FillEmptyFiles(p.Config.Data)
 	if p.ZooCfg == "" || !lastUsedUpTo07(p.Config.Data) {
 		return nil
 	}

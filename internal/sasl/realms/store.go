@@ -13,7 +13,9 @@ const (
 	unmappedFile    = "earlier-logins"
 	mappedFile      = "mapped-logins"
 	provisionalText = "provisional\n"
-	fileMode        = 0o600
+	// markerText is never read. It protects the files from tools that delete empty ones.
+	markerText = "This file decides the rights of Kerberos logins. Do not delete it.\n"
+	fileMode   = 0o600
 )
 
 // Stored returns the mode of a data directory.
@@ -41,9 +43,9 @@ func Store(dir string, m Mode) error {
 	case Provisional:
 		err = durable.WriteFile(unmapped, []byte(provisionalText), fileMode)
 	case Unmapped:
-		err = durable.WriteFile(unmapped, nil, fileMode)
+		err = durable.WriteFile(unmapped, []byte(markerText), fileMode)
 	case Mapped:
-		err = durable.WriteFile(mapped, nil, fileMode)
+		err = durable.WriteFile(mapped, []byte(markerText), fileMode)
 		obsolete = unmapped
 	case Both:
 		err = durable.Remove(mapped)
@@ -53,4 +55,14 @@ func Store(dir string, m Mode) error {
 		return err
 	}
 	return durable.Remove(obsolete)
+}
+
+// FillEmptyFiles adds the text to the files that versions up to 0.10.0 have left empty.
+func FillEmptyFiles(dir string) {
+	for _, name := range []string{unmappedFile, mappedFile} {
+		file := filepath.Join(dir, name)
+		if info, err := os.Lstat(file); err == nil && info.Mode().IsRegular() && info.Size() == 0 {
+			_ = os.WriteFile(file, []byte(markerText), fileMode) // the file means the same without it
+		}
+	}
 }

@@ -58,3 +58,19 @@ func TestReceivedSnapshotHidesNoOtherDamage(t *testing.T) {
 	require.NoError(t, model.trim())
 	model.expectReopens(t, fsys)
 }
+
+func TestTruncationHidesNoOtherDamage(t *testing.T) {
+	model, fsys := withSnapshots(t)
+	const uncommitted = 100 // several segments
+	for range uncommitted {
+		require.NoError(t, model.write(1))
+	}
+	files := filesOf(t, fsys, segments)
+	truncateFiles(t, fsys, 0, files[len(files)-2])
+	require.NoError(t, fsys.Remove("/data/identity"))
+	model.disk.checkEnds()
+	require.Error(t, model.disk.Damage().Err)
+
+	require.NoError(t, model.truncate(uncommitted))
+	require.ErrorContains(t, model.disk.Damage().Err, "identity")
+}

@@ -208,6 +208,34 @@ func TestStartOnAFullDiskKeepsTheHistory(t *testing.T) {
 	require.Len(t, filesOf(t, fsys, snapshotFiles), 3)
 }
 
+func TestStartOnAFullDiskKeepsTheSnapshotsOfFilesThatItSetsAside(t *testing.T) {
+	model, fsys := withSnapshots(t)
+	model.disk.opt.SnapshotsKept = 5
+	for range 2 {
+		model.fill(t)
+		require.NoError(t, model.snapshot())
+	}
+	require.NoError(t, model.write(1))
+	fsys.Kill()
+	files := filesOf(t, fsys, segments)
+	truncateFiles(t, fsys, 600, files[len(files)-3])
+	for _, spare := range filesOf(t, fsys, "/data/log/spare.") {
+		require.NoError(t, fsys.Remove(spare))
+	}
+	before := filesOf(t, fsys, snapshotFiles)
+
+	full := vfs.Faulty{Base: fsys, Hook: func(op vfs.Op, _ string) error {
+		if op == vfs.OpPreallocate {
+			return syscall.ENOSPC
+		}
+		return nil
+	}}
+	_, _, _, _, err := Open(options(full))
+	require.ErrorIs(t, err, syscall.ENOSPC)
+	require.NotEmpty(t, filesOf(t, fsys, "/data/log/set-aside-"))
+	require.Equal(t, before, filesOf(t, fsys, snapshotFiles))
+}
+
 func TestDamagedSnapshotDisplacesNoGoodOne(t *testing.T) {
 	model, fsys := withSurplusSnapshot(t)
 	files := filesOf(t, fsys, snapshotFiles)

@@ -29,6 +29,7 @@ func TestDryRunOfFinishChangesNothing(t *testing.T) {
 	status, _, stderr = run("", args...)
 	require.Zero(t, status, stderr)
 	require.Contains(t, stderr, "would take over at transaction 0x4f")
+	require.Contains(t, stderr, "0x4f, and any later writes are lost. All ZooKeepers must be stopped")
 	after, err := copier.Status()
 	require.NoError(t, err)
 	require.Equal(t, wire.MirrorFollowing, after.Phase)

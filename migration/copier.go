@@ -25,6 +25,8 @@ type Copier struct {
 	Forward []string
 	// Replace allows a copy to replace the cluster's own znodes.
 	Replace bool
+	// Warn gets the warnings of Finish and CheckFinish. It may be nil.
+	Warn func(text string)
 
 	ctx      context.Context //nolint:containedctx // a Copier is used for one run, and a Receiver's methods have no context
 	dial     func(context.Context) (*client.Client, error)

@@ -2,11 +2,9 @@ package migration
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -64,7 +62,11 @@ func (m *Move) Run(interrupted context.Context) (last int64, paused time.Duratio
 	if err := m.awaitUpToDate(ctx, copier, followErr); err != nil { // a new leader may have caused a new copy
 		return 0, 0, err
 	}
-	if !ignoreInterrupts() {
+	if err := checkCopy(ctx, copier); err != nil && interrupted.Err() == nil {
+		return 0, 0, fmt.Errorf("the ensemble continues as before, because the new cluster could not take over; "+
+			"check it with 'zabkeeper status', and run this command again: %w", err)
+	}
+	if !ignoreInterrupts() || interrupted.Err() != nil {
 		return 0, 0, context.Cause(interrupted)
 	}
 	m.Log("the copy is up to date; ending the ensemble now")
@@ -74,6 +76,27 @@ func (m *Move) Run(interrupted context.Context) (last int64, paused time.Duratio
 	}
 	err = m.takeOver(fence, copier.Progress().Zxid)
 	return fence.Zxid, time.Since(began), err
+}
+
+// checkTimeout is how long the new cluster may take to confirm its copy. That is enough for an election.
+const checkTimeout = 30 * time.Second
+
+// checkCopy returns an error unless the cluster still has what was copied, and a quorum: the question is a transaction.
+// Progress cannot tell that, because with few writes, the copy in a dead cluster looks up to date.
+func checkCopy(ctx context.Context, running *Copier) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	copied := running.Progress().Zxid
+	asker := NewCopier(ctx, running.dial)
+	defer asker.Close()
+	status, err := asker.Status()
+	if err != nil {
+		return fmt.Errorf("it does not answer: %w", err)
+	}
+	if status.Phase != wire.MirrorFollowing || status.Zxid < copied {
+		return fmt.Errorf("transactions up to 0x%x were copied, but %s", copied, Describe(status))
+	}
+	return nil
 }
 
 // clientAddresses returns the client addresses of the new cluster's servers.
@@ -135,26 +158,4 @@ func notTakenOver(last int64, err error) error {
 		"Run 'zabkeeper migrate --finish DIRECTORY' with the data directory of an old server "+
 		"for which --dry-run shows transaction 0x%x or a later one, "+
 		"or restore the ensemble as described in docs/migrate/migrating-live.md: %w", last, err)
-}
-
-var errNotCopy = errors.New("this cluster is not a complete copy of an ensemble; either it has already taken over, " +
-	"or 'zabkeeper migrate' was stopped before the ensemble ended")
-
-// Finish completes the copy from the logs of an ensemble that has ended, and lets the cluster take over.
-func (c *Copier) Finish(dir *files.Directory) (files.Found, error) {
-	status, err := c.Status()
-	if err != nil {
-		return files.Found{}, err
-	}
-	if status.Phase != wire.MirrorFollowing {
-		return files.Found{}, errNotCopy
-	}
-	found, err := dir.Replay(status.Zxid, c)
-	if errors.Is(err, files.ErrMissing) {
-		err = fmt.Errorf("%w; use the dataLogDir, or the directory of another old server", err)
-	}
-	if err != nil {
-		return found, err
-	}
-	return found, c.TakeOver(found.Zxid)
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 )
@@ -49,4 +51,17 @@ func TestInterruptedMove(t *testing.T) {
 	if !errors.Is(err, interrupted) {
 		t.Errorf("got %v", err)
 	}
+}
+
+func TestClusterMustStillHaveTheCopy(t *testing.T) {
+	address := embedded.Start(t)
+	copier, other := copierFor(t, address), copierFor(t, address)
+	require.ErrorContains(t, checkCopy(t.Context(), copier), "the new cluster is empty")
+	require.NoError(t, copier.Begin())
+	require.NoError(t, copier.Copied(7))
+	require.NoError(t, checkCopy(t.Context(), copier))
+	require.NoError(t, other.Begin())
+	require.ErrorContains(t, checkCopy(t.Context(), copier), "an unfinished copy")
+	require.NoError(t, other.Copied(6))
+	require.ErrorContains(t, checkCopy(t.Context(), copier), "a copy up to transaction 0x6")
 }

@@ -127,7 +127,8 @@ ends, you can stop this command, and the ensemble continues as before.
 If the ensemble has ended but the new cluster has not taken over, --finish reads the last
 transactions from the data directory of an old server. Stop all old servers first. Then try
 each directory with --dry-run, and use the one with the highest transaction, because
-later writes are lost.`,
+later writes are lost. --finish refuses a directory in which a migration has begun, but
+has not ended the ensemble.`,
 		Example: "  zabkeeper migrate --dry-run zk1:2181,zk2:2181,zk3:2181 new1:2181,new2:2181,new3:2181",
 		Args:    cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -175,7 +176,7 @@ later writes are lost.`,
 	quorum.addTo(c)
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "check everything, read a complete copy, and change nothing")
 	c.Flags().StringVar(&finish, "finish", "",
-		"complete an interrupted migration from this data directory of an old server")
+		"after the ensemble has ended, complete the switch from this data directory of an old server")
 	return c
 }
 
@@ -246,6 +247,7 @@ func finishMigration(ctx context.Context, env *cluster.Environment, data string,
 	}
 	copier := migration.NewCopier(ctx, cluster.DialOperator(to))
 	defer copier.Close()
+	copier.Warn = func(text string) { _, _ = fmt.Fprintln(env.Stderr, "warning:", text) }
 	if dryRun {
 		return console.Failed(rehearseFinish(env, copier, dir))
 	}
@@ -266,10 +268,7 @@ func rehearseFinish(env *cluster.Environment, copier *migration.Copier, dir *fil
 	if status.Phase != wire.MirrorFollowing {
 		return fmt.Errorf("there is no migration to finish: %s", migration.Describe(status))
 	}
-	found, err := dir.Replay(status.Zxid, files.Discard{})
-	if errors.Is(err, files.ErrMissing) {
-		err = fmt.Errorf("%w; try the dataLogDir, or the directory of another old server", err)
-	}
+	found, err := copier.CheckFinish(dir, status.Zxid)
 	if err != nil {
 		return err
 	}

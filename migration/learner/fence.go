@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/migration/internal/fencing"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -62,7 +63,7 @@ func (f *Fence) Prepare(ctx context.Context) error {
 		ensemble := f.Ensemble
 		newVoter.Learner = Learner{Leaders: ensemble.Leaders, Dialer: ensemble.Dialer, User: ensemble.User, Password: ensemble.Password,
 			Timeout: ensemble.Timeout, Number: ensemble.Number + int64(i), voter: newVoter}
-		newVoter.session = int64(uint64(newVoter.Number)<<56 | 1)
+		newVoter.session = fencing.Session(newVoter.Number)
 		f.voters[i] = newVoter
 		f.all.Go(func() { f.stop(newVoter.followLeaders(f.ctx)) })
 		for _, addresses := range f.Ensemble.Elections {
@@ -74,7 +75,7 @@ func (f *Fence) Prepare(ctx context.Context) error {
 		observers = append(observers, f.member(len(f.voters)+i, "observer", i))
 	}
 	change := wire.AppendBuffer(wire.AppendString(nil, strings.Join(observers, ",")), nil)
-	if err := f.reconfigure(announceCxid, wire.AppendLong(wire.AppendBuffer(change, nil), -1)); err != nil {
+	if err := f.reconfigure(fencing.AnnounceCxid, wire.AppendLong(wire.AppendBuffer(change, nil), -1)); err != nil {
 		return err
 	}
 	for {
@@ -110,7 +111,7 @@ func (f *Fence) Raise() error {
 		members = append(members, f.member(i, role, i))
 	}
 	change := wire.AppendBuffer(wire.AppendBuffer(nil, nil), nil) // no joining or leaving servers, but a new list:
-	return f.reconfigure(fenceCxid, wire.AppendLong(wire.AppendString(change, strings.Join(members, ",")), -1))
+	return f.reconfigure(fencing.FenceCxid, wire.AppendLong(wire.AppendString(change, strings.Join(members, ",")), -1))
 }
 
 // ReadingTime is how long clients get to read a changed configuration. Some may just be looking for a server, and the

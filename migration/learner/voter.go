@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/wait"
+	"github.com/zabkeeper/zabkeeper/migration/internal/fencing"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -41,12 +42,6 @@ func (v *voter) followLeaders(ctx context.Context) error {
 		}
 	}
 }
-
-// The client-side request numbers (cxids) of the changes of the members.
-const (
-	announceCxid = iota + 2
-	fenceCxid
-)
 
 // requestChange sends the change to a leader, on behalf of a session and as the super user. Leaders trust the
 // identities that their followers send. If the link fails, reconfigure repeats the request with the next leader.
@@ -86,7 +81,7 @@ func (v *voter) Transaction(zxid int64, data []byte) error {
 	e := Entry{zxid, data}
 	v.last, v.entries = zxid, append(v.entries, e)
 	var txn zookeeper.Transaction
-	if txn.Decode(data) && txn.Session == uint64(v.session) && txn.Cxid >= announceCxid {
+	if txn.Decode(data) && txn.Session == uint64(v.session) && txn.Cxid >= fencing.AnnounceCxid {
 		// Until the voter is up to date, more transactions from a new leader's log may follow.
 		if v.answer = e; v.synced {
 			v.report(e)

@@ -281,7 +281,7 @@ func TestFollow(t *testing.T) {
 	require.NoError(t, err)
 	kill(old)
 	finish := []string{"migrate", "--finish", filepath.Join(newest(t, dir), "data"), strings.Join(new.Addresses(), ",")}
-	if out, err := processes.Run(finish...); err != nil {
+	if out, err := processes.Run(finish...); err != nil || !strings.Contains(out, "later writes are lost") {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	acceptsWrites(t, copied, last)

@@ -1,0 +1,101 @@
+package migration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/migration/internal/fencing"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+var (
+	errNotCopy = errors.New("this cluster is not a complete copy of an ensemble; either it has already taken over, " +
+		"or 'zabkeeper migrate' was stopped before the ensemble ended")
+	errNoFence = errors.New("this directory has the beginning of a migration, " +
+		"but not the transaction that ends the ensemble")
+)
+
+// Finish completes the copy from the logs of an ensemble that has ended, and lets the cluster take over. It changes
+// nothing if the logs show a migration that has not ended the ensemble. If they prove neither, it calls Warn.
+func (c *Copier) Finish(dir *files.Directory) (files.Found, error) {
+	status, err := c.Status()
+	if err != nil {
+		return files.Found{}, err
+	}
+	if status.Phase != wire.MirrorFollowing {
+		return files.Found{}, errNotCopy
+	}
+	if found, err := c.CheckFinish(dir, status.Zxid); err != nil {
+		return found, err
+	}
+	found, err := dir.Replay(status.Zxid, c)
+	if err != nil {
+		return found, err
+	}
+	return found, c.TakeOver(found.Zxid)
+}
+
+// CheckFinish gives the verdict of Finish for a copy that ends with the transaction copied, and changes nothing.
+func (c *Copier) CheckFinish(dir *files.Directory, copied int64) (files.Found, error) {
+	found, err := dir.Replay(copied, files.Discard{})
+	if errors.Is(err, files.ErrMissing) {
+		err = fmt.Errorf("%w; use the dataLogDir, or the directory of another old server", err)
+	}
+	if err != nil {
+		return found, err
+	}
+	var attempt fencing.Attempt
+	dir.Recent(copied, attempt.Note)
+	if attempt.Announced != 0 && attempt.Fenced == 0 {
+		if err := checkAbandoned(c.ctx, &attempt, copied); err != nil {
+			return found, fmt.Errorf("the log ends at transaction 0x%x: %w", found.Zxid, err)
+		}
+	}
+	// A later epoch may mean that an operator has brought the ensemble back.
+	hasEnded := attempt.Fenced != 0 && zxid.Zxid(attempt.Fenced).Epoch() == zxid.Zxid(found.Zxid).Epoch()
+	if !hasEnded && c.Warn != nil {
+		c.Warn(fmt.Sprintf("this directory does not prove that the ensemble has ended. Its last transaction is 0x%x, "+
+			"and any later writes are lost. All ZooKeepers must be stopped, and stay stopped", found.Zxid))
+	}
+	return found, nil
+}
+
+// checkAbandoned accepts an attempt without a fence only if it is a thing of the past: 'follow' has continued the copy
+// after its end, and the ensemble has stopped since.
+func checkAbandoned(ctx context.Context, attempt *fencing.Attempt, copied int64) error {
+	if attempt.Expired == 0 || attempt.Expired > copied {
+		return fmt.Errorf("%w, so writes may be missing. Try the directories of the other old servers. "+
+			"If none has it, the ensemble can continue: run 'zabkeeper migrate' again, without --finish. "+
+			"If the ensemble is lost, use 'zabkeeper import' with its newest directory", errNoFence)
+	}
+	if address := runningVoter(ctx, attempt.Members); address != "" {
+		return fmt.Errorf("%w, and the old server at %s still runs. Run 'zabkeeper migrate' again, without --finish",
+			errNoFence, address)
+	}
+	return ctx.Err()
+}
+
+// voterTimeout is how long a running ZooKeeper may take to accept a connection.
+const voterTimeout = 2 * time.Second
+
+// runningVoter returns the election address of a voter of this configuration that accepts connections, or "".
+func runningVoter(ctx context.Context, configuration string) string {
+	members, _ := wire.ParseEnsemble(configuration) // the migration has parsed it before
+	for _, m := range members {
+		for _, a := range m.Addresses() {
+			if m.Observer || a.Anywhere() {
+				continue
+			}
+			if conn, err := resolver.DialWithin(ctx, voterTimeout, a.Election()); err == nil {
+				_ = conn.Close()
+				return a.Election()
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,120 @@
+package migration
+
+import (
+	"fmt"
+	"net"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
+)
+
+// logOf writes a ZooKeeper's logs, with one transaction for each letter: a for the announcement of a migration, f for
+// its fence, x for the end of its session, r for an operator's reconfig, and w for another write. '/' begins a new log,
+// and '+' a new epoch. copied is the transaction before '|'.
+func logOf(t *testing.T, story, members string) (dir *files.Directory, copied, last int64) {
+	log := files.Log{FS: vfs.OS{}, Folder: t.TempDir()}
+	last = 1 << 32
+	for _, letter := range story {
+		// These numbers are in the logs of released versions.
+		const migration, announcement, fence = 200<<56 | 1, 2, 3
+		reconfig := func(session uint64, cxid int32) []byte {
+			b := wire.AppendInt(wire.AppendLong(nil, int64(session)), cxid)
+			b = wire.AppendInt(wire.AppendLong(wire.AppendLong(b, last+1), 1), int32(wire.OpReconfig))
+			return wire.AppendInt(wire.AppendString(wire.AppendString(b, "/zookeeper/config"), members), -1)
+		}
+		var entry []byte
+		switch letter {
+		case '|':
+			copied = last
+		case '/':
+			require.NoError(t, log.Close())
+		case '+':
+			last = 2 << 32
+		case 'a':
+			entry = reconfig(migration, announcement)
+		case 'f':
+			entry = reconfig(migration, fence)
+		case 'r':
+			entry = reconfig(0x100a1b2c3d40001, fence)
+		case 'x':
+			entry = zookeeper.AppendCloseSession(nil, &zookeeper.Transaction{Session: migration, Zxid: last + 1}, nil)
+		case 'w':
+			txn := &zookeeper.Transaction{Session: 1<<56 | uint64(last), Zxid: last + 1}
+			entry = zookeeper.AppendCreateSession(nil, txn, 30_000)
+		}
+		if entry != nil {
+			last++
+			require.NoError(t, log.Append(last, entry))
+			require.NoError(t, log.Sync())
+		}
+	}
+	require.NoError(t, log.Close())
+	dir, err := files.Find(log.Folder, "")
+	require.NoError(t, err)
+	return dir, copied, last
+}
+
+func TestFinishCompletesOnlyASwitchThatTookPlace(t *testing.T) {
+	for name, c := range map[string]struct {
+		log                     string
+		running, refused, warns bool
+	}{
+		"the fence is in the log":           {log: "wa|wf"},
+		"the copy has the fence":            {log: "waf|"},
+		"proposals follow the fence":        {log: "waf/w|"},
+		"the second attempt has succeeded":  {log: "waxwa|f"},
+		"a lagging directory":               {log: "wa|", refused: true},
+		"the announcement is in an old log": {log: "wa/w/w|w", refused: true},
+		"the announcement was not copied":   {log: "w|a", refused: true},
+		"migrate was killed":                {log: "wa|wxw", refused: true},
+		"another reconfig is no fence":      {log: "wa|r", refused: true},
+		"an earlier fence was undone":       {log: "waf+wa|w", refused: true},
+		"follow goes on beside ZooKeeper":   {log: "waxw|", running: true, refused: true},
+		"only follow":                       {log: "w|ww", warns: true},
+		"follow after an abandoned attempt": {log: "waxw|w", warns: true},
+		"the ensemble was brought back":     {log: "waf+w|w", warns: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			members := ""
+			if c.running {
+				voter, err := net.Listen("tcp", "127.0.0.1:0")
+				require.NoError(t, err)
+				defer voter.Close()
+				members = fmt.Sprintf("server.1=127.0.0.1:1:%d:participant\nversion=1", voter.Addr().(*net.TCPAddr).Port)
+			}
+			dir, copied, last := logOf(t, c.log, members)
+			copier := copierFor(t, embedded.Start(t))
+			require.NoError(t, copier.Begin())
+			require.NoError(t, copier.Copied(copied))
+			var warnings []string
+			copier.Warn = func(text string) { warnings = append(warnings, text) }
+
+			_, dryErr := copier.CheckFinish(dir, copied)
+			found, finishErr := copier.Finish(dir)
+			require.Equal(t, dryErr, finishErr)
+			status, err := copier.Status()
+			require.NoError(t, err)
+			if c.refused {
+				require.ErrorIs(t, finishErr, errNoFence)
+				require.Equal(t, wire.MirrorFollowing, status.Phase)
+				require.Equal(t, copied, status.Zxid)
+				return
+			}
+			require.NoError(t, finishErr)
+			require.Equal(t, last, found.Zxid)
+			require.Equal(t, wire.MirrorNone, status.Phase)
+			if !c.warns {
+				require.Empty(t, warnings)
+				return
+			}
+			require.Len(t, warnings, 2)
+			require.Contains(t, warnings[1], fmt.Sprintf("0x%x", last))
+		})
+	}
+}

@@ -9,6 +9,11 @@ import (
 
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
 // TestLocalOnly: a site whose name leads to this machine gets nothing, even with a login.
@@ -43,6 +48,32 @@ func TestAddressOfTheWebPage(t *testing.T) {
 		p, err := Resolve(f)
 		if err != nil || p.Config.Admin.Address != want {
 			t.Errorf("%+v: got %v, want %s", f, err, want)
+		}
+	}
+}
+
+// TestAdminCommandsOnly: the web page shows the tree, so an image must not open it unasked.
+func TestAdminCommandsOnly(t *testing.T) {
+	n, err := node.Open(node.Options{
+		ID:            1,
+		Members:       []engine.Member{{ID: 1, Voter: true}},
+		DataDir:       "/data",
+		FS:            vfs.NewMemory(),
+		SegmentBytes:  1 << 20,
+		ClientAddress: "127.0.0.1:0",
+	})
+	require.NoError(t, err)
+	defer n.Close()
+	for commandsOnly, page := range map[bool]int{true: http.StatusNotFound, false: http.StatusOK} {
+		p, err := Resolve(Flags{Data: t.TempDir()})
+		require.NoError(t, err)
+		p.Container = &config.Container{AdminCommandsOnly: commandsOnly}
+		port := &httpPort{}
+		require.NoError(t, p.serveAdmin(port, n))
+		for path, want := range map[string]int{"/": page, "/commands/ruok": http.StatusOK} {
+			w := httptest.NewRecorder()
+			(*port.handler.Load()).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
+			require.Equal(t, want, w.Code, "%s with AdminCommandsOnly = %t", path, commandsOnly)
 		}
 	}
 }

@@ -23,6 +23,10 @@ archives:
         strip_parent: true
       - src: packaging/zabkeeper.service
         strip_parent: true
+      - src: packaging/replace.conf
+        strip_parent: true
+      - src: packaging/check-service
+        strip_parent: true
 checksum:
   name_template: SHA256SUMS
   extra_files: [{glob: bin/packages/*}]

@@ -89,6 +89,9 @@ files: build
 	bin/zabkeeper manual $(DESTDIR)$(PREFIX)/share/man/man1
 	sed 's|/usr/local|$(PREFIX)|' packaging/zabkeeper.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/zabkeeper.service
 	sed -E -f packaging/zabkeeper-zookeeper.sed $(DESTDIR)$(PREFIX)/lib/systemd/system/zabkeeper.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/zabkeeper-zookeeper.service
+	sed -n -f packaging/sandbox.sed $(DESTDIR)$(PREFIX)/lib/systemd/system/zabkeeper-zookeeper.service >$(DESTDIR)$(PREFIX)/share/zabkeeper/sandbox.conf
+	sed 's|/usr/local|$(PREFIX)|' packaging/replace.conf >$(DESTDIR)$(PREFIX)/share/zabkeeper/replace.conf
+	install -m 755 packaging/check-service $(DESTDIR)$(PREFIX)/share/zabkeeper
 	sed -E 's/^([a-z_]+ = |\[[a-z0-9_]+\]$$)/#\1/' config/sample.toml >bin/server.toml
 
 $(TOOLS)/nfpm:

@@ -21,5 +21,10 @@ if [ -d /run/systemd/system ]; then
 		if tr '\0' ' ' 2>/dev/null <"/proc/$process/cmdline" | grep -Eq '(^|[/ ])zabkeeper( .*)? backup create( .*)? --(every|continuous)[ =]'; then
 			systemctl try-restart -- "$service" || echo "$service did not restart, and makes no backups" >&2
 		fi
+		# ZooKeeper's own service with replace.conf, unless it still runs Java. The brokers that require it keep running.
+		if tr '\0' ' ' 2>/dev/null <"/proc/$process/cmdline" | grep -q '/zabkeeper serve .*--zoocfg' &&
+			systemctl show --property=DropInPaths -- "$service" | grep -q 'zabkeeper\.conf'; then
+			systemctl try-restart --job-mode=ignore-dependencies -- "$service"
+		fi
 	done
 fi

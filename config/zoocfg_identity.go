@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
 // identity finds this server's number. A standalone server needs none.
@@ -25,17 +27,7 @@ func (z *zooCfg) identity(read func(string) ([]byte, error)) {
 	}
 	switch {
 	case err == nil:
-		number := strings.TrimSpace(string(text))
-		z.config.ID = parseNumber(number)
-		if z.config.ID == 0 {
-			z.problems.add(path, 1, strings.TrimSpace(string(text[:min(len(text), 40)])), "not a server number",
-				"write the N of this server's server.N line")
-			return
-		}
-		if len(z.table.Rows) > 0 && z.own() == nil {
-			z.problems.add(path, 1, number, "no line server."+number+" exists",
-				"add it to "+z.file+" or correct myid")
-		}
+		z.useNumber(path, textfile.FirstLine(text)) // as in ZooKeeper; some scripts append a line at every start
 	case errors.Is(err, syscall.ENOTDIR):
 		z.problems.add(z.file, z.values["dataDir"].line, z.config.Data, "not a directory", "correct dataDir")
 	case !errors.Is(err, fs.ErrNotExist):
@@ -47,6 +39,22 @@ func (z *zooCfg) identity(read func(string) ([]byte, error)) {
 			z.problems.add(path, 0, "", "the file does not exist, and there is not exactly one server line with a name or address of this machine",
 				"write the N of this server's server.N line to this file")
 		}
+	}
+}
+
+// useNumber takes this server's number from the file myid.
+func (z *zooCfg) useNumber(file, number string) {
+	id := parseNumber(strings.TrimPrefix(number, "+"))
+	shown := number[:min(len(number), 40)]
+	if id == 0 && len(z.table.Rows) == 0 { // Debian's file has a sentence, and a standalone ZooKeeper may not mind
+		z.warnings.add(file, 1, shown, "not a server number, but a standalone server needs none", "remove the file")
+		return
+	}
+	z.config.ID = id
+	if id == 0 {
+		z.problems.add(file, 1, shown, "not a server number", "write the N of this server's server.N line")
+	} else if len(z.table.Rows) > 0 && z.own() == nil {
+		z.problems.add(file, 1, number, "no line server."+number+" exists", "add it to "+z.file+" or correct myid")
 	}
 }
 

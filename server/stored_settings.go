@@ -71,7 +71,7 @@ func (p *Plan) ignoredContainerNumber() config.Problems {
 	}
 	file := filepath.Join(p.Config.Data, "myid")
 	text, err := textfile.Read(file)
-	stored := strings.TrimSpace(string(text))
+	stored := textfile.FirstLine(text)
 	if err != nil || stored == strings.TrimSpace(p.Container.Number) {
 		return nil
 	}

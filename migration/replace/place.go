@@ -71,9 +71,10 @@ func (p Place) Owner() (Owner, error) {
 	switch own, reopened := exists(filepath.Join(p.Data, datadir.IdentityFile)), len(found) > 0 && p.isUnfenced(); {
 	case own && reopened:
 		return NoOwner, fmt.Errorf("%w: ZooKeeper's files were fenced, and the fence has been removed, or dataLogDir has changed. "+
-			"To take ZooKeeper's place again, copy the directory aside, because that drops zabkeeper's data, and remove %s. To continue with zabkeeper's "+
-			"data, move %s aside. The dates of the log files show which has the newest writes", ErrBoth,
-			filepath.Join(p.Data, datadir.IdentityFile), strings.Join(found, " and "))
+			"A job that deletes old logs can remove the fence. To continue with zabkeeper's data, move %s aside. "+
+			"If ZooKeeper has run since, the dates of the log files show which has the newest writes. "+
+			"To take ZooKeeper's place again, copy the directory aside, because that drops zabkeeper's data, "+
+			"and remove %s", ErrBoth, strings.Join(found, " and "), filepath.Join(p.Data, datadir.IdentityFile))
 	case own || p.joined():
 		return Zabkeeper, nil
 	case len(found) > 0:

@@ -54,7 +54,7 @@ func newLock(c *client.Client, path string, o LockOptions, blockedBy []string, i
 	return &Lock{c, path, infixes, blockedBy, o}
 }
 
-// Acquire waits for the lock until ctx ends.
+// Acquire waits for the lock until ctx ends. Once it is acquired, the lock does not depend on ctx.
 func (l *Lock) Acquire(ctx context.Context) (*Held, error) {
 	return l.acquire(ctx, (*contender).waitForTurn)
 }
@@ -65,6 +65,8 @@ func (l *Lock) Acquire(ctx context.Context) (*Held, error) {
 // Do returns work's error, or why it could not acquire the lock. If the lock was lost before work
 // returned, the error also wraps Held.Err, even if work returned nil. The error of work that was
 // stopped through ctx is never wrapped.
+//
+// A deadline of ctx also ends the work. To limit only the wait, use Acquire and Held.Context.
 //
 // As its last step, work may delete the lock's path, or a subtree with it, through the lock's client.
 // That ends the lock, but if work then returns nil, so does Do. Make that call with
@@ -105,18 +107,12 @@ func (l *Lock) watchCleanup(held *Held) (cleanedUp func() bool, stop func()) {
 
 // whileHeld acquires the lock, calls work with the context that Do describes, and releases the lock.
 func (l *Lock) whileHeld(ctx context.Context, work func(context.Context, *Held) error) error {
-	var held *Held
-	var pinnedCtx context.Context
-	err := retryInNewSession(ctx, l.c, func(ctx context.Context) (err error) {
-		pinnedCtx = ctx
-		held, err = l.Acquire(ctx)
-		return err
-	})
+	held, err := l.Acquire(ctx)
 	if err != nil {
 		return err
 	}
 	defer func() { held.release().awaitBriefly() }()
-	working, end := held.Context(pinnedCtx)
+	working, end := held.Context(ctx)
 	defer end()
 	return work(working, held)
 }

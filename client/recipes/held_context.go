@@ -1,0 +1,56 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+)
+
+var errReleased = errors.New("the lock was released")
+
+// Context returns a context for work that is done under the lock. It is canceled when ctx ends, when end is called,
+// and when Lost is closed. In the last case context.Cause returns Err. If the lock is lost or released already, the
+// context is canceled from the start. A later Release does not cancel it.
+//
+// For the lock's client, the context is also pinned to the lock's session (Client.PinSession). Other clients can use
+// it in any of their sessions.
+func (h *Held) Context(ctx context.Context) (held context.Context, end context.CancelFunc) {
+	ctx, _ = h.c.PinSession(ctx) // if this is a later session than the lock's, cancelIfLost notices
+	ctx, cancel := context.WithCancelCause(ctx)
+	work := &heldContext{Context: ctx, held: h, cancel: cancel}
+	work.cancelIfLost()
+	if !h.monitored.Load() {
+		cancel(errReleased)
+	}
+	go func() {
+		select {
+		case <-h.lost:
+			work.cancelIfLost()
+		case <-ctx.Done():
+		}
+	}()
+	return work, func() { cancel(nil) }
+}
+
+// heldContext checks its lock whenever it is consulted. The goroutine that cancels it may run too late for a caller
+// that is about to write, especially after the process was paused.
+type heldContext struct {
+	context.Context
+	held   *Held
+	cancel context.CancelCauseFunc
+}
+
+func (c *heldContext) Done() <-chan struct{} {
+	c.cancelIfLost()
+	return c.Context.Done()
+}
+
+func (c *heldContext) Err() error {
+	c.cancelIfLost()
+	return c.Context.Err()
+}
+
+func (c *heldContext) cancelIfLost() {
+	if err := c.held.Err(); err != nil {
+		c.cancel(err)
+	}
+}

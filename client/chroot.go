@@ -16,8 +16,8 @@ func (missingChrootError) Unwrap() error { return ErrNoNode }
 
 // explainMissingChroot replaces an ErrNoNode with an error that names the chroot, if the chroot itself is missing. The
 // check costs one request, so the client stops checking once it has seen the chroot.
-func (c *Client) explainMissingChroot(ctx context.Context, path string, err error) error {
-	if c.opt.Chroot == "" || path == "/" || !errors.Is(err, ErrNoNode) || c.chrootSeen.Load() {
+func (c *Client) explainMissingChroot(ctx context.Context, err error) error {
+	if c.opt.Chroot == "" || !errors.Is(err, ErrNoNode) || c.chrootSeen.Load() {
 		return err
 	}
 	_, exists, checkErr := c.Exists(ctx, "/")

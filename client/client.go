@@ -77,8 +77,7 @@ type credential struct {
 
 // Dial returns when the session is established or ctx ends. Once established, the session does not depend on ctx.
 //
-// Whenever no server can be reached for two seconds, now or later, the client logs the reason with slog, unless
-// Options.OnState is set.
+// Whenever no server can be reached for two seconds, now or later, the client logs the reason; see Options.Logger.
 func Dial(ctx context.Context, o Options) (*Client, error) {
 	hasReplyLimit, hasOnState := o.ReplyBytesMax > 0, o.OnState != nil
 	o, err := o.withDefaults()
@@ -121,6 +120,11 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 // deleted at once. Outstanding requests finish first. If no server can be reached
 // before ctx or the session timeout ends, Close still stops the client but returns
 // an error, and the session lives on until it expires.
+//
+// With a context that has ended already, Close sends nothing, so the session keeps its znodes and locks until it
+// expires. A program's own context has usually ended at shutdown, for example by a signal. So close like this:
+//
+//	defer c.Close(context.WithoutCancel(ctx))
 func (c *Client) Close(ctx context.Context) error {
 	c.mu.Lock()
 	if c.closing || c.final != nil { // ended, or another Close is in progress

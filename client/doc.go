@@ -10,7 +10,8 @@
 //
 //   - A request that was in flight when the connection broke fails with
 //     ErrConnectionLoss: it may or may not have been carried out. The same is
-//     true of a sent request whose context ends.
+//     true of a sent request whose context ends. With Options.RetryReads, the
+//     client repeats such a request if it only reads.
 //   - A request that was not sent yet waits for the next connection until its
 //     context ends. It then fails with the context's error and ErrNotSent.
 //   - With Options.RenewSession, the client continues with a new session after an

@@ -21,7 +21,7 @@ func connect(ctx context.Context) *client.Client {
 func ExampleClient_Create() {
 	ctx := context.Background()
 	c := connect(ctx)
-	defer c.Close(ctx)
+	defer c.Close(context.WithoutCancel(ctx))
 
 	for range 2 {
 		path, err := c.Create(ctx, "/jobs", []byte("queue"), client.CreateOptions{})
@@ -47,7 +47,7 @@ func ExampleClient_Create() {
 func ExampleClient_Set() {
 	ctx := context.Background()
 	c := connect(ctx)
-	defer c.Close(ctx)
+	defer c.Close(context.WithoutCancel(ctx))
 	if _, err := c.Create(ctx, "/counter", []byte{41}, client.CreateOptions{}); err != nil {
 		fmt.Println(err)
 	}
@@ -72,7 +72,7 @@ func ExampleClient_Set() {
 func ExampleClient_Multi() {
 	ctx := context.Background()
 	c := connect(ctx)
-	defer c.Close(ctx)
+	defer c.Close(context.WithoutCancel(ctx))
 
 	move := new(client.Ops).Create("/to", []byte("it"), client.CreateOptions{}).Delete("/from", client.AnyVersion)
 	_, err := c.Multi(ctx, move)
@@ -87,7 +87,7 @@ func ExampleClient_Multi() {
 func ExampleClient_AddWatch() {
 	ctx := context.Background()
 	c := connect(ctx)
-	defer c.Close(ctx)
+	defer c.Close(context.WithoutCancel(ctx))
 
 	w, err := c.AddWatch(ctx, "/", client.Recursive)
 	if err != nil {

@@ -29,7 +29,7 @@ func connectToNode(ctx context.Context) (c *client.Client, stop func()) {
 		panic(err)
 	}
 	return c, func() {
-		_ = c.Close(ctx)
+		_ = c.Close(context.WithoutCancel(ctx))
 		_ = n.Close()
 		_ = os.RemoveAll(dir)
 	}

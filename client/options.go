@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"math"
 	"net"
 	"slices"
@@ -58,6 +59,16 @@ type Options struct {
 	// ErrSessionExpired. Every Watch continues after EventResync, credentials are sent
 	// again, and calls go to the new session unless PinSession ties them to the old one.
 	RenewSession bool
+	// RetryReads repeats a read or a Sync on the next connection if the last one was lost before the answer came. The
+	// read then fails with ErrConnectionLoss only if that happens five times. Writes are never repeated.
+	RetryReads bool
+	// StepwiseParents makes CreateOptions.Parents work with ZooKeeper, except in a Multi. There the client creates the
+	// missing parents as EnsurePath does: they get DefaultACL instead of the znode's ACL, and stay if a later step
+	// fails. It changes nothing with zabkeeper.
+	StepwiseParents bool
+	// Logger receives the client's warnings, which are about outages and expired sessions. If it is nil, they go to
+	// slog's default logger, unless OnState is set.
+	Logger *slog.Logger
 	// Dialer opens connections; nil is DefaultDialer.
 	Dialer Dialer
 	// OnState is called for every change of the session's state, one call at a

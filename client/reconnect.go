@@ -112,7 +112,11 @@ func (c *Client) endIfFinal(server string, err error) bool {
 	}
 	c.queue = nil
 	c.watches.end(final, watchData, watchExist, watchChild, watchPersistent, watchRecursive)
+	expired := errors.Is(final, ErrSessionExpired) && !c.closing
 	c.mu.Unlock()
+	if expired && c.opt.Logger != nil { // every later call reports it, so the default logger is spared
+		c.warn("the ZooKeeper session expired; the client has ended", "session", formatSession(c.SessionID()))
+	}
 	c.setState(finalState(final), server, err)
 	return true
 }

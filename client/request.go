@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -59,36 +60,62 @@ func (c *Client) do(ctx context.Context, req *request) ([]byte, error) {
 		return nil, fmt.Errorf("%w: it has %d bytes, and the limit is %d", ErrTooLarge, len(req.frame)-wire.FrameHeaderBytes,
 			c.opt.FrameBytesMax)
 	}
+	for attempt := 1; ; attempt++ {
+		if err := c.submit(ctx, req); err != nil {
+			return nil, err
+		}
+		if attempt == readAttemptsMax || !c.shouldRetry(req) {
+			break
+		}
+	}
+	body, err := req.body, req.err
+	c.requests.Put(req)
+	return body, err
+}
+
+// readAttemptsMax bounds Options.RetryReads, because a read can itself break each connection, with too long a reply.
+const readAttemptsMax = 5
+
+// shouldRetry reports whether Options.RetryReads applies to a finished request. A request with onFinish is part of the
+// client's own bookkeeping, and its caller decides.
+func (c *Client) shouldRetry(req *request) bool {
+	if !c.opt.RetryReads || req.onFinish != nil {
+		return false
+	}
+	onlyReads := req.op.Class() == wire.ClassRead || req.op.Class() == wire.ClassSync
+	return onlyReads && (errors.Is(req.err, ErrConnectionLoss) || errors.Is(req.err, wire.ErrSessionMoved))
+}
+
+// submit queues req, and waits until it is finished. After an error, req has no result, and may still be in flight.
+func (c *Client) submit(ctx context.Context, req *request) error {
 	if err := ctx.Err(); err != nil {
-		return nil, endedContextError{err}
+		return endedContextError{err}
 	}
 	select {
 	case c.slots <- struct{}{}:
 	case <-ctx.Done():
-		return nil, notSent(ctx.Err())
+		return notSent(ctx.Err())
 	case <-c.done:
-		return nil, c.finalError()
+		return c.finalError()
 	}
 	req.session = c.pinnedSession(ctx)
 	if err := c.enqueue(req); err != nil {
 		<-c.slots
-		return nil, err
+		return err
 	}
 	select {
 	case <-req.done:
 	case <-ctx.Done():
 		switch c.abandon(req) {
 		case phaseQueued:
-			return nil, notSent(ctx.Err())
+			return notSent(ctx.Err())
 		case phaseSent:
-			return nil, ctx.Err()
+			return ctx.Err()
 		default:
 			<-req.done
 		}
 	}
-	body, err := req.body, req.err
-	c.requests.Put(req)
-	return body, err
+	return nil
 }
 
 func (c *Client) enqueue(req *request) error {

@@ -35,8 +35,8 @@ type CreateOptions struct {
 	ACL  []ACL // nil is Client.DefaultACL
 	TTL  time.Duration
 	// Parents also creates missing parents in the same transaction: persistent znodes
-	// without data and with the same ACL. It needs ExtCreateParents; without it, the
-	// create returns ErrUnsupported.
+	// without data and with the same ACL. ZooKeeper cannot do that (ExtCreateParents), so there
+	// the create returns ErrUnsupported, unless Options.StepwiseParents is set.
 	Parents bool
 }
 
@@ -86,7 +86,13 @@ func (c *Client) Create2(ctx context.Context, path string, data []byte, o Create
 	req.needs = wire.ExtensionsOf(op)
 	req.frame = appendCreate(req.frame, op, &rec)
 	var res wire.CreateResponse
-	if err = c.call(ctx, "create", path, req, res.DecodeStat); err != nil {
+	err = c.call(ctx, "create", path, req, res.DecodeStat)
+	switch {
+	case errors.Is(err, ErrUnsupported) && c.opt.StepwiseParents:
+		return c.createStepwise(ctx, path, data, o)
+	case errors.Is(err, ErrUnsupported):
+		return "", Stat{}, &OpError{"create", path, errNeedsStepwise}
+	case err != nil:
 		return "", Stat{}, err
 	}
 	return c.stripChroot(string(res.Path)), res.Stat, nil
@@ -109,7 +115,7 @@ func (c *Client) call(ctx context.Context, name, path string, req *request, deco
 		}
 	}
 	if err != nil && name != "exists" { // a missing znode is not an error for Exists
-		err = c.explainMissingChroot(ctx, path, err)
+		err = c.explainMissingChroot(ctx, err)
 	}
 	if err != nil {
 		return &OpError{name, path, err}
@@ -173,6 +179,28 @@ func (c *Client) Set(ctx context.Context, path string, data []byte, version int3
 		return (&wire.SetDataRequest{Path: full, Data: data, Version: version}).Append(dst)
 	}, stat.Decode)
 	return stat, err
+}
+
+// Put replaces the data of a znode, or creates the znode if it is missing. Stat.Version is 0 if it has created it.
+// The options apply only then: an existing znode keeps its kind, its owner and its ACL. The mode must not be sequential.
+//
+// Other clients may create or delete the znode at the same time, and the last write wins. No reader sees the znode
+// without its data.
+func (c *Client) Put(ctx context.Context, path string, data []byte, o CreateOptions) (Stat, error) {
+	if o.Mode.Sequential() {
+		return Stat{}, &OpError{"put", path, ErrBadArguments}
+	}
+	// The protocol has no operation for both. The loop repeats only if another client has created the znode in between.
+	for {
+		stat, err := c.Set(ctx, path, data, AnyVersion)
+		if !errors.Is(err, ErrNoNode) {
+			return stat, err
+		}
+		_, stat, err = c.Create2(ctx, path, data, o)
+		if !errors.Is(err, ErrNodeExists) {
+			return stat, err
+		}
+	}
 }
 
 // Delete removes a znode without children if its version matches.

@@ -22,7 +22,7 @@ func ExampleNew() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer zk.Close(ctx)
+	defer zk.Close(context.WithoutCancel(ctx))
 
 	path, err := zk.Create(ctx, "/job-", nil, client.CreateOptions{Mode: client.ModePersistentSequential})
 	if err != nil {

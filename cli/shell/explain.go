@@ -99,6 +99,9 @@ func describe(c *command, in *input, err error, timeout time.Duration) string {
 	if c.paths > 0 && strings.HasPrefix(op.Path, "/") && op.Path != in.args[0] {
 		return op.Path + ": " + client.Describe(op.Err)
 	}
+	if c.paths > 0 && op.Path == "/" && errors.Is(err, client.ErrNoNode) { // the hint names the chroot
+		return client.Describe(client.ErrNoNode)
+	}
 	return client.Describe(op.Err)
 }
 

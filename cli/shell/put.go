@@ -2,7 +2,6 @@ package shell
 
 import (
 	"context"
-	"errors"
 
 	"github.com/spf13/pflag"
 
@@ -32,8 +31,6 @@ func putCommand() *command {
 	}
 }
 
-// runPut tries set and create in turn, because the protocol has no operation for both. Only the attempt that succeeds changes the
-// znode, so no reader sees it empty. It goes round again only if another client has created the znode in between.
 func runPut(ctx context.Context, sh *shell, in *input) (result, error) {
 	path := in.args[0]
 	data, err := sh.requiredData(ctx, in)
@@ -42,14 +39,7 @@ func runPut(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	ctx, cancel := sh.withTimeout(ctx) // only now, because the input may take long
 	defer cancel()
-	for {
-		stat, err := sh.client.Set(ctx, path, data, client.AnyVersion)
-		if !errors.Is(err, client.ErrNoNode) {
-			return result{"", map[string]any{"path": path, "version": stat.Version, "created": false}}, err
-		}
-		_, err = sh.create(ctx, path, data, client.CreateOptions{Parents: in.bool("parents")})
-		if !errors.Is(err, client.ErrNodeExists) {
-			return result{"", map[string]any{"path": path, "version": 0, "created": true}}, err
-		}
-	}
+	stat, err := sh.client.Put(ctx, path, data, client.CreateOptions{Parents: in.bool("parents")})
+	fields := map[string]any{"path": path, "version": stat.Version, "created": stat.Version == 0}
+	return result{"", fields}, sh.explainMissingParent(in, err)
 }

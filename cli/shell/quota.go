@@ -107,7 +107,7 @@ func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 	if _, err := sh.client.Children(ctx, in.args[0]); err != nil {
 		return result{}, err
 	}
-	if err := sh.ensurePath(ctx, dir+quotaUsage); err != nil {
+	if err := sh.client.EnsurePath(ctx, dir+quotaUsage); err != nil {
 		return result{}, err
 	}
 	_, err = sh.client.Create(ctx, dir+quotaLimits, []byte(text), client.CreateOptions{})

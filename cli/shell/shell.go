@@ -124,7 +124,12 @@ func (sh *shell) connectFirst(ctx context.Context) error {
 }
 
 func (sh *shell) connect(ctx context.Context) (err error) {
-	o := client.Options{SessionTimeout: sh.sessionTimeout, ReadOnly: sh.readOnly, FrameBytesMax: sh.link.frameBytesMax}
+	o := client.Options{
+		SessionTimeout:  sh.sessionTimeout,
+		ReadOnly:        sh.readOnly,
+		FrameBytesMax:   sh.link.frameBytesMax,
+		StepwiseParents: true,
+	}
 	if sh.prompt != nil {
 		o.OnState = sh.prompt.showState(sh.cluster.String())
 	} else {

@@ -163,7 +163,8 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	ctx, cancel := sh.withTimeout(ctx) // only now, because the input may take long
 	defer cancel()
-	path, err := sh.create(ctx, in.args[0], data, o)
+	path, err := sh.client.Create(ctx, in.args[0], data, o)
+	err = sh.explainMissingParent(in, err)
 	if err == nil && in.bool("ephemeral") {
 		sh.warnOfShortSession()
 	}
@@ -174,32 +175,12 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 	return result{"Created " + path + "\n", map[string]any{"path": path}}, err
 }
 
-// create creates a znode, and returns its path.
-func (sh *shell) create(ctx context.Context, path string, data []byte, o client.CreateOptions) (string, error) {
-	created, err := sh.client.Create(ctx, path, data, o)
-	if errors.Is(err, client.ErrUnsupported) { // ZooKeeper's servers need a request for each parent
-		created, err = sh.createStepwise(ctx, path, data, o)
+// explainMissingParent rewords the error of a create if the znode's parent does not exist.
+func (sh *shell) explainMissingParent(in *input, err error) error {
+	if !errors.Is(err, client.ErrNoNode) || sh.printsAsZooKeeper() || in.bool("parents") {
+		return err
 	}
-	if errors.Is(err, client.ErrNoNode) && !sh.printsAsZooKeeper() {
-		return "", sh.noParent(path)
-	}
-	return created, err
-}
-
-// createStepwise creates a znode and its missing parents. It tries the znode first, because ZooKeeper checks the permission to create
-// a parent even if that exists.
-func (sh *shell) createStepwise(ctx context.Context, path string, data []byte, o client.CreateOptions) (string, error) {
-	const attemptsMax = 10 // another client may delete the parents again
-	o.Parents = false
-	for attempt := 1; ; attempt++ {
-		created, err := sh.client.Create(ctx, path, data, o)
-		if !errors.Is(err, client.ErrNoNode) || attempt == attemptsMax {
-			return created, err
-		}
-		if err := sh.ensurePath(ctx, parent(path)); err != nil {
-			return "", err
-		}
-	}
+	return sh.noParent(in.args[0])
 }
 
 // warnOfShortSession is for a command that has created an ephemeral znode.
@@ -208,20 +189,6 @@ func (sh *shell) warnOfShortSession() {
 		_, _ = fmt.Fprintln(sh.Stderr,
 			"the node is deleted again now: an ephemeral node ends with its session, and this session was one command")
 	}
-}
-
-func (sh *shell) ensurePath(ctx context.Context, path string) error {
-	_, err := sh.client.Create(ctx, path, nil, client.CreateOptions{})
-	switch {
-	case path == "/" || errors.Is(err, client.ErrNodeExists):
-		return nil
-	case !errors.Is(err, client.ErrNoNode):
-		return err
-	}
-	if err := sh.ensurePath(ctx, parent(path)); err != nil {
-		return err
-	}
-	return sh.ensurePath(ctx, path)
 }
 
 func (sh *shell) noParent(path string) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
@@ -23,7 +24,7 @@ func ExampleLock_Do() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer zk.Close(ctx)
+	defer zk.Close(context.WithoutCancel(ctx))
 
 	lock := recipes.NewLock(zk, "/locks/report", recipes.LockOptions{})
 	rival := recipes.NewLock(zk, "/locks/report", recipes.LockOptions{})
@@ -38,6 +39,35 @@ func ExampleLock_Do() {
 	// Output: the rival must wait: true
 }
 
+// The timeout limits only the wait for the lock. The work may take longer.
+func ExampleLock_Acquire() {
+	server, err := embedded.New(embedded.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer server.Close()
+	ctx := context.Background()
+	zk, err := client.Dial(ctx, client.Options{Servers: []string{server.Address()}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer zk.Close(context.WithoutCancel(ctx))
+
+	waiting, cancel := context.WithTimeout(ctx, 30*time.Second)
+	held, err := recipes.NewLock(zk, "/locks/report", recipes.LockOptions{}).Acquire(waiting)
+	cancel()
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer held.Release(ctx)
+	working, end := held.Context(ctx)
+	defer end()
+
+	_, err = zk.Put(working, "/report", []byte("done"), client.CreateOptions{})
+	fmt.Println(err)
+	// Output: <nil>
+}
+
 func ExampleCounter() {
 	server, err := embedded.New(embedded.Options{})
 	if err != nil {
@@ -49,7 +79,7 @@ func ExampleCounter() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer zk.Close(ctx)
+	defer zk.Close(context.WithoutCancel(ctx))
 
 	visits := recipes.NewCounter(zk, "/visits")
 	for range 2 {

@@ -13,7 +13,8 @@ import (
 var ErrValue = errors.New("not a usable value")
 
 // Follow calls apply with the value of the znode at path, at once and after every change. It is
-// meant for the settings of a program. The znode's data must be a T in JSON.
+// meant for the settings of a program. The znode's data must be a T in JSON, even if T is a string.
+// For data in another format, use Cache.
 //
 // Guarantees: all calls come from the goroutine that called Follow. apply always gets the latest
 // value in the end, but may miss older values if changes follow each other quickly. If the znode
@@ -25,8 +26,10 @@ func Follow[T any](ctx context.Context, c *client.Client, path string, apply fun
 	return retryInNewSession(ctx, c, func(ctx context.Context) error {
 		for {
 			var data []byte
+			var readErr *client.OpError
 			changed, exists, err := orCreation(ctx, c, path, func() (w watch, err error) {
 				data, _, w, err = getW(ctx, c, path)
+				readErr, _ = errors.AsType[*client.OpError](err)
 				return w, err
 			})
 			if err != nil {
@@ -34,7 +37,7 @@ func Follow[T any](ctx context.Context, c *client.Client, path string, apply fun
 			}
 			var value T
 			if !exists {
-				err = &client.OpError{Op: "read", Path: path, Err: client.ErrNoNode}
+				err = &client.OpError{Op: "read", Path: path, Err: readErr.Err} // it names a missing chroot
 			} else if wrong := json.Unmarshal(data, &value); wrong != nil {
 				var none T
 				value, err = none, fmt.Errorf("%s: %w: %w", path, ErrValue, wrong)

@@ -23,21 +23,7 @@ func newID() string {
 
 // ensurePath creates a persistent znode and its parents, if they are missing.
 func ensurePath(ctx context.Context, c *client.Client, path string) error {
-	err := retryWhileUnknown(func() error {
-		_, err := c.Create(ctx, path, nil, client.CreateOptions{})
-		return err
-	})
-	switch {
-	case errors.Is(err, client.ErrNodeExists):
-		return nil
-	case !errors.Is(err, client.ErrNoNode) || path == "/":
-		return err
-	}
-	parent := path[:max(1, strings.LastIndexByte(path, '/'))]
-	if err := ensurePath(ctx, c, parent); err != nil {
-		return err
-	}
-	return ensurePath(ctx, c, path)
+	return retryWhileUnknown(func() error { return c.EnsurePath(ctx, path) })
 }
 
 // withPath calls f, which needs path to exist. If path is missing, withPath creates it and tries

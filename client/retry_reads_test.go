@@ -1,0 +1,71 @@
+package client_test
+
+import (
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/clienttest"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// loseAnswers makes the server hang up instead of answering the next n requests of a kind. It counts all of that kind.
+func (w *fixture) loseAnswers(op wire.OpCode, n int32) *atomic.Int32 {
+	received := new(atomic.Int32)
+	w.server.Decide(func(r clienttest.Request) clienttest.Action {
+		if r.Op == op && received.Add(1) <= n {
+			return clienttest.DropAfter
+		}
+		return clienttest.Answer
+	})
+	return received
+}
+
+func TestReadsAreRepeatedOnlyOnRequest(t *testing.T) {
+	for retry, want := range map[bool]error{false: client.ErrConnectionLoss, true: nil} {
+		withFixture(t, client.Options{RetryReads: retry}, func(w *fixture) {
+			ctx, c := w.Context(), w.client
+			reads := new(client.Reads).Get("/")
+			for op, read := range map[wire.OpCode]func() error{
+				wire.OpGetData:      func() error { _, _, err := c.Get(ctx, "/"); return err },
+				wire.OpExists:       func() error { _, _, err := c.Exists(ctx, "/"); return err },
+				wire.OpGetChildren2: func() error { _, err := c.Children(ctx, "/"); return err },
+				wire.OpGetACL:       func() error { _, _, err := c.GetACL(ctx, "/"); return err },
+				wire.OpMultiRead:    func() error { _, err := c.MultiRead(ctx, reads); return err },
+				wire.OpSync:         func() error { return c.Sync(ctx, "/") },
+			} {
+				w.loseAnswers(op, 2)
+				require.ErrorIs(w, read(), want, op)
+			}
+		})
+	}
+}
+
+func TestRepeatedReadSetsOneWatch(t *testing.T) {
+	withFixture(t, client.Options{RetryReads: true}, func(w *fixture) {
+		w.create("/a", "data")
+		w.loseAnswers(wire.OpGetData, 1)
+		data, _, events, err := w.client.GetW(w.Context(), "/a")
+		require.NoError(w, err)
+		require.Equal(w, "data", string(data))
+		require.NoError(w, w.client.Delete(w.Context(), "/a", client.AnyVersion))
+		w.expect(events, client.EventDeleted, "/a")
+		w.expectEnd(events)
+	})
+}
+
+func TestRetryReadsIsBoundedAndSparesWrites(t *testing.T) {
+	withFixture(t, client.Options{RetryReads: true}, func(w *fixture) {
+		reads := w.loseAnswers(wire.OpGetData, 100)
+		_, _, err := w.client.Get(w.Context(), "/")
+		require.ErrorIs(w, err, client.ErrConnectionLoss)
+		require.EqualValues(w, 5, reads.Load())
+
+		writes := w.loseAnswers(wire.OpSetData, 100)
+		_, err = w.client.Set(w.Context(), "/", nil, client.AnyVersion)
+		require.ErrorIs(w, err, client.ErrConnectionLoss)
+		require.EqualValues(w, 1, writes.Load())
+	})
+}

@@ -9,6 +9,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/reflow"
 )
 
+// firstCommands ends the help, because a small screen only keeps the last lines.
+const firstCommands = `
+To get started:
+  zabkeeper serve                   Run a server on this machine
+  zabkeeper status                  Check the servers
+  zabkeeper create /greeting hello  Create a znode
+  zabkeeper get /greeting           Print its data
+  zabkeeper ls /                    List znodes
+  zabkeeper cli                     Type commands at a prompt
+`
+
 // fitHelp makes the help of all commands fit a terminal's usual width.
 func fitHelp(root *cobra.Command) {
 	printHelp := root.HelpFunc()
@@ -18,6 +29,9 @@ func fitHelp(root *cobra.Command) {
 		c.SetOut(&text)
 		printHelp(c, args)
 		c.SetOut(out)
+		if c == root {
+			text.WriteString(firstCommands)
+		}
 		_, _ = io.WriteString(out, reflow.Help(text.String())) // Execute reports a lost output
 	})
 }

@@ -46,3 +46,14 @@ func TestLoginWithoutASchemeNamesBothSchemes(t *testing.T) {
 	_, _, stderr := run("", "ls", "--server", address, "--auth", "anna:secret", "/")
 	require.Contains(t, stderr, "digest:USER:PASSWORD or sasl:USER:PASSWORD")
 }
+
+func TestHelpEndsWithTheFirstCommands(t *testing.T) {
+	for _, word := range []string{"help", "--help"} {
+		_, text, _ := run("", word)
+		lines := strings.Split(text, "\n")
+		screen := strings.Join(lines[len(lines)-24:], "\n")
+		for _, command := range []string{"serve", "status", "create", "get", "ls", "cli"} {
+			require.Contains(t, screen, "zabkeeper "+command+" ")
+		}
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/coordinate"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/measure"
 	"github.com/zabkeeper/zabkeeper/cli/migrate"
 	"github.com/zabkeeper/zabkeeper/cli/operate"
@@ -44,8 +45,14 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	env := &cluster.Environment{
 		Streams: console.Streams{Stdin: stdin, Stdout: output, Stderr: stderr}, Cluster: &cluster.Flags{Isolated: true}}
 	root := newRootCommand(env)
-	root.PersistentPreRunE = func(c *cobra.Command, own []string) error { return checkTarget(env, c, own, args) }
-	root.SetArgs(shell.Arguments(root, shell.ZooKeeperFlags(args)))
+	words := shell.Arguments(root, shell.ZooKeeperFlags(args))
+	root.PersistentPreRunE = func(c *cobra.Command, own []string) error {
+		if err := checkFlags(c, words); err != nil {
+			return err
+		}
+		return checkTarget(env, c, own, args)
+	}
+	root.SetArgs(words)
 	ran, err := root.ExecuteContextC(context.Background())
 	if writeErr := output.Lost(); writeErr != nil {
 		err = withLostOutput(err, writeErr)
@@ -79,6 +86,11 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		_, _ = fmt.Fprintf(stderr, "zabkeeper: %s\n", errorText(failed.Cause))
 	}
 	return failed.Status
+}
+
+// checkFlags runs before every command, and reports the flags that it would drop.
+func checkFlags(c *cobra.Command, words []string) error {
+	return flagcheck.Command(c.ErrOrStderr(), c, words, func(word string) bool { return shell.Command(word) != "" })
 }
 
 // withOneDash returns the name of the first flag that has one dash instead of two, as in Java's programs; "" for none.

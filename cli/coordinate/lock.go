@@ -18,6 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/coordinate/internal/holder"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/internal/process"
@@ -50,6 +51,9 @@ type lockFlags struct {
 }
 
 func (f *lockFlags) add(cmd *cobra.Command) {
+	if holder.IsCurrent() { // its supervisor has printed the warnings
+		flagcheck.Skip(cmd)
+	}
 	flags := cmd.Flags()
 	flags.SetInterspersed(false) // what follows PATH belongs to the command
 	flags.StringVar(&f.name, "name", defaultName(os.Getpid()), "name of this participant, for the others")

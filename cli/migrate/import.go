@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
+	"github.com/zabkeeper/zabkeeper/cli/internal/importkind"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
@@ -55,13 +56,14 @@ znodes. If an import is interrupted, run it again to continue.`,
   zabkeeper import export.json localhost:2181/app`,
 		Args: cobra.MaximumNArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			if namesTwoClusters(args) {
+			kind := importkind.Of(args, from.logs)
+			if kind == importkind.Server {
 				return serverImport{env: env, logins: sourceLogins, dryRun: im.dryRun}.run(c, args)
 			}
 			if len(sourceLogins) > 0 {
 				return errors.New("--source-auth needs two addresses: the old cluster, and then the new one")
 			}
-			if from.logs != "" && len(args) > 0 || len(args) == 2 && !isFile(args[0]) || len(args) == 1 && isDirectory(args[0]) {
+			if kind == importkind.Directory {
 				from.data, from.dryRun = args[0], im.dryRun
 				return importZooKeeper(c.Context(), env, from, args[1:], env.Stderr)
 			}
@@ -129,7 +131,7 @@ func raiseCounters(ctx context.Context, zk *client.Client, counters *subtree.Cou
 
 // openExport returns the export that the arguments name, or else standard input, and the other arguments.
 func openExport(env *cluster.Environment, args []string) (io.ReadCloser, []string, error) {
-	if len(args) > 0 && isFile(args[0]) {
+	if len(args) > 0 && importkind.IsFile(args[0]) {
 		f, err := os.Open(args[0])
 		return f, args[1:], err
 	}

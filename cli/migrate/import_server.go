@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -22,15 +21,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
-
-// namesTwoClusters reports whether the arguments of 'import' are two addresses.
-func namesTwoClusters(args []string) bool {
-	isLocal := func(arg string) bool {
-		_, err := os.Stat(arg)
-		return err == nil || cluster.IsPath(arg)
-	}
-	return len(args) == 2 && cluster.NamesServer(args[0]) && args[1] != "" && !slices.ContainsFunc(args, isLocal)
-}
 
 // serverImport copies the tree of a running server to an empty cluster.
 type serverImport struct {

@@ -9,31 +9,16 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/importkind"
 	"github.com/zabkeeper/zabkeeper/cli/migrate/internal/census"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
-
-// isDirectory reports whether the only argument of 'import' is a data directory of ZooKeeper, not an address.
-func isDirectory(arg string) bool {
-	info, err := os.Stat(arg)
-	if err != nil || !info.IsDir() {
-		return false
-	}
-	_, err = files.Find(arg, "")
-	return err == nil || !strings.HasPrefix(arg, "/") // with a slash, it may be the path of a znode
-}
-
-func isFile(arg string) bool {
-	info, err := os.Stat(arg)
-	return err == nil && info.Mode().IsRegular()
-}
 
 // zooKeeperFiles are the arguments of 'import' for a data directory of ZooKeeper.
 type zooKeeperFiles struct {
@@ -58,7 +43,8 @@ func (z zooKeeperFiles) warnings(last int64) (all []string) {
 func (z zooKeeperFiles) areFenced() bool {
 	for _, folder := range []string{"version-2", "."} {
 		epoch, _ := os.ReadFile(filepath.Join(z.data, folder, "currentEpoch")) // a standalone server has none
-		if standin.IsClosed(epoch) || isFile(filepath.Join(cmp.Or(z.logs, z.data), folder, files.ClosedLog)) {
+		closedLog := filepath.Join(cmp.Or(z.logs, z.data), folder, files.ClosedLog)
+		if standin.IsClosed(epoch) || importkind.IsFile(closedLog) {
 			return true
 		}
 	}

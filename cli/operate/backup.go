@@ -31,8 +31,9 @@ not notice.
   zabkeeper backup restore /backups/2026-01-31T04-00-00Z 10.0.0.1:2181
 
 FOLDER and BACKUP can also be in an S3-compatible store: s3://BUCKET/PREFIX. The
-credentials and the region come from the environment, such as AWS_ACCESS_KEY_ID, or from
-~/.aws/credentials. For a store other than Amazon's, set AWS_ENDPOINT_URL.`,
+credentials come from the environment, such as AWS_ACCESS_KEY_ID, or from
+~/.aws/credentials. If AWS_REGION is set, it must be the bucket's region.
+For a store other than Amazon's, set AWS_ENDPOINT_URL.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}

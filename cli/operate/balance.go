@@ -225,6 +225,10 @@ func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFla
 		if err != nil {
 			return o, err
 		}
+		if c.Chroot != "" {
+			_, _ = fmt.Fprintf(env.Stderr, "warning: the balancer ignores the path %s, "+
+				"so its clients get the whole tree; add the path to their connect strings\n", c.Chroot)
+		}
 		o.Follow = true
 		o.Dialer = c.Dialer
 		err = o.Discover(ctx, c.Servers)

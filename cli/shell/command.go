@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 )
 
@@ -143,6 +144,14 @@ func (c *command) parse(words []string) (*input, error) {
 		words = set.Args()
 	}
 	return c.newInput(words, set)
+}
+
+// checkFlags reports the flags that the command would drop. parse has made in from words.
+func (c *command) checkFlags(warnings io.Writer, in *input, words []string) error {
+	if in.flags.NFlag() == 0 {
+		return nil
+	}
+	return flagcheck.ShellCommand(warnings, c.name, in.flags, protectNumbers(c.withDoubleDashes(words)))
 }
 
 // newInput checks the arguments that are left after parsing the flags.

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -57,8 +59,8 @@ copy a tree from one cluster to another:
 				if warning != "" {
 					_, _ = fmt.Fprintln(env.Stderr, "warning:", warning)
 				}
+				adviseOnRoot(env, c, args) // scripts find the count in the last line
 				_, _ = fmt.Fprintln(env.Stderr, console.Plural(nodes, "node"))
-				adviseOnRoot(env, args)
 			}
 			if denied > 0 {
 				return console.Exit(console.StatusFailed, fmt.Errorf("the export is incomplete: no permission to read %s, and what is below",
@@ -71,14 +73,32 @@ copy a tree from one cluster to another:
 	return cmd
 }
 
-// adviseOnRoot tells a person where the export of a subtree belongs. The file cannot say so, because the import of earlier
+// adviseOnRoot says where the export of a subtree belongs. The file cannot say so, because the import of earlier
 // releases refuses unknown fields.
-func adviseOnRoot(env *cluster.Environment, args []string) {
-	if _, person := console.Terminal(env.Stderr); !person {
+func adviseOnRoot(env *cluster.Environment, export *cobra.Command, args []string) {
+	source, err := env.Cluster.Find(cluster.Address(args))
+	if err != nil || source.Chroot == "" {
 		return
 	}
-	if source, err := env.Cluster.Find(cluster.Address(args)); err == nil && source.Chroot != "" {
-		_, _ = fmt.Fprintf(env.Stderr, "The paths are relative to %s. To put them there again, run: zabkeeper import FILE %[1]s\n",
-			wording.PrintableLine(source.Chroot))
+	command := "zabkeeper import FILE"
+	for _, flag := range []string{"cluster", "server"} {
+		if value := export.Flag(flag).Value.String(); value != "" {
+			command += " --" + flag + " " + quoteForSh(value)
+		}
 	}
+	if address := cluster.Address(args); address != "" {
+		command += " " + quoteForSh(address)
+	}
+	_, _ = fmt.Fprintf(env.Stderr, "The paths are relative to %s. To put them there again, run: %s\n",
+		wording.PrintableLine(source.Chroot), wording.PrintableLine(command))
+}
+
+var plainShWord = regexp.MustCompile(`^[\w/:,.-]+$`)
+
+// quoteForSh quotes a word for the user's shell, which has more special characters than ours.
+func quoteForSh(word string) string {
+	if plainShWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

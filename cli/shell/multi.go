@@ -157,6 +157,9 @@ func (sh *shell) parseOperation(line string) (string, *input, error) {
 		return "", nil, err
 	}
 	in, err := c.parse(words)
+	if err == nil {
+		err = c.checkFlags(sh.Stderr, in, words)
+	}
 	if err != nil {
 		return "", nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
@@ -98,6 +99,9 @@ command line, 3 if no server could be reached.`,
 				sh.emptyCluster = emptyname.InAddress(address)
 			}
 			sh.link.waitLimit = sh.waitLimit(cmd.Flags())
+			if len(words) > 0 && commandNamed(words[0]).flags == nil {
+				flagcheck.ShellArguments(sh.Stderr, words[0], cmd.Flags(), words[1:])
+			}
 			return sh.run(cmd.Context(), words)
 		},
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {

@@ -195,6 +195,9 @@ func (sh *shell) do(ctx context.Context, c *command, words []string) error {
 	if errors.Is(err, errHelp) {
 		return sh.report(c.name, result{c.help(), c.help()})
 	}
+	if err == nil {
+		err = c.checkFlags(sh.Stderr, in, words)
+	}
 	return sh.finish(ctx, c, in, err)
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 const quorumUsers = `
@@ -66,12 +67,24 @@ func TestSecuredEnsemble(t *testing.T) {
 	if err := follow.Wait(); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())
 	}
+	before := migrationState(t, session, copied)
 	output, err = processes.Run(append([]string{"migrate", "--dry-run", from, to}, secured...)...)
 	if err != nil || !strings.Contains(output, "ready") || strings.Contains(output, "warning") {
 		t.Errorf("migrate --dry-run: %v\n%s", err, output)
 	}
+	require.Equal(t, before, migrationState(t, session, copied), "after migrate --dry-run")
 	runMigrate(t, old, new, func() {}, secured...)
 	acceptsWrites(t, copied, "/last")
+}
+
+// migrationState describes what a migration changes: the ensemble's members, and the copy's phase and tree.
+func migrationState(t *testing.T, old, copied *client.Client) string {
+	t.Helper()
+	members, _, err := old.GetConfig(t.Context())
+	require.NoError(t, err)
+	status, err := copied.Mirror(t.Context(), &wire.MirrorRequest{Step: wire.MirrorStatus})
+	require.NoError(t, err)
+	return fmt.Sprintln(string(members), status.Phase, status.Nodes)
 }
 
 // serveObservers restarts a follower so that it accepts observers, and returns the port.

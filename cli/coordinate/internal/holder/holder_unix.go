@@ -21,6 +21,9 @@ type Holder struct {
 	forwarded    byte // how many relayed signals it has handled, modulo 256
 }
 
+// IsCurrent reports whether a supervisor has started this process. Call it before Current.
+func IsCurrent() bool { return os.Getenv(linkVariable) != "" }
+
 // Current returns nil unless a supervisor has started this process. Call it once, before any other program is started.
 func Current() *Holder {
 	h := &Holder{group: syscall.Getpgrp()}

@@ -16,6 +16,9 @@ func IsNeeded() bool { return false }
 // Supervise fails.
 func Supervise() (status int, err error) { return 0, errors.ErrUnsupported }
 
+// IsCurrent reports false.
+func IsCurrent() bool { return false }
+
 // Current returns nil.
 func Current() *Holder { return nil }
 

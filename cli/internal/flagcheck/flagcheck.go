@@ -1,0 +1,142 @@
+// Package flagcheck finds the flags that a command accepts and then drops: one that this form of the command does not
+// read, an empty one, one that a repetition replaces, and one that is taken for a value.
+//
+// Contract. Released command lines keep their effect, so the checks change no flag, and only print warnings. The
+// exception is an unread --dry-run, which they refuse. No warning quotes a flag's value, which may be a password.
+// A command that reads a flag only in some of its forms needs a row in table.go.
+package flagcheck
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/zabkeeper/zabkeeper/cli/console"
+)
+
+const skipAnnotation = "skips-flag-check"
+
+// Skip turns the check off for a command whose line another process has already checked.
+func Skip(c *cobra.Command) { c.Annotations = map[string]string{skipAnnotation: "true"} }
+
+// Command checks a command that cobra is about to run. words is the whole command line. isShellCommand tells where
+// the flags of 'zabkeeper cli' end.
+func Command(warnings io.Writer, c *cobra.Command, words []string, isShellCommand func(string) bool) error {
+	onlyExplains := !c.HasParent() || c.Name() == "help" || c.Name() == cobra.ShellCompRequestCmd
+	isRefused := c.ValidateFlagGroups() != nil
+	if onlyExplains || isRefused || c.Annotations[skipAnnotation] != "" {
+		return nil
+	}
+	l := &line{command: strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" "), flags: c.Flags()}
+	_, l.onTerminal = console.Terminal(c.OutOrStdout())
+	words = l.readParents(c, words)
+	if !c.DisableFlagParsing {
+		l.read(words)
+	}
+	if l.command == "cli" {
+		l.readAfterAddress(isShellCommand)
+	}
+	return l.report(warnings)
+}
+
+// ShellCommand checks a command of the shell, after flags has parsed words.
+func ShellCommand(warnings io.Writer, name string, flags *pflag.FlagSet, words []string) error {
+	l := &line{command: name, flags: flags}
+	l.read(words)
+	return l.report(warnings)
+}
+
+// ShellArguments checks the arguments of a command that follows 'zabkeeper cli', and has no flags of its own.
+func ShellArguments(warnings io.Writer, name string, cliFlags *pflag.FlagSet, args []string) {
+	for _, arg := range args {
+		if f := flagNamedBy(arg, cliFlags); f != nil {
+			warn(warnings, "--%s has no effect after '%s', which takes it as an argument; put it before '%[2]s'",
+				f.Name, name)
+		} else if arg == "--dry-run" {
+			warn(warnings, "'%s' has no --dry-run, and takes it as an argument", name)
+		}
+	}
+}
+
+func warn(w io.Writer, format string, args ...any) {
+	_, _ = fmt.Fprintf(w, "warning: "+format+"\n", args...)
+}
+
+func (l *line) report(warnings io.Writer) error {
+	if err := l.checkDryRun(); err != nil {
+		return err
+	}
+	for _, u := range l.misplaced {
+		advice := "remove it"
+		if l.flags.Lookup(u.flag.Name) != nil {
+			advice = fmt.Sprintf("see 'zabkeeper help %s' for that command's own --%s", l.command, u.flag.Name)
+		}
+		warn(warnings, "--%s has no effect before '%s'; %s", u.flag.Name, l.command, advice)
+	}
+	for i, u := range l.uses {
+		if isLast := !slices.ContainsFunc(l.uses[i+1:], u.hasSameVariable); !isLast {
+			continue
+		}
+		if problem := l.problemOf(u); problem != "" {
+			warn(warnings, "--%s %s", u.flag.Name, problem)
+		}
+		if u.replacesAny(l.uses[:i]) {
+			warn(warnings, "--%s takes one value, so all but the last one are ignored", u.flag.Name)
+		}
+	}
+	return nil
+}
+
+func (l *line) checkDryRun() error {
+	dryRun := l.flags.Lookup("dry-run")
+	if dryRun == nil {
+		return nil
+	}
+	for _, u := range l.uses {
+		if flagNamedBy(u.value, l.flags) == dryRun {
+			return fmt.Errorf("--%s takes --dry-run as its value; is a variable not set? Nothing was changed",
+				u.flag.Name)
+		}
+	}
+	if f := l.formThatIgnores("dry-run"); f != nil && l.has("dry-run") {
+		return fmt.Errorf("--dry-run is not available %s; nothing was changed", f.name)
+	}
+	return nil
+}
+
+// problemOf returns the rest of a sentence that begins with the flag, or "" if the command obeys the flag.
+func (l *line) problemOf(u use) string {
+	name := u.flag.Name
+	if other := flagNamedBy(u.value, l.flags); other != nil && strings.HasPrefix(u.value, "--") {
+		return fmt.Sprintf("takes --%s as its value; is a variable not set?", other.Name)
+	}
+	switch {
+	case u.value == "" && mayBeEmpty(l.command, name), u.isSwitchedOff():
+		return ""
+	case u.value == "" && u.flag.DefValue == "":
+		return "is empty, and has no effect; is a variable not set?"
+	case u.value == "":
+		return "is empty; is a variable not set?"
+	}
+	if f := l.formThatIgnores(name); f != nil {
+		return "has no effect " + f.name
+	}
+	return ""
+}
+
+// flagNamedBy returns the flag that a word such as --server=a, -server or -c names, or nil.
+func flagNamedBy(word string, flags *pflag.FlagSet) *pflag.Flag {
+	word, _, _ = strings.Cut(word, "=")
+	name, dashed := strings.CutPrefix(word, "-")
+	switch {
+	case !dashed || name == "h" || name == "-help":
+		return nil
+	case len(name) == 1:
+		return flags.ShorthandLookup(name)
+	}
+	return flags.Lookup(strings.TrimPrefix(name, "-"))
+}

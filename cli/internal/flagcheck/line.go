@@ -1,0 +1,126 @@
+package flagcheck
+
+import (
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// line is a command line as the user has typed it. pflag itself only keeps the last value of each flag.
+type line struct {
+	command    string // such as "backup create"
+	flags      *pflag.FlagSet
+	args       []string
+	uses       []use // in their order
+	misplaced  []use // those before the command's name that do not reach it
+	onTerminal bool
+}
+
+// use is one occurrence of a flag.
+type use struct {
+	flag  *pflag.Flag
+	value string
+}
+
+// hasSameVariable is also true for a flag's earlier name, and for a connection flag before and after the command.
+func (u use) hasSameVariable(other use) bool {
+	return u.flag == other.flag || reflect.ValueOf(u.flag.Value).Comparable() && u.flag.Value == other.flag.Value
+}
+
+func (u use) replacesAny(earlier []use) bool {
+	_, isList := u.flag.Value.(pflag.SliceValue)
+	isReplaced := func(e use) bool { return u.hasSameVariable(e) && e.value != u.value }
+	return !isList && slices.ContainsFunc(earlier, isReplaced)
+}
+
+// isSwitchedOff recognizes --watch=false, which asks for nothing.
+func (u use) isSwitchedOff() bool {
+	on, err := strconv.ParseBool(u.value)
+	return u.flag.NoOptDefVal != "" && u.flag.DefValue != "true" && err == nil && !on
+}
+
+// parse reads words again without setting any flag. It takes a copy, because parsing replaces a set's arguments.
+func parse(flags pflag.FlagSet, words []string) (uses []use, args []string) {
+	_ = flags.ParseAll(words, func(f *pflag.Flag, value string) error { // the command reports mistakes
+		uses = append(uses, use{f, value})
+		return nil
+	})
+	return uses, flags.Args()
+}
+
+// read adds the words that follow the command's name.
+func (l *line) read(words []string) {
+	uses, args := parse(*l.flags, words)
+	l.uses = append(l.uses, uses...)
+	l.args = args
+}
+
+// readParents adds the flags that come before the name of c, and returns the words after that name.
+func (l *line) readParents(c *cobra.Command, words []string) []string {
+	if !c.HasParent() {
+		return words
+	}
+	flags := *c.Parent().Flags()
+	flags.SetInterspersed(false)
+	uses, rest := parse(flags, l.readParents(c.Parent(), words))
+	for _, u := range uses {
+		own := l.flags.Lookup(u.flag.Name)
+		if own != nil && u.hasSameVariable(use{flag: own}) || inherits(l.command, u.flag.Name) {
+			l.uses = append(l.uses, u)
+		} else {
+			l.misplaced = append(l.misplaced, u)
+		}
+	}
+	return rest[min(1, len(rest)):]
+}
+
+// readAfterAddress adds the flags of 'cli ADDRESS FLAGS COMMAND', and leaves only the address in the arguments.
+func (l *line) readAfterAddress(isShellCommand func(string) bool) {
+	args := l.args
+	end := slices.IndexFunc(args, func(arg string) bool {
+		first, _, _ := strings.Cut(strings.TrimSpace(arg), " ") // a whole command may be one argument
+		return strings.HasPrefix(arg, "-") || isShellCommand(first)
+	})
+	if end >= 0 {
+		l.read(args[end:])
+		l.args = args[:end]
+	}
+}
+
+// value returns the last value that the line gives a flag. It is "" if there is none, or if a switch is off.
+func (l *line) value(name string) string {
+	own := l.flags.Lookup(name)
+	for _, u := range slices.Backward(l.uses) {
+		if u.flag.Name == name || own != nil && u.hasSameVariable(use{flag: own}) {
+			if u.isSwitchedOff() {
+				return ""
+			}
+			return u.value
+		}
+	}
+	return ""
+}
+
+// has reports whether the line has any of these flags.
+func (l *line) has(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return l.value(name) != "" })
+}
+
+// follows reports whether the line has both flags, and the last of them is the one called later.
+func (l *line) follows(later, earlier string) bool {
+	for _, u := range slices.Backward(l.uses) {
+		if u.flag.Name == later || u.flag.Name == earlier {
+			return u.flag.Name == later && l.has(later) && l.has(earlier)
+		}
+	}
+	return false
+}
+
+// hasAddress reports whether an argument names servers. One with only a path leaves them to the flags.
+func (l *line) hasAddress(index int) bool {
+	return index >= 0 && index < len(l.args) && l.args[index] != "" && !strings.HasPrefix(l.args[index], "/")
+}

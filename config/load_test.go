@@ -116,7 +116,7 @@ func TestLoadMistakes(t *testing.T) {
 		{"[admin]\nwrite = true\n[log]\n[admin]\naddress = \"x\"", "f:4: Key 'admin' has already been defined.; line 1 has it already"},
 		{"data = \"/gr\xfcn\"", "save the file as UTF-8"},
 		{"[log]\nlevel = info", `write level = "info"`},
-		{"id = two", "write a number from 1"},
+		{"id = two", "write a number from 0"},
 		{"nodes: x", "write KEY = VALUE, or [SECTION]"},
 		{"data = \"C:\\data\"", `write \ as \\`},
 		{"client_port = 2181", "did you mean client_address?"},
@@ -133,7 +133,7 @@ func TestLoadMistakes(t *testing.T) {
 		{"tick_time = 2000", `f:1: "tick_time = 2000": not a duration; write a duration like "2s"`},
 		{"tick_time = \"2000\"", "not a duration"},
 		{"tick_time = \"0s\"", "out of range"},
-		{"id = 0", "out of range; write a number from 1 to 2147483647"},
+		{"id = -1", "out of range; write a number from 0 to 2147483647"},
 		{"id = \"1\"", "not a whole number, but text in quotation marks"},
 		{"id = 1.5", "not a whole number"},
 		{"skip_acl = \"yes\"", "not true or false"},
@@ -152,7 +152,7 @@ func TestLoadMistakes(t *testing.T) {
 			t.Errorf("%.60q: got %v, want %s", test.text, err, test.want)
 		}
 	}
-	_, err := parse("f", []byte("id = 0\nx = 1\ntick_time = 5\n"))
+	_, err := parse("f", []byte("id = -1\nx = 1\ntick_time = 5\n"))
 	if p, _ := errors.AsType[Problems](err); len(p) != 3 || p[0].Line != 1 || p[1].Line != 2 || p[2].Line != 3 {
 		t.Errorf("got %v, want three problems sorted by line", err)
 	}

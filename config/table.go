@@ -23,7 +23,7 @@ const (
 
 // Row is one server of the node table.
 type Row struct {
-	ID         uint32
+	ID         uint32 // never 0; see Number
 	Host       string // IP address or host name
 	ServerPort uint16 // election
 	LeaderPort uint16 // replication
@@ -35,10 +35,20 @@ type Row struct {
 	Priority   int // 0 by default; not in Text, because a server uses only its own
 	Line       int // in the file
 
-	valid bool // parsing the row has found no problem
+	isZero bool // the node table calls it 0
+	valid  bool // parsing the row has found no problem
 	// Only from a zoo.cfg: where clients connect if not to Host, and where they connect with TLS.
 	clientHost, secureHost string
 	securePort             uint16
+}
+
+// Number returns the server's number as the node table has it. That is ID, except for server 0, whose ID is
+// wire.NumberOfZero.
+func (r *Row) Number() uint32 {
+	if r.isZero {
+		return 0
+	}
+	return r.ID
 }
 
 // ServerAddress returns the address for election messages.
@@ -81,7 +91,7 @@ func (r *Row) Server() *wire.EnsembleServer {
 
 func (r *Row) address(port uint16) string { return net.JoinHostPort(r.Host, strconv.Itoa(int(port))) }
 
-// Table is the node table. Its rows are sorted by server number.
+// Table is the node table. Its rows are sorted by ID.
 type Table struct {
 	Name     string // the file
 	Rows     []Row
@@ -97,6 +107,12 @@ func (t *Table) Row(id uint32) *Row {
 		return nil
 	}
 	return &t.Rows[i]
+}
+
+// HasZero reports whether the node table has a server 0. For a zoo.cfg, see Config.ServerZero.
+func (t *Table) HasZero() bool {
+	row := t.Row(wire.NumberOfZero)
+	return row != nil && row.isZero
 }
 
 // Lines returns the rows as server lines. Unlike in Row.Server, a port for clients has a host only if the operator wrote one.
@@ -140,7 +156,7 @@ func isAddress(host string) bool {
 func (t *Table) numbers() string {
 	var all []string
 	for _, r := range t.Rows {
-		all = append(all, strconv.Itoa(int(r.ID)))
+		all = append(all, strconv.Itoa(int(r.Number())))
 	}
 	return strings.Join(all, ", ")
 }
@@ -216,15 +232,15 @@ func parseRow(name string, line int, fields []string, problems *Problems) Row {
 		f := strings.Trim(fields[i], "[]")
 		switch i {
 		case 0:
-			id, err := strconv.ParseUint(f, 10, 31)
-			if err != nil || id == 0 {
+			r.ID = parseNumber(f)
+			if r.ID == 0 {
 				problems.add(name, line, fields[i], "not a server number",
-					fmt.Sprintf("write a number from 1 to %d, or # before a heading", ServerNumberMax))
+					fmt.Sprintf("write a number from 0 to %d, or # before a heading", ServerNumberMax))
 				if !strings.ContainsAny(strings.Join(fields, ""), "0123456789") {
 					return r // a heading, whose other words are no further mistakes
 				}
 			}
-			r.ID = uint32(id)
+			r.isZero = r.ID != 0 && strings.Trim(f, "0") == ""
 		case 1:
 			r.Host = parseHost(name, line, f, problems)
 		default:
@@ -312,7 +328,7 @@ func (t *Table) checkVotes(voters []*Row, problems *Problems) {
 	for _, r := range voters {
 		equalVotes = equalVotes && r.Weight == voters[0].Weight && r.Group == 0
 		if len(*problems) == 0 && r.Group == 0 && slices.ContainsFunc(voters, func(o *Row) bool { return o.Group != 0 }) {
-			problems.add(t.Name, r.Line, fmt.Sprintf("server %d", r.ID), "in no group, but other voters are",
+			problems.add(t.Name, r.Line, fmt.Sprintf("server %d", r.Number()), "in no group, but other voters are",
 				"put all voters into groups, or none")
 		}
 	}
@@ -324,21 +340,24 @@ func (t *Table) checkVotes(voters []*Row, problems *Problems) {
 
 // check finds contradictions between rows, then sorts them.
 func (t *Table) check(problems *Problems) {
-	lines := map[uint32]int{}
+	byID := map[uint32]*Row{}
 	used := map[string]string{}
 	var voters []*Row
 	for i := range t.Rows {
 		r := &t.Rows[i]
-		if before := lines[r.ID]; before > 0 && r.ID > 0 {
-			problems.add(t.Name, r.Line, strconv.Itoa(int(r.ID)), fmt.Sprintf("line %d has the same server number", before),
-				"give every server its own number")
+		if before := byID[r.ID]; before != nil && r.ID > 0 {
+			what := fmt.Sprintf("line %d has the same server number", before.Line)
+			if before.isZero != r.isZero {
+				what += fmt.Sprintf(", because server 0 is server %d internally", wire.NumberOfZero)
+			}
+			problems.add(t.Name, r.Line, strconv.Itoa(int(r.Number())), what, "give every server its own number")
 		}
-		lines[r.ID] = r.Line
+		byID[r.ID] = r
 		if !r.Observer {
 			voters = append(voters, r)
 		}
 		if len(t.Rows) > 1 && r.valid && (r.ServerPort == 0 || r.LeaderPort == 0) {
-			problems.add(t.Name, r.Line, r.text(), "server_port or leader_port is missing, and other servers need both",
+			problems.add(t.Name, r.Line, r.written(), "server_port or leader_port is missing, and other servers need both",
 				"write both ports")
 		}
 		names := [...]string{"server_port", "leader_port", "client_port", "admin"}

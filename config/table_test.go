@@ -47,7 +47,9 @@ func TestTableMistakes(t *testing.T) {
 	tests := []struct{ text, want string }{
 		{"", "nodes: the table has no voters"},
 		{"9 10.0.0.9 5000 6000 2181 role=observer", "no voters"},
-		{"0 10.0.0.1 5000 6000 2181", `nodes:1: "0": not a server number; write a number from 1 to 2147483647`},
+		{"-1 10.0.0.1 5000 6000 2181", `nodes:1: "-1": not a server number; write a number from 0 to 2147483647`},
+		{"0 a 1 2 3\n00 b 1 2 3", `nodes:2: "0": line 1 has the same server number;`},
+		{"0 a 1 2 3\n256 b 1 2 3", "server 0 is server 256 internally"},
 		{"2147483648 10.0.0.1 5000 6000 2181", "not a server number"},
 		{"x 10.0.0.1 5000 6000 2181", "not a server number"},
 		{good + "9 10.0.0.1 5000 6000 2181", `nodes:2: "9": line 1 has the same server number`},
@@ -176,4 +178,13 @@ func TestNumberOfThisMachine(t *testing.T) {
 			t.Errorf("%s: got %d, want %d", hosts, got, want)
 		}
 	}
+}
+
+func TestServersExchangeNoNumberZero(t *testing.T) {
+	table, err := ParseTable("nodes", []byte("[0] a 1 2 3\n1 b 1 2 3"))
+	require.NoError(t, err)
+	require.True(t, table.HasZero())
+	require.Zero(t, table.Row(256).Number())
+	require.Equal(t, "1 b 1 2 3\n256 a 1 2 3\n", table.Text())
+	require.NoError(t, table.Compare(1, 256, table.Text()))
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // Text returns the canonical form of the table. ParseTable can parse it, and equal tables have the
-// same text.
+// same text. Servers exchange it, so it has the rows' IDs.
 func (t *Table) Text() string {
 	var b strings.Builder
 	for i := range t.Rows {
@@ -19,9 +19,14 @@ func (t *Table) Text() string {
 	return b.String()
 }
 
-func (r *Row) text() string {
+func (r *Row) text() string { return r.textWith(r.ID) }
+
+// written is text for a message about the user's file.
+func (r *Row) written() string { return r.textWith(r.Number()) }
+
+func (r *Row) textWith(number uint32) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d %s", r.ID, r.Host)
+	fmt.Fprintf(&b, "%d %s", number, r.Host)
 	for _, port := range [...]uint16{r.ServerPort, r.LeaderPort, r.ClientPort} {
 		if port == 0 {
 			b.WriteString(" -")
@@ -54,7 +59,7 @@ func (t *Table) Hash() uint64 {
 // Differences compares this server's table with another server's and lists all rows that differ.
 func Differences(own, other *Table) []Problem {
 	var differences Problems
-	shown, fix := (*Row).text, "make the tables equal"
+	shown, fix := (*Row).written, "make the tables equal"
 	if own.fromZooCfg {
 		shown = (*Row).line
 		fix = "make the server lines equal"
@@ -99,9 +104,11 @@ func (t *Table) Changes(members []wire.EnsembleServer) []Problem {
 		r := &t.Rows[i]
 		at := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == r.ID })
 		if at < 0 {
-			differences.add(t.Name, r.Line, r.text(), fmt.Sprintf("server %d is not a member of the cluster", r.ID), fixToAdd)
+			differences.add(t.Name, r.Line, r.written(),
+				fmt.Sprintf("server %d is not a member of the cluster", r.Number()), fixToAdd)
 		} else if m := &members[at]; m.ElectionAddress() != r.ServerAddress() || m.QuorumAddress() != r.LeaderAddress() || m.Observer != r.Observer {
-			differences.add(t.Name, r.Line, r.text(), "the cluster has "+m.Line(), "restart the servers with this table to change it")
+			differences.add(t.Name, r.Line, r.written(), "the cluster has "+m.Line(),
+				"restart the servers with this table to change it")
 		}
 	}
 	for i := range members {

@@ -22,7 +22,9 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 		if err != nil {
 			return nil, "", nil, err
 		}
-		return t, "", t.Warnings, nil
+		if namesZero := f.IDSet && t.HasZero(); !namesZero {
+			return t, "", t.Warnings, nil
+		}
 	}
 	if f.Nodes != "" && f.Settings != "" { // Resolve stops at the first of these
 		_, settingsErr := config.Load(f.Settings)

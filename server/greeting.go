@@ -8,12 +8,14 @@ import (
 	"sync/atomic"
 
 	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/internal/serverzero"
 )
 
 // greet tells a person at a terminal where the server is, and returns a log that leaves out the routine of its start.
 func (p *Plan) greet(out io.Writer, log zerolog.Logger) zerolog.Logger {
 	c := p.Config
-	text := fmt.Sprintf("zabkeeper %s, server %d\n", p.Version, c.ID)
+	text := fmt.Sprintf("zabkeeper %s, server %d\n", p.Version, serverzero.Shown(c.ID, p.Table.HasZero()))
 	text += fmt.Sprintf("  clients   %s\n", p.clientAddress())
 	text += fmt.Sprintf("  data      %s\n", c.Data)
 	if c.Admin.Address != "" {

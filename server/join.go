@@ -16,6 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/serverzero"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -35,6 +36,7 @@ func (f *Flags) readJoinSettings(c *config.Config) error {
 	}
 	if c.Join != "" && c.Numbered {
 		f.ID = c.ID // the flag has overridden it already
+		f.IDSet = true
 	}
 	if c.JoinToken != "" {
 		f.Token = cmp.Or(f.Token, os.Getenv(TokenVariable), c.JoinToken)
@@ -286,7 +288,8 @@ func (f Flags) chooseRow(ctx context.Context, cluster remote.Cluster, contact *r
 	if err != nil {
 		return config.Row{}, "", err
 	}
-	own := config.Row{ID: cmp.Or(f.ID, owner), Weight: 1}
+	asked := serverzero.Internal(f.ID, f.IDSet && contact.HasZero)
+	own := config.Row{ID: cmp.Or(asked, owner), Weight: 1}
 	if owner != 0 && owner != own.ID {
 		return own, "", fmt.Errorf("--id %d: %s belongs to server %d; name an empty directory with --data", f.ID, data, owner)
 	}

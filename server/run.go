@@ -21,6 +21,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/collector"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/serverzero"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/audit"
@@ -88,6 +89,9 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 	for _, w := range p.Warnings {
 		log.Warn().Msg(w.String())
 	}
+	if p.Table.HasZero() {
+		log.Info().Msg(serverzero.Note)
+	}
 	p.warnOfOtherGuests(log)
 	resolver.Report(func(host string, err error) { logLookups(log, host, err) })
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
@@ -109,7 +113,7 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 		}
 		if !errors.Is(err, errScaled) {
 			inner, _ := errors.AsType[*Error](err)
-			err = p.explainLostAddress(err)
+			err = p.explainAddress(err)
 			if logsJSON(&c.Log, terminal) {
 				log.WithLevel(zerolog.FatalLevel).Str("error", wording.Explain(err)).Msg("the server stopped")
 			}

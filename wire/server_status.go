@@ -41,6 +41,9 @@ type ServerStatus struct {
 
 	// Format is the data format that an operator has turned on; 0 for none.
 	Format int `json:"format,omitempty"`
+
+	// HasZero is set if the server's node table has a server 0, which is NumberOfZero in this answer.
+	HasZero bool `json:"has_zero,omitempty"`
 }
 
 // ClientRules are what a server demands of its clients. Servers before 0.4.0 do not report them.

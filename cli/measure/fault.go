@@ -4,19 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/internal/serverzero"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/faults"
 )
 
 func newFaultCommand(env *cluster.Environment) *cobra.Command {
 	var mode string
 	cmd := &cobra.Command{
-		Use:   "fault [HOST:PORT] [FAULTS]",
+		Use:   "fault [HOST:PORT | NUMBER] [FAULTS]",
 		Short: "Slow down or cut off a server on purpose, for tests",
 		Long: `Show or change the faults of a server that was started with --faults:
 
@@ -46,11 +49,38 @@ Separate several faults with commas. The short form of the delays is
 			if _, err := faults.Parse(spec); err != nil {
 				return err
 			}
+			if number, err := strconv.ParseUint(address, 10, 31); err == nil {
+				if address, err = memberAddress(cmd.Context(), env, uint32(number)); err != nil {
+					return err
+				}
+			}
 			return sendOperatorCommand(cmd.Context(), env, address, strings.TrimSpace("fault "+spec))
 		},
 	}
 	cmd.Flags().StringVar(&mode, "mode", "", "the faults in short form")
 	return cmd
+}
+
+// memberAddress returns the address at which the server with a number answers.
+func memberAddress(ctx context.Context, env *cluster.Environment, typed uint32) (string, error) {
+	c, err := env.Cluster.Find("")
+	if err != nil {
+		return "", err
+	}
+	for _, address := range c.Servers {
+		contact, err := c.Asker().Self(ctx, address)
+		if err != nil {
+			continue
+		}
+		number := serverzero.Internal(typed, contact.HasZero)
+		if number == contact.Number { // behind NAT, only this address may give an operator's rights
+			return address, nil
+		}
+		if member := c.Asker().Member(ctx, contact, number); member != nil {
+			return member.Address, nil
+		}
+	}
+	return "", fmt.Errorf("no server with the number %d answers; see 'zabkeeper node list', or give HOST:PORT", typed)
 }
 
 // sendOperatorCommand sends an operator's command to a server and prints the answer.
@@ -63,11 +93,11 @@ func sendOperatorCommand(ctx context.Context, env *cluster.Environment, address,
 	if err != nil {
 		return console.Exit(console.StatusNoServers, err)
 	}
-	if answer = strings.TrimSpace(answer); answer == "" || strings.HasPrefix(answer, "refused: ") {
+	if answer = strings.TrimSpace(answer); answer == "" || strings.HasPrefix(answer, wording.Refused) {
 		if c.LogsIn() {
 			answer += "; this command cannot use the login in --auth, so run it on the server's machine"
 		}
-		return console.Exit(console.StatusFailed, fmt.Errorf("%s: %s", c.Servers[0], strings.TrimPrefix(answer, "refused: ")))
+		return console.Exit(console.StatusFailed, fmt.Errorf("%s: %s", c.Servers[0], strings.TrimPrefix(answer, wording.Refused)))
 	}
 	_, err = fmt.Fprintln(env.Stdout, answer)
 	return err

@@ -18,6 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/serverzero"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -28,6 +29,7 @@ type memberFlags struct {
 	timeout  time.Duration
 	target   *cluster.Cluster // new servers are asked with its certificates, too
 	named    bool             // the command line names target
+	hasZero  bool             // a server has said that its node table has a server 0
 }
 
 func newNodeCommand(env *cluster.Environment) *cobra.Command {
@@ -125,7 +127,8 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 			return console.Exit(console.StatusFailed, fmt.Errorf("%s: %w", address, err))
 		}
 		if self.Member && self.Voter != f.observer {
-			return console.Exit(console.StatusFailed, fmt.Errorf("server %d at %s is already a member", self.Number, address))
+			return console.Exit(console.StatusFailed,
+				fmt.Errorf("server %d at %s is already a member", f.shown(self.Number), address))
 		}
 		line.Observer = f.observer
 		joining = append(joining, line.Line())
@@ -223,7 +226,7 @@ func (f *memberFlags) remove(ctx context.Context, env *cluster.Environment, numb
 	known := slices.Concat(ensemble, self.ServerStatus.Ensemble()) // a copy's node table may omit members
 	for i, name := range numbers {
 		index := slices.IndexFunc(known,
-			func(s wire.EnsembleServer) bool { return fmt.Sprint(s.Number) == name || s.ClientAddress() == name })
+			func(s wire.EnsembleServer) bool { return f.isNamed(s.Number, name) || s.ClientAddress() == name })
 		if index < 0 {
 			return console.Exit(console.StatusFailed, fmt.Errorf("%s is not a member; 'zabkeeper node list' shows them", name))
 		}
@@ -250,6 +253,7 @@ func (f *memberFlags) anyServer(ctx context.Context) (*cluster.ServerSelf, error
 	for _, a := range f.target.Servers {
 		self, err := f.target.Asker().Self(ctx, a)
 		if err == nil {
+			f.hasZero = self.HasZero
 			return self, nil
 		}
 		if cluster.Mute(err) && f.target.Dialer == nil { // connected, but the answer timed out
@@ -258,6 +262,14 @@ func (f *memberFlags) anyServer(ctx context.Context) (*cluster.ServerSelf, error
 		problems = append(problems, err)
 	}
 	return nil, console.Exit(console.StatusNoServers, fmt.Errorf("no server answers: %w", errors.Join(problems...)))
+}
+
+// shown returns a server's number as its node table has it.
+func (f *memberFlags) shown(number uint32) uint32 { return serverzero.Shown(number, f.hasZero) }
+
+// isNamed reports whether an argument is the number of a server, as in the node table or as in the logs.
+func (f *memberFlags) isNamed(number uint32, name string) bool {
+	return name == fmt.Sprint(f.shown(number)) || name == fmt.Sprint(number)
 }
 
 func isNumber(name string) bool {
@@ -276,7 +288,7 @@ func (f *memberFlags) addressesOf(ctx context.Context, names []string) ([]string
 		if err != nil {
 			return nil, err
 		}
-		at := slices.IndexFunc(known, func(r memberRow) bool { return fmt.Sprint(r.Number) == name && r.Clients != "" })
+		at := slices.IndexFunc(known, func(r memberRow) bool { return f.isNamed(r.Number, name) && r.Clients != "" })
 		if at < 0 {
 			return nil, console.Exit(console.StatusFailed, fmt.Errorf("no server %s has joined; start it with 'zabkeeper serve --join'", name))
 		}
@@ -378,7 +390,7 @@ func (f *memberFlags) printMembers(env *cluster.Environment, text string) error 
 	var lines []string
 	var members []memberRow
 	for _, s := range servers {
-		lines = append(lines, s.Line())
+		lines = append(lines, serverzero.Reword(s.Line(), f.hasZero))
 		member := memberRow{Number: s.Number, Clients: s.ClientAddress(), Member: "observer"}
 		if !s.Observer {
 			voters++
@@ -411,7 +423,9 @@ func (f *memberFlags) survey(ctx context.Context, contact *cluster.ServerSelf) [
 		return s.Self != nil && !contact.SameCluster(&cluster.ServerSelf{ServerStatus: s.Self.ServerStatus, Address: s.Address})
 	})
 	members := slices.DeleteFunc(asker.WithOthers(ctx, given), func(s diagnosis.Server) bool { return s.Member == nil })
-	slices.SortFunc(members, func(a, b diagnosis.Server) int { return cmp.Compare(a.Number, b.Number) })
+	slices.SortFunc(members, func(a, b diagnosis.Server) int {
+		return cmp.Compare(f.shown(a.Number), f.shown(b.Number))
+	})
 	return members
 }
 
@@ -474,7 +488,7 @@ func (f *memberFlags) list(ctx context.Context, env *cluster.Environment) error 
 	lines := []string{"NUMBER\tCLIENTS\tMEMBER\tROLE\tLAST ZXID"}
 	for _, r := range rows {
 		lines = append(lines, fmt.Sprintf("%d\t%s\t%s\t%s\t%s",
-			r.Number, cmp.Or(r.Clients, "-"), r.Member, r.Role, cmp.Or(r.Zxid, "-")))
+			f.shown(r.Number), cmp.Or(r.Clients, "-"), r.Member, r.Role, cmp.Or(r.Zxid, "-")))
 	}
 	_, err = fmt.Fprintln(env.Stdout, strings.Join(console.Table(lines), "\n"))
 	return err

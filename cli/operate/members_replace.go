@@ -66,7 +66,7 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 		return fmt.Errorf("the server at %s belongs to another cluster; start it with an empty data directory", address)
 	}
 	if successor.Cluster == "" && inService(leader, member) {
-		return stillRuns(member)
+		return f.stillRuns(member)
 	}
 	line, err := memberLine(successor)
 	if err != nil {
@@ -75,7 +75,7 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 	line.Observer = member.Observer
 	if !f.addressLeadsTo(ctx, member, &line, successor) {
 		if f.runsElsewhere(ctx, running, member, successor) {
-			return stillRuns(member)
+			return f.stillRuns(member)
 		}
 		change := client.Reconfig{Joining: []string{line.Line()}, IfConfig: client.AnyConfig}
 		others := slices.Delete(slices.Clone(members), i, i+1) // a lost host may not even refuse connections
@@ -89,12 +89,13 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 	if err := f.awaitService(ctx, env, address, member); err != nil {
 		return err
 	}
-	done := fmt.Sprintf("server %d at %s has all data, and has taken its place in the cluster", member.Number, address)
+	done := fmt.Sprintf("server %d at %s has all data, and has taken its place in the cluster",
+		f.shown(member.Number), address)
 	return printResult(env.Stdout, f.output, done, map[string]any{"number": member.Number, "clients": address})
 }
 
-func stillRuns(member *wire.EnsembleServer) error {
-	return fmt.Errorf("server %d still runs at %s; stop it first", member.Number, member.Host)
+func (f *memberFlags) stillRuns(member *wire.EnsembleServer) error {
+	return fmt.Errorf("server %d still runs at %s; stop it first", f.shown(member.Number), member.Host)
 }
 
 // runsElsewhere reports whether a member answers at its own address, and is another server than its successor.

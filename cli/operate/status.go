@@ -77,6 +77,8 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 			servers := ask(ctx, named)
 			if nodes == "" {
 				servers = withOthers(ctx, source.asker(), servers, table)
+			} else {
+				servers = source.withLeader(ctx, servers, table)
 			}
 			if isInstalled := nodes == "" && table != nil; isInstalled { // the table is that of the package's service
 				servers = adviseForService(servers)
@@ -145,6 +147,27 @@ func (s *statusSource) servers(ctx context.Context, named []diagnosis.Server) []
 	s.cluster = &cluster.Cluster{Servers: s.cluster.Servers, Dialer: resolver.Dial}
 	s.mayBePlain = false
 	return plain
+}
+
+// withLeader adds a leader that has no row in the node table, because it has joined by command.
+func (s *statusSource) withLeader(ctx context.Context, rows []diagnosis.Server, t *config.Table) []diagnosis.Server {
+	followed := diagnosis.Followed(rows)
+	if diagnosis.Leader(rows) != nil || followed == 0 || t.Row(followed) != nil {
+		return rows
+	}
+	for _, member := range s.asker().WithOthers(ctx, rows) {
+		if member.Number == followed && !member.OutOfReach {
+			return append(rows, member)
+		}
+	}
+	return rows
+}
+
+// hasZero reports whether the servers' node table has a server 0.
+func hasZero(servers []diagnosis.Server) bool {
+	return slices.ContainsFunc(servers, func(s diagnosis.Server) bool {
+		return s.IsZero || s.Self != nil && s.Self.HasZero
+	})
 }
 
 func anyAnswered(servers []diagnosis.Server) bool {
@@ -305,8 +328,13 @@ func statusServers(env *cluster.Environment, args []string, nodes string) (serve
 }
 
 func serversOf(table *config.Table) (servers []diagnosis.Server) {
-	for i := range table.Rows {
-		servers = append(servers, diagnosis.Server{Number: table.Rows[i].ID, Address: table.Rows[i].ClientAddress()})
+	for _, row := range table.Rows {
+		server := diagnosis.Server{Number: row.ID, IsZero: row.Number() == 0, Address: row.ClientAddress()}
+		if server.IsZero {
+			servers = slices.Insert(servers, 0, server)
+		} else {
+			servers = append(servers, server)
+		}
 	}
 	return servers
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/serverzero"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -61,13 +62,15 @@ func (check *stopCheck) answer(ctx context.Context, output console.Format) error
 	if err != nil {
 		return err
 	}
+	number := serverzero.Shown(verdict.Number, hasZero(check.servers))
+	why := serverzero.Reword(wording.PrintableLine(verdict.Why), hasZero(check.servers))
 	if output != console.Text {
 		err = output.Write(check.env.Stdout, verdict)
 	} else if verdict.MayStop {
-		_, err = fmt.Fprintf(check.env.Stdout, "server %d may stop: %s\n", verdict.Number, wording.PrintableLine(verdict.Why))
+		_, err = fmt.Fprintf(check.env.Stdout, "server %d may stop: %s\n", number, why)
 	}
 	if err == nil && !verdict.MayStop {
-		err = console.Exit(console.StatusFailed, fmt.Errorf("do not stop server %d: %s", verdict.Number, wording.PrintableLine(verdict.Why)))
+		err = console.Exit(console.StatusFailed, fmt.Errorf("do not stop server %d: %s", number, why))
 	}
 	return err
 }

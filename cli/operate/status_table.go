@@ -14,6 +14,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/serverzero"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -57,7 +58,10 @@ func (screen statusScreen) lines(servers []diagnosis.Server, verdict diagnosis.V
 	if format := formatTurnedOn(servers); format != 0 {
 		lines = append(lines, describeFormat(format))
 	}
-	lines = append(lines, screen.findings(findings)...)
+	if hasZero(servers) {
+		lines = append(lines, serverzero.Note)
+	}
+	lines = append(lines, reword(screen.findings(findings), servers)...)
 	if leader == nil {
 		return lines
 	}
@@ -65,9 +69,17 @@ func (screen statusScreen) lines(servers []diagnosis.Server, verdict diagnosis.V
 		lines = append(lines, "")
 	}
 	if margin := leader.Margin(); margin != nil && len(margin.Servers) > 1 {
-		lines = append(lines, screen.margin(margin, findings)...)
+		lines = append(lines, reword(screen.margin(margin, findings), servers)...)
 	}
 	return append(lines, wording.PrintableLine(fmt.Sprintf("%s leads epoch %d", leader.Address, leader.Epoch())))
+}
+
+// reword gives server 0 its own number in these lines.
+func reword(lines []string, servers []diagnosis.Server) []string {
+	for i := range lines {
+		lines[i] = serverzero.Reword(lines[i], hasZero(servers))
+	}
+	return lines
 }
 
 // margin returns what the leader says about further failures. Scripts get its own words.
@@ -124,7 +136,7 @@ func statusCells(servers []diagnosis.Server, leader *diagnosis.Server) [][]strin
 		s := &servers[i]
 		name := s.Address
 		if s.Number != 0 {
-			name = fmt.Sprintf("%d %s", s.Number, s.Address)
+			name = fmt.Sprintf("%d %s", serverzero.Shown(s.Number, hasZero(servers)), s.Address)
 		}
 		row := []string{wording.PrintableLine(name), wording.PrintableLine(string(s.Role))}
 		if s.Zxid == "" {

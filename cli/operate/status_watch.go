@@ -116,7 +116,7 @@ func (w *statusWatch) show(changes []string) error {
 	if w.drawsTable() {
 		w.changes = append(w.changes, changes...)
 		w.changes = w.changes[max(0, len(w.changes)-changesShown):]
-		lines := w.frame(statusScreenOf(w.env.Stdout))
+		lines := reword(w.frame(statusScreenOf(w.env.Stdout)), w.servers)
 		// Each line is erased by itself, because tmux moves a screen that is erased as a whole into its history.
 		_, err := io.WriteString(w.env.Stdout, cursorHome+eraseLine+strings.Join(lines, "\r\n"+eraseLine)+"\r\n"+eraseBelow)
 		return err
@@ -125,7 +125,7 @@ func (w *statusWatch) show(changes []string) error {
 		return nil
 	}
 	if w.output == console.Text {
-		_, err := fmt.Fprintln(w.env.Stdout, strings.Join(changes, "\n"))
+		_, err := fmt.Fprintln(w.env.Stdout, strings.Join(reword(changes, w.servers), "\n"))
 		return err
 	}
 	if w.output == console.YAML {

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/serverzero"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
@@ -59,9 +59,9 @@ func (screen statusScreen) roles(servers []diagnosis.Server, verdict diagnosis.V
 		s := &servers[i]
 		leader := "-"
 		if number := positionOf(s).leader; number != 0 {
-			leader = strconv.Itoa(int(number))
+			leader = fmt.Sprint(serverzero.Shown(number, hasZero(servers)))
 		} else if s.Role.Leads() && s.Number != 0 {
-			leader = strconv.Itoa(int(s.Number))
+			leader = fmt.Sprint(serverzero.Shown(s.Number, hasZero(servers)))
 		}
 		rows[i+1] = append(slices.Insert(rows[i+1], 2, leader), wording.PrintableLine(roleReason(s)))
 	}

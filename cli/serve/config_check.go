@@ -40,6 +40,7 @@ its session, 2 if not.
 			if len(args) > 0 || f.Nodes == "" && f.Settings == "" && f.ZooCfg == "" && f.Data == "" {
 				return errors.New("give a file to check, and say what it is: --nodes FILE, --config FILE or --zoocfg FILE")
 			}
+			f.IDSet = cmd.Flags().Changed("id")
 			table, summary, warnings, err := checkServer(cmd.Context(), f, textOnly, clientsKnowAll, env.Stderr)
 			if running != "" && err == nil {
 				self, askErr := askRunning(cmd.Context(), env, running)
@@ -72,6 +73,7 @@ its session, 2 if not.
 	check.Flags().StringVar(&f.ZooCfg, "zoocfg", "", "ZooKeeper configuration")
 	check.Flags().StringVar(&f.Data, "data", "", "the directory that the server gets with --data")
 	check.Flags().StringVar(&f.TLS, "tls", "", "the directory or secret that the server gets with --tls")
+	check.Flags().BoolVar(&f.AllAddresses, "all-addresses", false, "the server gets --all-addresses")
 	check.Flags().BoolVar(&textOnly, "text-only", false, "only check the text of the files, for a server on another machine")
 	check.Flags().StringVar(&running, "server", "", "HOST:PORT of a running server: compare the servers with the members of its cluster")
 	check.Flags().BoolVar(&f.OneByOne, "one-by-one", true, "with --zoocfg: the other ZooKeepers keep running while this one is replaced")

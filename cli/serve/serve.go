@@ -68,6 +68,7 @@ func newServeCommand(env *cluster.Environment) *cobra.Command {
 			return nil
 		},
 		RunE: func(c *cobra.Command, _ []string) error {
+			f.IDSet = c.Flags().Changed("id")
 			if err := checkJoinFlags(&f); err != nil {
 				return err
 			}
@@ -83,6 +84,8 @@ func newServeCommand(env *cluster.Environment) *cobra.Command {
 	c.Flags().Uint32Var(&f.ID, "id", 0,
 		"this server's number in the node table (default: the row with this machine's name or address)")
 	c.Flags().StringVar(&f.Nodes, "nodes", "", "node table")
+	c.Flags().BoolVar(&f.AllAddresses, "all-addresses", false,
+		"listen for servers and clients on all addresses, and not on that in the node table, as behind NAT")
 	c.Flags().StringVar(&f.Data, "data", "",
 		"data directory (default ~/.zabkeeper, /var/lib/zabkeeper/ID with --nodes, /var/lib/zabkeeper with --config)")
 	c.Flags().StringVar(&f.Settings, "config", "", "settings in TOML")
@@ -112,7 +115,7 @@ func newServeCommand(env *cluster.Environment) *cobra.Command {
 	c.Flags().StringVar(&f.Pprof, "pprof", "", "serve profiles of this process at HOST:PORT, for 'go tool pprof'")
 	c.Flags().BoolVar(&f.OneByOne, "one-by-one", true,
 		"with --zoocfg: take the place of one ZooKeeper while the others of its ensemble continue; otherwise wait for a majority")
-	for _, other := range []string{"nodes", "data", "config", "zoocfg", "join", "tls"} {
+	for _, other := range []string{"nodes", "data", "config", "zoocfg", "join", "tls", "all-addresses"} {
 		c.MarkFlagsMutuallyExclusive("ephemeral", other)
 	}
 	return c

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/internal/serverzero"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -30,7 +31,8 @@ func runElect(ctx context.Context, sh *shell, in *input) (result, error) {
 			problems = append(problems, err)
 			continue
 		}
-		text, err := elect(ctx, asker, before, uint32(in.int("to")))
+		to := serverzero.Internal(uint32(in.int("to")), before.HasZero && in.flags.Changed("to"))
+		text, err := elect(ctx, asker, before, to)
 		if err != nil {
 			return result{}, fmt.Errorf("%s: %w", s, err)
 		}
@@ -47,22 +49,23 @@ func elect(ctx context.Context, asker remote.Asker, server *cluster.ServerSelf, 
 	if to == 0 {
 		return requestElection(ctx, asker, server, "elect")
 	}
+	shown := serverzero.Shown(to, server.HasZero)
 	var voters []string
 	for _, m := range server.Ensemble() {
 		if !m.Observer {
-			voters = append(voters, strconv.Itoa(int(m.Number)))
+			voters = append(voters, fmt.Sprint(serverzero.Shown(m.Number, server.HasZero)))
 		}
 	}
-	if len(voters) > 0 && !slices.Contains(voters, strconv.Itoa(int(to))) {
-		return "", fmt.Errorf("server %d is not a voter; the voters are %s", to, strings.Join(voters, ", "))
+	if len(voters) > 0 && !slices.Contains(voters, fmt.Sprint(shown)) {
+		return "", fmt.Errorf("server %d is not a voter; the voters are %s", shown, strings.Join(voters, ", "))
 	}
 	server, err := awaitLeader(ctx, asker, server, 0)
 	if err != nil || leaderOf(server) == to {
 		return describeLeader(server), err
 	}
 	text, err := requestElection(ctx, asker, server, fmt.Sprintf("handover %d", to))
-	if err == nil && !strings.HasPrefix(text, fmt.Sprintf("server %d ", to)) {
-		err = fmt.Errorf("%s now, because server %d could not take over; try again", text, to)
+	if err == nil && !strings.HasPrefix(text, fmt.Sprintf("server %d ", shown)) {
+		err = fmt.Errorf("%s now, because server %d could not take over; try again", text, shown)
 	}
 	return text, err
 }
@@ -73,8 +76,8 @@ func requestElection(ctx context.Context, asker remote.Asker, server *cluster.Se
 	if err != nil {
 		return "", err
 	}
-	if refusal, refused := strings.CutPrefix(strings.TrimSpace(answer), "refused: "); refused || answer == "" {
-		return "", explainRefusal(refusal)
+	if refusal, refused := strings.CutPrefix(strings.TrimSpace(answer), wording.Refused); refused || answer == "" {
+		return "", explainRefusal(serverzero.Reword(refusal, server.HasZero))
 	}
 	server, err = awaitLeader(ctx, asker, server, server.Epoch)
 	return describeLeader(server), err
@@ -82,7 +85,7 @@ func requestElection(ctx context.Context, asker remote.Asker, server *cluster.Se
 
 // explainRefusal adds the next step if the client is on the wrong machine. An input file that begins with start meets that.
 func explainRefusal(refusal string) error {
-	if !strings.HasSuffix(refusal, " is not in operators") { // the protocol has no code for it
+	if !strings.HasSuffix(refusal, wording.NotInOperators) {
 		return errors.New(refusal)
 	}
 	return fmt.Errorf("%s; servers elect a leader by themselves, so start is not needed. To force a new election, "+
@@ -112,5 +115,5 @@ func leaderOf(s *cluster.ServerSelf) uint32 {
 }
 
 func describeLeader(s *cluster.ServerSelf) string {
-	return fmt.Sprintf("server %d leads epoch %d", leaderOf(s), s.Epoch)
+	return fmt.Sprintf("server %d leads epoch %d", serverzero.Shown(leaderOf(s), s.HasZero), s.Epoch)
 }

@@ -74,6 +74,7 @@ const (
 // Server holds what one server has answered, or why it has not. It may be a ZooKeeper.
 type Server struct {
 	Number  uint32 // 0 if unknown
+	IsZero  bool   // the caller's node table calls it 0
 	Address string
 	Role    role.Role
 	Member  *wire.EnsembleServer // nil if no server has listed it

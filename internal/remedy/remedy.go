@@ -20,17 +20,17 @@ var (
 func Command(data, format string, paths ...string) string {
 	var words []any
 	for _, path := range paths {
-		words = append(words, quote(path))
+		words = append(words, Quote(path))
 	}
 	command := fmt.Sprintf(format, words...)
 	if runtime.GOOS != "linux" { // other systems lack the program flock
 		return command
 	}
-	return fmt.Sprintf("(flock -n 9 || ! echo stop the server first && %s) 9>>%s", command, quote(filepath.Join(data, "lock")))
+	return fmt.Sprintf("(flock -n 9 || ! echo stop the server first && %s) 9>>%s", command, Quote(filepath.Join(data, "lock")))
 }
 
-// quote uses double quotes, because messages put the whole command in single ones.
-func quote(path string) string {
+// Quote makes a path one word. It uses double quotes, because messages put the whole command in single ones.
+func Quote(path string) string {
 	if plainPath.MatchString(path) {
 		return path
 	}

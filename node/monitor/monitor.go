@@ -35,6 +35,7 @@ type Options struct {
 	LocalSessions bool     // local sessions are enabled
 	Conf          []string // the lines of the word conf
 	Caveat        string   // a persistent warning about the settings; "" for none
+	HasZero       bool     // see wire.ServerStatus
 	MemberList    memberlist.Policy
 	ClientRules   wire.ClientRules
 	Realms        *realms.Choice // nil for none

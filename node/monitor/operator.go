@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/formats"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/faults"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -25,7 +26,7 @@ const operatorLineMax = 4096
 // runOperatorCommand carries out an operator's command, even if the server does not serve clients.
 func (m *Monitor) runOperatorCommand(c *clients.Conn, line string) string {
 	if reason := c.MayNotOperate(); reason != "" {
-		return "refused: " + reason + "\n"
+		return wording.Refused + reason + "\n"
 	}
 	command, argument, _ := strings.Cut(line, " ")
 	answer := ""
@@ -35,7 +36,7 @@ func (m *Monitor) runOperatorCommand(c *clients.Conn, line string) string {
 	case "handover":
 		to, err := strconv.ParseUint(argument, 10, 32)
 		if err != nil {
-			return fmt.Sprintf("refused: %.20q is not the number of a server\n", argument)
+			return wording.Refused + fmt.Sprintf("%.20q is not the number of a server\n", argument)
 		}
 		m.runInLoop(func(r *replica.Replica) { answer = m.handOver(r, zxid.ServerID(to)) })
 	case "conf": // also if the word conf is disabled
@@ -48,7 +49,7 @@ func (m *Monitor) runOperatorCommand(c *clients.Conn, line string) string {
 				return cmp.Or(m.word(command, c), "\n") // no answer at all means that a server does not know oper
 			}
 		}
-		answer = fmt.Sprintf("refused: unknown command: %.100q %.100q\n", command, argument)
+		answer = wording.Refused + fmt.Sprintf("unknown command: %.100q %.100q\n", command, argument)
 	}
 	return answer
 }
@@ -56,12 +57,12 @@ func (m *Monitor) runOperatorCommand(c *clients.Conn, line string) string {
 // operateFaults shows or changes the injected faults.
 func (m *Monitor) operateFaults(argument string) string {
 	if m.faults == nil {
-		return "refused: fault injection is off; start this server with --faults none to inject faults later\n"
+		return wording.Refused + "fault injection is off; start this server with --faults none to inject faults later\n"
 	}
 	if argument != "" {
 		f, err := faults.Parse(argument)
 		if err != nil {
-			return fmt.Sprintf("refused: %v\n", err)
+			return wording.Refused + fmt.Sprintf("%v\n", err)
 		}
 		m.faults.Set(f)
 		m.opt.Log.Warn().Stringer("faults", f).Msg("injected faults changed")
@@ -73,7 +74,7 @@ func (m *Monitor) callElection(r *replica.Replica) string {
 	m.opt.Log.Info().Msg("an operator called an election")
 	role := r.Core().Role()
 	if !r.CallElection() {
-		return "refused: this server has just lost its leader; try again\n"
+		return wording.Refused + "this server has just lost its leader; try again\n"
 	}
 	switch role {
 	case zab.Looking:
@@ -92,7 +93,8 @@ func (m *Monitor) handOver(r *replica.Replica, to zxid.ServerID) string {
 	case leader == to:
 		return fmt.Sprintf("server %d leads already\n", to)
 	case !r.HandOver(to):
-		return fmt.Sprintf("refused: server %d is not a voter that is up to date and connected to the leader\n", to)
+		return wording.Refused +
+			fmt.Sprintf("server %d is not a voter that is up to date and connected to the leader\n", to)
 	case role == zab.Leading:
 		return fmt.Sprintf("this server hands its leadership to server %d\n", to)
 	}
@@ -143,6 +145,7 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 		Epoch: uint32(role.Epoch), Zxid: m.state.Applied().String(), Serving: m.state.Mode() == state.ReadWrite,
 		Version: m.opt.Version, Clients: m.clientRules(), Why: m.engine.Why(), Trouble: m.engine.Trouble(), WritesWait: m.engine.WritesWait(),
 		LagMs: int64(core.Lag())}
+	d.HasZero = m.opt.HasZero
 	d.TreeBytesMax = r.TreeBytesMax()
 	d.KeepsResults = r.State().Results != nil
 	if m.state.Format3() {

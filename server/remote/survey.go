@@ -135,6 +135,7 @@ func (a Asker) askAll(ctx context.Context, servers []diagnosis.Server) []diagnos
 				return
 			}
 			s.Number = cmp.Or(known.Number, s.Number)
+			s.IsZero = known.IsZero
 			s.Member = known.Member
 			s.Advertised = known.Advertised
 			s.Foreign = known.Foreign

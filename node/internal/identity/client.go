@@ -3,6 +3,7 @@ package identity
 import (
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/internal/audittrail"
 	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
@@ -125,7 +126,7 @@ func explain(refusal *auth.RefusalError, from *auth.Connection) string {
 	case nil:
 		return ""
 	case auth.ErrAddress:
-		return from.Address + " is not in operators"
+		return from.Address + wording.NotInOperators
 	default:
 		return refusal.Cause
 	}

@@ -1,0 +1,78 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/errno"
+	"github.com/zabkeeper/zabkeeper/internal/remedy"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/serverzero"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+var errNoOwnRow = errors.New("--id is missing")
+
+// ownNumber returns this server's number in a node table. Without a server 0, --id 0 is the same as no --id.
+func (f Flags) ownNumber(c *config.Config, t *config.Table) (uint32, error) {
+	if f.ID == 0 && f.IDSet && t.HasZero() {
+		return wire.NumberOfZero, nil
+	}
+	if f.ID != 0 || c.Numbered {
+		return serverzero.Internal(c.ID, t.HasZero()), nil
+	}
+	number := t.NumberOf(resolver.ThisHost())
+	if number == 0 && c.StatefulSet != "" {
+		number = addPod(t, c.StatefulSet, resolver.ThisHost())
+	}
+	if number != 0 {
+		return number, nil
+	}
+	if c.Data == "" && os.Geteuid() > 0 { // the advice must work for a user who cannot create the default directory
+		f.Data = "data-NUMBER"
+	}
+	return 0, fmt.Errorf("%w: which server of %s is this? "+
+		"There must be exactly one row with this machine's name or address, or --id. "+
+		"If others reach this machine through NAT, run this with the number of its row: %s",
+		errNoOwnRow, c.Nodes, f.commandBehindNAT("NUMBER"))
+}
+
+// explainAddress returns err, or what to do if err says that this machine lacks the address in the server's row.
+func (p *Plan) explainAddress(err error) error {
+	if p.Join != "" {
+		return p.explainLostAddress(err)
+	}
+	c := p.Config
+	listensAtRow := c.Nodes != "" && !p.AllAddresses && (!c.ListenOnAll || c.ClientAddress == "")
+	op, ok := errors.AsType[*net.OpError](err)
+	if !ok || op.Addr == nil || !errno.Is(err, syscall.EADDRNOTAVAIL) || !listensAtRow {
+		return err
+	}
+	return fmt.Errorf("cannot listen on %s: this machine does not have that address; "+
+		"correct the number of this server. If others reach the machine there through NAT, "+
+		"set both listen_on_all and client_address = \":%d\", or run: %s",
+		op.Addr, p.own().ClientPort, p.commandBehindNAT(fmt.Sprint(p.own().Number())))
+}
+
+// commandBehindNAT returns the command that starts a server with the same files on all addresses.
+func (f Flags) commandBehindNAT(number string) string {
+	words := []string{remedy.Quote(os.Args[0]), "serve"}
+	for _, flag := range []struct{ name, value string }{
+		{"--nodes", f.Nodes},
+		{"--config", f.Settings},
+		{"--tls", f.TLS},
+		{"--client-address", f.ClientAddress},
+		{"--data", f.Data},
+		{"--id", number},
+	} {
+		if flag.value != "" {
+			words = append(words, flag.name, remedy.Quote(flag.value))
+		}
+	}
+	return strings.Join(words, " ") + " --all-addresses"
+}

@@ -10,11 +10,6 @@ here=$(cd "$(dirname "$0")" && pwd)
 
 usage="usage: [DATA=DIR] kill.sh [NUMBER | leader | all] [KILL | TERM | STOP | CONT]"
 
-usage_error() {
-  echo "$1" >&2
-  exit 2
-}
-
 # await_leader prints the leader's number. It waits, because the last leader may just have died.
 await_leader() {
   local leader deadline=$((SECONDS + 15))
@@ -56,21 +51,23 @@ case $which in
   all)
     [ -n "$(running_servers)" ] || echo "no server is running in $directory" >&2
     signal_all "$signal"
-    for file in "$data"/*.pid; do # a reboot leaves such files behind
-      is_running "$(basename "$file" .pid)" || rm -f "$file"
-    done
     ;;
   leader)
     [ -n "$(running_servers)" ] || fail "no server is running in $directory"
     find_programs
     table=$data/table.copy
     [ -e "$table" ] || table=$(cat "$data/table") # releases before 0.9.0 made no copy
+    own_rows=$(echo $(running_servers) | tr ' ' ,)
     leader=$(await_leader)
-    is_running "$leader" ||
-      fail "server $leader leads at $(ask addresses "$leader"), but was not started here; run this on its machine"
+    if ! is_running "$leader"; then
+      address=$(ask addresses "$leader" 2>/dev/null) ||
+        fail "server $leader leads, but has joined without a row in the table; stop it where you have started it"
+      fail "server $leader leads at $address, but was not started here; run this on its machine"
+    fi
     signal_server "$leader" "$signal"
     ;;
   *)
+    if [ "$which" = 256 ] && is_running 0; then which=0; fi # its number in logs and JSON
     if ! is_running "$which"; then
       echo "server $which is not running in $directory"
       exit 1

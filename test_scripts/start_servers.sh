@@ -2,59 +2,22 @@
 # Does the work of run3.sh and run5.sh. With numbers, it starts only those servers, and leaves the others as they are.
 #
 #   start_servers.sh NODE_TABLE DATA_DIR [NUMBER...]
+#   start_servers.sh --default NODE_TABLE [ARGUMENT_OF_RUN3...]
 #
 # The script only starts and stops processes. Each "ask" is a question to the program, and a refusal ends the script.
 set -euo pipefail
 unset CDPATH
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/lib/program.sh"
+. "$here/lib/arguments.sh"
 . "$here/lib/processes.sh"
 . "$here/lib/directory.sh"
 . "$here/lib/servers.sh"
 . "$here/lib/move_znodes.sh"
 . "$here/lib/tour_ports.sh"
 
-usage() {
-  cat <<'USAGE'
-usage: run3.sh [NODE_TABLE [DATA_DIR]]
-       run5.sh [NODE_TABLE [DATA_DIR]]
-
-Builds the program, runs this machine's servers of the node table, and prints
-their status. If the table has several machines, run this on each of them. The
-znodes stay if the table changes. kill.sh stops the servers.
-
-NODE_TABLE is test_scripts/nodes3.txt or nodes5.txt by default. Each row is:
-  number IP server_port leader_port client_port
-
-DATA_DIR is $DATA, or run by default. It gets:
-  env              source it to point your shell to these servers
-  N, N.log, N.pid  the data, the log and the process ID of server N
-  retired          data directories that are no longer in use
-
-$ZABKEEPER_FLAGS has more flags for the servers that this run starts. If it is
-unset, a server that restarts for a new program keeps its flags.
-$ZABKEEPER names a program to run instead of building one.
-USAGE
-}
-
 # 1. Read the arguments.
-case " ${1:-} ${2:-} " in
-  *" --help "* | *" -h "*)
-    usage
-    exit
-    ;;
-esac
-if [ $# -lt 2 ]; then
-  usage >&2
-  exit 2
-fi
-table=$1
-directory=$2
-shift 2
-if [ ! -f "$table" ]; then
-  echo "node table $table does not exist, or is no ordinary file; see --help" >&2
-  exit 2
-fi
+read_arguments "$@"
 
 # 2. Build the program, check the table, and lock the directory.
 [ -n "${ZABKEEPER:-}" ] || build
@@ -72,10 +35,12 @@ fi
 rows=$(ask rows)
 addresses=$(ask addresses)
 remote_numbers=$(ask remote)
-setup="program $(cksum <"$program")"$'\n'$rows # a server that was started with another setup is outdated
+indirect_numbers=$(ask indirect)
+# A server that was started with another setup is outdated.
+setup="program $(cksum <"$program")${indirect_numbers:+ on all addresses}"$'\n'$rows
 owns_cluster=false # true if this run starts all servers of the table; only then may it move data directories
-if [ $# -gt 0 ]; then
-  numbers=$*
+if [ -n "$only" ]; then
+  numbers=$only
 else
   numbers=$(ask local)
   [ -n "$remote_numbers" ] || owns_cluster=true
@@ -84,7 +49,7 @@ check_ports $numbers
 if [ -d "$data/source" ]; then
   $owns_cluster || fail "a move of the znodes is unfinished; first run all servers of a table on this machine"
   change=new-cluster
-elif [ $# -gt 0 ]; then
+elif [ -n "$only" ]; then
   change=none
 else
   change=$(ask change)
@@ -135,7 +100,7 @@ for n in $(running_servers); do
     continue
   elif $owns_cluster; then
     signal_server "$n" TERM
-  elif [ $# -eq 0 ]; then
+  elif [ -z "$only" ]; then
     echo "server $n keeps running, because the change may need its vote;" \
       "run 'kill.sh $n TERM' once all machines have the new table"
   fi

@@ -25,6 +25,6 @@ func newLauncherCommand(env *cluster.Environment) *cobra.Command {
 			timeout:    3 * time.Second,
 			mayBePlain: env.Cluster.InheritsTLS(),
 		}
-		return source.servers(ctx, serversOf(table)), nil
+		return source.withLeader(ctx, source.servers(ctx, serversOf(table)), target.Table()), nil
 	})
 }

@@ -3,6 +3,7 @@
 package launcher
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -20,6 +21,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/longtests"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 var (
@@ -44,9 +46,10 @@ func (r row) address() string { return fmt.Sprintf("127.0.0.1:%d", r.ports[2]) }
 type user struct {
 	*testing.T
 	dir     string
-	five    []row  // nodes5.txt, of which nodes3.txt has the first three
-	rows    []row  // the table that was started last
-	written string // the data of /log
+	enter   []string // the command that enters the user's machine; nil for this one
+	five    []row    // nodes5.txt, of which nodes3.txt has the first three
+	rows    []row    // the table that was started last
+	written string   // the data of /log
 }
 
 func newUser(t *testing.T) *user {
@@ -64,7 +67,8 @@ func newUser(t *testing.T) *user {
 }
 
 func (u *user) try(line string) (string, error) {
-	cmd := exec.Command("bash", "-c", line)
+	command := slices.Concat(u.enter, []string{"bash", "-c", line})
+	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Dir = u.dir
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + u.dir}
 	out, err := cmd.CombinedOutput()
@@ -76,6 +80,15 @@ func (u *user) do(line string) string {
 	out, err := u.try(line)
 	require.NoError(u, err, "%s\n%s", line, out)
 	return out
+}
+
+// await repeats a line until it succeeds.
+func (u *user) await(line string) {
+	u.Helper()
+	processes.Within(u, time.Minute, line, func() bool {
+		_, err := u.try(line)
+		return err == nil
+	})
 }
 
 func (u *user) writeTable(name string, rows []row) {
@@ -110,7 +123,7 @@ func (u *user) check() {
 		require.Equal(u, u.written, u.do("bin/zabkeeper cli "+r.address()+" read log"))
 		self, err := remote.AskSelf(u.Context(), r.address())
 		require.NoError(u, err)
-		require.EqualValues(u, r.number, self.Number)
+		require.EqualValues(u, cmp.Or(r.number, wire.NumberOfZero), self.Number)
 		require.Equal(u, r.words != "role=observer", self.Voter)
 		require.Len(u, self.Members, len(u.rows))
 	}

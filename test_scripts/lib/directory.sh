@@ -26,10 +26,12 @@ unlock() {
 
 # copy_table points $table to a copy, so that the user's later edits reach neither the servers nor kill.sh.
 copy_table() {
-  cat "$table" >"$data/table.new"
+  local new=$data/table.new.$HOSTNAME.$$ # the lock does not stop other machines that share $data
+  cat "$table" >"$new"
   table=$data/table.copy
-  mv "$data/table.new" "$table"
+  mv "$new" "$table"
   echo "$table" >"$data/table"
+  rm -f "$data/members" "$data/from" "$data/to" # after a rollback, 0.9.0 would trust these outdated files
 }
 
 # write_env ADDRESSES takes one address on each line.
@@ -52,4 +54,5 @@ retire() {
   fi
   mv "$data/$1" "$target"
   rm -f "$data/$1.table"
+  echo "$data/$1 is no longer in use, and was set aside as $target; you may delete it"
 }

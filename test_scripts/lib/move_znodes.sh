@@ -8,11 +8,11 @@ move_znodes() {
   echo "the servers that stay are no majority, so a new cluster takes over the znodes and sessions"
   signal_all TERM
   [ -d "$data/source" ] || choose_source
-  retire_all
+  retire_all >/dev/null
   restore_source
   signal_all TERM >/dev/null # start_servers.sh starts them again, with the table's client ports
-  retire source
-  echo "the old data directories are in $data/retired; remove them when you no longer need them"
+  retire source >/dev/null
+  echo "the old data directories were set aside in $data/retired; you may delete them when you no longer need them"
 }
 
 # choose_source takes the directory with the highest zxid, which has every acknowledged write. The program refuses to

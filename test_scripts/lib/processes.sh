@@ -19,14 +19,15 @@ command_line() {
   { tr '\0' ' ' <"/proc/$1/cmdline" || ps -ww -o args= -p "$1"; } 2>/dev/null || true
 }
 
-# pid_of N prints the process ID of server N, and fails if it does not run. After a reboot, the ID may be that of
-# another program, so it compares the command line wherever the system shows it.
+# pid_of N prints the process ID of server N, and fails if it does not run. After a reboot, or if machines share
+# $data, the ID may be another program's, so it compares the command line wherever the system shows it.
 pid_of() {
   local pid
   pid=$(cat "$data/$1.pid" 2>/dev/null) || return 1
   kill -0 "$pid" 2>/dev/null || return 1
   case "$(command_line "$pid") " in
-    " " | *"--data $data/$1 "* | *"--data $started_in/$1 "*) echo "$pid" ;;
+    " ") [ -z "$(command_line $$)" ] && echo "$pid" ;; # otherwise it is a zombie, or a thread of the kernel
+    *"--data $data/$1 "* | *"--data $started_in/$1 "*) echo "$pid" ;;
     *) return 1 ;;
   esac
 }

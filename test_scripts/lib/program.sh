@@ -1,8 +1,15 @@
 # Finds or builds the program, and asks it questions. The caller sets $here to the folder test_scripts.
 
+own_rows= # rows that are this machine's whatever their addresses are, separated by commas
+
 fail() {
   printf '%s\n' "$@" >&2
   exit 1
+}
+
+usage_error() {
+  echo "$1" >&2
+  exit 2
 }
 
 can_build() {
@@ -22,11 +29,11 @@ build() {
 }
 
 can_answer() {
-  "$1" launcher >/dev/null 2>&1
+  "$1" launcher --id 0 >/dev/null 2>&1
 }
 
 # find_programs sets $program, which the servers run, and $adviser, which answers our questions. They differ only if
-# $ZABKEEPER names a release before 0.10.0.
+# $ZABKEEPER names a release before 0.11.0.
 find_programs() {
   program=${ZABKEEPER:-$here/../bin/zabkeeper}
   program=$(command -v "$program") || fail "$program is not a program; check \$ZABKEEPER, or run 'make build'"
@@ -40,5 +47,5 @@ find_programs() {
 # ask QUESTION [NUMBER...] asks about the node table $table and the directory $data. The answer has one item on each
 # line. If the program refuses, it tells the user why, and fails. README.md lists the questions.
 ask() {
-  "$adviser" launcher "$@" --nodes "$table" --data "$data"
+  "$adviser" launcher "$@" --nodes "$table" --data "$data" --script "$here/run3.sh" ${own_rows:+--id "$own_rows"}
 }

@@ -11,10 +11,11 @@ check_ports() {
 
 # start_server N [FLAG...]
 start_server() {
-  local n=$1
+  local n=$1 listen=
   shift
+  if grep -qx "$n" <<<"$indirect_numbers"; then listen=--all-addresses; fi
   echo "$setup" >"$data/$n.table"
-  launch "$n" "$program" serve --id "$n" --nodes "$table" --data "$data/$n" "$@"
+  launch "$n" "$program" serve --id "$n" $listen --nodes "$table" --data "$data/$n" "$@"
   echo "server $n started (process $(cat "$data/$n.pid" "$data/$n.ended" 2>/dev/null), log $data/$n.log)"
 }
 
@@ -88,7 +89,9 @@ all_settled() {
 }
 
 print_status() {
-  "$program" status --nodes "$table" 2>/dev/null || true
+  local servers=(--nodes "$table")
+  [ -z "$indirect_numbers" ] || servers=("$(echo $(ask direct-addresses) | tr ' ' ,)")
+  "$program" status "${servers[@]}" 2>/dev/null || true
 }
 
 # await_cluster is the wait for a cluster on this machine.
@@ -107,7 +110,8 @@ await_cluster() {
 await_other_machines() {
   local n
   for n in $(ask down "$@"); do
-    echo "waiting for server $n at $(ask addresses "$n"); run this with the same table on its machine"
+    echo "waiting for server $n at $(ask addresses "$n");" \
+      "run this with the same table${own_rows:+ and --id $n} on its machine"
   done
   await 60 all_serve $numbers ||
     fail "$(print_status)" "not ready after 60 s: a new cluster needs all its voters, and an existing one a majority" \

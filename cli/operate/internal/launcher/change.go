@@ -24,6 +24,9 @@ func (s *subject) change(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := s.checkZero(all); err != nil {
+		return nil, err
+	}
 	own, err := s.ownDirectories(all)
 	if err != nil {
 		return nil, err
@@ -52,16 +55,30 @@ func (s *subject) change(ctx context.Context) ([]string, error) {
 	return []string{newCluster}, unreadable
 }
 
+// checkZero refuses to renumber server 0 as 256, or the reverse. That is the same voter, in an empty directory.
+func (s *subject) checkZero(dirs []directory) error {
+	for _, dir := range dirs {
+		if row := s.table.Row(dir.number); row != nil && (row.Number() == 0) != (dir.name == "0") {
+			return fmt.Errorf("%s:%d: server %d is the same as server %s, whose data is in %s; keep that number",
+				s.table.Name, row.Line, row.Number(), dir.name, dir.path)
+		}
+	}
+	return nil
+}
+
 // restartFor compares the table with those with which the servers were started.
 func (s *subject) restartFor(ctx context.Context, dirs []directory) string {
 	restart := noChange
 	rows := canonicalRows(s.table)
 	for _, dir := range dirs {
-		if row := s.table.Row(dir.number); row == nil || !isLocal(ctx, row.Host) {
+		earlier, isCertain := s.startedWith(dir.name)
+		if isCertain && slices.Equal(rows, canonicalRows(earlier)) {
+			continue // also if it runs on another machine, which shares DATA_DIR
+		}
+		if row := s.table.Row(dir.number); row == nil || !s.isLocal(ctx, row) {
 			restart = rollingRestart // it may have left long ago, so its table is no reason to stop the others
 			continue
 		}
-		earlier, isCertain := s.startedWith(dir.number)
 		if earlier == nil {
 			return fullRestart
 		}
@@ -69,9 +86,7 @@ func (s *subject) restartFor(ctx context.Context, dirs []directory) string {
 		if !includes(rows, earlierRows) && !includes(earlierRows, rows) {
 			return fullRestart
 		}
-		if !isCertain || !slices.Equal(rows, earlierRows) {
-			restart = rollingRestart
-		}
+		restart = rollingRestart
 	}
 	return restart
 }
@@ -91,7 +106,7 @@ type voter struct {
 func votersOf(c content, dirs []directory) (voters []voter, err error) {
 	configuration, err := zab.DecodeConfiguration(c.configuration)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the members in the data directory of server %d: %w", c.number, err)
+		return nil, fmt.Errorf("cannot read the members in the data directory of server %s: %w", c.name, err)
 	}
 	for _, member := range configuration.Members {
 		if !member.Voter {
@@ -124,7 +139,7 @@ func (s *subject) keepsVote(ctx context.Context, v voter) bool {
 		return false
 	case row.ServerPort == 0 && v.host != "": // a member cannot give up its ports
 		return false
-	case isLocal(ctx, row.Host):
+	case s.isLocal(ctx, row):
 		return v.hasData
 	default:
 		return !s.leavesDataBehind(ctx, v)
@@ -134,7 +149,7 @@ func (s *subject) keepsVote(ctx context.Context, v voter) bool {
 // leavesDataBehind reports whether the table moves a voter to another machine, although its data is here.
 func (s *subject) leavesDataBehind(ctx context.Context, v voter) bool {
 	row := s.table.Row(v.number)
-	return v.hasData && row != nil && row.Host != v.host && !isLocal(ctx, row.Host)
+	return v.hasData && row != nil && row.Host != v.host && !s.isLocal(ctx, row)
 }
 
 // checkDepartures keeps a mistyped address from costing a running cluster a voter.
@@ -143,7 +158,8 @@ func (s *subject) checkDepartures(ctx context.Context, voters []voter) error {
 		if s.leavesDataBehind(ctx, v) {
 			row := s.table.Row(v.number)
 			return fmt.Errorf("%s:%d: %s is another machine, but the data of server %d is in %s; "+
-				"correct the row, or stop that server and move its directory there", s.table.Name, row.Line, row.Host, row.ID, s.data)
+				"correct the row, or stop that server and move its directory there",
+				s.table.Name, row.Line, row.Host, row.Number(), s.data)
 		}
 	}
 	return nil
@@ -151,8 +167,8 @@ func (s *subject) checkDepartures(ctx context.Context, voters []voter) error {
 
 // checkOneMachine refuses a new cluster if other machines are involved. They may have later writes, or go on with the old cluster.
 func (s *subject) checkOneMachine(ctx context.Context, voters []voter) error {
-	_, remote := splitRows(ctx, s.table)
-	isElsewhere := func(v voter) bool { return !v.hasData && !isLocal(ctx, v.host) }
+	_, remote := s.splitRows(ctx)
+	isElsewhere := func(v voter) bool { return !v.hasData && !isHere(ctx, v.host) }
 	if len(remote) == 0 && !slices.ContainsFunc(voters, isElsewhere) {
 		return nil
 	}

@@ -50,8 +50,9 @@ func TestAFormerMemberStopsNoServer(t *testing.T) {
 	s := &subject{table: table, data: t.TempDir()}
 	require.NoError(t, os.WriteFile(filepath.Join(s.data, "1.table"), []byte("program\n"+rows), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(s.data, "2.table"), []byte("program\n2 127.0.0.1 7102 7202 2182\n"), 0o600))
-	require.Equal(t, noChange, s.restartFor(t.Context(), []directory{{number: 1}}))
-	require.Equal(t, rollingRestart, s.restartFor(t.Context(), []directory{{number: 1}, {number: 2}}))
+	first := directory{number: 1, name: "1"}
+	require.Equal(t, noChange, s.restartFor(t.Context(), []directory{first}))
+	require.Equal(t, rollingRestart, s.restartFor(t.Context(), []directory{first, {number: 2, name: "2"}}))
 }
 
 func TestAVoterDoesNotLeaveWithoutItsData(t *testing.T) {

@@ -3,9 +3,11 @@
 //
 // Contract. No question changes a file or a cluster. An answer has one item on each line of standard output. A refusal is a
 // sentence for the user on standard error, with exit status 1. The command is hidden, and may change together with the scripts.
+// Questions and answers have the numbers of the node table, so the scripts need not know the ID of server 0.
 package launcher
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -16,6 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // Survey asks the servers of a table for their state.
@@ -26,7 +29,9 @@ type subject struct {
 	table    *config.Table
 	chosen   []config.Row // the rows of the servers that the arguments name, or else all
 	data     string       // the scripts' DATA_DIR
+	script   string       // the path of run3.sh
 	running  []uint       // the servers of data that have a process
+	own      []uint       // the rows that the user has named as this machine's
 	survey   Survey
 	warnings io.Writer
 }
@@ -40,6 +45,8 @@ var questions = []struct {
 	{"addresses", "Print the addresses for clients", (*subject).addresses},
 	{"local", "Print the servers of this machine", (*subject).local},
 	{"remote", "Print the servers of other machines", (*subject).remote},
+	{"indirect", "Print the servers of --id that must listen on all addresses", (*subject).indirect},
+	{"direct-addresses", "Print the addresses at which this machine reaches the servers", (*subject).directAddresses},
 	{"check-ports", "Fail unless the servers can listen", (*subject).checkPorts},
 	{"change", "Print what the table needs: none, rolling-restart, full-restart or new-cluster", (*subject).change},
 	{"newest", "Print the server whose data directory has the latest write", (*subject).newest},
@@ -62,7 +69,9 @@ func Command(survey Survey) *cobra.Command {
 	flags := command.PersistentFlags()
 	nodes := flags.String("nodes", "", "node table")
 	flags.StringVar(&s.data, "data", "run", "directory with the servers' data directories")
+	flags.StringVar(&s.script, "script", "test_scripts/run3.sh", "path of run3.sh, for advice")
 	flags.UintSliceVar(&s.running, "running", nil, "a server of that directory that has a process")
+	flags.UintSliceVar(&s.own, "id", nil, "a server of this machine, whatever its address is")
 	for _, question := range questions {
 		command.AddCommand(&cobra.Command{
 			Use:   question.name + " [NUMBER...]",
@@ -92,23 +101,32 @@ func (s *subject) load(nodes string, numbers []string) (err error) {
 		return err
 	}
 	if len(numbers) == 0 {
-		s.chosen = s.table.Rows
+		s.chosen = inOrder(s.table)
 	}
 	for _, number := range numbers {
-		row := s.table.Row(parseNumber(number))
-		if row == nil {
-			return fmt.Errorf("%s has no server %s", nodes, number)
+		row, err := s.row(number)
+		if err != nil {
+			return err
 		}
 		s.chosen = append(s.chosen, *row)
 	}
 	return nil
 }
 
-// parseNumber returns 0 if the text is not a server number.
+// row returns the row that has this number in the node table.
+func (s *subject) row(number string) (*config.Row, error) {
+	row := s.table.Row(parseNumber(number))
+	if row == nil || (row.Number() == 0) != (number == "0") {
+		return nil, fmt.Errorf("%s has no server %s", s.table.Name, number)
+	}
+	return row, nil
+}
+
+// parseNumber returns the ID of a server, or 0 if the text is not a server number.
 func parseNumber(text string) uint32 {
 	number, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
 		return 0
 	}
-	return uint32(number)
+	return cmp.Or(uint32(number), wire.NumberOfZero)
 }

@@ -25,7 +25,8 @@ var noCluster clusterID
 
 // directory is the data directory of a server that the scripts have started.
 type directory struct {
-	number  uint32
+	number  uint32 // the server's ID
+	name    string // its number in the node table
 	path    string
 	cluster clusterID // noCluster if it has not joined one, or cannot be read
 }
@@ -37,7 +38,7 @@ func (s *subject) directories() (dirs []directory, err error) {
 	}
 	for _, entry := range entries {
 		name, isRecord := strings.CutSuffix(entry.Name(), ".table")
-		dir := directory{number: parseNumber(name), path: filepath.Join(s.data, name)}
+		dir := directory{number: parseNumber(name), name: name, path: filepath.Join(s.data, name)}
 		if _, err := os.Stat(dir.path); err != nil || !isRecord || dir.number == 0 {
 			continue
 		}
@@ -51,8 +52,8 @@ func (s *subject) directories() (dirs []directory, err error) {
 
 // startedWith returns the table with which a server was last started, or nil if that is unknown. The file N.table has a line
 // about the program, and then the rows. Up to 0.8.0 it had only the path of a table, which may have been edited since.
-func (s *subject) startedWith(number uint32) (table *config.Table, isCertain bool) {
-	file := filepath.Join(s.data, fmt.Sprintf("%d.table", number))
+func (s *subject) startedWith(name string) (table *config.Table, isCertain bool) {
+	file := filepath.Join(s.data, name+".table")
 	text, err := textfile.ReadBytes(file, textfile.BytesMax)
 	if err != nil {
 		return nil, false
@@ -97,7 +98,7 @@ func (s *subject) ownDirectories(all []directory) ([]directory, error) {
 
 // content is what the launcher needs to know about the state in a data directory.
 type content struct {
-	number        uint32
+	name          string
 	zxid          zxid.Zxid
 	configuration []byte
 	hasFormat3    bool
@@ -115,7 +116,7 @@ func readNewest(dirs []directory) (newest content, unreadable error) {
 				fmt.Errorf("%w\ncannot read %s; to go on with the data of the other servers, move it away", err, dir.path))
 		case state.Zxid > newest.zxid:
 			newest = content{
-				number:        dir.number,
+				name:          dir.name,
 				zxid:          state.Zxid,
 				configuration: state.Config,
 				hasFormat3:    state.Tree.Format3(),
@@ -143,7 +144,7 @@ func (s *subject) newest(context.Context) ([]string, error) {
 	if newest.hasFormat3 {
 		_, _ = fmt.Fprintln(s.warnings, "warning: data format 3 is off in a new cluster; if ClickHouse needs it, run 'zabkeeper node format 3'")
 	}
-	return []string{fmt.Sprint(newest.number)}, nil
+	return []string{newest.name}, nil
 }
 
 func (s *subject) unused(context.Context) (numbers []string, err error) {
@@ -154,7 +155,7 @@ func (s *subject) unused(context.Context) (numbers []string, err error) {
 	own, err := s.ownDirectories(all)
 	for _, dir := range own {
 		if s.table.Row(dir.number) == nil {
-			numbers = append(numbers, fmt.Sprint(dir.number))
+			numbers = append(numbers, dir.name)
 		}
 	}
 	return numbers, err

@@ -20,21 +20,34 @@ const releaseTime = 3 * time.Second
 func (s *subject) checkPorts(ctx context.Context) ([]string, error) {
 	own := s.ownPorts()
 	for _, row := range s.chosen {
+		host := row.Host
+		if s.isIndirect(ctx, &row) {
+			host = ""
+		} else if !isHere(ctx, host) {
+			return nil, fmt.Errorf("%s:%d: server %d cannot run on this machine, which does not have the address %s.\n"+
+				"If others reach it there through NAT, run:\n  %s",
+				s.table.Name, row.Line, row.Number(), host, s.commandFor(fmt.Sprint(row.Number())))
+		}
 		for _, port := range []uint16{row.ServerPort, row.LeaderPort, row.ClientPort} {
-			address := net.JoinHostPort(row.Host, fmt.Sprint(port))
+			address := net.JoinHostPort(host, fmt.Sprint(port))
 			var err error
 			if port == 0 || slices.Contains(own, port) {
-				err = tryListening(ctx, net.JoinHostPort(row.Host, "0")) // only the host can be wrong
+				err = tryListening(ctx, net.JoinHostPort(host, "0")) // only the host can be wrong
 			} else {
 				err = awaitPort(ctx, address)
 			}
 			if errno.Is(err, syscall.EADDRINUSE) {
 				return nil, fmt.Errorf("server %d cannot start, because %s is in use; "+
-					"stop the program that has it, or name a node table with other ports", row.ID, address)
+					"stop the program that has it, or name a node table with other ports", row.Number(), address)
 			}
 			if err != nil {
-				return nil, fmt.Errorf("%s:%d: server %d cannot run on this machine: %w", s.table.Name, row.Line, row.ID, err)
+				return nil, fmt.Errorf("%s:%d: server %d cannot run on this machine: %w",
+					s.table.Name, row.Line, row.Number(), err)
 			}
+		}
+		if s.runsElsewhere(ctx, row) {
+			return nil, fmt.Errorf("server %d already runs at %s; name this machine's own row with --id",
+				row.Number(), row.ClientAddress())
 		}
 		if row.AdminPort != 0 && !slices.Contains(own, row.AdminPort) {
 			s.checkAdminPort(ctx, row)
@@ -43,21 +56,30 @@ func (s *subject) checkPorts(ctx context.Context) ([]string, error) {
 	return nil, nil
 }
 
+// runsElsewhere detects a mistaken --id. In a shared DATA_DIR, a second start would end the other machine's server.
+func (s *subject) runsElsewhere(ctx context.Context, row config.Row) bool {
+	if isHere(ctx, row.Host) || slices.Contains(s.running, uint(row.Number())) {
+		return false
+	}
+	servers, err := s.survey(ctx, &config.Table{Name: s.table.Name, Rows: []config.Row{row}})
+	return err == nil && servers[0].Self != nil && servers[0].Self.Number == row.ID
+}
+
 // checkAdminPort only warns, because a server runs without its web page.
 func (s *subject) checkAdminPort(ctx context.Context, row config.Row) {
 	if err := tryListening(ctx, fmt.Sprintf("localhost:%d", row.AdminPort)); err != nil {
-		_, _ = fmt.Fprintf(s.warnings, "warning: server %d gets no web page: %v\n", row.ID, err)
+		_, _ = fmt.Fprintf(s.warnings, "warning: server %d gets no web page: %v\n", row.Number(), err)
 	}
 }
 
 // ownPorts returns the ports of the running servers, which the scripts stop before another server needs those ports.
 func (s *subject) ownPorts() (ports []uint16) {
 	for _, number := range s.running {
-		table, _ := s.startedWith(uint32(number))
+		table, _ := s.startedWith(fmt.Sprint(number))
 		if table == nil {
 			continue
 		}
-		if row := table.Row(uint32(number)); row != nil {
+		if row := table.Row(parseNumber(fmt.Sprint(number))); row != nil {
 			ports = append(ports, row.ServerPort, row.LeaderPort, row.ClientPort, row.AdminPort)
 		}
 	}

@@ -7,13 +7,14 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/serverzero"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 func (s *subject) leader(ctx context.Context) ([]string, error) {
-	servers, err := s.survey(ctx, s.table)
+	servers, err := s.survey(ctx, s.direct(ctx, s.table.Rows))
 	if leader := diagnosis.Leader(servers); leader != nil {
-		return []string{fmt.Sprint(leader.Number)}, nil
+		return []string{fmt.Sprint(serverzero.Shown(leader.Number, s.table.HasZero()))}, nil
 	}
 	return nil, err
 }
@@ -22,7 +23,7 @@ func (s *subject) down(ctx context.Context) (numbers []string, err error) {
 	servers, err := s.surveyChosen(ctx)
 	for _, server := range servers {
 		if !server.Answered() {
-			numbers = append(numbers, fmt.Sprint(server.Number))
+			numbers = append(numbers, fmt.Sprint(serverzero.Shown(server.Number, s.table.HasZero())))
 		}
 	}
 	return numbers, err
@@ -34,13 +35,13 @@ func (s *subject) notServing(ctx context.Context) ([]string, error) {
 }
 
 func (s *subject) notSettled(ctx context.Context) ([]string, error) {
-	servers, err := s.survey(ctx, s.table)
+	servers, err := s.survey(ctx, s.direct(ctx, s.table.Rows))
 	followsTable := diagnosis.Leader(servers) != nil && !slices.ContainsFunc(servers, awaitsMembers)
 	return s.chosenWithout(func(number uint32) bool { return followsTable && serves(servers, number) }), err
 }
 
 func (s *subject) removed(ctx context.Context) ([]string, error) {
-	servers, err := s.survey(ctx, s.table)
+	servers, err := s.survey(ctx, s.direct(ctx, s.table.Rows))
 	leader := diagnosis.Leader(servers)
 	if leader == nil || awaitsMembers(*leader) || leader.Self == nil || len(leader.Self.Ensemble()) == 0 {
 		return nil, err
@@ -52,7 +53,7 @@ func (s *subject) removed(ctx context.Context) ([]string, error) {
 
 // surveyChosen does not wait for the other servers, whose machines may be off.
 func (s *subject) surveyChosen(ctx context.Context) ([]diagnosis.Server, error) {
-	return s.survey(ctx, &config.Table{Name: s.table.Name, Rows: s.chosen})
+	return s.survey(ctx, s.direct(ctx, s.chosen))
 }
 
 // chosenWithout returns the chosen servers that lack a property.

@@ -65,5 +65,8 @@ func Changed(a, b *Config, except ...string) (keys []string) {
 			keys = append(keys, s.key)
 		}
 	}
+	if !reflect.DeepEqual(a.ServerLogin, b.ServerLogin) {
+		keys = append(keys, serverLoginPrefix+"*")
+	}
 	return keys
 }

@@ -77,7 +77,8 @@ func (z *zooCfg) addPrefixed(name string, key *zooKey, p property) {
 	written = written && !before.prefixed
 	isSecurity, safe := key.classifySecurity(value)
 	switch {
-	case value == nil, key.effect.sets+key.effect.handledBy == "", name == "operators":
+	case value == nil, key.effect.sets+key.effect.handledBy == "", name == "operators",
+		strings.HasPrefix(name, serverLoginPrefix):
 		z.warn(p, "ZooKeeper and this server ignore this key with the prefix in a file", fix)
 	case written && !safe:
 		z.warn(p, "the value without the prefix has precedence", "remove one")

@@ -216,6 +216,6 @@ var zooMembers = []zooKey{
 		needless("observers follow the leader")},
 	{"ipReachableTimeout", "3.4", inFileOrFlag, integerRule, "", "QuorumPeer.QuorumServer", needless(ownElection)},
 	{"kerberos.canonicalizeHostNames", "3.7", inFileOrFlag, trueRule, "false", "QuorumPeer.QuorumServer",
-		needless("it is for SASL between servers")},
+		needless("it is for Kerberos between servers")},
 	{"forceSnapshotSync", "3.5", inFileOrFlag, trueRule, "false", "LearnerHandler.syncFollower", needless(forTests)},
 }

@@ -21,6 +21,7 @@ var surroundings = []string{
 	"authProvider.9=" + authPackage + "EnsembleAuthenticationProvider\nenforce.auth.schemes=digest\n" + jaasKey + "=jaas.conf\n",
 	"enforce.auth.enabled=true\n",
 	jaasKey + "=kerberos.conf\n",
+	jaasKey + "=jaas.conf\n" + answersLoginKey + "=true\n",
 }
 
 // exampleLines are for keys that the values of their rules do not suit.
@@ -48,10 +49,11 @@ func setsSomething(key zooKey) bool {
 	for _, value := range values {
 		lines = append(lines, name+"="+value)
 	}
+	files := map[string]string{"/data/myid": "1", "jaas.conf": jaasFile + serverSections, "kerberos.conf": krbFile}
 	read := func(text string) []any {
 		z := newZooCfg("zoo.cfg")
 		// The file need not be complete, so its problems do not matter.
-		z.parse([]byte("dataDir=/data\nclientPort=2181\n"+text), readerOf(map[string]string{"/data/myid": "1", "jaas.conf": jaasFile, "kerberos.conf": krbFile}), nil)
+		z.parse([]byte("dataDir=/data\nclientPort=2181\n"+text), readerOf(files), nil)
 		return []any{z.config, z.table.Rows}
 	}
 	for _, others := range surroundings {

@@ -1,5 +1,5 @@
 // Package sasl implements SASL mechanisms, the client's and the server's side. It only
-// computes tokens; packages client and node transport them.
+// computes tokens; packages client, node and peerlogin transport them.
 //
 // A Mechanism starts one Conversation for every connection that logs in. The conversation
 // answers the client's tokens until it knows the client's identity or refuses the login.

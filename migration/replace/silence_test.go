@@ -132,8 +132,9 @@ func TestRestartedZooKeeperEndsItsDeadConnection(t *testing.T) {
 	require.NoError(t, err)
 	srv.runUntil(t, "it has voted", func() bool { return srv.elections.isZooKeeper(1) })
 
-	accepted, restarted := net.Pipe()
-	srv.elections.accept(accepted)
+	restarted, err := net.Dial("tcp", srv.ensemble.Network.ServerListener.Addr().String())
+	require.NoError(t, err)
+	defer restarted.Close()
 	_, err = restarted.Write(wire.AppendLong(nil, 1))
 	require.NoError(t, err)
 	srv.runUntil(t, "the dead connection has ended", func() bool { return !srv.elections.isZooKeeper(1) })

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/sasl/peerlogin"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -28,11 +29,13 @@ func endpointOf(h *peer.Hello) roster.Endpoint {
 // already logged.
 func (e *Engine) noteFailure(h *peer.Hello) {
 	message, normal := classify(h.Refused)
-	failure := roster.Failure{Text: h.Refused.Error(), Normal: normal, Refusal: errors.Is(h.Refused, peer.ErrHello)}
+	failure := roster.Failure{Text: h.Refused.Error(), Normal: normal}
+	failure.Refusal = errors.Is(h.Refused, peer.ErrHello) || errors.Is(h.Refused, peerlogin.ErrLogin)
 	_, isEncryption := errors.AsType[*peer.EncryptionError](h.Refused)
 	failure.Handshake = isEncryption
 	_, failure.UnknownHost = errors.AsType[*peer.UnknownHostError](h.Refused)
-	if h.Dialled || isEncryption { // any other caller may have nothing to do with this cluster
+	wrongPassword := errors.Is(h.Refused, peerlogin.ErrRefused)
+	if h.Dialled || isEncryption || wrongPassword { // any other caller may have nothing to do with this cluster
 		failure.Explanation = strings.TrimPrefix(failure.Text, "peer: ")
 	}
 	var report bool
@@ -57,6 +60,9 @@ func classify(err error) (message string, normal int) {
 	}
 	if _, ok := errors.AsType[*peer.UnknownHostError](err); ok {
 		return "cannot find the address of another server", uncertainFailuresUnlogged
+	}
+	if errors.Is(err, peerlogin.ErrRefused) || errors.Is(err, peerlogin.ErrNotConfigured) {
+		return "a login between this server and another one has failed", 0
 	}
 	if _, ok := errors.AsType[*roster.ReplacedError](err); ok {
 		return "a server that was replaced still runs", refusalsUnlogged

@@ -9,6 +9,8 @@
 // the wrong magic, version, port, cluster or server number is refused. The dialling side learns
 // the reason, and both sides report the hello to their Handler.
 //
+// With Options.Login, a login comes before the hellos. A caller that fails it gets no hello, and Greet never sees it.
+//
 // Two machines can run with one server number. Options.Greet chooses between them in both directions, and when another
 // data directory connects, the connection to that number is dialled again.
 //

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -22,6 +23,13 @@ func (e *EncryptionError) Error() string { return e.Err.Error() }
 
 // Unwrap returns the reason.
 func (e *EncryptionError) Unwrap() error { return e.Err }
+
+var errOnlyOtherEncrypts = &EncryptionError{
+	Err: errors.New("the other server encrypts its connections, but this one does not use TLS"),
+}
+
+// beginsTLS reports whether these are the first bytes of a TLS handshake.
+func beginsTLS(first []byte) bool { return bytes.HasPrefix(first, []byte{0x16, 3}) }
 
 // OtherEnd names the server that a connection was opened to, or the host that opened it.
 func (h *Hello) OtherEnd() string {

@@ -32,7 +32,8 @@ type ensembleSpec struct {
 	Ports     string // for clients: the "same" on each server, or others "in the lines", or others "in clientPort" only
 	TLS       string // for clients: a certificate "per host" or a "shared" one
 	Unified   bool   // TLS uses the port for plain clients
-	Quorum    string // between servers: "tls" or "sasl"
+	Quorum    string // between servers: "tls"
+	Logins    bool   // the servers log in to each other
 	Kerberos  bool   // with a principal for each host
 	Addresses bool   // access lists have the scheme ip
 	Lines     []string
@@ -64,8 +65,8 @@ func randomSpec(r *rand.Rand) *ensembleSpec {
 	switch r.IntN(24) {
 	case 0:
 		spec.Ports = "in clientPort"
-	case 1:
-		spec.Quorum = "sasl"
+	case 1, 3, 4, 5, 6, 7:
+		spec.Logins = true
 	case 2:
 		spec.Lines = append(spec.Lines, "leaderServes=no")
 	}
@@ -77,8 +78,6 @@ func (d *ensembleSpec) has(line string) bool { return slices.Contains(d.Lines, l
 // refusal returns what 'config check' must say about an ensemble that cannot be replaced like this; "" if it can.
 func (d *ensembleSpec) refusal() string {
 	switch {
-	case d.Quorum == "sasl":
-		return "quorum.auth"
 	case d.AtOnce:
 	case d.Ports == "in clientPort":
 		return "does not accept clients at"
@@ -133,7 +132,9 @@ func setUp(t *testing.T, d *ensembleSpec) *randomEnsemble {
 	t.Helper()
 	ensemble := &randomEnsemble{ensembleSpec: d, t: t, dir: t.TempDir(), cluster: processes.Empty(t)}
 	numbers := slices.Clone(d.Numbers)
-	if d.Observer {
+	if d.Observer && d.Logins { // ZooKeeper does not log in when it calls an observer, as it does one with a lower number
+		numbers = append(numbers, 251)
+	} else if d.Observer {
 		numbers = append(numbers, 9)
 	}
 	ports, lines := processes.FreePorts(t, 4+max(len(numbers), 1)), ""
@@ -206,11 +207,12 @@ func (e *randomEnsemble) configure(m *machine, servers string) {
 		listen("secureClientPort", "secureClientPortAddress", m.secure)
 	}
 	jaas := ""
-	switch e.Quorum {
-	case "tls":
+	if e.Quorum == "tls" {
 		add("sslQuorum=true\nssl.quorum.keyStore.location=%[1]s/all.pem\nssl.quorum.trustStore.location=%[1]s/ca.pem", e.dir)
-	case "sasl":
+	}
+	if e.Logins {
 		add("quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true\nquorum.auth.serverRequireSasl=true")
+		add("fips-mode=false") // otherwise, ZooKeeper 3.9 refuses DIGEST-MD5
 		jaas = quorumUsers
 	}
 	if e.Kerberos {

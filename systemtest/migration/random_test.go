@@ -66,9 +66,6 @@ func TestRandomEnsembles(t *testing.T) {
 
 // startFresh runs a new cluster with the same settings, and removes its files.
 func (e *randomEnsemble) startFresh() {
-	if e.Quorum == "sasl" {
-		return
-	}
 	for _, m := range e.machines {
 		if output, ok := m.check(); !ok {
 			e.t.Fatalf("without data, config check says: %s", output)

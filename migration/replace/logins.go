@@ -1,0 +1,38 @@
+package replace
+
+import (
+	"errors"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/internal/sasl/peerlogin"
+)
+
+// loginLog logs each kind of failed login once a minute, so that strangers can neither flood the log nor hide that
+// this server's own password is wrong.
+type loginLog struct {
+	ownRefused    zerolog.Logger
+	callerRefused zerolog.Logger
+	other         zerolog.Logger
+}
+
+func newLoginLog(log zerolog.Logger) *loginLog {
+	limited := func() zerolog.Logger { return log.Sample(&zerolog.BurstSampler{Burst: 1, Period: time.Minute}) }
+	return &loginLog{ownRefused: limited(), callerRefused: limited(), other: limited()}
+}
+
+// noteOwn logs why this server could not log in at an address.
+func (l *loginLog) noteOwn(address string, err error) {
+	l.ownRefused.Warn().Str("address", address).Err(err).Msg("cannot log in to another server")
+}
+
+// noteCaller logs why a caller was not admitted, unless it has only hung up.
+func (l *loginLog) noteCaller(err error) {
+	const message = "refused a caller on a port for servers"
+	if errors.Is(err, peerlogin.ErrRefused) {
+		l.callerRefused.Warn().Err(err).Msg(message)
+	} else if errors.Is(err, peerlogin.ErrLogin) {
+		l.other.Warn().Err(err).Msg(message)
+	}
+}

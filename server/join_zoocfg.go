@@ -1,0 +1,22 @@
+package server
+
+import "github.com/zabkeeper/zabkeeper/config"
+
+// ignoredJoinFlags warns if a server joins with a zoo.cfg that does not describe it. Operators pass a member's file for
+// its login, but that file also decides the server's number and addresses.
+func (p *Plan) ignoredJoinFlags() config.Problems {
+	own := p.own()
+	if p.Join == "" || own == nil {
+		return nil
+	}
+	otherHost := p.Host != "" && p.Host != own.Host
+	if len(p.Table.Rows) > 1 && !otherHost && len(p.Ports) == 0 {
+		return nil
+	}
+	return config.Problems{{
+		File:  p.ZooCfg,
+		Value: "--join",
+		What:  "the members and this server's address come from the zoo.cfg, not from the cluster, --host or --ports",
+		Fix:   "copy a member's zoo.cfg, add a line server.N for the new server, and write N to its myid",
+	}}
+}

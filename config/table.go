@@ -357,8 +357,8 @@ func (t *Table) check(problems *Problems) {
 			voters = append(voters, r)
 		}
 		if len(t.Rows) > 1 && r.valid && (r.ServerPort == 0 || r.LeaderPort == 0) {
-			problems.add(t.Name, r.Line, r.written(), "server_port or leader_port is missing, and other servers need both",
-				"write both ports")
+			problems.add(t.Name, r.Line, r.written(),
+				"server_port or leader_port is missing, and other servers need both", "write both ports")
 		}
 		names := [...]string{"server_port", "leader_port", "client_port", "admin"}
 		for j, port := range [...]uint16{r.ServerPort, r.LeaderPort, r.ClientPort, r.AdminPort} {

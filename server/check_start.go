@@ -144,8 +144,8 @@ func AwaitOwnName(ctx context.Context, host string, lookup func(context.Context,
 			reachable := slices.ContainsFunc(addresses, func(a string) bool { return !net.ParseIP(a).IsLoopback() })
 			if attempt == 0 && net.ParseIP(host) == nil && host != "localhost" && !reachable {
 				log.Warn().Str("host", host).Strs("addresses", addresses).Msg("this server's own name is a loopback address, at " +
-					"which other machines cannot reach it: correct /etc/hosts, add --all-addresses if it has a node table, " +
-					"or else set " + wording.ListenOnAll)
+					"which other machines cannot reach it: correct /etc/hosts, " +
+					"add --all-addresses if it has a node table, or else set " + wording.ListenOnAll)
 			}
 			return
 		}

@@ -97,7 +97,8 @@ func sendOperatorCommand(ctx context.Context, env *cluster.Environment, address,
 		if c.LogsIn() {
 			answer += "; this command cannot use the login in --auth, so run it on the server's machine"
 		}
-		return console.Exit(console.StatusFailed, fmt.Errorf("%s: %s", c.Servers[0], strings.TrimPrefix(answer, wording.Refused)))
+		refusal := strings.TrimPrefix(answer, wording.Refused)
+		return console.Exit(console.StatusFailed, fmt.Errorf("%s: %s", c.Servers[0], refusal))
 	}
 	_, err = fmt.Fprintln(env.Stdout, answer)
 	return err

@@ -89,7 +89,8 @@ func explainRefusal(refusal string) error {
 		return errors.New(refusal)
 	}
 	return fmt.Errorf("%s; servers elect a leader by themselves, so start is not needed. To force a new election, "+
-		"run it on that server's own machine, or from an address in its setting operators", refusal)
+		"run it on that server's own machine (behind NAT, through 127.0.0.1), "+
+		"or from an address in its setting operators", refusal)
 }
 
 // awaitLeader waits until a server serves clients in an epoch after this one.

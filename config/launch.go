@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 )
 
@@ -50,4 +51,24 @@ func DataDirectory(zoocfg string) (dir string, err error) {
 		return "", fmt.Errorf("%s has no dataDir", zoocfg)
 	}
 	return dir, nil
+}
+
+// ClientAddress returns where the server of a zoo.cfg listens for clients, whatever else is wrong with the settings, or
+// "" if that is unknown. It treats files that it cannot read as missing. See LoadZooCfg for hosts.
+func ClientAddress(zoocfg string, hosts ...string) (address string, onlyTLS bool) {
+	text, err := readFile(zoocfg)
+	if err != nil {
+		return "", false
+	}
+	read := func(file string) ([]byte, error) {
+		locate(zoocfg, []*string{&file})
+		if text, err := readFile(file); err == nil {
+			return text, nil
+		}
+		return nil, fs.ErrNotExist
+	}
+	z := newZooCfg(zoocfg)
+	z.hosts = hosts
+	_, _, _, _ = z.parse(text, read, nil) // it continues after a mistake
+	return z.config.ClientAddress, z.config.TLS.Required
 }

@@ -76,6 +76,9 @@ func runServerScript(ctx context.Context, inv *invocation, env *cluster.Environm
 	if err == nil && inv.dir == "" && inv.starts() {
 		err = checkWorkingDirectory(s.zoocfg, inv.file)
 	}
+	if inv.command == "status" && isDenied(err) { // ZooKeeper's script goes on without a private java.env, too
+		err = nil
+	}
 	if err != nil && inv.command != "stop" && inv.command != "version" {
 		return console.Exit(console.StatusUsage, err)
 	} else if err != nil {
@@ -99,7 +102,7 @@ func (s *serverScript) run(ctx context.Context, command string) error {
 		}
 		return serve(ctx, s.flags(), s.env.Stdout)
 	case "status":
-		return probeConfigured(ctx, s.startup, s.env)
+		return s.status(ctx)
 	case "version":
 		_, err := fmt.Fprintln(s.env.Stdout, "zabkeeper "+console.Version)
 		return err

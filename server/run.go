@@ -93,6 +93,7 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 		log.Info().Msg(serverzero.Note)
 	}
 	p.warnOfOtherGuests(log)
+	p.logStartingPoint(log)
 	resolver.Report(func(host string, err error) { logLookups(log, host, err) })
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()

@@ -14,6 +14,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
+const startingPointFormat = `Data directory: %s
+Found there:    %s
+Client login:   %s
+`
+
 func newConfigCommand(env *cluster.Environment) *cobra.Command {
 	c := &cobra.Command{Use: "config", Short: "Check a configuration"}
 	var f Flags
@@ -41,18 +46,18 @@ its session, 2 if not.
 				return errors.New("give a file to check, and say what it is: --nodes FILE, --config FILE or --zoocfg FILE")
 			}
 			f.IDSet = cmd.Flags().Changed("id")
-			table, summary, warnings, err := checkServer(cmd.Context(), f, textOnly, clientsKnowAll, env.Stderr)
+			found, err := checkServer(cmd.Context(), f, textOnly, clientsKnowAll, env.Stderr)
 			if running != "" && err == nil {
 				self, askErr := askRunning(cmd.Context(), env, running)
 				if askErr != nil {
 					return console.Exit(console.StatusFailed, askErr)
 				}
-				warnings = append(warnings, previewChange(table, self)...)
+				found.warnings = append(found.warnings, previewChange(found.table, self)...)
 			}
 			if output != console.Text {
-				return printChecked(env, output, table, warnings, err)
+				return printChecked(env, output, found, err)
 			}
-			for _, w := range warnings {
+			for _, w := range found.warnings {
 				_, _ = fmt.Fprintln(env.Stderr, "warning:", w)
 			}
 			var mistakes config.Problems
@@ -63,7 +68,11 @@ its session, 2 if not.
 			if err != nil {
 				return console.Exit(console.StatusUsage, err)
 			}
-			_, err = fmt.Fprintf(env.Stdout, "OK: %s\n%s", console.Plural(len(table.Rows), "server"), summary)
+			if s := found.start; s != nil { // not on standard output, which scripts compare
+				_, _ = fmt.Fprintf(env.Stderr, startingPointFormat, s.Directory, s.Data, s.Login)
+			}
+			servers := console.Plural(len(found.table.Rows), "server")
+			_, err = fmt.Fprintf(env.Stdout, "OK: %s\n%s", servers, found.summary)
 			return err
 		},
 	}
@@ -102,11 +111,14 @@ func askRunning(ctx context.Context, env *cluster.Environment, address string) (
 	return c.Asker().Self(ctx, address)
 }
 
-func printChecked(env *cluster.Environment, output console.Format, t *config.Table, warnings config.Problems, err error) error {
-	checked := map[string]any{"ok": err == nil, "warnings": append(config.Problems{}, warnings...),
+func printChecked(env *cluster.Environment, output console.Format, found findings, err error) error {
+	checked := map[string]any{"ok": err == nil, "warnings": append(config.Problems{}, found.warnings...),
 		"mistakes": append(config.Problems{}, server.ProblemsIn(err)...)}
 	if err == nil {
-		checked["servers"] = len(t.Rows)
+		checked["servers"] = len(found.table.Rows)
+	}
+	if found.start != nil {
+		checked["start"] = found.start
 	}
 	if writeErr := output.Write(env.Stdout, checked); writeErr != nil || err == nil {
 		return writeErr

@@ -63,15 +63,29 @@ func (inv *invocation) guardedStartup(ctx context.Context) (startup, error) {
 	return inv.startup(ctx)
 }
 
-// checkServer is server.Check for a server that may be started by the link.
-func checkServer(ctx context.Context, f Flags, textOnly, clientsKnowAll bool, stderr io.Writer) (*config.Table, string, config.Problems, error) {
-	var launchWarnings config.Problems
+// findings are the results of a check, except for the mistakes.
+type findings struct {
+	table    *config.Table
+	summary  string
+	warnings config.Problems
+	start    *server.StartingPoint // only for a valid zoo.cfg of this machine
+}
+
+// checkServer is server.Check for a server that may be started by the link, or replace a running ZooKeeper.
+func checkServer(ctx context.Context, f Flags, textOnly, clientsKnowAll bool, stderr io.Writer) (findings, error) {
+	var found findings
+	var err error
 	if f.ZooCfg != "" && !textOnly { // the files of another machine are not run here
-		var err error
-		if f.Launch, launchWarnings, err = checkedLaunch(ctx, f.ZooCfg, stderr); err != nil {
-			return nil, "", launchWarnings, err
+		if f.Launch, found.warnings, err = checkedLaunch(ctx, f.ZooCfg, stderr); err != nil {
+			return found, err
+		}
+		found.warnings = append(found.warnings, compareWithRunning(startup{zoocfg: f.ZooCfg, launch: f.Launch})...)
+		if p, err := server.Resolve(f.complete()); err == nil { // Check reports the error
+			found.start = new(p.StartingPoint())
 		}
 	}
-	t, summary, warnings, err := server.Check(ctx, f.complete(), textOnly, clientsKnowAll)
-	return t, summary, append(launchWarnings, warnings...), err
+	var warnings config.Problems
+	found.table, found.summary, warnings, err = server.Check(ctx, f.complete(), textOnly, clientsKnowAll)
+	found.warnings = append(found.warnings, warnings...)
+	return found, err
 }

@@ -1,0 +1,79 @@
+package serve
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"github.com/zabkeeper/zabkeeper/cli/serve/internal/jvm"
+	"github.com/zabkeeper/zabkeeper/config"
+)
+
+// compareWithRunning warns of what the ZooKeeper that runs with the same zoo.cfg has, and the checked server would not.
+// Only that process shows what a service's command or a wrapper script adds. packaging/check-service recognizes these
+// warnings by the words "the running ZooKeeper".
+func compareWithRunning(checked startup) (warnings config.Problems) {
+	running := jvm.FindZooKeeper(checked.zoocfg)
+	if running == nil {
+		return nil
+	}
+	if running.User != os.Geteuid() {
+		warnings = append(warnings, config.Problem{
+			What: fmt.Sprintf("the running ZooKeeper has the user %s, but this check runs as %s",
+				userName(running.User), userName(os.Geteuid())),
+			Fix: "run the check and the server as ZooKeeper's user",
+		})
+	}
+	data, err := config.DataDirectory(checked.zoocfg)
+	if err == nil && !filepath.IsAbs(data) && running.Directory != "" && !sameFile(running.Directory, ".") {
+		warnings = append(warnings, config.Problem{
+			Value: "dataDir=" + data,
+			What:  "the path is relative, and the running ZooKeeper has another working directory",
+			Fix:   "write dataDir=" + filepath.Join(running.Directory, data),
+		})
+	}
+	return append(warnings, lostOptions(checked, running)...)
+}
+
+// lostOptions names the settings among a ZooKeeper's options that differ for the checked server. It shows no values,
+// because they may be passwords.
+func lostOptions(checked startup, running *jvm.Process) (warnings config.Problems) {
+	ours, err := checked.settings()
+	if err != nil { // the check reports it
+		return nil
+	}
+	launch := config.Launch{Variables: running.Options, Sourced: true}
+	theirs, _ := startup{zoocfg: checked.zoocfg, launch: launch}.settings() // it skips files that it cannot read
+	variable := "SERVER_JVMFLAGS"
+	if filepath.Ext(checked.zoocfg) == ".properties" {
+		variable = "KAFKA_OPTS"
+	}
+	for _, key := range slices.Sorted(maps.Keys(theirs)) {
+		value, set := ours[key]
+		if value == theirs[key] || sameFile(value, theirs[key]) {
+			continue
+		}
+		what := "the running ZooKeeper has this Java option, but this server would not get it"
+		if set {
+			what = "the running ZooKeeper has another value for this Java option"
+		}
+		warnings = append(warnings, config.Problem{
+			Value: key,
+			What:  what,
+			Fix:   fmt.Sprintf("copy it from process %d to %s in the server's environment", running.ID, variable),
+		})
+	}
+	return warnings
+}
+
+func userName(id int) string {
+	number := strconv.Itoa(id)
+	if u, err := user.LookupId(number); err == nil {
+		return u.Username
+	}
+	return number
+}

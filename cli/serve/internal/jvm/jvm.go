@@ -1,0 +1,87 @@
+// Package jvm finds a running ZooKeeper among the processes of this machine, and says how it was started. It only reads
+// /proc, so it finds nothing on other systems than Linux, and learns less about the processes of other users.
+package jvm
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/textfile"
+)
+
+// Process is a running ZooKeeper.
+type Process struct {
+	ID        int
+	User      int
+	Directory string // the working directory; "" if it is unknown
+	// Options has the variables that would give another JVM the same options, including those on the command line.
+	Options map[string]string
+}
+
+// FindZooKeeper returns the ZooKeeper that was started with this file, or nil.
+func FindZooKeeper(zoocfg string) *Process {
+	wanted, err := os.Stat(zoocfg)
+	if err != nil {
+		return nil
+	}
+	dirs, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
+	for _, dir := range dirs {
+		arguments := readList(dir + "/cmdline")
+		class := slices.IndexFunc(arguments, isServerClass)
+		if filepath.Base(arguments[0]) != "java" || class < 1 || class+1 == len(arguments) {
+			continue
+		}
+		if file, err := statFor(dir, arguments[class+1]); err == nil && os.SameFile(file, wanted) {
+			return describe(dir, arguments[1:class])
+		}
+	}
+	return nil
+}
+
+func isServerClass(argument string) bool {
+	return argument == "org.apache.zookeeper.server.quorum.QuorumPeerMain" ||
+		argument == "org.apache.zookeeper.server.ZooKeeperServerMain"
+}
+
+// statFor looks up a file as the process in dir would, which may be in a container.
+func statFor(dir, file string) (os.FileInfo, error) {
+	if !filepath.IsAbs(file) {
+		return os.Stat(dir + "/cwd/" + file)
+	}
+	if _, err := os.Stat(dir + "/root"); err != nil { // it belongs to another user
+		return os.Stat(file)
+	}
+	return os.Stat(dir + "/root" + file)
+}
+
+// describe returns the process in dir, or nil if it has ended.
+func describe(dir string, options []string) *Process {
+	info, err := os.Stat(dir)
+	if err != nil {
+		return nil
+	}
+	p := &Process{Options: map[string]string{}}
+	p.ID, _ = strconv.Atoi(filepath.Base(dir))
+	p.User, _ = machine.Owner(info)
+	p.Directory, _ = os.Readlink(dir + "/cwd")
+	for _, variable := range readList(dir + "/environ") {
+		switch name, value, _ := strings.Cut(variable, "="); name {
+		case "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS":
+			p.Options[name] = value
+		}
+	}
+	for _, option := range options { // Java reads its command line right after this variable
+		p.Options["JDK_JAVA_OPTIONS"] += ` "` + strings.ReplaceAll(option, `"`, `"'"'"`) + `"`
+	}
+	return p
+}
+
+// readList returns the strings in a file of /proc. If it cannot be read, the only one is empty.
+func readList(file string) []string {
+	text, _ := textfile.ReadBytes(file, textfile.BytesMax)
+	return strings.Split(strings.TrimSuffix(string(text), "\x00"), "\x00")
+}

@@ -1,0 +1,69 @@
+package server
+
+import (
+	"strings"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/migration/replace"
+)
+
+// StartingPoint says what a server begins with. A wrong directory or a lost option is no mistake that the server could
+// find, so an operator compares this with what they expect. The texts are for people, and may change.
+type StartingPoint struct {
+	Directory string `json:"directory"` // absolute
+	Data      string `json:"data"`      // whose data the directory holds
+	Login     string `json:"login"`     // whether clients must log in
+}
+
+// StartingPoint returns what the server would begin with if it started now.
+func (p *Plan) StartingPoint() StartingPoint {
+	return StartingPoint{
+		Directory: p.Config.Data,
+		Data:      p.describeData(),
+		Login:     p.describeLogin(),
+	}
+}
+
+func (p *Plan) describeData() string {
+	owner, err := directoriesOf(p.Config).Owner()
+	switch {
+	case err != nil: // the start and the check report it
+		return "unknown"
+	case p.outdatedFiles() != nil:
+		return "only ZooKeeper's outdated files, which the server does not use"
+	case owner == replace.ZooKeeper:
+		return "ZooKeeper's data"
+	case owner == replace.Zabkeeper:
+		return "zabkeeper's data"
+	case p.Table == nil || len(p.Table.Rows) > 1:
+		return "no data, so the server starts empty, and copies what its cluster has"
+	}
+	return "no data, so the server starts empty"
+}
+
+func (p *Plan) describeLogin() string {
+	rules := clientRules(p.Config)
+	sasl := &p.Config.SASL
+	switch {
+	case len(rules.Logins) > 0:
+		return "required, with " + strings.Join(rules.Logins, " or ")
+	case rules.Certificate && p.Config.TLS.Required:
+		return "required, with a certificate"
+	case rules.Certificate:
+		return "required from other machines, with a certificate"
+	case sasl.Keytab != "" || len(sasl.Passwords()) > 0:
+		return "not required, but possible with sasl"
+	}
+	return "not required"
+}
+
+// logStartingPoint is for servers with a zoo.cfg, which may have been meant to continue where a ZooKeeper stopped.
+func (p *Plan) logStartingPoint(log zerolog.Logger) {
+	if p.ZooCfg == "" {
+		return
+	}
+	start := p.StartingPoint()
+	log.Info().Str("directory", start.Directory).Str("login", start.Login).
+		Msg("found in the data directory: " + start.Data)
+}

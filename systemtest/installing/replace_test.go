@@ -2,41 +2,27 @@ package installing
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// ensembleSteps start a ZooKeeper as a service, with its number, server lines and command.
+// ensembleSteps start Debian's service, with its number and server lines.
 const ensembleSteps = `
-ln -sf /bin/true /usr/bin/mandb # dpkg would index all manual pages of this machine
-echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/fast
-rm -f /var/lib/zookeeper/myid
 echo %d >/var/lib/zookeeper/myid
 printf 'tickTime=500\ninitLimit=20\nsyncLimit=10\ndataDir=/var/lib/zookeeper\nclientPort=2181\nadmin.enableServer=false\n%s' >/etc/zookeeper/conf/zoo.cfg
-printf '[Service]\nUser=zookeeper\nExecStart=%s /etc/zookeeper/conf/zoo.cfg\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/zookeeper.service
-systemctl enable --now zookeeper
+dpkg --extract /opt/zookeeperd.deb /
+echo 'JAVA_OPTS="-Xmx128m -XX:TieredStopAtLevel=1"' >>/etc/default/zookeeper
+systemctl daemon-reload
+systemctl start zookeeper
 `
 
-// replaceSteps are the commands of docs/migrate/migrating.md.
-const replaceSteps = `
-dpkg --install /opt/zabkeeper.deb
-setpriv --reuid zookeeper --regid zookeeper --init-groups zabkeeper config check --zoocfg /etc/zookeeper/conf/zoo.cfg
-systemctl stop zookeeper
-systemctl disable zookeeper
-systemctl enable --now zabkeeper-zookeeper
-`
-
-// TestReplaceServices replaces the services of an ensemble on one machine after the other, while a client writes.
+// TestReplaceServices replaces the servers of an ensemble on one machine after the other, while a client writes. The
+// first one also goes back once.
 func TestReplaceServices(t *testing.T) {
-	processes.NeedProgram(t, "systemd-nspawn")
-	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())
 	network.Need(t)
-	packaged := packageOf(t, buildPackages(t), "deb")
 	space := network.NewNamespaces(t, 3, false)
 	var lines string
 	var addresses []string
@@ -44,12 +30,10 @@ func TestReplaceServices(t *testing.T) {
 		lines += fmt.Sprintf(`server.%d=%s:2888:3888\n`, i+1, s.Host)
 		addresses = append(addresses, s.Host+":2181")
 	}
-	java := strings.Join(compatibility.Java("", "-Xmx128m", "-XX:TieredStopAtLevel=1"), " ")
 	var machines []*machine
 	for i := range addresses {
-		m := newMachine(t, fmt.Sprint("zk", i+1), []string{"/"}, space.Enter(i+1), "--", "--unit=basic.target")
-		processes.Must(t, "cp", packaged, filepath.Join(m.root, "opt/zabkeeper.deb"))
-		m.run(fmt.Sprintf(ensembleSteps, i+1, lines, java))
+		m := newZooKeeperMachine(t, fmt.Sprint("zk", i+1), space.Enter(i+1))
+		m.run(fmt.Sprintf(ensembleSteps, i+1, lines))
 		machines = append(machines, m)
 	}
 	serves := func(what, address string) {
@@ -60,8 +44,14 @@ func TestReplaceServices(t *testing.T) {
 		serves("ZooKeeper", address)
 	}
 	stop := keepWriting(t, addresses)
+	steps := recipe(t, "Replace the servers")
+	machines[0].follow(steps)
+	serves("zabkeeper", addresses[0])
+	machines[0].follow(recipe(t, "Go back before the switch"))
+	machines[0].run("! grep -sx zabkeeper /proc/[0-9]*/comm")
+	serves("ZooKeeper", addresses[0])
 	for i, m := range machines {
-		m.run(replaceSteps)
+		m.follow(steps)
 		serves("zabkeeper", addresses[i])
 	}
 	stop()

@@ -28,7 +28,7 @@ import (
 func newLeadCommand(env *cluster.Environment) *cobra.Command {
 	var join serve.Flags
 	var quorum quorumFlags
-	var at string
+	var at, zooCfg string
 	var accepted []string
 	var takeOver bool
 	c := &cobra.Command{
@@ -53,6 +53,11 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 			source, err := cluster.WholeCluster(env, args[1:])
 			if err != nil {
 				return err
+			}
+			if zooCfg != "" {
+				if err := join.UseKeysOf(zooCfg, "", env, source); err != nil {
+					return console.Failed(err)
+				}
 			}
 			own, err := wire.ParseEnsembleServer("server.1=" + at)
 			if err != nil {
@@ -87,6 +92,7 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 	quorum.addCertificates(c)
 	c.Flags().StringVar(&join.TLS, "tls", "",
 		"the directory that 'zabkeeper cert' wrote, or the file with the servers' secret, if the cluster's servers use TLS")
+	c.Flags().StringVar(&zooCfg, "zoocfg", "", "log in to the cluster and encrypt like its server with this zoo.cfg")
 	c.Flags().StringVar(&join.Host, "host", "",
 		"the address where the cluster reaches this machine (default: detect it)")
 	_ = c.MarkFlagRequired("at") // it exists

@@ -104,7 +104,7 @@ var forms = map[string][]form{
 	"config check": {
 		without("zoocfg").ignores("one-by-one clients-know-all-servers"),
 		without("server").ignores("cluster ca cert key"),
-		when("on a node table alone; add --id", checksOnlyTable).ignores("tls zoocfg"),
+		when("on a node table alone; add --id", checksOnlyTable).ignores("tls zoocfg all-addresses"),
 	},
 	"serve": {
 		with("ephemeral").reads("ephemeral client-address"),

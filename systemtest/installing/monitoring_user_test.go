@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// privateServer writes the files of a server, of which other users can read only the zoo.cfg and a client's certificate.
+// privateServer writes a server's files. Other users can read neither its passwords nor its keys.
 const privateServer = `
 mkdir -p /opt/zk/bin /opt/zk/conf
 cd /opt/zk

@@ -25,12 +25,11 @@ var commonForms = []form{
 
 // forms has the commands of zabkeeper and of its shell. It omits the combinations that a command refuses itself.
 var forms = map[string][]form{
-	"cli":          {addressAt(0), replacedBy("auth", "sasl"), replacedBy("sasl", "auth")},
-	"create":       {zero("ttl", "the znode does not expire")},
-	"deleteall":    {zero("limit", "the whole subtree is deleted")},
-	"elect-leader": {zero("to", "an election chooses the leader")},
-	"export":       {addressAt(0)},
-	"get":          {when("with JSON or YAML", isStructured).ignores("base64")},
+	"cli":       {addressAt(0), replacedBy("auth", "sasl"), replacedBy("sasl", "auth")},
+	"create":    {zero("ttl", "the znode does not expire")},
+	"deleteall": {zero("limit", "the whole subtree is deleted")},
+	"export":    {addressAt(0)},
+	"get":       {when("with JSON or YAML", isStructured).ignores("base64")},
 	"ls": {
 		with("recursive").ignores("stat"),
 		with("values").ignores("stat"),

@@ -34,6 +34,7 @@ func (e *Engine) noteFailure(h *peer.Hello) {
 	_, isEncryption := errors.AsType[*peer.EncryptionError](h.Refused)
 	failure.Handshake = isEncryption
 	_, failure.UnknownHost = errors.AsType[*peer.UnknownHostError](h.Refused)
+	failure.FromCluster = h.Cluster != [16]byte{}
 	wrongPassword := errors.Is(h.Refused, peerlogin.ErrRefused)
 	if h.Dialled || isEncryption || wrongPassword { // any other caller may have nothing to do with this cluster
 		failure.Explanation = strings.TrimPrefix(failure.Text, "peer: ")

@@ -33,3 +33,17 @@ func TestEmptyServerSaysThatItsTableIsOutdated(t *testing.T) {
 	keepsCalling(tableRow(2)) // the table has it, so the network is at fault
 	require.Empty(t, m.e.Observations())
 }
+
+// TestEmptyServerKnowsThatItsClusterExists: a new pod is refused for as long as the others have its former address.
+func TestEmptyServerKnowsThatItsClusterExists(t *testing.T) {
+	for cluster, want := range map[[16]byte]string{{}: "a new cluster starts", {7}: "has not admitted it yet"} {
+		var log strings.Builder
+		logged := func(o *Options) { o.Log = zerolog.New(&log) }
+		m := bootMachine(t, vfs.NewMemory(), logged, tableRow(1), tableRow(2), tableRow(3))
+		refusal := peer.Hello{Server: 2, Incarnation: zab.Incarnation{9}, Dialled: true, Refused: peer.ErrHello}
+		refusal.Cluster = cluster
+		m.e.PeerHello(refusal)
+		m.run(12 * time.Second)
+		require.Contains(t, log.String(), want)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 func (e *Engine) logAdvice(suggestion *election.Suggestion) {
@@ -128,6 +129,10 @@ func (e *Engine) noteMissing() {
 	missing := e.replica.Election().Missing()
 	why := "a new cluster starts with all its voters: waiting for "
 	advice := "not serving yet; start what is missing, or correct the node table on all servers"
+	if slices.ContainsFunc(missing, e.refusedByCluster) {
+		why = "this server has no data, and the existing cluster has not admitted it yet: waiting for "
+		advice = "not serving yet; the others must first reach this server at its address"
+	}
 	if len(missing) == 0 && e.lookingSince > 0 && e.host.Now()-e.lookingSince > unheardAfter {
 		missing = e.replica.Election().Unheard()
 		why = "a leader needs a majority, and this server does not hear "
@@ -145,6 +150,11 @@ func (e *Engine) noteMissing() {
 	e.missingLogged = true
 	e.why = why + formatServers(missing)
 	e.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("why", joinReasons(e.why, e.whyNotCalling())).Msg(advice)
+}
+
+func (e *Engine) refusedByCluster(id zxid.ServerID) (refused bool) {
+	e.members.roster.use(func(r *roster.Roster) { refused = r.RefusedByCluster(id) })
+	return refused
 }
 
 // startedElsewhere reports whether this server avoids the stored addresses of the members (rule settings-lead-to-a-cluster).

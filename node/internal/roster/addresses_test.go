@@ -50,6 +50,15 @@ func TestEmptyServersMustAnswerAtTheirAddress(t *testing.T) {
 	}
 }
 
+func TestOnlyAMovedServerNeedsReplacing(t *testing.T) {
+	for host, moved := range map[string]bool{"a3": false, "0.0.0.0": false, "elsewhere": true} {
+		r, _ := runningRoster()
+		_, err := r.Greet(&Hello{Server: 3, Incarnation: zab.Incarnation{8}, Row: "server.3=" + host + ":1:2"})
+		require.ErrorContains(t, err, "not the one that answers at a3:2")
+		require.Equal(t, moved, strings.Contains(err.Error(), "node replace"), err)
+	}
+}
+
 // One server's table is enough for a copy of the data, but not for a vote.
 func TestOneTableGivesNoVote(t *testing.T) {
 	r, cfg := runningRoster()

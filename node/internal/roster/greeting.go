@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/netip"
 
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -204,9 +205,22 @@ func (c *caller) wrongAddress() error {
 	if c.claimed.valid {
 		where = " at " + c.claimed.server.ElectionAddress()
 	}
-	return fmt.Errorf("a server%s has the number %d, but it is not the one that answers at %s, where this cluster has server %d: "+
-		"if it belongs to another cluster, correct its node table; if server %d has moved, run 'zabkeeper node replace'; "+
-		"otherwise check that they can connect to that address", where, c.Server, c.addresses.expected()[0], c.Server, c.Server)
+	expected := c.addresses.expected()[0]
+	advice := fmt.Sprintf("if it belongs to another cluster, correct its node table; if server %d has moved, "+
+		"run 'zabkeeper node replace'; otherwise check that they can connect to that address", c.Server)
+	if c.mayHaveName(expected) {
+		advice = "after a restart, that is normal until cached names expire; " +
+			"if it lasts for minutes, check that this name leads to it, and that they can connect to it"
+	}
+	return fmt.Errorf("a server%s has the number %d, but it is not the one that answers at %s, "+
+		"where this cluster has server %d: %s", where, c.Server, expected, c.Server, advice)
+}
+
+// mayHaveName reports whether an address has a host name, and the caller claims no other. A new pod keeps its name, but
+// name servers give out its former IP address for a while.
+func (c *caller) mayHaveName(address string) bool {
+	_, notNumeric := netip.ParseAddrPort(address)
+	return notNumeric != nil && c.claimed.valid && (c.claimed.dialable == address || c.claimed.dialable == "")
 }
 
 // displaces reports whether a server may replace the connection of another data directory with the same number.

@@ -26,6 +26,8 @@ type Failure struct {
 	Handshake bool
 	// UnknownHost is set if the server's name does not resolve.
 	UnknownHost bool
+	// FromCluster is set if the other server has answered as a member of an existing cluster.
+	FromCluster bool
 }
 
 // problem is what has happened at one endpoint since the last good connection.
@@ -35,6 +37,7 @@ type problem struct {
 	explanation        string
 	handshake          string // why TLS has failed last; "" if it has not
 	unknownHost        string // why the name did not resolve, if that was the last failure
+	fromCluster        bool   // Failure.FromCluster of the last failure
 	sweepsSinceFailure int    // counted only for callers
 }
 
@@ -57,6 +60,7 @@ func (r *Roster) Failed(at Endpoint, f Failure) (report bool) {
 	}
 	p.failures++
 	p.sweepsSinceFailure = 0
+	p.fromCluster = f.FromCluster
 	p.unknownHost = ""
 	if f.UnknownHost {
 		p.unknownHost = f.Text
@@ -128,6 +132,9 @@ func (r *Roster) sweepCallers() {
 
 // Problem says why this server cannot connect to another one; "" if it knows no reason.
 func (r *Roster) Problem(id zxid.ServerID) string { return r.find(id).problem.explanation }
+
+// RefusedByCluster reports whether the last call to a server has failed, although it answered for an existing cluster.
+func (r *Roster) RefusedByCluster(id zxid.ServerID) bool { return r.find(id).problem.fromCluster }
 
 // AnyProblem is Problem for the server with the lowest number that has one, or else for the first caller.
 func (r *Roster) AnyProblem() (why string) {

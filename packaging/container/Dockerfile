@@ -9,7 +9,7 @@ RUN GOFLAGS=-tags=timetzdata make build && install -D bin/zabkeeper /image/usr/b
     install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt && \
     install -D -m 644 LICENSE /image/usr/share/doc/zabkeeper/LICENSE && \
     ./packaging/notices.sh >/image/usr/share/doc/zabkeeper/THIRD-PARTY-NOTICES && \
-    cp packaging/container/etc/* /image/etc && \
+    install -m 644 packaging/container/etc/* /image/etc && \
     mkdir -p /volumes/data /volumes/datalog /confluent/data /confluent/log /bitnami/zookeeper/data
 
 # 'docker build --target shell' builds a second image, for other people's charts and compose files. It has the programs and paths that

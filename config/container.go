@@ -103,6 +103,9 @@ func (e *containerEnvironment) imageByNames(bitnami bool) *image {
 	return officialImage
 }
 
+// generatedNote is the first line of the generated file.
+const generatedNote = "# Written at every start from the container's environment."
+
 // imageNote returns a comment for the generated file. It tells later starts which image's variables apply, because the
 // directory may be that of another image.
 func imageNote(img *image) string { return "# The variables are those of " + img.name + "." }
@@ -110,7 +113,7 @@ func imageNote(img *image) string { return "# The variables are those of " + img
 // translate converts the variables of an image to settings. Even with an error it returns a container, so that the caller
 // learns the directories.
 func (e *containerEnvironment) translate(img *image) (c *Container, err error) {
-	e.writeLines([]string{"# Written at every start from the container's environment.", imageNote(img)}, "")
+	e.writeLines([]string{generatedNote, imageNote(img)}, "")
 	switch img {
 	case bitnamiImage:
 		c, err = e.bitnami()
@@ -170,9 +173,11 @@ func (e *containerEnvironment) get(name, fallback string) string {
 	return cmp.Or(e.values[name], fallback)
 }
 
-// isYes reports whether Bitnami's scripts understand a value as yes.
-func (e *containerEnvironment) isYes(name string) bool {
-	return slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(e.get(name, "")))
+func (e *containerEnvironment) isYes(name string) bool { return meansYes(e.get(name, "")) }
+
+// meansYes reports whether Bitnami's scripts understand a value as yes.
+func meansYes(value string) bool {
+	return slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(value))
 }
 
 // writeSetting writes a setting that comes from a variable.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // extraSettings has further lines of zoo.cfg in the official image. In Bitnami's, ZOO_CFG_KEY is the setting KEY.
@@ -80,6 +81,15 @@ var confluentOnly = []string{"ZOOKEEPER_CLIENT_PORT", "ZOOKEEPER_SECURE_CLIENT_P
 
 const confluentPrefix = "ZOOKEEPER_"
 
+// confluentKeys returns the keys of zoo.cfg by their plain names.
+var confluentKeys = sync.OnceValue(func() map[string]string {
+	keys := map[string]string{"sslocps": "ssl.ocsp", "sslquorumocps": "ssl.quorum.ocsp"} // typing errors of the image
+	for i := range zooTable {
+		keys[plainName(zooTable[i].name)] = zooTable[i].name
+	}
+	return keys
+})
+
 // confluent translates the environment of Confluent's image, in which ZOOKEEPER_TICK_TIME is tickTime, and so on.
 func (e *containerEnvironment) confluent() *Container {
 	c := &Container{File: "zookeeper.properties", Number: e.get("ZOOKEEPER_SERVER_ID", ""), User: 1000}
@@ -90,13 +100,9 @@ func (e *containerEnvironment) confluent() *Container {
 	if e.adminByDefault() {
 		e.writeSetting("admin.enableServer", "true", adminDefault)
 	}
-	keys := map[string]string{"sslocps": "ssl.ocsp", "sslquorumocps": "ssl.quorum.ocsp"} // typing errors of the image
-	for i := range zooTable {
-		keys[plainName(zooTable[i].name)] = zooTable[i].name
-	}
 	for _, name := range slices.Sorted(maps.Keys(e.values)) {
 		rest, ok := strings.CutPrefix(name, confluentPrefix)
-		key := keys[plainName(rest)]
+		key := confluentKeys()[plainName(rest)]
 		switch {
 		case !ok, slices.Contains([]string{"SERVER_ID", "SERVERS", "GROUPS", "WEIGHTS"}, rest), strings.Contains(rest, "LOG4J"):
 		case key == "dataDir", key == "dataLogDir":
@@ -136,6 +142,6 @@ func (e *containerEnvironment) confluentDirectory(c *Container, key, usual strin
 }
 
 // plainName removes what differs between the names of variables and settings.
-func plainName(s string) string {
-	return strings.ToLower(strings.NewReplacer("_", "", ".", "", "-", "").Replace(s))
-}
+func plainName(s string) string { return strings.ToLower(withoutSeparators.Replace(s)) }
+
+var withoutSeparators = strings.NewReplacer("_", "", ".", "", "-", "")

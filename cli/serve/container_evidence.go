@@ -21,7 +21,11 @@ func exists(file string) bool {
 }
 
 func chooseContainer() (*config.Container, error) {
-	return config.ChooseContainer(os.Environ(), config.ContainerFiles{Read: textfile.Read, Mounted: mounted, Holds: server.HoldsData})
+	files := config.ContainerFiles{Read: textfile.Read, Mounted: mounted, Holds: server.HoldsData}
+	if zkscripts.InOwnImage() {
+		files.Root = os.DirFS("/")
+	}
+	return config.ChooseContainer(os.Environ(), files)
 }
 
 // mounted reports whether a directory is a mount point.

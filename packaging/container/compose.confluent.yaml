@@ -1,4 +1,4 @@
-# A typical cluster of Confluent's ZooKeeper image, in which only the image was replaced. The volumes must be named: Compose
+# A typical cluster of Confluent's ZooKeeper image, in which only the image was replaced. The volumes must be listed: Compose
 # does not hand the anonymous ones of Confluent's image on to this one, and the servers would start empty.
 services:
   zookeeper1:

@@ -1,0 +1,148 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/stretchr/testify/require"
+)
+
+// ownData is the file by which inImage recognizes the data of this server.
+const ownData = "identity"
+
+// inImage is a container with these mounts, besides the image's two. Each file is a path, or PATH:CONTENT.
+func inImage(mounts string, files ...string) ContainerFiles {
+	points := strings.Fields("/ /proc /data /datalog " + mounts)
+	root := fstest.MapFS{}
+	var table []byte
+	for _, point := range points {
+		table = fmt.Appendf(table, "2 1 0:1 / %s rw - tmpfs none rw\n", point)
+	}
+	root["proc/self/mountinfo"] = &fstest.MapFile{Data: table}
+	for _, file := range files {
+		name, content, _ := strings.Cut(file, ":")
+		root[belowRoot(name)] = &fstest.MapFile{Data: []byte(content)}
+	}
+	exists := func(dir, name string) bool {
+		_, err := root.Stat(belowRoot(path.Join(dir, name)))
+		return err == nil
+	}
+	return ContainerFiles{
+		Read:    func(file string) ([]byte, error) { return root.ReadFile(belowRoot(file)) },
+		Mounted: func(dir string) bool { return slices.Contains(points, dir) },
+		Holds:   func(dir string) (bool, bool, error) { return exists(dir, ownData), exists(dir, zooKeeperFolder), nil },
+		Root:    root,
+	}
+}
+
+func snapshotIn(dir string) string { return dir + "/version-2/snapshot.0" }
+func logIn(dir string) string      { return dir + "/version-2/log.1" }
+
+// adviceOf returns the assignments in a refusal whose variables have this prefix.
+func adviceOf(refusal error, prefix string) []string {
+	return regexp.MustCompile(prefix+`\w+=[^\s;]+`).FindAllString(refusal.Error(), -1)
+}
+
+// TestNoEmptyStartBesideZooKeepersData also follows both ways out that the refusal names.
+func TestNoEmptyStartBesideZooKeepersData(t *testing.T) {
+	for _, place := range []struct{ mounts, data, log string }{
+		{"/opt/zookeeper-3.4.13/data", "/opt/zookeeper-3.4.13/data", "/opt/zookeeper-3.4.13/data"},
+		{"/zookeeper/data /zookeeper/txns", "/zookeeper/data", "/zookeeper/txns"},
+		{"/srv", "/srv/zookeeper/data", "/srv/zookeeper/log"},
+		{"/tmp/zookeeper/version-2", "/tmp/zookeeper", "/tmp/zookeeper"},
+		{"/var/lib/zookeeper", "/var/lib/zookeeper", "/var/lib/zookeeper"},
+		{"", "/data/zookeeper", "/data/zookeeper"},
+	} {
+		for _, variable := range []string{"ZOO_MY_ID=1", "ZOOKEEPER_CLIENT_PORT=2181", "ALLOW_ANONYMOUS_LOGIN=yes"} {
+			t.Run(place.data+" "+variable, func(t *testing.T) {
+				files := []string{snapshotIn(place.data), logIn(place.log)}
+				container := inImage(place.mounts, files...)
+				_, refusal := ChooseContainer([]string{variable}, container)
+				require.ErrorContains(t, refusal, "ZooKeeper's data is in "+place.data)
+
+				using, err := ChooseContainer(append(adviceOf(refusal, "ZOO"), variable), container)
+				require.NoError(t, err)
+				require.Equal(t, []string{place.data, place.log}, []string{using.Data, using.Log})
+
+				empty, err := ChooseContainer(append(adviceOf(refusal, "ZABKEEPER"), variable), container)
+				require.NoError(t, err)
+				require.NotEqual(t, place.data, empty.Data)
+
+				files = append(files, path.Join(empty.Data, ownData), path.Join(empty.Data, empty.File)+":"+empty.Text)
+				_, err = ChooseContainer([]string{variable}, inImage(place.mounts, files...))
+				require.NoError(t, err, "a server with data of its own")
+			})
+		}
+	}
+}
+
+func TestAdviceForZooKeepersData(t *testing.T) {
+	both := []string{snapshotIn("/a"), logIn("/b")}
+	for _, test := range []struct {
+		variables string
+		files     []string
+		want      string
+	}{
+		{"ZOO_DATA_DIR=/a", both, "its log is in /b; to use it, set ZOO_DATA_DIR=/a and ZOO_DATA_LOG_DIR=/b;"},
+		{"ZOO_DATA_LOG_DIR=/b", both, "its snapshots are in /a; to use it, set ZOO_DATA_DIR=/a and"},
+		{ignoreData + "=/a", both, ignoreData + "=/a,/b"},
+		{"", []string{snapshotIn("/a")}, "also mount the volume with its transaction log"},
+		{"", []string{logIn("/a"), logIn("/b")}, "ZOO_DATA_DIR=DIRECTORY"},
+		{"", []string{logIn("/a"), "/conf/zoo.cfg:dataDir=/data"}, "dataDir=/a and dataLogDir=/a in /conf/zoo.cfg"},
+		{"", []string{logIn("/a"), "/b/zoo.cfg:dataDir=/a"}, "ZOO_CONF_DIR=/b"},
+		{"", []string{logIn("/old data")}, "ZOO_DATA_DIR=/old data and"},
+	} {
+		_, err := ChooseContainer(strings.Fields(test.variables), inImage(`/a /b /old\040data`, test.files...))
+		require.ErrorContains(t, err, test.want)
+	}
+}
+
+// countingFS counts the files that are opened or looked up.
+type countingFS struct {
+	fs.FS
+	opened int
+}
+
+func (c *countingFS) Open(name string) (fs.File, error) {
+	c.opened++
+	return c.FS.Open(name)
+}
+
+func TestSearchOfMountsIsBounded(t *testing.T) {
+	files := []string{logIn("/deep/a/b/c"), logIn("/unmounted"), logIn("/proc/1"), logIn("/last/data")}
+	for i := range 5 * searchDirectories {
+		files = append(files, fmt.Sprintf("/wide/%d/file", i))
+	}
+	root := &countingFS{FS: inImage("/deep /wide /last", files...).Root}
+	require.Equal(t, []zooKeeperFiles{{dir: "/last/data", logs: true}}, findZooKeeperFiles(root))
+	require.Less(t, root.opened, 2*searchDirectories)
+}
+
+func TestWarningsOfWhatIsLeftBehind(t *testing.T) {
+	const confluent = "ZOOKEEPER_CLIENT_PORT=2181"
+	const settings = "/zoo.cfg:dataDir=/data\n"
+	for _, test := range []struct{ variables, mounts, file, want string }{
+		{variables: confluent, want: "anonymous volumes"},
+		{variables: confluent + " ALLOW_ANONYMOUS_LOGIN=yes", want: "anonymous volumes"},
+		{variables: confluent, mounts: "/var/lib/zookeeper", want: "anonymous volumes"},
+		{variables: confluent, mounts: "/var/lib/zookeeper", file: "/var/lib/zookeeper/data/" + ownData},
+		{variables: confluent, mounts: "/var/lib/zookeeper/data"},
+		{file: "/zookeeper/conf" + settings, want: "ZOO_CONF_DIR=/zookeeper/conf"},
+		{file: "/zookeeper/conf" + settings, variables: "ZOO_CONF_DIR=/zookeeper/conf"},
+		{file: "/opt/zookeeper-3.4.6/conf" + settings + "sessionRequireClientSASLAuth=true", want: "do NOT apply"},
+		{file: "/etc/zookeeper" + settings, mounts: "/etc/zookeeper/zoo.cfg", want: "ZOO_CONF_DIR=/etc/zookeeper"},
+		{file: "/opt/zookeeper/conf/zoo.cfg:" + generatedNote},
+	} {
+		c, err := ChooseContainer(strings.Fields(test.variables), inImage(test.mounts, cmp.Or(test.file, "/etc/hosts")))
+		require.NoError(t, err, "%+v", test)
+		require.Equal(t, test.want == "", len(c.Warnings) == 0, "%+v: %v", test, c.Warnings)
+		require.Contains(t, c.Warnings.Error(), test.want)
+	}
+}

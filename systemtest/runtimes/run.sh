@@ -36,9 +36,9 @@ if [ -n "${TEST_ENGINE:-}" ]; then
   export DOCKER_HOST=$TEST_ENGINE
   docker build -t zabkeeper -t "zabkeeper:$version" -f packaging/container/Dockerfile .
   docker build -t zabkeeper:shell --target shell -f packaging/container/Dockerfile .
+  docker build -t zabkeeper:zookeeper -f $here/testdata/zookeeper.Dockerfile $built/zookeeper
   [ "$runtime" = kubernetes ] || exec "${tests[@]}" -engine "$TEST_ENGINE"
   docker build -t "zabkeeper:$last" -f $here/testdata/release.Dockerfile $built/release
-  docker build -t zabkeeper:zookeeper -f $here/testdata/zookeeper.Dockerfile $built/zookeeper
   kind load docker-image --name "${TEST_CLUSTER:?name a cluster of kind}" zabkeeper:{"$version","$last",latest,shell,zookeeper}
   exec "${tests[@]}" -context "kind-$TEST_CLUSTER"
 fi
@@ -50,7 +50,8 @@ $here/debian.sh
 $here/lab.sh podman /mnt/scripts/images.sh "$version" "$last"
 if [ "$runtime" = containers ]; then
   $here/lab.sh podman bash -c 'podman load -q -i /mnt/tools/images/zabkeeper.tar && podman tag "zabkeeper:$0" docker.io/library/zabkeeper &&
-    podman load -q -i /mnt/tools/images/shell.tar && cd /mnt/source && "$@" -engine "$DOCKER_HOST"' "$version" "${tests[@]}"
+    podman load -q -i /mnt/tools/images/shell.tar && podman load -q -i /mnt/tools/images/zookeeper.tar &&
+    cd /mnt/source && "$@" -engine "$DOCKER_HOST"' "$version" "${tests[@]}"
 else
   $here/lab.sh kubernetes env -C /mnt/source "${tests[@]}" -context lab
 fi

@@ -2,7 +2,7 @@
 # Starts ZooKeeper with the variables that the manifests in this folder set: Bitnami's, or those of the official image.
 set -eu
 data=$ZOO_DATA_DIR
-servers=$ZOO_SERVERS
+servers=${ZOO_SERVERS:-}
 if [ -n "${ZOO_SERVER_ID:-}" ]; then
   data=/bitnami/zookeeper/data
   servers=$(sed -E 's/(\S+)::([0-9]+)/server.\2=\1;2181/g' <<<"$servers")

@@ -37,7 +37,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
-var ensembleSeeds = flag.String("ensembles", "14,31", "the seeds for TestRandomEnsembles, such as 7 or 1-60,75")
+var ensembleSeeds = flag.String("ensembles", "14,15,31", "the seeds for TestRandomEnsembles, such as 7 or 1-60,75")
 
 // TestRandomEnsembles generates ensembles with all kinds of numbers, directories, ports and logins. With each zoo.cfg, it starts a new
 // cluster, asks 'config check', and replaces real ZooKeepers as the servers advise, while clients write. Either the check refuses, and

@@ -128,6 +128,7 @@ func TestTableFromZeroBehindNAT(t *testing.T) {
 	client.do(documented(`printf 'create list\nappend list bread\n' >input.txt`))
 	client.do(documented("bin/zabkeeper cli 203.0.113.10 2181 <input.txt"))
 
+	client.refuse("echo start | bin/zabkeeper cli 203.0.113.10 2181", "is not in operators; servers elect a leader")
 	machines[0].do("bin/zabkeeper cli 127.0.0.1 2181 elect-leader --to 0")
 	machines[1].refuse("./test_scripts/kill.sh leader", "server 0 leads at 203.0.113.10:2181")
 	require.Contains(t, machines[0].do(documented("./test_scripts/kill.sh leader")), "server 0: KILL")

@@ -22,10 +22,3 @@ func (h *Held) Stall() {
 	defer h.mu.Unlock()
 	h.deadline = h.deadline.Add(-timeout)
 }
-
-// MissDeadline leaves h as a long pause of the process does, before any of its goroutines has run again.
-func MissDeadline(h *Held) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.deadline = h.deadline.Add(-2 * h.c.SessionTimeout())
-}

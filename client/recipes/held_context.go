@@ -14,7 +14,6 @@ var errReleased = errors.New("the lock was released")
 // For the lock's client, the context is also pinned to the lock's session (Client.PinSession). Other clients can use
 // it in any of their sessions.
 func (h *Held) Context(ctx context.Context) (held context.Context, end context.CancelFunc) {
-	ctx, _ = h.c.PinSession(ctx) // if this is a later session than the lock's, cancelIfLost notices
 	ctx, cancel := context.WithCancelCause(ctx)
 	work := &heldContext{Context: ctx, held: h, cancel: cancel}
 	work.cancelIfLost()
@@ -47,6 +46,14 @@ func (c *heldContext) Done() <-chan struct{} {
 func (c *heldContext) Err() error {
 	c.cancelIfLost()
 	return c.Context.Err()
+}
+
+// Value pins the context to the lock's session. PinSession would choose the current one, which may be a later session.
+func (c *heldContext) Value(key any) any {
+	if value := c.Context.Value(key); value != nil {
+		return value
+	}
+	return c.held.pin.Value(key)
 }
 
 func (c *heldContext) cancelIfLost() {

@@ -71,6 +71,11 @@ func TestFormerHolderCannotWriteInItsNextSession(t *testing.T) {
 		<-held.Lost()
 		_, err := c.Create(context.WithoutCancel(working), "/state", nil, client.CreateOptions{})
 		require.ErrorIs(w, err, client.ErrSessionExpired)
+
+		later, end := held.Context(w.Context())
+		defer end()
+		_, err = c.Create(context.WithoutCancel(later), "/state", nil, client.CreateOptions{})
+		require.ErrorIs(w, err, client.ErrSessionExpired)
 	})
 }
 
@@ -96,7 +101,7 @@ func TestContextEndsAtOnceAfterAPause(t *testing.T) {
 		working, end := held.Context(w.Context())
 		defer end()
 		synctest.Wait()
-		recipes.MissDeadline(held)
+		held.Stall()
 		require.ErrorIs(w, working.Err(), context.Canceled)
 	})
 }
@@ -104,7 +109,7 @@ func TestContextEndsAtOnceAfterAPause(t *testing.T) {
 func TestDeletionAfterAPauseIsAnExpiry(t *testing.T) {
 	withEachHeld(t, func(w *fixture, c *client.Client, held *recipes.Held) {
 		synctest.Wait()
-		recipes.MissDeadline(held)
+		held.Stall()
 		require.NoError(w, c.Delete(w.Context(), held.Path(), client.AnyVersion))
 		<-held.Lost()
 		require.ErrorIs(w, held.Err(), client.ErrSessionExpired)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/importkind"
@@ -188,6 +189,9 @@ func importHasAddress(l *line) bool {
 
 func faultHasAddress(l *line) bool {
 	if !l.hasAddress(0) {
+		return false
+	}
+	if _, err := strconv.Atoi(l.args[0]); err == nil { // a server's number, which the command looks up at --server
 		return false
 	}
 	_, err := faults.Parse(l.args[0])

@@ -80,17 +80,28 @@ func adviseOnRoot(env *cluster.Environment, export *cobra.Command, args []string
 	if err != nil || source.Chroot == "" {
 		return
 	}
+	_, _ = fmt.Fprintf(env.Stderr, "The paths are relative to %s. To put them there again, run: %s\n",
+		wording.PrintableLine(source.Chroot), wording.PrintableLine(matchingImport(export, args)))
+}
+
+// matchingImport returns an import command that connects in the same way as export.
+func matchingImport(export *cobra.Command, args []string) string {
 	command := "zabkeeper import FILE"
-	for _, flag := range []string{"cluster", "server"} {
+	for _, flag := range []string{"cluster", "server", "ca", "cert", "key"} {
 		if value := export.Flag(flag).Value.String(); value != "" {
 			command += " --" + flag + " " + quoteForSh(value)
 		}
 	}
+	if export.Flag("tls").Value.String() == "true" {
+		command += " --tls"
+	}
+	if export.Flag("auth").Value.String() != "" {
+		command += " --auth LOGIN" // the password must stay out of logs
+	}
 	if address := cluster.Address(args); address != "" {
 		command += " " + quoteForSh(address)
 	}
-	_, _ = fmt.Fprintf(env.Stderr, "The paths are relative to %s. To put them there again, run: %s\n",
-		wording.PrintableLine(source.Chroot), wording.PrintableLine(command))
+	return command
 }
 
 var plainShWord = regexp.MustCompile(`^[\w/:,.-]+$`)

@@ -51,8 +51,8 @@ func TestCallerThatSkipsTheLogin(t *testing.T) {
 		require.NoError(t, conn.writeHello(&Hello{Version: protocolVersion, Server: 2, port: p}))
 		_, err := conn.readHello()
 		require.ErrorIs(t, err, peerlogin.ErrNotConfigured)
-		answer, _ := io.ReadAll(conn.frames.r)
-		assert.Len(t, answer, 16, "only an empty record of a login")
+		answer, _ := io.ReadAll(io.LimitReader(conn.frames.r, 17))
+		require.Len(t, answer, 16, "only an empty record of a login")
 		assert.ErrorIs(t, s.nextRefusal(false), peerlogin.ErrSkipped)
 	}
 }

@@ -48,7 +48,7 @@ printf 'append notes written after the leader died\nread notes\n' | "$program" c
 say "the killed server restarts"
 if [ -t 1 ]; then # a pipe would get the words for scripts
   ./test_scripts/run3.sh "$table" "$DATA" >/dev/null
-  print_status
+  "$program" status --nodes "$table"
 else
   ./test_scripts/run3.sh "$table" "$DATA" | tail -n 5
 fi

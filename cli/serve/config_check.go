@@ -19,6 +19,9 @@ Found there:    %s
 Client login:   %s
 `
 
+// comparedFormat is read by packaging/check-service.
+const comparedFormat = "Compared with:  ZooKeeper's process %d\n"
+
 func newConfigCommand(env *cluster.Environment) *cobra.Command {
 	c := &cobra.Command{Use: "config", Short: "Check a configuration"}
 	var f Flags
@@ -70,6 +73,9 @@ its session, 2 if not.
 			}
 			if s := found.start; s != nil { // not on standard output, which scripts compare
 				_, _ = fmt.Fprintf(env.Stderr, startingPointFormat, s.Directory, s.Data, s.Login)
+			}
+			if found.zooKeeper != nil {
+				_, _ = fmt.Fprintf(env.Stderr, comparedFormat, found.zooKeeper.ID)
 			}
 			servers := console.Plural(len(found.table.Rows), "server")
 			_, err = fmt.Fprintf(env.Stdout, "OK: %s\n%s", servers, found.summary)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/zabkeeper/zabkeeper/cli/serve/internal/jvm"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
@@ -65,10 +66,11 @@ func (inv *invocation) guardedStartup(ctx context.Context) (startup, error) {
 
 // findings are the results of a check, except for the mistakes.
 type findings struct {
-	table    *config.Table
-	summary  string
-	warnings config.Problems
-	start    *server.StartingPoint // only for a valid zoo.cfg of this machine
+	table     *config.Table
+	summary   string
+	warnings  config.Problems
+	start     *server.StartingPoint // only for a valid zoo.cfg of this machine
+	zooKeeper *jvm.Process          // nil if none runs with that zoo.cfg
 }
 
 // checkServer is server.Check for a server that may be started by the link, or replace a running ZooKeeper.
@@ -79,7 +81,10 @@ func checkServer(ctx context.Context, f Flags, textOnly, clientsKnowAll bool, st
 		if f.Launch, found.warnings, err = checkedLaunch(ctx, f.ZooCfg, stderr); err != nil {
 			return found, err
 		}
-		found.warnings = append(found.warnings, compareWithRunning(startup{zoocfg: f.ZooCfg, launch: f.Launch})...)
+		if found.zooKeeper = jvm.FindZooKeeper(f.ZooCfg); found.zooKeeper != nil {
+			checked := startup{zoocfg: f.ZooCfg, launch: f.Launch}
+			found.warnings = append(found.warnings, compareWithRunning(checked, found.zooKeeper)...)
+		}
 		if p, err := server.Resolve(f.complete()); err == nil { // Check reports the error
 			found.start = new(p.StartingPoint())
 		}

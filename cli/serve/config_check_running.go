@@ -16,11 +16,7 @@ import (
 // compareWithRunning warns of what the ZooKeeper that runs with the same zoo.cfg has, and the checked server would not.
 // Only that process shows what a service's command or a wrapper script adds. packaging/check-service recognizes these
 // warnings by the words "the running ZooKeeper".
-func compareWithRunning(checked startup) (warnings config.Problems) {
-	running := jvm.FindZooKeeper(checked.zoocfg)
-	if running == nil {
-		return nil
-	}
+func compareWithRunning(checked startup, running *jvm.Process) (warnings config.Problems) {
 	if running.User != os.Geteuid() {
 		warnings = append(warnings, config.Problem{
 			What: fmt.Sprintf("the running ZooKeeper has the user %s, but this check runs as %s",
@@ -36,7 +32,15 @@ func compareWithRunning(checked startup) (warnings config.Problems) {
 			Fix:   "write dataDir=" + filepath.Join(running.Directory, data),
 		})
 	}
-	return append(warnings, lostOptions(checked, running)...)
+	if lost := lostOptions(checked, running); len(lost) > 0 {
+		return append(warnings, lost...)
+	}
+	// The check assumes that a link zkServer.sh starts the server if there is one, but a service may run 'serve'.
+	for _, w := range lostOptions(startup{zoocfg: checked.zoocfg}, running) {
+		w.What = "the running ZooKeeper and the link zkServer.sh have this Java option, but 'zabkeeper serve' would not"
+		warnings = append(warnings, w)
+	}
+	return warnings
 }
 
 // lostOptions names the settings among a ZooKeeper's options that differ for the checked server. It shows no values,

@@ -137,6 +137,7 @@ func TestOwnService(t *testing.T) {
 			require.Contains(t, said, "Data directory: "+c.data+"\n"+
 				"Found there:    ZooKeeper's data\n"+
 				"Client login:   required, with sasl\n")
+			require.NotRegexp(t, "No ZooKeeper runs|outside the service", said)
 			m.requireReplaced("zookeeper", c.user, tree)
 			m.await("systemctl is-active broker")
 			m.await(`journalctl --unit zookeeper | grep "required, with sasl.*ZooKeeper's data"`)
@@ -174,6 +175,29 @@ func (m *machine) adaptToKafka() {
 	m.run("dpkg --install /opt/zabkeeper_new.deb")
 	require.Equal(m, java, m.mainProcess("zookeeper"), "an upgrade has replaced ZooKeeper before its check passed")
 	m.run("sed -i '/^User=/a EnvironmentFile=/opt/options' " + dropIn)
+}
+
+// TestCheckComparesWithTheService: a check that finds ZooKeeper's data may still have missed its options.
+func TestCheckComparesWithTheService(t *testing.T) {
+	t.Parallel()
+	const check = "/usr/share/zabkeeper/check-service zookeeper"
+	m := newZooKeeperMachine(t, "compare", nil, "--private-network")
+	m.startProtected("tarball")
+	steps := recipe(t, "Replace the servers")
+	m.follow(steps[:slices.Index(steps, check)])
+	require.Contains(t, m.run("! "+check), "found no ZooKeeper with /etc/zookeeper/conf/zoo.cfg")
+
+	m.run("sed -i s,/etc/zookeeper,/opt/zookeeper, " + dropIn + "; systemctl daemon-reload")
+	m.run("ln -s /usr/bin/zabkeeper /opt/zookeeper/bin/zkServer.sh")
+	require.Contains(t, m.run("! "+check), "but 'zabkeeper serve' would not")
+
+	m.run("cp /opt/zookeeper/bin/zkEnv.sh /opt/zookeeper/conf/java.env")
+	m.run("systemctl stop zookeeper")
+	require.Contains(t, m.run(check), "No ZooKeeper runs with /opt/zookeeper/conf/zoo.cfg")
+
+	m.run("systemd-run --unit elsewhere --uid zookeeper sh /opt/start")
+	m.await(asApplication + "ls /")
+	require.Contains(t, m.run(check), "'kill "+m.mainProcess("elsewhere")+"'")
 }
 
 func TestSandboxAndRemoval(t *testing.T) {

@@ -62,6 +62,13 @@ ExecStart=$script start
 ExecStop=$script stop
 END
 	;;
+tarball) # another file with the same dataDir, and the options in zkEnv.sh
+	mkdir -p /opt/zookeeper/bin /opt/zookeeper/conf
+	settings /opt/zookeeper/conf/zoo.cfg /var/lib/zookeeper
+	echo "SERVER_JVMFLAGS='$options'" >/opt/zookeeper/bin/zkEnv.sh
+	echo ". /opt/zookeeper/bin/zkEnv.sh; exec java \$SERVER_JVMFLAGS $server /opt/zookeeper/conf/zoo.cfg" >/opt/start
+	printf 'User=zookeeper\nExecStart=/bin/sh /opt/start\n' | unit zookeeper
+	;;
 kafka) # another user and file, a drop-in, and a wrapper that has the options
 	useradd --system --create-home kafka
 	settings /etc/zookeeper.properties /home/kafka/data

@@ -32,7 +32,8 @@ var requiredLogins = serverLogins{steps: 3, own: "first", callers: []string{"fir
 func (l serverLogins) write(t *testing.T, c *processes.Cluster, s *processes.Server) {
 	t.Helper()
 	const module = "org.apache.zookeeper.server.auth.DigestLoginModule required"
-	jaas := fmt.Sprintf(`QuorumLearner { %s username=%q password="s3cret-%[2]s"; }; QuorumServer { %[1]s`, module, l.own)
+	jaas := fmt.Sprintf(`QuorumLearner { %s username=%q password="s3cret-%[2]s"; };`, module, l.own)
+	jaas += "QuorumServer { " + module
 	for _, user := range l.callers {
 		jaas += fmt.Sprintf(` user_%[1]s="s3cret-%[1]s"`, user)
 	}

@@ -132,7 +132,7 @@ func setUp(t *testing.T, d *ensembleSpec) *randomEnsemble {
 	t.Helper()
 	ensemble := &randomEnsemble{ensembleSpec: d, t: t, dir: t.TempDir(), cluster: processes.Empty(t)}
 	numbers := slices.Clone(d.Numbers)
-	if d.Observer && d.Logins { // ZooKeeper does not log in when it calls an observer, as it does one with a lower number
+	if d.Observer && d.Logins { // ZooKeeper would call an observer with a lower number, and skip the login
 		numbers = append(numbers, 251)
 	} else if d.Observer {
 		numbers = append(numbers, 9)

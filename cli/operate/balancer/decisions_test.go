@@ -87,6 +87,7 @@ func TestMarkedConnections(t *testing.T) {
 		marked     bool
 	}{
 		{zabkeeper, `{"number":1}`, true}, {zooKeeper, "", false},
+		{zabkeeper, "", true}, // it is at its connection limit
 		{refused, `{"number":1}`, true}, {refused, refused, true}, {refused, "", false},
 	} {
 		server := clienttest.New()

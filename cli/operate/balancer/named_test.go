@@ -3,6 +3,7 @@ package balancer
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -75,4 +76,37 @@ func TestOtherClusterStaysRefusedIfItsAnswerIsLost(t *testing.T) {
 	require.False(t, s.healthy)
 	b.update(s, health{role: "follower", hasNoCluster: true})
 	require.True(t, s.healthy, "a ZooKeeper has taken its place")
+}
+
+func TestServersWithWrongNumbersDoNotChangeTheCluster(t *testing.T) {
+	b := newIdleBalancer(Server{ID: 1}, Server{ID: 2}, Server{ID: 3})
+	own, other := selfAnswer{number: 1}, selfAnswer{number: 7}
+	own.status.Cluster = "own"
+	other.status.Cluster = "other"
+	require.NoError(t, b.checkCluster(b.backends[0], own))
+	b.update(b.backends[0], health{role: "follower"})
+	for _, s := range b.backends[1:] {
+		require.ErrorIs(t, b.checkCluster(s, other), errWrongNumber)
+	}
+	require.True(t, b.backends[0].healthy)
+}
+
+func TestHealthyServerIsAskedForItsClusterButNeedNotAnswer(t *testing.T) {
+	server := clienttest.New()
+	address, stop, err := server.Listen()
+	require.NoError(t, err)
+	t.Cleanup(stop)
+	server.Word("srvr", "Zookeeper version: 3.9.4-zabkeeper-1.0\nMode: follower\n")
+	server.Word("conf", "")
+	b := newIdleBalancer(Server{ID: 1, Address: address})
+	b.o.ProbeTimeout = time.Minute
+	s := b.backends[0]
+	const standIn, founded, atConnectionLimit = `{"number":1}`, `{"number":1,"cluster":"own"}`, ""
+	for _, self := range []string{standIn, founded, atConnectionLimit} {
+		server.Word("self", self)
+		h := b.probe(s)
+		require.NoError(t, h.err)
+		b.update(s, h)
+	}
+	require.Equal(t, "own", s.cluster)
 }

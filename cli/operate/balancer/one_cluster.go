@@ -22,6 +22,7 @@ func (b *Balancer) checkCluster(s *backend, self selfAnswer) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s.cluster = self.status.Cluster
+	s.misnumbered = self.number != s.id
 	if b.named.id == "" && b.isForeign(s) {
 		b.preferLargerCluster(s)
 	}
@@ -60,6 +61,9 @@ func (b *Balancer) preferLargerCluster(answered *backend) {
 	}
 	running := map[string]int{}
 	for _, s := range b.backends {
+		if s.misnumbered { // it would get no clients in any cluster
+			continue
+		}
 		if s == answered || s.healthy || s.refused || s.awaitsLeader {
 			running[s.cluster]++
 		}

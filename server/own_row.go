@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -33,13 +34,21 @@ func (f Flags) ownNumber(c *config.Config, t *config.Table) (uint32, error) {
 	if number != 0 {
 		return number, nil
 	}
+	err := fmt.Errorf("%w: which server of %s is this? "+
+		"There must be exactly one row with this machine's name or address, or --id", errNoOwnRow, c.Nodes)
+	if slices.ContainsFunc(t.Rows, isOnThisMachine) { // the advice for NAT would open its ports needlessly
+		return 0, err
+	}
 	if c.Data == "" && os.Geteuid() > 0 { // the advice must work for a user who cannot create the default directory
 		f.Data = "data-NUMBER"
 	}
-	return 0, fmt.Errorf("%w: which server of %s is this? "+
-		"There must be exactly one row with this machine's name or address, or --id. "+
-		"If others reach this machine through NAT, run this with the number of its row: %s",
-		errNoOwnRow, c.Nodes, f.commandBehindNAT("NUMBER"))
+	return 0, fmt.Errorf("%w. If others reach this machine through NAT, run this with the number of its row: %s",
+		err, f.commandBehindNAT("NUMBER"))
+}
+
+func isOnThisMachine(row config.Row) bool {
+	isLoopback := row.Host == "localhost" || net.ParseIP(row.Host).IsLoopback()
+	return isLoopback || slices.Contains(resolver.ThisHost(), row.Host)
 }
 
 // explainAddress returns err, or what to do if err says that this machine lacks the address in the server's row.
@@ -59,7 +68,7 @@ func (p *Plan) explainAddress(err error) error {
 		op.Addr, p.own().ClientPort, p.commandBehindNAT(fmt.Sprint(p.own().Number())))
 }
 
-// commandBehindNAT returns the command that starts a server with the same files on all addresses.
+// commandBehindNAT returns the command that starts a server with the same flags on all addresses.
 func (f Flags) commandBehindNAT(number string) string {
 	words := []string{remedy.Quote(os.Args[0]), "serve"}
 	for _, flag := range []struct{ name, value string }{
@@ -67,6 +76,10 @@ func (f Flags) commandBehindNAT(number string) string {
 		{"--config", f.Settings},
 		{"--tls", f.TLS},
 		{"--client-address", f.ClientAddress},
+		{"--admin", f.Admin},
+		{"--faults", f.Faults},
+		{"--log-level", f.LogLevel},
+		{"--pprof", f.Pprof},
 		{"--data", f.Data},
 		{"--id", number},
 	} {

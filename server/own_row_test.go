@@ -1,0 +1,23 @@
+package server
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestAdviceWithoutAnOwnRow(t *testing.T) {
+	advice := func(host string) string {
+		nodes := filepath.Join(t.TempDir(), "nodes.txt")
+		table := "0 " + host + " 7100 7200 2180\n1 " + host + " 7101 7201 2181\n"
+		require.NoError(t, os.WriteFile(nodes, []byte(table), 0o600))
+		_, err := Resolve(Flags{Nodes: nodes, Faults: "none"})
+		require.ErrorIs(t, err, errNoOwnRow)
+		return err.Error()
+	}
+	require.NotContains(t, advice("127.0.0.1"), "--all-addresses")
+	require.NotContains(t, advice("localhost"), "--all-addresses")
+	require.Regexp(t, "--faults none .*--all-addresses", advice("203.0.113.10"))
+}

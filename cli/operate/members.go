@@ -343,11 +343,30 @@ func (f *memberFlags) reachable(ctx context.Context, contact *cluster.ServerSelf
 // them as down.
 const quorumTimeout = 5 * time.Second
 
-// reconfigure sends the change to these members of contact's cluster until it is committed or refused. If the connection is lost,
-// for example because the leader changed, the result is unknown. Then done checks the configuration.
+// reconfigure sends the change to these members of contact's cluster. Behind NAT, their addresses give nobody an
+// operator's rights, so after such a refusal it tries the address at which the user has named this machine's server.
 func (f *memberFlags) reconfigure(ctx context.Context, contact *cluster.ServerSelf, ensemble []wire.EnsembleServer,
 	change client.Reconfig, done func([]wire.EnsembleServer) bool) (string, error) {
-	servers := f.reachable(ctx, contact, ensemble)
+	text, err := f.reconfigureAt(ctx, f.reachable(ctx, contact, ensemble), change, done)
+	if !errors.Is(err, client.ErrNoAuth) {
+		return text, err
+	}
+	for _, address := range f.target.Servers {
+		if !cluster.IsHere(ctx, address) {
+			continue
+		}
+		self, askErr := f.target.Asker().Self(ctx, address)
+		if askErr == nil && self.Member && self.Cluster == contact.Cluster && contact.SameCluster(self) {
+			return f.reconfigureAt(ctx, []string{address}, change, done)
+		}
+	}
+	return "", err
+}
+
+// reconfigureAt sends the change until it is committed or refused. If the connection is lost, for example because the
+// leader changed, the result is unknown. Then done checks the configuration.
+func (f *memberFlags) reconfigureAt(ctx context.Context, servers []string, change client.Reconfig,
+	done func([]wire.EnsembleServer) bool) (string, error) {
 	zk, err := cluster.AsOperator(ctx, f.target, servers).Dial(ctx, client.Options{Operator: true})
 	if err != nil {
 		return "", err

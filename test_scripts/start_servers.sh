@@ -60,7 +60,7 @@ if [ "$started_in" != "$data" ]; then
   signal_all KILL # the directory was renamed, so its servers have lost their files
 fi
 copy_table
-write_env "$addresses"
+write_env "$(ask direct-addresses)"
 case $change in
   none) ;;                         # a first start, or the same rows again
   rolling-restart) ;;              # rows were only added, or only removed; step 6 is enough

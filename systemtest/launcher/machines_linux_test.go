@@ -17,11 +17,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// natRules give machine N its public address, which the machine itself cannot reach.
+// natRules give machine N its public address. Networks differ, so only machine 2 can reach its own.
 const natRules = `table ip nat%[1]d {
 	chain inbound {
 		type nat hook prerouting priority dstnat
-		ip daddr 203.0.113.1%[1]d ip saddr 10.0.0.1%[1]d drop
+		ip daddr 203.0.113.1%[1]d ip saddr 10.0.0.1%[1]d ip saddr != 10.0.0.12 drop
 		ip daddr 203.0.113.1%[1]d dnat to 10.0.0.1%[1]d
 	}
 	chain outbound {
@@ -132,9 +132,11 @@ func TestTableFromZeroBehindNAT(t *testing.T) {
 	machines[0].do("bin/zabkeeper cli 127.0.0.1 2181 elect-leader --to 0")
 	machines[1].refuse("./test_scripts/kill.sh leader", "server 0 leads at 203.0.113.10:2181")
 	require.Contains(t, machines[0].do(documented("./test_scripts/kill.sh leader")), "server 0: KILL")
+	machines[1].refuse(start(0), "run 'kill.sh 1' first")
 	client.await("bin/zabkeeper status --nodes nodes.txt")
 	client.do("bin/zabkeeper cli 203.0.113.11 2181 append list milk")
 	startTogether(machines, start(0))
+	require.Regexp(t, `(?m)^0 \S+ +(leader|follower)`, machines[0].do(". run/env && zabkeeper status"))
 	read := documented("bin/zabkeeper cli 203.0.113.10 2181 read list")
 	require.Equal(t, "bread\nmilk\n", client.do(read))
 
@@ -143,6 +145,12 @@ func TestTableFromZeroBehindNAT(t *testing.T) {
 	}
 	startTogether(machines, start(0), start(1), start(2))
 	require.Equal(t, "bread\nmilk\n", client.do(read))
+
+	client.refuse("bin/zabkeeper node remove 0 --server 203.0.113.11:2181", "permission denied")
+	machines[2].do("bin/zabkeeper cli 203.0.113.12 2181 ls /")
+	local := documented("--server 127.0.0.1:2181")
+	require.Contains(t, machines[2].do("bin/zabkeeper node remove 0 "+local), "2 voters")
+	require.Contains(t, machines[1].do("bin/zabkeeper node add 203.0.113.10:2181 "+local), "3 voters")
 }
 
 func TestAdviceForOwnNamesOnLoopback(t *testing.T) {

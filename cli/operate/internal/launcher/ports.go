@@ -28,6 +28,9 @@ func (s *subject) checkPorts(ctx context.Context) ([]string, error) {
 				"If others reach it there through NAT, run:\n  %s",
 				s.table.Name, row.Line, row.Number(), host, s.commandFor(fmt.Sprint(row.Number())))
 		}
+		if err := s.checkEarlierID(ctx, row); err != nil {
+			return nil, err
+		}
 		for _, port := range []uint16{row.ServerPort, row.LeaderPort, row.ClientPort} {
 			address := net.JoinHostPort(host, fmt.Sprint(port))
 			var err error
@@ -54,6 +57,21 @@ func (s *subject) checkPorts(ctx context.Context) ([]string, error) {
 		}
 	}
 	return nil, nil
+}
+
+// checkEarlierID fails if the server of a mistaken --id still has this row's port. The scripts would not stop it.
+func (s *subject) checkEarlierID(ctx context.Context, row config.Row) error {
+	if !s.isNamed(&row) || slices.Contains(s.running, uint(row.Number())) {
+		return nil
+	}
+	for _, other := range s.table.Rows {
+		isMisplaced := slices.Contains(s.running, uint(other.Number())) && !s.isLocal(ctx, &other)
+		if isMisplaced && other.ClientPort == row.ClientPort {
+			return fmt.Errorf("server %d cannot start, because this machine already runs server %d; "+
+				"if that was a mistake, run 'kill.sh %[2]d' first", row.Number(), other.Number())
+		}
+	}
+	return nil
 }
 
 // runsElsewhere detects a mistaken --id. In a shared DATA_DIR, a second start would end the other machine's server.

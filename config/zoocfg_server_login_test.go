@@ -100,6 +100,27 @@ func TestDoubtfulServerLogins(t *testing.T) {
 	}
 }
 
+func TestMisspelledKeysOfServerLogins(t *testing.T) {
+	for line, meant := range map[string]string{
+		"quorum.auth.enableSASL=true":           answersLoginKey,
+		"quorum.auth.serverRequiresSasl=true":   requiresLoginKey,
+		"quorum.auth.learner.loginContext=Mine": ownSectionKey,
+		"quorum.auth.server.loginContext=Mine":  callersSectionKey,
+	} {
+		_, warnings, err := parseWithJAAS(line, "")
+		require.NoError(t, err)
+		assert.Contains(t, warnings, "did you mean "+meant)
+	}
+
+	const harmless = `quorum.auth.learner.loginContext=QuorumLearner
+quorum.auth.server.loginContext=QuorumServer
+quorum.auth.kerberos.servicePrincipal=zookeeper/_HOST
+quorum.cnxn.threads.size=20`
+	_, warnings, err := parseWithJAAS(namesJAAS+requiresLogins+harmless, serverSections)
+	require.NoError(t, err)
+	assert.Empty(t, warnings)
+}
+
 func TestOnlyRequiredLoginsReplaceCertificates(t *testing.T) {
 	for _, clients := range []string{"none", "want"} {
 		encrypts := namesJAAS + "sslQuorum=true\nssl.quorum.keyStore.location=.\nssl.quorum.trustStore.location=.\n" +

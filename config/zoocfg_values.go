@@ -34,17 +34,22 @@ func (z *zooCfg) collect(file string, text []byte) {
 		case prefixed && zooKeyNamed(name) != nil:
 			prefixedLines = append(prefixedLines, p)
 		default:
-			fix := ""
-			if n := nearestKey(p.key); n != "" {
-				fix = "did you mean " + n + "?"
-			}
-			z.warn(p, "unknown key", fix)
+			z.warnOfUnknownKey(p, nearestKey(p.key))
 		}
 	}
 	for _, p := range prefixedLines {
 		name := strings.TrimPrefix(p.key, flagPrefix)
 		z.addPrefixed(name, zooKeyNamed(name), p)
 	}
+}
+
+// warnOfUnknownKey warns of a line, and suggests the key meant, unless that is empty.
+func (z *zooCfg) warnOfUnknownKey(p property, meant string) {
+	fix := ""
+	if meant != "" {
+		fix = "did you mean " + meant + "?"
+	}
+	z.warn(p, "unknown key", fix)
 }
 
 // nearestKey returns the key that an operator may have meant.

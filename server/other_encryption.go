@@ -25,7 +25,9 @@ func checkSameEncryption(ctx context.Context, o *node.Options) error {
 		case err != nil: // it does not answer
 			continue
 		case encrypts && o.DialPeer == nil:
-			return fmt.Errorf("server %d encrypts its connections, and this one does not: add --tls with the directory of its certificates or the file with the secret, or server_tls to the settings", m.ID)
+			return fmt.Errorf("server %d encrypts its connections, and this one does not: "+
+				"add --tls with the directory of its certificates or the file with the secret, "+
+				"or server_tls to the settings; if the members use a zoo.cfg, add --zoocfg with such a file", m.ID)
 		case !encrypts && o.DialPeer != nil:
 			return fmt.Errorf("this server encrypts its connections, and server %d does not: use the same on all, with --tls or server_tls; "+
 				"--tls encrypts the ports for servers only if there is a node table", m.ID)

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,7 +9,7 @@ import (
 	"strings"
 )
 
-// This file reports the data and the settings of a replaced image that the server would leave behind.
+// This file reports the data of a replaced image that the server would leave behind.
 
 // ignoreData lists directories whose data must not keep a new server from starting. It is no switch, because it stays
 // in the manifest, where a switch would also hide the next mistake.
@@ -23,8 +22,8 @@ func (ch *containerChoice) checkLeftBehind(l *layout) error {
 	if ch.files.Root == nil {
 		return nil
 	}
-	unread := ch.unreadSettings(l)
-	l.Warnings = append(l.Warnings, unread...)
+	unread := ch.unreadZooCfgs(l)
+	l.Warnings = slices.Concat(l.Warnings, unread, ch.unreadProtections(l), ch.unreadServerCount(l))
 	if l.hasOwnData {
 		return nil
 	}
@@ -35,7 +34,7 @@ func (ch *containerChoice) checkLeftBehind(l *layout) error {
 		return ch.checkBothHalves(l, others)
 	}
 	if len(others) > 0 {
-		return errors.Join(ch.refuseEmptyStart(l, others), unread.orNil()) // so that one edit brings both along
+		return ch.refuseEmptyStart(l, others, unread)
 	}
 	ch.warnOfEmptyStart(l)
 	return nil
@@ -62,16 +61,26 @@ func (ch *containerChoice) settingToIgnore(dirs ...string) string {
 // settingsToUse returns the assignments with which the server reads ZooKeeper's snapshots and its log.
 func (l *layout) settingsToUse(data, log string) string {
 	switch {
+	case l.hasZooCfg && l.image == officialImage:
+		return fmt.Sprintf("dataDir=%s and dataLogDir=%s in %s, as well as %s",
+			data, log, l.Own, directoryVariables(data, log))
 	case l.hasZooCfg:
 		return fmt.Sprintf("dataDir=%s and dataLogDir=%s in %s", data, log, l.Own)
 	case l.image == confluentImage:
 		return fmt.Sprintf("ZOOKEEPER_DATA_DIR=%s and ZOOKEEPER_DATA_LOG_DIR=%s", data, log)
 	}
+	return directoryVariables(data, log)
+}
+
+// directoryVariables returns the official image's assignments for both directories. They are needed even beside a
+// zoo.cfg, because only the directories that they name are given to the server's user.
+func directoryVariables(data, log string) string {
 	return fmt.Sprintf("ZOO_DATA_DIR=%s and ZOO_DATA_LOG_DIR=%s", data, log)
 }
 
 // refuseEmptyStart says how to use the files that were found. It never guesses which of several belong together.
-func (ch *containerChoice) refuseEmptyStart(l *layout, found []zooKeeperFiles) error {
+// It includes each unread zoo.cfg, so that one edit brings the data and the settings along.
+func (ch *containerChoice) refuseEmptyStart(l *layout, found []zooKeeperFiles, unread Problems) error {
 	var dirs, snapshots, logs []string
 	for _, f := range found {
 		dirs = append(dirs, f.dir)
@@ -92,12 +101,16 @@ func (ch *containerChoice) refuseEmptyStart(l *layout, found []zooKeeperFiles) e
 		return candidates[0]
 	}
 	advice := "set " + l.settingsToUse(only(snapshots), only(logs))
+	if len(unread) > 0 && !l.hasZooCfg { // with ZOO_CONF_DIR, only the official image's variables apply
+		advice = "set " + directoryVariables(only(snapshots), only(logs))
+	}
 	if len(logs) == 0 {
 		advice = "also mount the volume with its transaction log, and " + advice
 	}
-	return fmt.Errorf("ZooKeeper's data is in %s, but this server would start with an empty tree in %s; "+
+	refusal := fmt.Errorf("ZooKeeper's data is in %s, but this server would start with an empty tree in %s; "+
 		"to use that data, %s; to start empty, set %s",
 		strings.Join(dirs, " and "), l.data, advice, ch.settingToIgnore(dirs...))
+	return errors.Join(refusal, unread.orNil())
 }
 
 // checkBothHalves returns an error if the settings lead only to ZooKeeper's snapshots or only to its log, while a mount
@@ -137,36 +150,4 @@ func (ch *containerChoice) warnOfEmptyStart(l *layout) {
 				"if it holds ZooKeeper's data, see "+composePage)
 		}
 	}
-}
-
-// unreadSettings reports a zoo.cfg in the place of Debezium's image or of wurstmeister's. If the server reads no
-// zoo.cfg at all, it also reports any that is mounted.
-func (ch *containerChoice) unreadSettings(l *layout) (unread Problems) {
-	files := []string{"/zookeeper/conf/zoo.cfg"}
-	inOpt, _ := fs.Glob(ch.files.Root, "opt/zookeeper*/conf/zoo.cfg") // the pattern is valid
-	for _, file := range inOpt {
-		files = append(files, "/"+file)
-	}
-	if !l.hasZooCfg {
-		for _, point := range mountPoints(ch.files.Root) {
-			files = append(files, path.Join(strings.TrimSuffix(point, "/zoo.cfg"), "zoo.cfg"))
-		}
-	}
-	slices.Sort(files)
-	for _, file := range slices.Compact(files) {
-		if info, err := fs.Stat(ch.files.Root, belowRoot(file)); err != nil || !info.Mode().IsRegular() {
-			continue
-		}
-		text, _ := ch.files.Read(file) // one that cannot be read gets the warning, too
-		isGenerated := path.Dir(file) == l.Data || bytes.HasPrefix(text, []byte(generatedNote))
-		if isGenerated || bytes.Equal(text, l.settings) {
-			continue
-		}
-		what := "the server does not read this file"
-		if slices.ContainsFunc(parseProperties(text), func(p property) bool { return protectionOf(p) != "" }) {
-			what += ", so its settings for logins or TLS do NOT apply"
-		}
-		unread.add(file, 0, "", what, "to use it, set ZOO_CONF_DIR="+path.Dir(file))
-	}
-	return unread
 }

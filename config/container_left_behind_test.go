@@ -97,10 +97,24 @@ func TestAdviceForZooKeepersData(t *testing.T) {
 		{"", []string{logIn("/a"), logIn("/b")}, "ZOO_DATA_DIR=DIRECTORY"},
 		{"", []string{logIn("/a"), "/conf/zoo.cfg:dataDir=/data"}, "dataDir=/a and dataLogDir=/a in /conf/zoo.cfg"},
 		{"", []string{logIn("/a"), "/b/zoo.cfg:dataDir=/a"}, "ZOO_CONF_DIR=/b"},
+		{"", []string{logIn("/a"), "/conf/zoo.cfg:dataDir=/data"}, "as well as ZOO_DATA_DIR=/a"},
+		{"ZOOKEEPER_CLIENT_PORT=2181", []string{logIn("/a"), "/b/zoo.cfg:dataDir=/a"}, "ZOO_DATA_DIR=/a"},
 		{"", []string{logIn("/old data")}, "ZOO_DATA_DIR=/old data and"},
 	} {
 		_, err := ChooseContainer(strings.Fields(test.variables), inImage(`/a /b /old\040data`, test.files...))
 		require.ErrorContains(t, err, test.want)
+	}
+}
+
+func TestAdviceForUnreadZooCfgFitsTheImage(t *testing.T) {
+	for data, want := range map[string]string{
+		officialImage.data:  "set ZOO_CONF_DIR=/zookeeper/conf",
+		bitnamiImage.data:   "mount it at /opt/bitnami/zookeeper/conf/zoo.cfg",
+		confluentImage.data: moveToVariables,
+	} {
+		c, err := ChooseContainer(nil, inImage(data, path.Join(data, ownData), "/zookeeper/conf/zoo.cfg:tickTime=1"))
+		require.NoError(t, err)
+		require.ErrorContains(t, c.Warnings, want)
 	}
 }
 
@@ -127,6 +141,7 @@ func TestSearchOfMountsIsBounded(t *testing.T) {
 
 func TestWarningsOfWhatIsLeftBehind(t *testing.T) {
 	const confluent = "ZOOKEEPER_CLIENT_PORT=2181"
+	const options = `/java.env:export JVMFLAGS="` + loginOption + `"`
 	const settings = "/zoo.cfg:dataDir=/data\n"
 	for _, test := range []struct{ variables, mounts, file, want string }{
 		{variables: confluent, want: "anonymous volumes"},
@@ -139,6 +154,14 @@ func TestWarningsOfWhatIsLeftBehind(t *testing.T) {
 		{file: "/opt/zookeeper-3.4.6/conf" + settings + "sessionRequireClientSASLAuth=true", want: "do NOT apply"},
 		{file: "/etc/zookeeper" + settings, mounts: "/etc/zookeeper/zoo.cfg", want: "ZOO_CONF_DIR=/etc/zookeeper"},
 		{file: "/opt/zookeeper/conf/zoo.cfg:" + generatedNote},
+		{file: "/kafka/zookeeper.properties:sslQuorum=true", mounts: "/kafka", want: "do NOT apply"},
+		{file: "/kafka/zookeeper.properties:#sslQuorum=true", mounts: "/kafka"},
+		{file: "/zookeeper/conf" + options, want: "do NOT apply"},
+		{file: "/conf" + options, mounts: "/conf", variables: "ALLOW_ANONYMOUS_LOGIN=yes", want: "do NOT apply"},
+		{file: "/conf" + options, mounts: "/conf"},
+		{variables: "SERVER_COUNT=3", want: "ALONE"},
+		{variables: "SERVER_COUNT=2", file: "/conf" + settings + "server.1=a:1:2\nserver.2=b:1:2"},
+		{variables: "SERVER_COUNT=1"},
 	} {
 		c, err := ChooseContainer(strings.Fields(test.variables), inImage(test.mounts, cmp.Or(test.file, "/etc/hosts")))
 		require.NoError(t, err, "%+v", test)

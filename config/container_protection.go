@@ -22,6 +22,19 @@ const (
 	protectsServerTLS    protection = "the servers do not use TLS between them"
 )
 
+// prerequisites are the settings without which the line that turns a protection on does not work.
+var prerequisites = map[protection][]string{
+	protectsClientLogins: {jaasKey + "=FILE"},
+	protectsServerLogins: {logsInKey + "=true", answersLoginKey + "=true", jaasKey + "=FILE"},
+	protectsClientTLS:    {"ssl.keyStore.location=FILE", "ssl.trustStore.location=FILE"},
+	protectsServerTLS:    {"ssl.quorum.keyStore.location=FILE", "ssl.quorum.trustStore.location=FILE"},
+}
+
+// withPrerequisites returns a line that turns a protection on, and those that it needs.
+func withPrerequisites(p property) string {
+	return p.shown() + " (which needs " + strings.Join(prerequisites[protectionOf(p)], " and ") + ")"
+}
+
 // protectionOf returns the protection that a line of zoo.cfg turns on; "" for none.
 func protectionOf(p property) protection {
 	on := strings.EqualFold(p.value, "true")
@@ -133,7 +146,7 @@ func (l *layout) droppedByZooCfg(inForce settingsInForce) (dropped Problems) {
 	for _, p := range l.generated() {
 		if wanted := protectionOf(p); wanted != "" && !inForce.has(wanted) {
 			dropped.add(p.file, 0, "", "it has no effect beside "+l.Own+", so "+string(wanted),
-				"add "+p.shown()+" to that file, or remove the variable")
+				"add "+withPrerequisites(p)+" to that file, or remove the variable")
 		}
 	}
 	return dropped
@@ -151,9 +164,9 @@ func (ch *containerChoice) droppedAnonymousLogin(l *layout, inForce settingsInFo
 	if ch.values[name] == "" || meansYes(value) || ch.enablesAuth(l) || inForce.has(protectsClientLogins) {
 		return nil
 	}
-	fix := "set ZOO_ENABLE_AUTH=yes"
+	fix := "set ZOO_ENABLE_AUTH=yes with " + strings.Join(clientUserVariables, " and ")
 	if l.image != bitnamiImage || l.hasZooCfg {
-		fix = "add the setting sessionRequireClientSASLAuth=true"
+		fix = "add the setting " + withPrerequisites(property{key: "sessionRequireClientSASLAuth", value: "true"})
 	}
 	dropped.add("$"+name, 0, "", "this alone does not keep anonymous clients out", fix+", or remove the variable")
 	return dropped

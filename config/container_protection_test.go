@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -126,6 +127,22 @@ func TestDroppedProtection(t *testing.T) {
 			_, err = ChooseContainer(variables, inImage("/bitnami", test.file+test.addedLine))
 			require.NoError(t, err)
 		})
+	}
+}
+
+// TestAdviceForLoginsIsComplete writes a zoo.cfg from the lines that the refusal names.
+func TestAdviceForLoginsIsComplete(t *testing.T) {
+	for _, variables := range []string{bitnamiClients, bitnamiPeers} {
+		box, want, _ := fromContainer(t, strings.Fields(variables+"ZOO_SERVER_ID=1")...)
+		_, refusal := ChooseContainer(strings.Fields(variables), inImage("/bitnami", bitnamiZooCfg))
+		require.Error(t, refusal)
+
+		lines := regexp.MustCompile(`[\w.]+=\w+`).FindAllString(refusal.Error(), -1)
+		text := "dataDir=/data\nclientPort=2181\n" + strings.ReplaceAll(strings.Join(lines, "\n"), "FILE", "/jaas")
+		got, _, _, err := newZooCfg("zoo.cfg").parse([]byte(text), readerOf(map[string]string{"/jaas": box.JAAS}), nil)
+		require.NoError(t, err)
+		require.Equal(t, want.EnforceAuth, got.EnforceAuth)
+		require.Equal(t, want.ServerLogin, got.ServerLogin)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -61,6 +62,9 @@ Separate several faults with commas. The short form of the delays is
 	return cmd
 }
 
+// lowestUserPort is the first port that needs no privileges. Few servers have such a high number.
+const lowestUserPort = 1024
+
 // memberAddress returns the address at which the server with a number answers.
 func memberAddress(ctx context.Context, env *cluster.Environment, typed uint32) (string, error) {
 	c, err := env.Cluster.Find("")
@@ -79,6 +83,9 @@ func memberAddress(ctx context.Context, env *cluster.Environment, typed uint32) 
 		if member := c.Asker().Member(ctx, contact, number); member != nil {
 			return member.Address, nil
 		}
+	}
+	if typed >= lowestUserPort && typed <= math.MaxUint16 {
+		return "", fmt.Errorf("%d is a port without a host; did you mean localhost:%[1]d?", typed)
 	}
 	return "", fmt.Errorf("no server with the number %d answers; see 'zabkeeper node list', or give HOST:PORT", typed)
 }

@@ -186,6 +186,7 @@ func TestCheckComparesWithTheService(t *testing.T) {
 	steps := recipe(t, "Replace the servers")
 	m.follow(steps[:slices.Index(steps, check)])
 	require.Contains(t, m.run("! "+check), "found no ZooKeeper with /etc/zookeeper/conf/zoo.cfg")
+	require.Contains(t, m.run("! "+check+" --output json"), "remove --output")
 
 	m.run("sed -i s,/etc/zookeeper,/opt/zookeeper, " + dropIn + "; systemctl daemon-reload")
 	m.run("ln -s /usr/bin/zabkeeper /opt/zookeeper/bin/zkServer.sh")

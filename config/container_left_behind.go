@@ -25,11 +25,10 @@ func (ch *containerChoice) checkLeftBehind(l *layout) error {
 	unread := ch.unreadZooCfgs(l)
 	l.Warnings = slices.Concat(l.Warnings, unread, ch.unreadProtections(l), ch.unreadServerCount(l))
 	if l.hasOwnData {
+		ch.warnOfUnusedData(l)
 		return nil
 	}
-	others := slices.DeleteFunc(findZooKeeperFiles(ch.files.Root), func(f zooKeeperFiles) bool {
-		return f.dir == l.data || f.dir == l.log || ch.ignoresDataIn(f.dir)
-	})
+	others := ch.otherZooKeeperFiles(l)
 	if l.hasAnyData {
 		return ch.checkBothHalves(l, others)
 	}
@@ -38,6 +37,29 @@ func (ch *containerChoice) checkLeftBehind(l *layout) error {
 	}
 	ch.warnOfEmptyStart(l)
 	return nil
+}
+
+// otherZooKeeperFiles returns ZooKeeper's files in the mounts, except those that the server uses or must ignore.
+func (ch *containerChoice) otherZooKeeperFiles(l *layout) []zooKeeperFiles {
+	return slices.DeleteFunc(findZooKeeperFiles(ch.files.Root), func(f zooKeeperFiles) bool {
+		return f.dir == l.data || f.dir == l.log || ch.ignoresDataIn(f.dir)
+	})
+}
+
+// warnOfUnusedData is for a server with data of its own, which a release before 0.11.0 may have started empty.
+func (ch *containerChoice) warnOfUnusedData(l *layout) {
+	if replaced := zooKeeperFilesIn(ch.files.Root, l.data); replaced.snapshots || replaced.logs {
+		return
+	}
+	var dirs []string
+	for _, f := range ch.otherZooKeeperFiles(l) {
+		dirs = append(dirs, f.dir)
+	}
+	if len(dirs) > 0 {
+		l.Warnings.add("", 0, strings.Join(dirs, " and "),
+			"ZooKeeper's data is here, but this server uses its own in "+l.data,
+			"if znodes are missing, see 'zabkeeper help import'; otherwise set "+ch.settingToIgnore(dirs...))
+	}
 }
 
 func (ch *containerChoice) ignoredDirectories() (dirs []string) {

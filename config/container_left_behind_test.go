@@ -83,6 +83,17 @@ func TestNoEmptyStartBesideZooKeepersData(t *testing.T) {
 	}
 }
 
+func TestServerWithDataWarnsOfZooKeepersData(t *testing.T) {
+	warnings := func(variables []string, files ...string) Problems {
+		c, err := ChooseContainer(variables, inImage("/old", append(files, "/data/"+ownData, logIn("/old"))...))
+		require.NoError(t, err)
+		return c.Warnings
+	}
+	require.ErrorContains(t, warnings(nil), ignoreData+"=/old")
+	require.Empty(t, warnings([]string{ignoreData + "=/old"}))
+	require.Empty(t, warnings(nil, snapshotIn("/data")), "a server that has replaced a ZooKeeper")
+}
+
 func TestAdviceForZooKeepersData(t *testing.T) {
 	both := []string{snapshotIn("/a"), logIn("/b")}
 	for _, test := range []struct {

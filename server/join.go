@@ -412,7 +412,12 @@ func (f Flags) chooseAddress(contact *remote.Self, own *config.Row) error {
 	if len(ports) != 3 {
 		return fmt.Errorf("--ports has %d numbers, but needs three: server_port,leader_port,client_port", len(ports))
 	}
-	return choosePorts(own, ports, len(f.Ports) > 0, f.keepPort)
+	err := choosePorts(own, ports, len(f.Ports) > 0, f.keepPort)
+	if errno.Is(err, syscall.EADDRNOTAVAIL) { // not wrapped, because the usual advice, listen_on_all, does not help here
+		return fmt.Errorf("--host %s: this machine does not have that address; name one of its own, "+
+			"or see docs/reference/node-table.md#behind-nat", own.Host)
+	}
+	return err
 }
 
 // choosePorts sets the three ports of a row. It keeps each one open until it has them all, because the system could otherwise

@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
 // TestChosenPortsDiffer asks for one port three times, because the system offers a free port twice only by chance.
@@ -27,4 +29,10 @@ func TestKeptPortCannotBeTaken(t *testing.T) {
 	defer kept.Close()
 	_, err := listenPreferring(listenTCP, own.Host, int(own.ServerPort), true)
 	require.Error(t, err)
+}
+
+func TestAdviceForJoiningBehindNAT(t *testing.T) {
+	err := Flags{Host: "192.0.2.1"}.chooseAddress(new(remote.Self), new(config.Row))
+	require.Error(t, err)
+	require.Contains(t, wording.Explain(err), "#behind-nat")
 }

@@ -105,6 +105,8 @@ func TestWarningsLeaveTheEffect(t *testing.T) {
 		{"", "cli append /t text --server " + at, "--server has no effect after 'append'", ""},
 		{"get /t", "cli --timeout 1m --timeout 2m", "--timeout takes one value", "text --server"},
 		{"set -v 7 -v 0 /t/a x", "multi", "--version takes one value", ""},
+		{"", "get -o json -b /t/a", "--base64 has no effect", `"x"`},
+		{"", "cli -o json get -b /t/a", "--base64 has no effect", `"x"`},
 		{"ls -R -s /t", "cli", "--stat has no effect", "/t/a"},
 		{"", "cli deleteall --limit 0 /t/a", "--limit has no effect if it is 0", "Deleted 1 node"},
 		{"", "deleteall --limit 0 /t", "--limit has no effect if it is 0", "Deleted 1 node"},
@@ -114,6 +116,11 @@ func TestWarningsLeaveTheEffect(t *testing.T) {
 		require.Equal(t, 1, strings.Count(stderr, "warning: "+tt.warning), "%s: %s", tt.line, stderr)
 		require.Contains(t, stdout, tt.output, tt.line)
 	}
+}
+
+func TestReplayWarnsOfSeveralModes(t *testing.T) {
+	_, _, stderr := run("", "simulate", "--seed", "1", "--seconds", "0.1", "--mode", "safety,oracle")
+	require.Contains(t, stderr, "warning: --mode takes one value with --seed")
 }
 
 func TestBalancerWarnsOfAChroot(t *testing.T) {

@@ -58,6 +58,10 @@ Modes:
 				return console.Exit(console.StatusUsage, errors.New("--seeds and --minutes cannot be negative"))
 			}
 			if c.Flags().Changed("seed") {
+				if len(s.modes) > 1 {
+					_, _ = fmt.Fprintln(env.Stderr,
+						"warning: --mode takes one value with --seed, so all but the first one are ignored")
+				}
 				return s.replay(env, modes[0], c.Flags().Changed("keep"))
 			}
 			if s.seeds == 0 && s.minutes == 0 {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
@@ -103,6 +104,9 @@ func runGet(ctx context.Context, sh *shell, in *input) (result, error) {
 		data, stat, err = sh.client.Get(ctx, in.args[0])
 	}
 	sh.printEvents(events)
+	if in.bool("base64") && sh.format != console.Text && !sh.bare { // flagcheck does not see the shell's format
+		_, _ = fmt.Fprintln(sh.Stderr, "warning: --base64 has no effect with JSON or YAML")
+	}
 	text := string(data)
 	switch {
 	case data == nil:

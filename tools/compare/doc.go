@@ -6,7 +6,7 @@
 //	benchmarks.md            the table, between two markers; the rest of the page is kept
 //
 // A measure is an experiment that produces values for one or more rows of the table. A measure with a setup runs in
-// rounds on ensembles that stay up: plain, idle, distant, with large values, with TLS, or for crowds (thousands of clients that
+// rounds on ensembles that stay up: plain, idle, distant, with slow disks, large values or TLS, or for crowds (thousands of clients that
 // act at the same moment). A peer is one of the three systems. The peers take turns, so that disturbances affect all of them.
 // Other measures start their own ensembles, for one peer after the other. If a measure fails on a peer, the failure is recorded
 // and the comparison continues. Measures that do not run again keep their results from latest.json, with their commit, if the

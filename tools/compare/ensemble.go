@@ -29,11 +29,9 @@ const (
 
 // options of an ensemble beyond the defaults.
 type options struct {
-	size          int         // 0 for ensembleSize
-	extraSettings string      // additional lines of zoo.cfg
-	disk          *disks.Slow // nil for no delay
-	// machines has each server's host in a simulated network; nil for loopback.
-	machines []processes.Spec
+	size          int    // 0 for ensembleSize
+	extraSettings string // additional lines of zoo.cfg
+	slowSyncs     bool   // a measure can delay the servers' syncs
 	// roundTrip, unless it is 0, gives the ensemble a network of its own, in which prepare moves the servers that far apart.
 	roundTrip time.Duration
 	tls       bool // for the load generator and between servers
@@ -48,6 +46,7 @@ type ensemble struct {
 	options     options
 	servers     []*processes.Server
 	links       *network.Namespaces // nil without options.roundTrip
+	disk        *disks.Slow         // nil without options.slowSyncs
 	securePorts []int               // in the order of the servers; only open with options.tls
 }
 
@@ -70,12 +69,16 @@ func newEnsemble(k *kind, dir string, opts options) (*ensemble, error) {
 		if servers.links, err = network.Open(opts.size); err != nil {
 			return nil, err
 		}
-		opts.machines = servers.links.Specs()
+	}
+	if opts.slowSyncs {
+		if servers.disk, err = disks.NewSlow(); err != nil {
+			return nil, errors.Join(err, servers.remove())
+		}
 	}
 	for i := range opts.size {
 		spec := processes.Spec{Host: loopback}
-		if opts.machines != nil {
-			spec = processes.Spec{Host: opts.machines[i].Host, Command: opts.machines[i].Command}
+		if servers.links != nil {
+			spec = servers.links.Specs()[i]
 		}
 		spec.Ports = [3]int(ports[3*i : 3*i+3])
 		s := processes.NewServer(i+1, filepath.Join(dir, strconv.Itoa(i+1)), spec)
@@ -100,8 +103,8 @@ func (e *ensemble) launch() error {
 			return err
 		}
 		server.Args = command
-		if e.options.disk != nil {
-			err = e.options.disk.Start(server.Launch)
+		if e.disk != nil {
+			err = e.disk.Start(server.Launch)
 		} else {
 			err = server.Launch()
 		}
@@ -154,6 +157,9 @@ func (e *ensemble) remove() error {
 	e.stop()
 	if e.links != nil {
 		e.links.Close()
+	}
+	if e.disk != nil {
+		e.disk.Close()
 	}
 	return os.RemoveAll(e.dir)
 }

@@ -109,7 +109,7 @@ func (p program) take(ctx context.Context, l *lab, peer string, add func(values)
 	var v values
 	// The first load includes the preparation. The second warms up the client, and ZooKeeper's code for these requests.
 	for _, length := range []time.Duration{0, l.plan.duration, l.plan.duration} {
-		if v, err = p.repeat(l.loaded[peer].pids(), length, input, lines); err != nil {
+		if v, err = p.repeat(l.loaded[peer].pids(), []int{cmd.Process.Pid}, length, input, lines); err != nil {
 			break
 		}
 	}
@@ -120,9 +120,11 @@ func (p program) take(ctx context.Context, l *lab, peer string, add func(values)
 	return nil
 }
 
-// repeat lets the client repeat its work for at least this long, and returns the mean of its time and of the servers' CPU time.
-func (p program) repeat(pids []int, length time.Duration, input io.Writer, output *bufio.Reader) (values, error) {
-	begin, cpuBefore, times := time.Now(), cpuOf(pids), 0.0
+// repeat lets the client repeat its work for at least this long. It returns the means of its time, and of the CPU time
+// of the servers' and the client's processes.
+func (p program) repeat(servers, client []int, length time.Duration, input io.Writer, output *bufio.Reader) (values, error) {
+	serversBefore, clientBefore := cpuOf(servers), cpuOf(client)
+	begin, times := time.Now(), 0.0
 	for ; times == 0 || time.Since(begin) < length; times++ {
 		if _, err := io.WriteString(input, "\n"); err != nil {
 			return nil, err
@@ -131,5 +133,9 @@ func (p program) repeat(pids []int, length time.Duration, input io.Writer, outpu
 			return nil, err
 		}
 	}
-	return values{p.id: time.Since(begin).Seconds() / times, p.id + "-cpu": (cpuOf(pids) - cpuBefore).Seconds() / times}, nil
+	return values{
+		p.id:                 time.Since(begin).Seconds() / times,
+		p.id + "-cpu":        (cpuOf(servers) - serversBefore).Seconds() / times,
+		p.id + "-client-cpu": (cpuOf(client) - clientBefore).Seconds() / times,
+	}, nil
 }

@@ -37,13 +37,18 @@ var (
 	// crowded does the same for crowds. small is one server with as little memory as a small container has.
 	crowded = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings}}
 	small   = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings, size: 1, memoryMiB: 512}}
+	// movable and slowDisks are for measures that change the distance and the delay of syncs.
+	movable   = &setup{warmWith: mixedLoad, options: options{roundTrip: time.Duration(roundTrips[0]) * time.Millisecond}}
+	slowDisks = &setup{warmWith: mixedLoad, options: options{slowSyncs: true}}
 	// forPrograms and acrossZones are for the imitations of programs.
 	forPrograms = &setup{warmWith: mixedLoad}
 	acrossZones = &setup{warmWith: mixedLoad, idles: true, options: options{roundTrip: 5 * time.Millisecond}}
 )
 
 // setups lists all setups in the order in which they run.
-var setups = []*setup{forPrograms, acrossZones, plain, idling, distant, forLargeValues, encrypted, crowded, small}
+var setups = []*setup{
+	forPrograms, acrossZones, plain, idling, distant, movable, slowDisks, forLargeValues, encrypted, crowded, small,
+}
 
 // prepare starts and warms up an ensemble of each of the peers, and returns the errors by peer.
 func (l *lab) prepare(ctx context.Context, s *setup, peers []string) map[string]error {

@@ -4,6 +4,7 @@ package network
 
 import (
 	"fmt"
+	"log"
 	"math/rand/v2"
 	"os"
 	"sync"
@@ -103,7 +104,11 @@ func (f *frameSwitch) read(id int, m *tapMember) {
 		if queues[to] == nil {
 			q := make(chan delayedFrame, queueFrames)
 			queues[to], wires[to].random = q, rand.New(rand.NewPCG(uint64(id), uint64(to)))
-			f.wg.Go(func() { f.write(target, q) })
+			f.wg.Go(func() {
+				if err := f.write(target, q); err != nil {
+					log.Printf("the link from %d to %d has failed: %v", id, to, err)
+				}
+			})
 		}
 		var link Link
 		if l := f.links[id][to].Load(); l != nil {
@@ -121,21 +126,22 @@ func (f *frameSwitch) read(id int, m *tapMember) {
 }
 
 // write delivers frames to a member when they are due.
-func (f *frameSwitch) write(member *tapMember, queue chan delayedFrame) {
+func (f *frameSwitch) write(member *tapMember, queue chan delayedFrame) error {
+	alarm, err := newAlarm()
+	if err != nil {
+		return err
+	}
+	defer alarm.close()
 	for {
 		select {
 		case l := <-queue:
-			if wait := time.Until(l.due); wait > 0 {
-				select {
-				case <-time.After(wait):
-				case <-f.done:
-					return
-				}
+			if err := alarm.sleepUntil(l.due); err != nil {
+				return err
 			}
 			// If the device is down, the frame is lost.
 			_, _ = member.device.Write(l.bytes)
 		case <-f.done:
-			return
+			return nil
 		}
 	}
 }

@@ -69,11 +69,11 @@ func takeCommonRuns(table [][]string) string {
 	return runs
 }
 
-// runsOf says how many runs a row has, and whether they are from another machine. It names their commit only if the
-// report has several.
+// runsOf says how many runs a row has, and whether they are from another machine. It names their commit only if most rows
+// have another.
 func runsOf(s *summary, results *report) string {
 	text := strconv.Itoa(s.Runs)
-	if len(commits(results)) > 1 {
+	if s.Commit != usualCommit(results) {
 		text += fmt.Sprintf(" of commit `%s`", s.Commit)
 	}
 	if s.Machine != "" {
@@ -83,13 +83,22 @@ func runsOf(s *summary, results *report) string {
 }
 
 // usualRuns returns the runs that most rows have. The page states them once, and the tables name only the exceptions.
-func usualRuns(results *report) (usual string) {
+func usualRuns(results *report) string {
+	return mostCommon(results.Rows, func(s *summary) string { return runsOf(s, results) })
+}
+
+func usualCommit(results *report) string {
+	return mostCommon(results.Rows, func(s *summary) string { return s.Commit })
+}
+
+// mostCommon returns the value of a property that most rows have.
+func mostCommon(rows []summary, property func(*summary) string) (usual string) {
 	counts := map[string]int{}
-	for i := range results.Rows {
-		runs := runsOf(&results.Rows[i], results)
-		counts[runs]++
-		if counts[runs] > counts[usual] {
-			usual = runs
+	for i := range rows {
+		value := property(&rows[i])
+		counts[value]++
+		if counts[value] > counts[usual] {
+			usual = value
 		}
 	}
 	return usual
@@ -174,7 +183,11 @@ func writeConditions(b *strings.Builder, results *report) {
 		b.WriteString("`floor` is a program that only orders writes, syncs them on three members, and answers: what no " +
 			"replicated server can avoid.\n")
 	}
-	fmt.Fprintf(b, methodText, 100*margin, usualRuns(results))
+	usual := usualRuns(results)
+	if len(commits(results)) > 1 {
+		usual += fmt.Sprintf(", of commit `%s`", usualCommit(results))
+	}
+	fmt.Fprintf(b, methodText, 100*margin, usual)
 	for _, commit := range commits(results) {
 		writeCommit(b, commit, results.Runs)
 	}

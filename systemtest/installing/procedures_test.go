@@ -50,7 +50,7 @@ var wayBack = strings.NewReplacer("10.0.0.3", "10.0.0.4", "10.0.0.4", "10.0.0.3"
 
 func TestEveryProcedureIsFollowed(t *testing.T) {
 	followed := append([]string{"applications", "sidecar", "any moment", "new cluster"}, routineProcedures...)
-	followed = append(followed, "behind NAT") // by TestTableFromZeroBehindNAT in systemtest/launcher
+	followed = append(followed, "rented machines") // by TestTableFromZeroBehindNAT in systemtest/launcher
 	for _, trouble := range troubleshootingCases {
 		if trouble.procedure != "" {
 			followed = append(followed, trouble.procedure)

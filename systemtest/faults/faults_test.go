@@ -75,10 +75,6 @@ func TestSnapshotForAFollower(t *testing.T) {
 		"segment_bytes = 1048576\n")
 	w := startWriters(t, cluster, 2)
 	leader, victim := cluster.AwaitLeader(), cluster.Followers()[0]
-	trimmed := func() bool {
-		names, _ := filepath.Glob(filepath.Join(leader.Data, "log", "log.*"))
-		return len(names) > 0 && filepath.Base(names[0]) != "log.0000000000000000"
-	}
 	// Overwriting one node makes the log grow, but not the tree: with a larger tree snapshots would be less frequent.
 	overwriter := connect(t, cluster.Addresses()...)
 	defer overwriter.Close()
@@ -89,7 +85,7 @@ func TestSnapshotForAFollower(t *testing.T) {
 			_, err := overwriter.Set("/overwritten", make([]byte, 100_000), -1)
 			require.NoError(t, err)
 		}
-		return trimmed()
+		return hasTrimmedLog(leader)
 	})
 	for _, prepare := range []func(){
 		func() {
@@ -184,4 +180,10 @@ func newestLog(t *testing.T, p *processes.Server) string {
 		t.Fatalf("no log in %s: %v", p.Data, err)
 	}
 	return names[len(names)-1]
+}
+
+// hasTrimmedLog reports whether a server has removed the beginning of its log, so that an empty one needs a snapshot.
+func hasTrimmedLog(p *processes.Server) bool {
+	names, _ := filepath.Glob(filepath.Join(p.Data, "log", "log.*"))
+	return len(names) > 0 && filepath.Base(names[0]) != "log.0000000000000000"
 }

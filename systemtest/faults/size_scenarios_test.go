@@ -38,6 +38,9 @@ const bigNode = 512 << 10
 // bigState wipes followers, which then get large snapshots while leaders are killed.
 func bigState(f *fixture) {
 	fill(f, *bigFlag)
+	for _, p := range f.cluster.Servers { // snapshots are throttled, so they can lag behind the filling
+		processes.Within(f, 5*time.Minute, "every server has trimmed its log", func() bool { return hasTrimmedLog(p) })
+	}
 	f.deadline = time.Now().Add(duration()) // without the time for filling
 	for !f.timeIsUp() {
 		p := f.follower()

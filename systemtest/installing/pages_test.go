@@ -23,7 +23,7 @@ var notRunnable = []struct {
 	limit    int
 	commands *regexp.Regexp
 }{
-	{"needs a container engine or Kubernetes", 17, regexp.MustCompile(`^(docker|helm|kubectl) `)},
+	{"needs a container engine or Kubernetes", 19, regexp.MustCompile(`^(docker|helm|kubectl) `)},
 	{"takes long, and other tests run it", 12, regexp.MustCompile(`^(make (test|bench-compare|faults|cycles|failover)\b|go test |zabkeeper (simulate --minutes|lead) )`)},
 	{"ran at the beginning of this test", 3, regexp.MustCompile(`^make packages`)},
 	{"needs a service outside the machine", 6, regexp.MustCompile(`[./]example\.(com|org)|s3://|^git pull`)},

@@ -155,7 +155,8 @@ func TestMoreChildrenThanAReplyHolds(t *testing.T) {
 		}
 	}
 	status, text, stderr := run("", "export", addr+"/wide")
-	if status != 0 || stderr != "22 nodes\n" {
+	hint := "The paths are relative to /wide. To put them there again, run: zabkeeper import FILE " + addr + "/wide\n"
+	if status != 0 || stderr != hint+"22 nodes\n" {
 		t.Fatalf("export: %d, %.200s", status, stderr)
 	}
 	run("create /wide\n", "cli", copied)

@@ -54,6 +54,9 @@ read_arguments() {
   if [ -z "$default_table" ]; then
     [ ${#words[@]} -ge 2 ] || usage_error "$(usage)"
     only=${words[*]:2}
+  elif [ ${#words[@]} -gt 2 ]; then # no error, because a sourced run3.sh may get the arguments of its caller
+    echo "warning: ignoring the arguments after DATA_DIR; name a row with --id," \
+      "and put the servers' flags in \$ZABKEEPER_FLAGS" >&2
   fi
   [ -f "$table" ] || usage_error "node table $table does not exist, or is no ordinary file; see --help"
 }

@@ -25,6 +25,7 @@ func (p *Plan) StartingPoint() StartingPoint {
 	}
 }
 
+// describeData must keep the words "the server starts empty", by which packaging/check-service stops a move.
 func (p *Plan) describeData() string {
 	owner, err := directoriesOf(p.Config).Owner()
 	switch {

@@ -123,7 +123,8 @@ func (ch *containerChoice) refuseEmptyStart(l *layout, found []zooKeeperFiles, u
 		return candidates[0]
 	}
 	advice := "set " + l.settingsToUse(only(snapshots), only(logs))
-	if len(unread) > 0 && !l.hasZooCfg { // with ZOO_CONF_DIR, only the official image's variables apply
+	needsConfDir := slices.ContainsFunc(unread, func(p Problem) bool { return path.Base(p.File) == "zoo.cfg" })
+	if needsConfDir && !l.hasZooCfg { // with ZOO_CONF_DIR, only the official image's variables apply
 		advice = "set " + directoryVariables(only(snapshots), only(logs))
 	}
 	if len(logs) == 0 {

@@ -110,6 +110,7 @@ func TestAdviceForZooKeepersData(t *testing.T) {
 		{"", []string{logIn("/a"), "/b/zoo.cfg:dataDir=/a"}, "ZOO_CONF_DIR=/b"},
 		{"", []string{logIn("/a"), "/conf/zoo.cfg:dataDir=/data"}, "as well as ZOO_DATA_DIR=/a"},
 		{"ZOOKEEPER_CLIENT_PORT=2181", []string{logIn("/a"), "/b/zoo.cfg:dataDir=/a"}, "ZOO_DATA_DIR=/a"},
+		{"ZOOKEEPER_CLIENT_PORT=2181", []string{logIn("/a"), confluentTemplate}, "ZOOKEEPER_DATA_DIR=/a"},
 		{"", []string{logIn("/old data")}, "ZOO_DATA_DIR=/old data and"},
 	} {
 		_, err := ChooseContainer(strings.Fields(test.variables), inImage(`/a /b /old\040data`, test.files...))
@@ -170,6 +171,11 @@ func TestWarningsOfWhatIsLeftBehind(t *testing.T) {
 		{file: "/zookeeper/conf" + options, want: "do NOT apply"},
 		{file: "/conf" + options, mounts: "/conf", variables: "ALLOW_ANONYMOUS_LOGIN=yes", want: "do NOT apply"},
 		{file: "/conf" + options, mounts: "/conf"},
+		{file: confluentTemplate + ":sessionRequireClientSASLAuth=true", want: "do NOT apply; " + moveToVariables},
+		{file: confluentTemplate + ":tickTime={{env['TICK']}}", want: fileIsUnread},
+		{file: "/data/conf" + settings, variables: "ZOOCFGDIR=/data/conf", want: "ZOO_CONF_DIR=/data/conf"},
+		{file: "/conf/my.cfg:tickTime=1", variables: "ZOOCFG=my.cfg", want: "mount it at /conf/zoo.cfg"},
+		{file: "/conf" + settings, variables: "ZOOCFGDIR=/conf ZOOCFG=zoo.cfg"},
 		{variables: "SERVER_COUNT=3", want: "ALONE"},
 		{variables: "SERVER_COUNT=2", file: "/conf" + settings + "server.1=a:1:2\nserver.2=b:1:2"},
 		{variables: "SERVER_COUNT=1"},

@@ -101,6 +101,7 @@ func (ch *containerChoice) checkProtection(l *layout) error {
 	l.Warnings = append(l.Warnings, dropped...)
 	ch.warnBesideZooCfg(l, inForce)
 	ch.warnOfLogins(l, inForce)
+	l.warnOfNewServerLogins()
 	if err := ch.checkOptionFiles(l); err != nil {
 		return err
 	}
@@ -161,6 +162,7 @@ func (ch *containerChoice) droppedAnonymousLogin(l *layout, inForce settingsInFo
 		text, _ := ch.files.Read(file) // one that cannot be read allows nothing
 		value = strings.TrimSpace(string(text))
 	}
+	value = strings.Trim(value, `"'`) // a list in YAML and docker's --env-file keep the quotes
 	if ch.values[name] == "" || meansYes(value) || ch.enablesAuth(l) || inForce.has(protectsClientLogins) {
 		return nil
 	}
@@ -207,6 +209,23 @@ func (ch *containerChoice) warnOfLogins(l *layout, inForce settingsInForce) {
 		l.Warnings.add("$"+clientAuthSwitch, 0, "",
 			"another variable makes logins optional, and this server does not close the root znode",
 			"check the ACL of /")
+	}
+}
+
+// warnOfNewServerLogins warns a replacement whose ZooKeepers probably run without the logins that its variables ask
+// for. It is no error, because they may have a changed confluentTemplate, or may all be replaced together.
+func (l *layout) warnOfNewServerLogins() {
+	replacesMember := l.hasAnyData && !l.hasOwnData && serverLine.Match(l.settings)
+	if l.image != confluentImage || !replacesMember {
+		return
+	}
+	for _, p := range l.generated() {
+		if p.key == logsInKey && strings.EqualFold(p.value, "true") {
+			l.Warnings.add(p.file, 0, "",
+				"Confluent's image ignores this variable, and this server cannot join ZooKeepers that do not log in",
+				"if it finds no leader, remove the ZOOKEEPER_QUORUM_AUTH variables until all servers are replaced, "+
+					"and then see docs/operate/security.md#logins-between-servers")
+		}
 	}
 }
 

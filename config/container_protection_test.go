@@ -177,3 +177,27 @@ func TestVariablesRequireLoginsBetweenServers(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, c.ServerLogin, same.ServerLogin)
 }
+
+func TestQuotedYesAllowsAnonymousClients(t *testing.T) {
+	for value, allows := range map[string]bool{`"yes"`: true, `'true'`: true, `"no"`: false} {
+		_, err := ChooseContainer([]string{anonymousLogin + "=" + value}, inImage(""))
+		require.Equal(t, allows, err == nil, "%s: %v", value, err)
+	}
+}
+
+func TestWarningOfLoginsThatConfluentsImageIgnores(t *testing.T) {
+	const servers = "ZOOKEEPER_SERVERS=a:2888:3888;b:2888:3888;c:2888:3888 "
+	const logsIn = "ZOOKEEPER_QUORUM_AUTH_LEARNER_REQUIRE_SASL"
+	warnings := func(variables string, files ...string) Problems {
+		container := inImage(confluentImage.data+" "+confluentImage.log, files...)
+		c, err := ChooseContainer(strings.Fields("ZOOKEEPER_CLIENT_PORT=2181 "+variables), container)
+		require.NoError(t, err)
+		return c.Warnings
+	}
+	zooKeepers := snapshotIn(confluentImage.data)
+	require.ErrorContains(t, warnings(servers+logsIn+"=true", zooKeepers), logsIn+": Confluent's image ignores")
+	require.Empty(t, warnings(servers+logsIn+"=false", zooKeepers))
+	require.Empty(t, warnings(logsIn+"=true", zooKeepers), "a standalone server")
+	require.Empty(t, warnings(servers+logsIn+"=true"), "a new cluster")
+	require.Empty(t, warnings(servers+logsIn+"=true", zooKeepers, confluentImage.data+"/"+ownData), "after the switch")
+}

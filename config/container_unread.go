@@ -17,6 +17,10 @@ const (
 	moveToVariables    = "move its settings to the container's variables"
 )
 
+// confluentTemplate is the file from which Confluent's image writes its settings. Operators replace it to set keys for
+// which that image has no variable, such as those that require logins.
+const confluentTemplate = "/etc/confluent/docker/zookeeper.properties.template"
+
 // findSettings returns the files with this name in the place of Debezium's image or of wurstmeister's. If the server
 // reads no zoo.cfg at all, it also returns any that is mounted.
 func (ch *containerChoice) findSettings(l *layout, name string) []string {
@@ -33,6 +37,11 @@ func (ch *containerChoice) findSettings(l *layout, name string) []string {
 			files = append(files, path.Join(point, name))
 		}
 	}
+	return ch.operatorsFiles(l, files)
+}
+
+// operatorsFiles returns those of the files that exist, except in the directory where the server writes its own.
+func (ch *containerChoice) operatorsFiles(l *layout, files []string) []string {
 	slices.Sort(files)
 	return slices.DeleteFunc(slices.Compact(files), func(file string) bool {
 		info, err := fs.Stat(ch.files.Root, belowRoot(file))
@@ -40,9 +49,11 @@ func (ch *containerChoice) findSettings(l *layout, name string) []string {
 	})
 }
 
-// unreadZooCfgs reports each zoo.cfg that the operator has provided in vain.
+// unreadZooCfgs reports each zoo.cfg that the operator has provided in vain, also under another name.
 func (ch *containerChoice) unreadZooCfgs(l *layout) (unread Problems) {
-	for _, file := range ch.findSettings(l, "zoo.cfg") {
+	namedForScript := path.Join("/", ch.scriptDirectory(l), cmp.Or(ch.values["ZOOCFG"], "zoo.cfg"))
+	files := append(ch.findSettings(l, "zoo.cfg"), namedForScript, confluentTemplate)
+	for _, file := range ch.operatorsFiles(l, files) {
 		text, _ := ch.files.Read(file) // one that cannot be read gets the warning, too
 		if bytes.HasPrefix(text, []byte(generatedNote)) || bytes.Equal(text, l.settings) {
 			continue
@@ -56,13 +67,18 @@ func (ch *containerChoice) unreadZooCfgs(l *layout) (unread Problems) {
 	return unread
 }
 
+// scriptDirectory returns where ZooKeeper's start script looks for its files.
+func (ch *containerChoice) scriptDirectory(l *layout) string {
+	return path.Clean(cmp.Or(ch.values["ZOOCFGDIR"], path.Dir(l.Own)))
+}
+
 // adviceToRead says how the settings of a zoo.cfg take effect. Only the official image has ZOO_CONF_DIR, and data ties
 // a server to its image.
 func (l *layout) adviceToRead(zoocfg string) string {
 	switch {
-	case l.image == officialImage || !l.hasAnyData:
+	case path.Base(zoocfg) == "zoo.cfg" && (l.image == officialImage || !l.hasAnyData):
 		return "to use it, set ZOO_CONF_DIR=" + path.Dir(zoocfg)
-	case l.image == bitnamiImage:
+	case l.Own != "" && zoocfg != confluentTemplate:
 		return "to use it, mount it at " + l.Own
 	}
 	return moveToVariables
@@ -71,10 +87,9 @@ func (l *layout) adviceToRead(zoocfg string) string {
 // unreadProtections reports the other files of ZooKeeper and its start script, if they turn on logins or TLS.
 func (ch *containerChoice) unreadProtections(l *layout) (unread Problems) {
 	files := ch.findSettings(l, "zookeeper.properties")
-	readFrom := path.Clean(cmp.Or(ch.values["ZOOCFGDIR"], path.Dir(l.Own)))
 	for _, name := range shellFiles {
 		for _, file := range ch.findSettings(l, name) {
-			if path.Dir(file) != readFrom {
+			if path.Dir(file) != ch.scriptDirectory(l) {
 				files = append(files, file)
 			}
 		}

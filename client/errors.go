@@ -83,7 +83,11 @@ func (e *OpError) Error() string {
 	if e.Path != "" {
 		s += " " + e.Path
 	}
-	return s + ": " + Describe(e.Err)
+	s += ": " + Describe(e.Err)
+	if e.Op == "create" && errors.Is(e.Err, ErrUnsupported) { // not part of Err, which programs compare with ==
+		s += "; set Options.StepwiseParents to create the parents one by one"
+	}
+	return s
 }
 
 // Unwrap returns the cause.

@@ -251,3 +251,13 @@ func TestReplyLimitAppliesToEveryConnection(t *testing.T) {
 		t.Errorf("got %v, want the connection kept", c.State())
 	}
 }
+
+// Programs compare OpError.Err with ==, so the advice must not wrap it.
+func TestUnsupportedParentsKeepTheirCause(t *testing.T) {
+	withFixture(t, client.Options{}, func(w *fixture) {
+		refuseExtensions(w)
+		_, err := w.client.Create(w.Context(), "/a/b", nil, client.CreateOptions{Parents: true})
+		require.Same(w, client.ErrUnsupported, errors.Unwrap(err))
+		require.ErrorContains(w, err, "set Options.StepwiseParents")
+	})
+}

@@ -3,18 +3,12 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 )
 
-// parentAttemptsMax bounds how often the client creates parents that another client deletes again.
-const parentAttemptsMax = 10
-
-var errNeedsStepwise = fmt.Errorf("%w; set Options.StepwiseParents to create the parents one by one", ErrUnsupported)
-
 // EnsurePath creates a znode and its parents, as far as they are missing, with one request for each. They are
 // persistent, and have no data and the client's default ACL. It works with any server. It creates a missing chroot,
-// but not the parents of that.
+// but not the parents of that. If another client deletes a parent meanwhile, it tries again until ctx ends.
 func (c *Client) EnsurePath(ctx context.Context, path string) error {
 	_, _, err := c.createStepwise(ctx, path, nil, CreateOptions{})
 	if errors.Is(err, ErrNodeExists) {
@@ -27,9 +21,9 @@ func (c *Client) EnsurePath(ctx context.Context, path string) error {
 // permission to create a parent even if that exists.
 func (c *Client) createStepwise(ctx context.Context, path string, data []byte, o CreateOptions) (string, Stat, error) {
 	o.Parents = false
-	for attempt := 1; ; attempt++ {
+	for {
 		created, stat, err := c.Create2(ctx, path, data, o)
-		if !errors.Is(err, ErrNoNode) || path == "/" || attempt == parentAttemptsMax {
+		if !errors.Is(err, ErrNoNode) || path == "/" {
 			return created, stat, err
 		}
 		parent := path[:max(1, strings.LastIndexByte(path, '/'))]

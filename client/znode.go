@@ -87,12 +87,10 @@ func (c *Client) Create2(ctx context.Context, path string, data []byte, o Create
 	req.frame = appendCreate(req.frame, op, &rec)
 	var res wire.CreateResponse
 	err = c.call(ctx, "create", path, req, res.DecodeStat)
-	switch {
-	case errors.Is(err, ErrUnsupported) && c.opt.StepwiseParents:
+	if errors.Is(err, ErrUnsupported) && c.opt.StepwiseParents {
 		return c.createStepwise(ctx, path, data, o)
-	case errors.Is(err, ErrUnsupported):
-		return "", Stat{}, &OpError{"create", path, errNeedsStepwise}
-	case err != nil:
+	}
+	if err != nil {
 		return "", Stat{}, err
 	}
 	return c.stripChroot(string(res.Path)), res.Stat, nil

@@ -1,6 +1,7 @@
 # Finds or builds the program, and asks it questions. The caller sets $here to the folder test_scripts.
 
 own_rows= # rows that are this machine's whatever their addresses are, separated by commas
+adviser_is_0_10=false
 
 fail() {
   printf '%s\n' "$@" >&2
@@ -40,6 +41,11 @@ find_programs() {
   for adviser in "$program" "$here/../bin/zabkeeper"; do
     if can_answer "$adviser"; then return; fi
   done
+  if [ -z "$own_rows" ] && "$program" launcher >/dev/null 2>&1; then
+    adviser=$program
+    adviser_is_0_10=true
+    return
+  fi
   build
   can_answer "$adviser" || fail "bin/zabkeeper is older than these scripts; run 'make build'"
 }
@@ -47,5 +53,20 @@ find_programs() {
 # ask QUESTION [NUMBER...] asks about the node table $table and the directory $data. The answer has one item on each
 # line. If the program refuses, it tells the user why, and fails. README.md lists the questions.
 ask() {
+  if $adviser_is_0_10; then
+    ask_0_10 "$@"
+    return
+  fi
   "$adviser" launcher "$@" --nodes "$table" --data "$data" --script "$here/run3.sh" ${own_rows:+--id "$own_rows"}
+}
+
+# ask_0_10 is ask for release 0.10.0, which knows no servers behind NAT.
+ask_0_10() {
+  local question=$1
+  shift
+  case $question in
+    indirect) return 0 ;;
+    direct-addresses) question=addresses ;;
+  esac
+  "$adviser" launcher "$question" "$@" --nodes "$table" --data "$data"
 }

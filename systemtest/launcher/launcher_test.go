@@ -246,7 +246,8 @@ func TestUpgradeKeepsClusterAndFlags(t *testing.T) {
 	require.Error(t, err, out)
 
 	require.Contains(t, u.do("test_scripts/kill.sh 1 && test_scripts/run3.sh"), "different $ZABKEEPER_FLAGS")
-	require.Contains(t, u.do("test_scripts/run3.sh mine.txt run --tls certificates"), "ignoring the arguments")
+	out = u.do("test_scripts/run3.sh test_scripts/nodes3.txt run --tls certificates")
+	require.Contains(t, out, "ignoring the arguments")
 }
 
 func TestServersStartFromSeparateTerminals(t *testing.T) {

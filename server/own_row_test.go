@@ -21,3 +21,14 @@ func TestAdviceWithoutAnOwnRow(t *testing.T) {
 	require.NotContains(t, advice("localhost"), "--all-addresses")
 	require.Regexp(t, "--faults none .*--all-addresses", advice("203.0.113.10"))
 }
+
+func TestServerListensOnAllAddressesOnlyIfAsked(t *testing.T) {
+	nodes := filepath.Join(t.TempDir(), "nodes.txt")
+	require.NoError(t, os.WriteFile(nodes, []byte("1 127.0.0.1 7101 7201 2181\n"), 0o600))
+	for asked, want := range map[bool]string{false: "127.0.0.1:2181", true: ":2181"} {
+		p, err := Resolve(Flags{Nodes: nodes, ID: 1, Data: t.TempDir(), AllAddresses: asked})
+		require.NoError(t, err)
+		require.Equal(t, want, p.clientAddress())
+		require.Equal(t, asked, p.Config.ListenOnAll)
+	}
+}

@@ -110,3 +110,26 @@ func TestHealthyServerIsAskedForItsClusterButNeedNotAnswer(t *testing.T) {
 	}
 	require.Equal(t, "own", s.cluster)
 }
+
+func TestTieKeepsTheClusterInUse(t *testing.T) {
+	b := newIdleBalancer(Server{ID: 1}, Server{ID: 2})
+	own, other := selfAnswer{number: 1}, selfAnswer{number: 2}
+	own.status.Cluster = "own"
+	other.status.Cluster = "other"
+	require.NoError(t, b.checkCluster(b.backends[0], own))
+	b.update(b.backends[0], health{role: "follower"})
+	require.ErrorIs(t, b.checkCluster(b.backends[1], other), errWrongNumber)
+	require.True(t, b.backends[0].healthy)
+}
+
+// A probe can find another cluster after the server was chosen for a move.
+func TestNoClientMovesToAnotherCluster(t *testing.T) {
+	address, stop, err := clienttest.New().Listen()
+	require.NoError(t, err)
+	t.Cleanup(stop)
+	b := newIdleBalancer(Server{ID: 1, Address: address})
+	b.o.ProbeTimeout = time.Minute
+	b.listedID = "own"
+	b.backends[0].cluster = "other"
+	require.Nil(t, b.connectForMove(t.Context(), nil, b.backends[0]))
+}

@@ -43,3 +43,11 @@ func TestRestoreOfAnArchiveSaysToUnpackIt(t *testing.T) {
 	_, _, stderr := run("", "backup", "restore", "backups.tgz", address)
 	require.Contains(t, stderr, "unpack it first")
 }
+
+func TestBackupOfZooKeepersDirectorySaysWhoseItIs(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.MkdirAll("data/version-2", 0o700))
+	status, _, stderr := run("", "backup", "create", "--data", "data", "backups")
+	require.Equal(t, 1, status)
+	require.Contains(t, stderr, "only ZooKeeper's files")
+}

@@ -2,60 +2,78 @@ package server
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
-	"net"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/client/clienttest"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/peerlogin"
 )
 
-// TestFollowerWaitsAMinuteForAdmission runs on a simulated clock.
+// neverAdmitted is the admission of a follower without an invitation.
+func neverAdmitted(why string) admission {
+	return admission{
+		granted:   func() bool { return false },
+		whenLate:  func() error { return nil },
+		why:       func() string { return why },
+		address:   "10.0.0.4:3888",
+		uninvited: errors.New("permission denied"),
+	}
+}
+
 func TestFollowerWaitsAMinuteForAdmission(t *testing.T) {
-	silent := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		a := neverAdmitted("")
+		a.granted = func() bool { return time.Since(began) >= 59*time.Second }
+		require.NoError(t, a.await(t.Context()))
+	})
+}
+
+// TestFollowerSaysWhyItGivesUp runs on a simulated clock.
+func TestFollowerSaysWhyItGivesUp(t *testing.T) {
+	unencrypted := neverAdmitted("")
+	unencrypted.whenLate = func() error { return errors.New("server 2 encrypts") }
 	for _, c := range []struct {
-		admitted, ends time.Duration
-		differs        error
-		want           string
+		admission admission
+		after     time.Duration
+		want      string
 	}{
-		{59 * time.Second, 59 * time.Second, nil, "<nil>"},
-		{time.Hour, time.Minute, nil, "does not find the cluster's leader"},
-		{time.Hour, electionTimeout, errors.New("server 2 encrypts"), "server 2 encrypts"},
+		{neverAdmitted(""), time.Minute, "they can connect to 10.0.0.4:3888"},
+		{neverAdmitted("no such host"), time.Minute, "leader: no such host; check"},
+		{neverAdmitted("remote error: tls: bad certificate"), time.Minute, "valid for 10.0.0.4"},
+		{neverAdmitted("server 7 is not a member and has no token"), electionTimeout, "permission denied"},
+		{neverAdmitted(peerlogin.ErrNotConfigured.Error()), electionTimeout, "--zoocfg"},
+		{unencrypted, electionTimeout, "server 2 encrypts"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			err := awaitLeader(t.Context(), func() bool { return time.Since(began) >= c.admitted }, func() error { return c.differs }, silent)
-			if took := time.Since(began).Round(time.Second); took != c.ends || !strings.Contains(fmt.Sprint(err), c.want) {
-				t.Errorf("%+v: got %v after %v", c, err, took)
-			}
+			require.ErrorContains(t, c.admission.await(t.Context()), c.want)
+			require.Equal(t, c.after, time.Since(began).Round(time.Second), c.want)
 		})
 	}
 }
 
-func TestFollowerGivesUpAfterAFinalRefusal(t *testing.T) {
-	refused := func(context.Context, string, string) (net.Conn, error) {
-		near, far := net.Pipe()
-		go func() {
-			defer far.Close()
-			_, err := io.ReadFull(far, make([]byte, len("self")))
-			assert.NoError(t, err)
-			why := "refused by server 1: server 7 is not a member and has no token; start it with --join"
-			assert.NoError(t, json.NewEncoder(far).Encode(wire.ServerStatus{Why: why}))
-		}()
-		return near, nil
+func TestInterruptedFollowerDoesNotBlameTheNetwork(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.ErrorContains(t, neverAdmitted("").await(ctx), "was stopped")
+}
+
+func TestFollowerTellsAReplacementFromAnOutage(t *testing.T) {
+	server := clienttest.New()
+	address, stop, err := server.Listen()
+	require.NoError(t, err)
+	t.Cleanup(stop)
+	for self, want := range map[string]error{
+		`{"members":["server.1=a:1:2"],"zxid":"0x1","leader":3}`: nil,
+		`{"members":["server.1=a:1:2"],"zxid":"0x1"}`:            errNoLeader,
+		`{"members":["server.1=a:1:2"]}`:                         errReplacing,
+	} {
+		server.Word("self", self)
+		require.ErrorIs(t, checkHasLeader(t.Context(), clusterAt{address}), want, self)
 	}
-	synctest.Test(t, func(t *testing.T) {
-		began := time.Now()
-		err := awaitLeader(t.Context(), func() bool { return false }, func() error { return nil }, refused)
-		require.ErrorContains(t, err, "has no token")
-		require.Equal(t, electionTimeout, time.Since(began).Round(time.Second))
-	})
 }

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
@@ -183,6 +184,8 @@ func (f Flags) findCluster(ctx context.Context, c *config.Config) (remote.Cluste
 			err = handshakeErr
 		} else if remote.Mute(err) {
 			err = fmt.Errorf("%w; if clients need TLS there, set $ZABKEEPER_CA and $ZABKEEPER_CERT", err)
+		} else if errors.Is(err, client.ErrNotZabkeeper) {
+			err = fmt.Errorf("%w; if that is a ZooKeeper, complete the move to zabkeeper first", err)
 		}
 		return cluster, nil, fmt.Errorf("%w at %s: %w", errNoAnswer, f.Join, err)
 	}

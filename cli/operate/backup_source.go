@@ -21,6 +21,10 @@ func (m *backupMaker) load(ctx context.Context) (state backup.Loaded, err error)
 	collector.Tighten() // the command may share a container's memory with a server
 	if m.dataDir != "" {
 		if state, err = backup.Load(m.dataDir, time.Time{}); err != nil {
+			if hasOnlyZooKeepersFiles(m.dataDir) {
+				return state, fmt.Errorf("%s has only ZooKeeper's files; "+
+					"until the switch to zabkeeper, back them up as before", m.dataDir)
+			}
 			return salvageIfComplete(m.env, m.dataDir, explainBrokenLink(m.dataDir, err))
 		}
 		return state, nil
@@ -50,6 +54,13 @@ func (m *backupMaker) load(ctx context.Context) (state backup.Loaded, err error)
 	}
 	state.Confirmed = proof.At
 	return state, err
+}
+
+// hasOnlyZooKeepersFiles reports whether a directory is that of a ZooKeeper, or of its stand-in.
+func hasOnlyZooKeepersFiles(dir string) bool {
+	_, theirs := os.Stat(filepath.Join(dir, "version-2"))
+	_, ours := os.Lstat(filepath.Join(dir, "snap"))
+	return theirs == nil && errors.Is(ours, fs.ErrNotExist)
 }
 
 // explainBrokenLink replaces a report of damage if the directory's log is only out of sight, as that of a container is from its host.

@@ -35,8 +35,7 @@ func (e *Engine) noteFailure(h *peer.Hello) {
 	failure.Handshake = isEncryption
 	_, failure.UnknownHost = errors.AsType[*peer.UnknownHostError](h.Refused)
 	failure.FromCluster = h.Cluster != [16]byte{}
-	wrongPassword := errors.Is(h.Refused, peerlogin.ErrRefused)
-	if h.Dialled || isEncryption || wrongPassword { // any other caller may have nothing to do with this cluster
+	if h.Dialled || isEncryption || isFailedLogin(h.Refused) { // any other caller may have nothing to do with this cluster
 		failure.Explanation = strings.TrimPrefix(failure.Text, "peer: ")
 	}
 	var report bool
@@ -62,7 +61,7 @@ func classify(err error) (message string, normal int) {
 	if _, ok := errors.AsType[*peer.UnknownHostError](err); ok {
 		return "cannot find the address of another server", uncertainFailuresUnlogged
 	}
-	if errors.Is(err, peerlogin.ErrRefused) || errors.Is(err, peerlogin.ErrNotConfigured) {
+	if isFailedLogin(err) {
 		return "a login between this server and another one has failed", 0
 	}
 	if _, ok := errors.AsType[*roster.ReplacedError](err); ok {
@@ -73,6 +72,11 @@ func classify(err error) (message string, normal int) {
 		normal = refusalsUnlogged
 	}
 	return "problem with another server", normal
+}
+
+// isFailedLogin reports whether the other end is a server, but disagrees with this one about the login.
+func isFailedLogin(err error) bool {
+	return errors.Is(err, peerlogin.ErrRefused) || errors.Is(err, peerlogin.ErrNotConfigured)
 }
 
 // problemWith says why this server cannot connect to another one; "" if it knows no reason.
@@ -98,5 +102,8 @@ func (e *Engine) Why() string {
 	leader, _ := core.Leader()
 	var problem string
 	e.members.roster.use(func(r *roster.Roster) { problem = cmp.Or(r.Problem(leader), r.AnyProblem()) })
+	if e.opt.Self.ID >= roster.HelperNumbers { // a command that hears nobody would take a healthy cluster for a new one
+		return problem
+	}
 	return joinReasons(e.why, e.whyNotCalling(), problem)
 }

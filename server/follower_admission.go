@@ -1,0 +1,121 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/peerlogin"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+)
+
+var (
+	errNoLeader  = errors.New("the cluster has no leader; see 'zabkeeper status'")
+	errReplacing = errors.New("this command works only after the switch from ZooKeeper; " +
+		"'zabkeeper status' names the next step. Until then, keep backing up ZooKeeper's files")
+)
+
+// awaitElection returns an error if the cluster has no leader for longer than an election takes.
+func awaitElection(ctx context.Context, cluster remote.Cluster) error {
+	for began := time.Now(); ; time.Sleep(invitePause) {
+		err := checkHasLeader(ctx, cluster)
+		if err == nil || time.Since(began) > electionTimeout || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// checkHasLeader returns nil if one of the servers leads or knows who does, or if none answers.
+func checkHasLeader(ctx context.Context, cluster remote.Cluster) (problem error) {
+	for _, address := range cluster.Addresses() {
+		self, err := askerOf(cluster).Self(ctx, address)
+		switch {
+		case err != nil: // findCluster reports that
+		case self.Leader != 0 || self.Serving:
+			return nil
+		case self.Zxid == "" && len(self.Members) > 0: // only a stand-in names members, but no transaction
+			problem = errReplacing
+		default:
+			problem = errNoLeader
+		}
+	}
+	return problem
+}
+
+// findLeaderTimeout is how long a follower may look for the leader before it fails and says why it has found none.
+const findLeaderTimeout = time.Minute
+
+// A follower's status has only the text of a refusal. These parts identify it.
+const (
+	tokenRefusal       = "is not a member and has no token"
+	certificateRefusal = "certificate"
+)
+
+// admission is a Follower's wait for a leader that accepts it.
+type admission struct {
+	granted   func() bool
+	whenLate  func() error  // called once if the wait takes longer than an election; an error ends the wait
+	why       func() string // why a connection has failed; "" if unknown
+	address   string        // at which the members must reach the follower
+	uninvited error         // why it has no invitation, which not every cluster demands
+}
+
+// await returns nil once a leader has admitted the follower.
+func (a admission) await(ctx context.Context) error {
+	late := false
+	for began := time.Now(); !a.granted(); time.Sleep(invitePause) {
+		if ctx.Err() != nil {
+			return errors.New("this command was stopped before it had found the cluster's leader")
+		}
+		waited := time.Since(began)
+		if waited <= electionTimeout {
+			continue
+		}
+		if !late {
+			late = true
+			if err := a.whenLate(); err != nil {
+				return err
+			}
+		}
+		why := a.why()
+		switch {
+		case strings.Contains(why, tokenRefusal) && a.uninvited != nil:
+			return fmt.Errorf("this command could not invite its follower: %w", a.uninvited)
+		case strings.Contains(why, tokenRefusal), strings.Contains(why, peerlogin.ErrLogin.Error()):
+			return fmt.Errorf("this command cannot follow the cluster: %s", why)
+		case waited >= findLeaderTimeout:
+			return fmt.Errorf("the follower in this command does not find the cluster's leader: %s", a.advise(why))
+		}
+	}
+	return nil
+}
+
+// advise adds what to check. Most often no reason is known, because a firewall or NAT drops connections silently.
+func (a admission) advise(why string) string {
+	advice := fmt.Sprintf("check that this machine can connect to the members' two ports for servers, "+
+		"that they can connect to %s (--host) without NAT, and what their logs say. "+
+		"A backup with --data on a member's machine needs no connection", a.address)
+	if strings.Contains(why, certificateRefusal) {
+		host, _, _ := net.SplitHostPort(a.address)
+		advice = "both sides must trust each other's certificates, and this command's must be valid for " + host
+	}
+	if why == "" {
+		return advice
+	}
+	return why + "; " + advice
+}
+
+// whyNotAdmitted asks the follower in this process why its connections fail.
+func whyNotAdmitted(ctx context.Context, self client.Dialer) string {
+	ctx, cancel := context.WithTimeout(ctx, remote.AskTime)
+	defer cancel()
+	status, err := client.Status(ctx, self, thisProcess)
+	if err != nil {
+		return "it does not answer"
+	}
+	return status.Why
+}

@@ -47,7 +47,14 @@ func TestRestoreOfAnArchiveSaysToUnpackIt(t *testing.T) {
 func TestBackupOfZooKeepersDirectorySaysWhoseItIs(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.MkdirAll("data/version-2", 0o700))
+	require.NoError(t, os.WriteFile("data/version-2/snapshot.0", []byte("ZKSN"), 0o600))
 	status, _, stderr := run("", "backup", "create", "--data", "data", "backups")
 	require.Equal(t, 1, status)
 	require.Contains(t, stderr, "only ZooKeeper's files")
+
+	// After the switch, those files are outdated, even if the server has lost its own snapshots.
+	require.NoError(t, os.WriteFile("data/identity", nil, 0o600))
+	status, _, stderr = run("", "backup", "create", "--data", "data", "backups")
+	require.Equal(t, 1, status)
+	require.NotContains(t, stderr, "only ZooKeeper's files")
 }

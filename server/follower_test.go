@@ -35,6 +35,8 @@ func TestFollowerWaitsAMinuteForAdmission(t *testing.T) {
 
 // TestFollowerSaysWhyItGivesUp runs on a simulated clock.
 func TestFollowerSaysWhyItGivesUp(t *testing.T) {
+	invited := neverAdmitted("server 7 is not a member and has no token")
+	invited.uninvited = nil
 	unencrypted := neverAdmitted("")
 	unencrypted.whenLate = func() error { return errors.New("server 2 encrypts") }
 	for _, c := range []struct {
@@ -47,6 +49,7 @@ func TestFollowerSaysWhyItGivesUp(t *testing.T) {
 		{neverAdmitted("remote error: tls: bad certificate"), time.Minute, "valid for 10.0.0.4"},
 		{neverAdmitted("server 7 is not a member and has no token"), electionTimeout, "permission denied"},
 		{neverAdmitted(peerlogin.ErrNotConfigured.Error()), electionTimeout, "--zoocfg"},
+		{invited, electionTimeout, "has no token"},
 		{unencrypted, electionTimeout, "server 2 encrypts"},
 	} {
 		synctest.Test(t, func(t *testing.T) {

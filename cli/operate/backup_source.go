@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/internal/collector"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
+	"github.com/zabkeeper/zabkeeper/server"
 )
 
 // load returns the newest state of the cluster, or of the data directory.
@@ -58,9 +59,9 @@ func (m *backupMaker) load(ctx context.Context) (state backup.Loaded, err error)
 
 // hasOnlyZooKeepersFiles reports whether a directory is that of a ZooKeeper, or of its stand-in.
 func hasOnlyZooKeepersFiles(dir string) bool {
-	_, theirs := os.Stat(filepath.Join(dir, "version-2"))
-	_, ours := os.Lstat(filepath.Join(dir, "snap"))
-	return theirs == nil && errors.Is(ours, fs.ErrNotExist)
+	own, zooKeepers, _ := server.HoldsData(dir) // the caller reports a directory that cannot be read
+	_, err := os.Lstat(filepath.Join(dir, "snap"))
+	return zooKeepers && !own && errors.Is(err, fs.ErrNotExist)
 }
 
 // explainBrokenLink replaces a report of damage if the directory's log is only out of sight, as that of a container is from its host.

@@ -153,11 +153,25 @@ func (ch *containerChoice) checkBothHalves(l *layout, others []zooKeeperFiles) e
 		case !other.snapshots && !inData.logs && !inLog.logs:
 			return refuse("its log is", other.dir, l.settingsToUse(l.data, other.dir))
 		case !other.logs && !inData.snapshots && !inLog.snapshots:
-			return refuse("its snapshots are", other.dir, l.settingsToUse(other.dir, inLog.dir))
+			settings := l.settingsToUse(other.dir, inLog.dir)
+			if !ch.logSuffices(l, inLog.dir) {
+				return refuse("its snapshots are", other.dir, settings)
+			}
+			l.Warnings.add("", 0, other.dir, "ZooKeeper's snapshots are here, but the server reads only the log in "+inLog.dir,
+				"check that the latest writes are there")
 		}
 	}
 	return nil
 }
+
+// logSuffices reports whether a standalone server's log begins with its first write. A member's log proves less: it
+// lacks the writes that a leader has sent in a snapshot.
+func (ch *containerChoice) logSuffices(l *layout, dir string) bool {
+	_, err := fs.Stat(ch.files.Root, belowRoot(path.Join(dir, zooKeeperFolder, "log.1")))
+	return err == nil && !l.hasSeveralServers()
+}
+
+func (l *layout) hasSeveralServers() bool { return len(serverLine.FindAll(l.settings, 2)) > 1 }
 
 // warnOfEmptyStart names the places where ZooKeeper's data may be, although the server cannot see it.
 func (ch *containerChoice) warnOfEmptyStart(l *layout) {

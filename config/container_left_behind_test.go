@@ -96,13 +96,14 @@ func TestServerWithDataWarnsOfZooKeepersData(t *testing.T) {
 
 func TestAdviceForZooKeepersData(t *testing.T) {
 	both := []string{snapshotIn("/a"), logIn("/b")}
+	purged := []string{snapshotIn("/a"), "/b/version-2/log.1f"}
 	for _, test := range []struct {
 		variables string
 		files     []string
 		want      string
 	}{
 		{"ZOO_DATA_DIR=/a", both, "its log is in /b; to use it, set ZOO_DATA_DIR=/a and ZOO_DATA_LOG_DIR=/b;"},
-		{"ZOO_DATA_LOG_DIR=/b", both, "its snapshots are in /a; to use it, set ZOO_DATA_DIR=/a and"},
+		{"ZOO_DATA_LOG_DIR=/b", purged, "its snapshots are in /a; to use it, set ZOO_DATA_DIR=/a and"},
 		{ignoreData + "=/a", both, ignoreData + "=/a,/b"},
 		{"", []string{snapshotIn("/a")}, "also mount the volume with its transaction log"},
 		{"", []string{logIn("/a"), logIn("/b")}, "ZOO_DATA_DIR=DIRECTORY"},
@@ -116,6 +117,16 @@ func TestAdviceForZooKeepersData(t *testing.T) {
 		_, err := ChooseContainer(strings.Fields(test.variables), inImage(`/a /b /old\040data`, test.files...))
 		require.ErrorContains(t, err, test.want)
 	}
+}
+
+func TestWholeLogSufficesOnlyForAStandaloneServer(t *testing.T) {
+	container := inImage("/a", snapshotIn("/a"), logIn("/datalog"))
+	c, err := ChooseContainer(nil, container)
+	require.NoError(t, err)
+	require.ErrorContains(t, c.Warnings, "reads only the log in /datalog")
+
+	_, err = ChooseContainer([]string{"ZOO_SERVERS=server.1=a:1:2;3 server.2=b:1:2;3"}, container)
+	require.ErrorContains(t, err, "its snapshots are in /a")
 }
 
 func TestAdviceForUnreadZooCfgFitsTheImage(t *testing.T) {
@@ -154,6 +165,7 @@ func TestSearchOfMountsIsBounded(t *testing.T) {
 func TestWarningsOfWhatIsLeftBehind(t *testing.T) {
 	const confluent = "ZOOKEEPER_CLIENT_PORT=2181"
 	const options = `/java.env:export JVMFLAGS="` + loginOption + `"`
+	const zkEnv = `/zkEnv.sh:export SERVER_JVMFLAGS="-Xmx1g ` + loginOption + `"`
 	const settings = "/zoo.cfg:dataDir=/data\n"
 	for _, test := range []struct{ variables, mounts, file, want string }{
 		{variables: confluent, want: "anonymous volumes"},
@@ -171,6 +183,11 @@ func TestWarningsOfWhatIsLeftBehind(t *testing.T) {
 		{file: "/zookeeper/conf" + options, want: "do NOT apply"},
 		{file: "/conf" + options, mounts: "/conf", variables: "ALLOW_ANONYMOUS_LOGIN=yes", want: "do NOT apply"},
 		{file: "/conf" + options, mounts: "/conf"},
+		{file: "/zk/bin" + zkEnv, mounts: "/zk/bin/zkEnv.sh", want: "do NOT apply"},
+		{file: "/zk/bin" + zkEnv, mounts: "/zk/bin", variables: "ZOOBINDIR=/zk/bin"}, // readZkEnv reports it
+		{file: "/zk/bin/zkEnv.sh:ZK_SERVER_HEAP=2000", mounts: "/zk/bin"},
+		{file: "/zk/zoo_sample.cfg:sessionRequireClientSASLAuth=true", mounts: "/zk", want: "do NOT apply"},
+		{file: "/zk/zoo_sample.cfg:tickTime=2000", mounts: "/zk"},
 		{file: confluentTemplate + ":sessionRequireClientSASLAuth=true", want: "do NOT apply; " + moveToVariables},
 		{file: confluentTemplate + ":tickTime={{env['TICK']}}", want: fileIsUnread},
 		{file: "/data/conf" + settings, variables: "ZOOCFGDIR=/data/conf", want: "ZOO_CONF_DIR=/data/conf"},

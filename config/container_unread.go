@@ -30,14 +30,20 @@ func (ch *containerChoice) findSettings(l *layout, name string) []string {
 		files = append(files, "/"+file)
 	}
 	if !l.hasZooCfg {
-		for _, point := range mountPoints(ch.files.Root) {
-			if path.Base(point) == name {
-				point = path.Dir(point)
-			}
-			files = append(files, path.Join(point, name))
-		}
+		files = append(files, ch.inMounts(name)...)
 	}
 	return ch.operatorsFiles(l, files)
+}
+
+// inMounts returns where a file with this name would be if it, or its directory, were mounted.
+func (ch *containerChoice) inMounts(name string) (files []string) {
+	for _, point := range mountPoints(ch.files.Root) {
+		if path.Base(point) == name {
+			point = path.Dir(point)
+		}
+		files = append(files, path.Join(point, name))
+	}
+	return files
 }
 
 // operatorsFiles returns those of the files that exist, except in the directory where the server writes its own.
@@ -86,7 +92,11 @@ func (l *layout) adviceToRead(zoocfg string) string {
 
 // unreadProtections reports the other files of ZooKeeper and its start script, if they turn on logins or TLS.
 func (ch *containerChoice) unreadProtections(l *layout) (unread Problems) {
-	files := ch.findSettings(l, "zookeeper.properties")
+	files := slices.Concat(
+		ch.findSettings(l, "zookeeper.properties"),
+		ch.findSettings(l, "zoo_sample.cfg"), // Bitnami's image begins with a copy of it
+		ch.unreadZkEnvs(l),
+	)
 	for _, name := range shellFiles {
 		for _, file := range ch.findSettings(l, name) {
 			if path.Dir(file) != ch.scriptDirectory(l) {
@@ -103,6 +113,13 @@ func (ch *containerChoice) unreadProtections(l *layout) (unread Problems) {
 	return unread
 }
 
+// unreadZkEnvs returns each mounted zkEnv.sh, except the one that readZkEnv reports.
+func (ch *containerChoice) unreadZkEnvs(l *layout) []string {
+	searched := zkEnvFile(ch.values["ZOOBINDIR"], ch.scriptDirectory(l))
+	mounted := ch.operatorsFiles(l, ch.inMounts("zkEnv.sh"))
+	return slices.DeleteFunc(mounted, func(file string) bool { return file == searched })
+}
+
 // asksForProtection reports whether a file turns on logins or TLS, with a setting or with an option for Java.
 func asksForProtection(text []byte) bool {
 	return slices.ContainsFunc(parseProperties(text), func(p property) bool {
@@ -113,7 +130,7 @@ func asksForProtection(text []byte) bool {
 // unreadServerCount reports the variable from which Debezium's image writes its server lines, if there are none.
 func (ch *containerChoice) unreadServerCount(l *layout) (unread Problems) {
 	count, _ := strconv.Atoi(ch.values["SERVER_COUNT"]) // anything else is not meant for that image
-	if count > 1 && len(serverLine.FindAll(l.settings, 2)) < 2 {
+	if count > 1 && !l.hasSeveralServers() {
 		unread.add("$SERVER_COUNT", 0, "", "it has no effect, so each server runs ALONE, with a tree of its own",
 			"list the servers in ZOO_SERVERS, or in your zoo.cfg if you have one")
 	}

@@ -15,7 +15,7 @@ import (
 // which keeps the server from starting if they require a login. In lenient mode, they are returned and obeyed in that case.
 func (e *javaEnvironment) readZkEnv() (obeyed []property) {
 	bin, _ := e.lookUp("ZOOBINDIR")
-	file := filepath.Join(cmp.Or(bin, filepath.Join(e.directory(), "..", "bin")), "zkEnv.sh")
+	file := zkEnvFile(bin, e.directory())
 	text, err := e.read(file)
 	if errors.Is(err, fs.ErrPermission) { // most servers have no such file
 		e.warnings.add(file, 0, "", "the server cannot check this file for settings, which it would ignore", "make it readable for the server's user")
@@ -40,6 +40,11 @@ func (e *javaEnvironment) readZkEnv() (obeyed []property) {
 			fix: "move the option to SERVER_JVMFLAGS in java.env"})
 	}
 	return nil
+}
+
+// zkEnvFile returns the zkEnv.sh in bin. If bin is "", it is the one that belongs to this directory of settings.
+func zkEnvFile(bin, conf string) string {
+	return filepath.Join(cmp.Or(bin, filepath.Join(conf, "..", "bin")), "zkEnv.sh")
 }
 
 // includeLine matches a command that sources a file, and its name.

@@ -16,7 +16,10 @@ func (missingChrootError) Unwrap() error { return ErrNoNode }
 
 // explainMissingChroot replaces an ErrNoNode with an error that names the chroot, if the chroot itself is missing. The
 // check costs one request, so the client stops checking once it has seen the chroot.
-func (c *Client) explainMissingChroot(ctx context.Context, err error) error {
+func (c *Client) explainMissingChroot(ctx context.Context, path string, creates bool, err error) error {
+	if path == "/" && !creates {
+		return err // a program that looks for its chroot may compare the cause with ==
+	}
 	if c.opt.Chroot == "" || !errors.Is(err, ErrNoNode) || c.chrootSeen.Load() {
 		return err
 	}

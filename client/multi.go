@@ -116,7 +116,8 @@ func (c *Client) Multi(ctx context.Context, o *Ops) ([]Result, error) {
 	failed := slices.IndexFunc(results, func(r Result) bool { return r.Err != nil })
 	if failed >= 0 {
 		path := o.list[failed].path
-		err = &OpError{"multi", path, c.explainMissingChroot(ctx, results[failed].Err)}
+		creates := o.list[failed].code == 0
+		err = &OpError{"multi", path, c.explainMissingChroot(ctx, path, creates, results[failed].Err)}
 		for i := range failed { // servers report no error for the operations before the failed one
 			results[i].Err = wire.ErrRuntimeInconsistency
 		}

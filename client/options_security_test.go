@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
@@ -86,6 +88,13 @@ func TestDigestLogsInOnEveryConnection(t *testing.T) {
 			}
 			w.server.Drop()
 		}
+	})
+}
+
+func TestReadOfAMissingChrootHasThePlainCause(t *testing.T) {
+	withFixture(t, client.Options{Chroot: "/app"}, func(w *fixture) {
+		_, _, err := w.client.Get(w.Context(), "/")
+		require.Equal(w, &client.OpError{Op: "get", Path: "/", Err: client.ErrNoNode}, err)
 	})
 }
 

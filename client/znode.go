@@ -113,7 +113,7 @@ func (c *Client) call(ctx context.Context, name, path string, req *request, deco
 		}
 	}
 	if err != nil && name != "exists" { // a missing znode is not an error for Exists
-		err = c.explainMissingChroot(ctx, err)
+		err = c.explainMissingChroot(ctx, path, name == "create", err)
 	}
 	if err != nil {
 		return &OpError{name, path, err}

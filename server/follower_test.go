@@ -80,3 +80,12 @@ func TestFollowerTellsAReplacementFromAnOutage(t *testing.T) {
 		require.ErrorIs(t, checkHasLeader(t.Context(), clusterAt{address}), want, self)
 	}
 }
+
+func TestFollowerIsAskedWhyItIsNotAdmitted(t *testing.T) {
+	follower := clienttest.New()
+	t.Cleanup(follower.Close)
+	follower.Word("self", `{"why":"bad certificate"}`)
+	require.Equal(t, "bad certificate", whyNotAdmitted(t.Context(), follower.Dial))
+	follower.Word("self", "no status")
+	require.Equal(t, "it does not answer", whyNotAdmitted(t.Context(), follower.Dial))
+}

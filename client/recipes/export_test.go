@@ -22,3 +22,6 @@ func (h *Held) Stall() {
 	defer h.mu.Unlock()
 	h.deadline = h.deadline.Add(-timeout)
 }
+
+// OutliveSession simulates a client that has renewed its session before the lock's goroutine has learned of the expiry.
+func (h *Held) OutliveSession() { h.session-- }

@@ -106,6 +106,17 @@ func TestContextEndsAtOnceAfterAPause(t *testing.T) {
 	})
 }
 
+func TestContextEndsAtOnceInTheNextSession(t *testing.T) {
+	withEachHeld(t, func(w *fixture, _ *client.Client, held *recipes.Held) {
+		working, end := held.Context(w.Context())
+		defer end()
+		synctest.Wait()
+		held.OutliveSession()
+		require.ErrorIs(w, working.Err(), context.Canceled)
+		require.ErrorIs(w, held.Err(), client.ErrSessionExpired)
+	})
+}
+
 func TestDeletionAfterAPauseIsAnExpiry(t *testing.T) {
 	withEachHeld(t, func(w *fixture, c *client.Client, held *recipes.Held) {
 		synctest.Wait()

@@ -23,7 +23,7 @@ func (ch *containerChoice) checkLeftBehind(l *layout) error {
 		return nil
 	}
 	unread := ch.unreadZooCfgs(l)
-	l.Warnings = slices.Concat(l.Warnings, unread, ch.unreadProtections(l), ch.unreadServerCount(l))
+	l.Warnings = slices.Concat(l.Warnings, unread, ch.unreadProtections(l), ch.unreadZkEnvs(l), ch.unreadServerCount(l))
 	if l.hasOwnData {
 		ch.warnOfUnusedData(l)
 		return nil
@@ -137,7 +137,8 @@ func (ch *containerChoice) refuseEmptyStart(l *layout, found []zooKeeperFiles, u
 }
 
 // checkBothHalves returns an error if the settings lead only to ZooKeeper's snapshots or only to its log, while a mount
-// has just the other half. A snapshot alone may be that of an empty tree.
+// has just the other half. A snapshot alone may be that of an empty tree, and a log alone may end before the
+// newest snapshot.
 func (ch *containerChoice) checkBothHalves(l *layout, others []zooKeeperFiles) error {
 	inData := zooKeeperFilesIn(ch.files.Root, l.data)
 	inLog := inData
@@ -153,25 +154,11 @@ func (ch *containerChoice) checkBothHalves(l *layout, others []zooKeeperFiles) e
 		case !other.snapshots && !inData.logs && !inLog.logs:
 			return refuse("its log is", other.dir, l.settingsToUse(l.data, other.dir))
 		case !other.logs && !inData.snapshots && !inLog.snapshots:
-			settings := l.settingsToUse(other.dir, inLog.dir)
-			if !ch.logSuffices(l, inLog.dir) {
-				return refuse("its snapshots are", other.dir, settings)
-			}
-			l.Warnings.add("", 0, other.dir, "ZooKeeper's snapshots are here, but the server reads only the log in "+inLog.dir,
-				"check that the latest writes are there")
+			return refuse("its snapshots are", other.dir, l.settingsToUse(other.dir, inLog.dir))
 		}
 	}
 	return nil
 }
-
-// logSuffices reports whether a standalone server's log begins with its first write. A member's log proves less: it
-// lacks the writes that a leader has sent in a snapshot.
-func (ch *containerChoice) logSuffices(l *layout, dir string) bool {
-	_, err := fs.Stat(ch.files.Root, belowRoot(path.Join(dir, zooKeeperFolder, "log.1")))
-	return err == nil && !l.hasSeveralServers()
-}
-
-func (l *layout) hasSeveralServers() bool { return len(serverLine.FindAll(l.settings, 2)) > 1 }
 
 // warnOfEmptyStart names the places where ZooKeeper's data may be, although the server cannot see it.
 func (ch *containerChoice) warnOfEmptyStart(l *layout) {

@@ -96,14 +96,13 @@ func TestServerWithDataWarnsOfZooKeepersData(t *testing.T) {
 
 func TestAdviceForZooKeepersData(t *testing.T) {
 	both := []string{snapshotIn("/a"), logIn("/b")}
-	purged := []string{snapshotIn("/a"), "/b/version-2/log.1f"}
 	for _, test := range []struct {
 		variables string
 		files     []string
 		want      string
 	}{
 		{"ZOO_DATA_DIR=/a", both, "its log is in /b; to use it, set ZOO_DATA_DIR=/a and ZOO_DATA_LOG_DIR=/b;"},
-		{"ZOO_DATA_LOG_DIR=/b", purged, "its snapshots are in /a; to use it, set ZOO_DATA_DIR=/a and"},
+		{"ZOO_DATA_LOG_DIR=/b", both, "its snapshots are in /a; to use it, set ZOO_DATA_DIR=/a and"},
 		{ignoreData + "=/a", both, ignoreData + "=/a,/b"},
 		{"", []string{snapshotIn("/a")}, "also mount the volume with its transaction log"},
 		{"", []string{logIn("/a"), logIn("/b")}, "ZOO_DATA_DIR=DIRECTORY"},
@@ -119,14 +118,28 @@ func TestAdviceForZooKeepersData(t *testing.T) {
 	}
 }
 
-func TestWholeLogSufficesOnlyForAStandaloneServer(t *testing.T) {
-	container := inImage("/a", snapshotIn("/a"), logIn("/datalog"))
-	c, err := ChooseContainer(nil, container)
-	require.NoError(t, err)
-	require.ErrorContains(t, c.Warnings, "reads only the log in /datalog")
+func TestMountedZkEnvIsReported(t *testing.T) {
+	for script, reported := range map[string]bool{
+		`export SERVER_JVMFLAGS="-Xmx1g ` + loginOption + `"`:      true,
+		"JVMFLAGS=\"-Xmx1g\n  " + loginOption + `"`:                true,
+		`JVMFLAGS=-Dzookeeper.sessionRequireClientSASLAuth="true"`: true,
+		"JVMFLAGS=-Djava.security.auth.login.config=/jaas.conf":    true,
+		"JVMFLAGS=-Dzookeeper.enforceQuota=true":                   true,
+		`. "$ZOOCFGDIR/login.env"`:                                 true,
+		"# JVMFLAGS=" + loginOption:                                false,
+		`JVMFLAGS="-Xmx1g -Dzookeeper.log.dir=/log"`:               false,
+	} {
+		for _, mount := range []string{"/zk/bin", "/zk/bin/zkEnv.sh"} {
+			container := inImage(mount, "/zk/bin/zkEnv.sh:"+script, "/conf/login.env:JVMFLAGS="+loginOption)
+			c, err := ChooseContainer(nil, container)
+			require.NoError(t, err)
+			require.Equal(t, reported, strings.Contains(c.Warnings.Error(), "does NOT apply"), script)
 
-	_, err = ChooseContainer([]string{"ZOO_SERVERS=server.1=a:1:2;3 server.2=b:1:2;3"}, container)
-	require.ErrorContains(t, err, "its snapshots are in /a")
+			c, err = ChooseContainer([]string{"ZOOBINDIR=/zk/bin"}, container)
+			require.NoError(t, err)
+			require.Empty(t, c.Warnings, "readZkEnv reports this file")
+		}
+	}
 }
 
 func TestAdviceForUnreadZooCfgFitsTheImage(t *testing.T) {
@@ -165,7 +178,6 @@ func TestSearchOfMountsIsBounded(t *testing.T) {
 func TestWarningsOfWhatIsLeftBehind(t *testing.T) {
 	const confluent = "ZOOKEEPER_CLIENT_PORT=2181"
 	const options = `/java.env:export JVMFLAGS="` + loginOption + `"`
-	const zkEnv = `/zkEnv.sh:export SERVER_JVMFLAGS="-Xmx1g ` + loginOption + `"`
 	const settings = "/zoo.cfg:dataDir=/data\n"
 	for _, test := range []struct{ variables, mounts, file, want string }{
 		{variables: confluent, want: "anonymous volumes"},
@@ -183,9 +195,6 @@ func TestWarningsOfWhatIsLeftBehind(t *testing.T) {
 		{file: "/zookeeper/conf" + options, want: "do NOT apply"},
 		{file: "/conf" + options, mounts: "/conf", variables: "ALLOW_ANONYMOUS_LOGIN=yes", want: "do NOT apply"},
 		{file: "/conf" + options, mounts: "/conf"},
-		{file: "/zk/bin" + zkEnv, mounts: "/zk/bin/zkEnv.sh", want: "do NOT apply"},
-		{file: "/zk/bin" + zkEnv, mounts: "/zk/bin", variables: "ZOOBINDIR=/zk/bin"}, // readZkEnv reports it
-		{file: "/zk/bin/zkEnv.sh:ZK_SERVER_HEAP=2000", mounts: "/zk/bin"},
 		{file: "/zk/zoo_sample.cfg:sessionRequireClientSASLAuth=true", mounts: "/zk", want: "do NOT apply"},
 		{file: "/zk/zoo_sample.cfg:tickTime=2000", mounts: "/zk"},
 		{file: confluentTemplate + ":sessionRequireClientSASLAuth=true", want: "do NOT apply; " + moveToVariables},

@@ -95,7 +95,6 @@ func (ch *containerChoice) unreadProtections(l *layout) (unread Problems) {
 	files := slices.Concat(
 		ch.findSettings(l, "zookeeper.properties"),
 		ch.findSettings(l, "zoo_sample.cfg"), // Bitnami's image begins with a copy of it
-		ch.unreadZkEnvs(l),
 	)
 	for _, name := range shellFiles {
 		for _, file := range ch.findSettings(l, name) {
@@ -113,11 +112,23 @@ func (ch *containerChoice) unreadProtections(l *layout) (unread Problems) {
 	return unread
 }
 
-// unreadZkEnvs returns each mounted zkEnv.sh, except the one that readZkEnv reports.
-func (ch *containerChoice) unreadZkEnvs(l *layout) []string {
-	searched := zkEnvFile(ch.values["ZOOBINDIR"], ch.scriptDirectory(l))
-	mounted := ch.operatorsFiles(l, ch.inMounts("zkEnv.sh"))
-	return slices.DeleteFunc(mounted, func(file string) bool { return file == searched })
+// unreadZkEnvs reports the settings in each mounted zkEnv.sh, except in the one that readZkEnv reports.
+func (ch *containerChoice) unreadZkEnvs(l *layout) (unread Problems) {
+	conf := ch.scriptDirectory(l)
+	for _, file := range ch.operatorsFiles(l, ch.inMounts("zkEnv.sh")) {
+		if file == zkEnvFile(ch.values["ZOOBINDIR"], conf) {
+			continue
+		}
+		options, err := zkEnvSettings(file, conf, ch.files.Read)
+		if err != nil {
+			unread.add(file, 0, "", fileIsUnread, moveToVariables)
+		}
+		for _, p := range options {
+			unread.add(p.file, p.line, p.key, "the server does not run zkEnv.sh, so this option does NOT apply",
+				"move it to the container's variable for Java's options")
+		}
+	}
+	return unread
 }
 
 // asksForProtection reports whether a file turns on logins or TLS, with a setting or with an option for Java.
@@ -130,7 +141,7 @@ func asksForProtection(text []byte) bool {
 // unreadServerCount reports the variable from which Debezium's image writes its server lines, if there are none.
 func (ch *containerChoice) unreadServerCount(l *layout) (unread Problems) {
 	count, _ := strconv.Atoi(ch.values["SERVER_COUNT"]) // anything else is not meant for that image
-	if count > 1 && !l.hasSeveralServers() {
+	if count > 1 && len(serverLine.FindAll(l.settings, 2)) < 2 {
 		unread.add("$SERVER_COUNT", 0, "", "it has no effect, so each server runs ALONE, with a tree of its own",
 			"list the servers in ZOO_SERVERS, or in your zoo.cfg if you have one")
 	}

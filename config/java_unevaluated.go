@@ -16,20 +16,10 @@ import (
 func (e *javaEnvironment) readZkEnv() (obeyed []property) {
 	bin, _ := e.lookUp("ZOOBINDIR")
 	file := zkEnvFile(bin, e.directory())
-	text, err := e.read(file)
+	options, err := zkEnvSettings(file, e.directory(), e.read)
 	if errors.Is(err, fs.ErrPermission) { // most servers have no such file
 		e.warnings.add(file, 0, "", "the server cannot check this file for settings, which it would ignore", "make it readable for the server's user")
 	}
-	options := apparentOptions(file, text)
-	for _, line := range includeLine.FindAllSubmatch(text, -1) {
-		name := strings.NewReplacer(`"`, "", `'`, "", "{", "", "}", "").Replace(string(line[1]))
-		name = strings.NewReplacer("$ZOOCFGDIR", e.directory(), "$ZOOBINDIR", filepath.Dir(file)).Replace(name)
-		if filepath.IsAbs(name) && !slices.Contains(shellFiles, filepath.Base(name)) {
-			included, _ := e.read(name) // it may be optional
-			options = append(options, apparentOptions(name, included)...)
-		}
-	}
-	options = slices.DeleteFunc(options, func(p property) bool { return !isSetting(p.key) })
 	if e.lenient && slices.ContainsFunc(options, requiresLogin) {
 		e.warnings.add(file, 0, "", "this file seems to require a login, so the server obeys the options in it, although it does not run it",
 			"move them to SERVER_JVMFLAGS in java.env")
@@ -45,6 +35,25 @@ func (e *javaEnvironment) readZkEnv() (obeyed []property) {
 // zkEnvFile returns the zkEnv.sh in bin. If bin is "", it is the one that belongs to this directory of settings.
 func zkEnvFile(bin, conf string) string {
 	return filepath.Join(cmp.Or(bin, filepath.Join(conf, "..", "bin")), "zkEnv.sh")
+}
+
+// zkEnvSettings returns the options for a server that appear in a zkEnv.sh, or in the files that it sources.
+func zkEnvSettings(file, conf string, read func(string) ([]byte, error)) ([]property, error) {
+	text, err := read(file)
+	if err != nil {
+		return nil, err
+	}
+	options := apparentOptions(file, text)
+	for _, line := range includeLine.FindAllSubmatch(text, -1) {
+		name := strings.NewReplacer(`"`, "", `'`, "", "{", "", "}", "").Replace(string(line[1]))
+		name = strings.NewReplacer("$ZOOCFGDIR", conf, "$ZOOBINDIR", filepath.Dir(file)).Replace(name)
+		if filepath.IsAbs(name) && !slices.Contains(shellFiles, filepath.Base(name)) {
+			included, _ := read(name) // it may be optional
+			options = append(options, apparentOptions(name, included)...)
+		}
+	}
+	options = slices.DeleteFunc(options, func(p property) bool { return !isSetting(p.key) })
+	return options, nil
 }
 
 // includeLine matches a command that sources a file, and its name.

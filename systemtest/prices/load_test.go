@@ -19,7 +19,8 @@ type load struct {
 	znodes     int
 	valueBytes int
 	rounds     int // how often a server goes away and returns
-	writes     int // in each round
+	steps      int // in each round; after each one, a backup and an emptied server fetch the tree
+	writes     int // in each step
 	inFlight   int
 }
 

@@ -15,43 +15,63 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// meter measures one program. The second server is an observer, which catches up as a voter does, but never takes the lead.
+// meter measures one program. The servers that go away are observers, which catch up as voters do, but never take the
+// lead.
 type meter struct {
-	t                *testing.T
-	cluster          *processes.Cluster
-	leader, observer *processes.Server
-	bill             bill
+	t                          *testing.T
+	cluster                    *processes.Cluster
+	leader, returning, emptied *processes.Server
+	bill                       bill
 }
 
 func measure(t *testing.T, program string, l load) bill {
-	specs := processes.Loopback(t, 2)
+	specs := processes.Loopback(t, 3)
 	specs[1].Words = "role=observer"
+	specs[2].Words = "role=observer"
 	c := processes.Prepare(t, specs, "")
 	c.Program = program
 	c.StartAll()
-	m := &meter{t: t, cluster: c, leader: c.Servers[0], observer: c.Servers[1], bill: bill{}}
+	m := &meter{
+		t:         t,
+		cluster:   c,
+		leader:    c.Servers[0],
+		returning: c.Servers[1],
+		emptied:   c.Servers[2],
+		bill:      bill{},
+	}
 	l.fill(t, m.leader, m.awaitSnapshot)
 	c.Settle()
+	m.stop(m.returning)
+	m.stop(m.emptied)
 	for range l.rounds {
-		m.stop(m.observer)
-		l.rewrite(t, m.leader, m.awaitSnapshot)
-		m.countTraffic(toReturning, m.startObserver)
-		m.stop(m.observer)
-		m.countTraffic(toBackup, m.backUp)
+		for range l.steps {
+			l.rewrite(t, m.leader, m.awaitSnapshot)
+			m.countTraffic(toBackup, m.backUp)
+			require.NoError(t, os.RemoveAll(m.emptied.Data))
+			m.catchUp(toEmptied, m.emptied)
+		}
+		m.catchUp(toReturning, m.returning)
 		m.restartLeader()
-		require.NoError(t, os.RemoveAll(m.observer.Data))
-		m.countTraffic(toEmptied, m.startObserver)
 	}
-	for _, p := range []price{toReturning, toEmptied, toBackup, restartRead} {
-		m.bill[p] /= float64(l.rounds) // each round finds a snapshot of another age
-	}
+	m.bill[toBackup] /= float64(l.rounds * l.steps)
+	m.bill[toEmptied] /= float64(l.rounds * l.steps)
+	m.bill[toReturning] /= float64(l.rounds)
+	m.bill[restartRead] /= float64(l.rounds)
 	m.bill[syncs] = countSyncs(t, program, l)
 	return m.bill
 }
 
-func (m *meter) startObserver() {
-	m.cluster.StartAll()
-	m.cluster.Settle()
+// catchUp runs a server until it has all of the leader's transactions, and counts the traffic.
+func (m *meter) catchUp(p price, s *processes.Server) {
+	m.countTraffic(p, func() {
+		m.cluster.Start(s)
+		m.cluster.AwaitServing(s)
+		processes.Eventually(m.t, "the server has caught up", func() bool {
+			applied := s.Zxid()
+			return applied != 0 && applied == m.leader.Zxid()
+		})
+	})
+	m.stop(s)
 }
 
 func (m *meter) backUp() {

@@ -39,8 +39,8 @@ type price struct {
 	margin float64 // the factor by which it may exceed that of the releases
 }
 
-// Between two or three runs of one program, memory differed by up to 11 %, a restart's reads by 16 %, and the others by 1 %.
-// The margins are at least twice that, and leave room for one more segment or a later snapshot.
+// Between runs of one program, a restart's reads differed by up to 22 %, memory by 11 %, the disk space by one segment,
+// and the traffic by 5 %. The margins are about twice that, or more.
 var (
 	toReturning = price{"MB sent to a returning server", 1.3}
 	toEmptied   = price{"MB sent to an emptied server", 1.3}
@@ -60,9 +60,27 @@ const marginOverSnapshot = 1.5
 // bill has the prices of one program.
 type bill map[price]float64
 
+// An emptied server or a backup gets a snapshot and the log after it, and servers take snapshots at random intervals.
+// So a step must be less than half of an interval. Otherwise, all steps can happen to find an old snapshot.
 var loads = []load{
-	{name: "small", znodes: 50_000, valueBytes: 100, rounds: 6, writes: 170_000, inFlight: 500},
-	{name: "large", znodes: 800, valueBytes: 100_000, rounds: 4, writes: 1700, inFlight: 10},
+	{
+		name:       "small",
+		znodes:     50_000,
+		valueBytes: 100,
+		rounds:     6,
+		steps:      2,
+		writes:     85_000,
+		inFlight:   500,
+	},
+	{
+		name:       "large",
+		znodes:     800,
+		valueBytes: 100_000,
+		rounds:     4,
+		steps:      4,
+		writes:     430,
+		inFlight:   10,
+	},
 }
 
 func TestPrices(t *testing.T) {

@@ -14,19 +14,15 @@ import (
 	"github.com/rs/zerolog/diode"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/logqueue"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
-// logLinesMax is how many log lines may wait for a slow disk or terminal.
-const logLinesMax = 4096
-
-// NewLogQueue returns a writer that passes log lines to out in the background, because a
-// server's event loop must not wait for the disk with the log file. If too many lines wait, it
-// drops the oldest.
+// NewLogQueue returns a writer that passes log lines to out in the background. If too many lines wait, it drops the
+// oldest. It can hold a line back until the next one, so it remains only for programs that rely on its type.
 func NewLogQueue(out io.Writer) diode.Writer {
-	return diode.NewWriter(struct{ io.Writer }{out}, logLinesMax, 0, func(missed int) {
-		_, _ = fmt.Fprintf(out, `{"level":"warn","message":"%d log lines were dropped"}`+"\n", missed)
-	})
+	report := func(missed int) { logqueue.ReportDropped(out, missed) }
+	return diode.NewWriter(struct{ io.Writer }{out}, logqueue.LinesMax, 0, report)
 }
 
 // NewLogger returns a logger that writes to out. Unless the settings name a format, it writes text for a

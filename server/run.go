@@ -19,6 +19,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/collector"
+	"github.com/zabkeeper/zabkeeper/internal/logqueue"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/serverzero"
@@ -75,8 +76,8 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 		}
 		stdout, terminal = r.file, false
 	}
-	out := NewLogQueue(stdout)
-	defer out.Close() //nolint:errcheck // there is nowhere to report it
+	out := logqueue.New(stdout)
+	defer out.Close()
 	log, err := NewLogger(&c.Log, terminal, out)
 	if err != nil {
 		return misconfigured(err)

@@ -20,6 +20,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/logqueue"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/server/remote"
@@ -134,8 +135,8 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	if f.nodes != "" && env.Cluster.DropInheritedTLS() {
 		o.Dialer = nil
 	}
-	out := serve.NewLogQueue(env.Stdout)
-	defer out.Close() //nolint:errcheck // there is nowhere to report it
+	out := logqueue.New(env.Stdout)
+	defer out.Close()
 	log, err := serve.NewLogger(&config.Log{Level: f.level, Format: "auto"}, env.Stdout, out)
 	if err != nil {
 		return console.Exit(console.StatusUsage, err)

@@ -197,9 +197,16 @@ func (r *reader) awaitOutput(c command, output string, lines int) {
 // awaitServerStart waits until a server that a command starts in the background is ready, or has ended.
 func (r *reader) awaitServerStart(c command, output string) {
 	r.Helper()
-	if strings.Contains(quoted.ReplaceAllString(c.text, ""), "zabkeeper serve") {
-		processes.Within(r, startTimeout, c.text+" has started", func() bool { return started.MatchString(readOutput(r.session, output)) })
+	if !strings.Contains(quoted.ReplaceAllString(c.text, ""), "zabkeeper serve") {
+		return
 	}
+	hasStarted := func() bool { return started.MatchString(readOutput(r.session, output)) }
+	defer func() {
+		if !hasStarted() {
+			r.Logf("the server has printed:\n%s", readOutput(r.session, output))
+		}
+	}()
+	processes.Within(r, startTimeout, c.text+" has started", hasStarted)
 }
 
 // logOtherTerminals logs, after a failure, what commands in other terminals have printed.

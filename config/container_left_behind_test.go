@@ -142,6 +142,22 @@ func TestMountedZkEnvIsReported(t *testing.T) {
 	}
 }
 
+func TestUnreadJavaEnvIsReadAsAScript(t *testing.T) {
+	for script, reported := range map[string]bool{
+		"JVMFLAGS=\"-Xmx1g\n  " + loginOption + `"`:                 true,
+		"JVMFLAGS=\"-Xmx1g\n  -Dzookeeper.secureClientPort=2281\"":  true,
+		`JVMFLAGS=-Dzookeeper.sessionRequireClientSASLAuth="true"`:  true,
+		`JVMFLAGS=-Dzookeeper.sessionRequireClientSASLAuth="false"`: false,
+		"# JVMFLAGS=" + loginOption:                                 false,
+	} {
+		t.Run(script, func(t *testing.T) {
+			c, err := ChooseContainer(nil, inImage("", "/zookeeper/conf/java.env:"+script))
+			require.NoError(t, err)
+			require.Equal(t, reported, strings.Contains(c.Warnings.Error(), protectionIsUnread))
+		})
+	}
+}
+
 func TestAdviceForUnreadZooCfgFitsTheImage(t *testing.T) {
 	for data, want := range map[string]string{
 		officialImage.data:  "set ZOO_CONF_DIR=/zookeeper/conf",

@@ -133,6 +133,11 @@ func (ch *containerChoice) unreadZkEnvs(l *layout) (unread Problems) {
 
 // asksForProtection reports whether a file turns on logins or TLS, with a setting or with an option for Java.
 func asksForProtection(text []byte) bool {
+	for _, option := range apparentOptions("", text) { // a script's quotes and line breaks mislead parseProperties
+		if securityVariable.MatchString(option.key + "=" + option.value) {
+			return true
+		}
+	}
 	return slices.ContainsFunc(parseProperties(text), func(p property) bool {
 		return protectionOf(p) != "" || securityVariable.MatchString(p.value)
 	})

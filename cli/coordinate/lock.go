@@ -19,6 +19,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/coordinate/internal/holder"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/cli/internal/usershell"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/internal/process"
@@ -172,6 +173,9 @@ func runLocked(cmd *cobra.Command, env *cluster.Environment, f *lockFlags, args 
 func newLockedCommand(env *cluster.Environment, f *lockFlags, args []string) (*lockedCommand, error) {
 	if f.name != wording.PrintableLine(f.name) {
 		return nil, fmt.Errorf("--name %q has characters that cannot be printed in a line", f.name)
+	}
+	if err := usershell.CheckZnode(args[0]); err != nil {
+		return nil, err
 	}
 	c, err := env.Cluster.Find("")
 	if slices.Contains(args[1:], "--server") {

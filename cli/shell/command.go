@@ -14,6 +14,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/cli/internal/usershell"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 )
 
@@ -169,6 +170,9 @@ func (c *command) newInput(args []string, flags *pflag.FlagSet) (*input, error) 
 	for i := range min(c.paths, len(in.args)) {
 		if in.args[i] == "" {
 			return in, c.withUsage(errors.New("a path is empty; is a variable not set?"))
+		}
+		if err := usershell.CheckZnode(in.args[i]); err != nil {
+			return in, c.withUsage(err)
 		}
 		in.args[i] = absolute(in.args[i])
 		if c.trimsSlashes() {

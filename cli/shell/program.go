@@ -17,6 +17,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/cli/internal/usershell"
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
@@ -155,7 +156,7 @@ func addressFirst(cmd *cobra.Command, args []string) (address string, words []st
 		return address, words, nil
 	}
 	if last := args[len(args)-1]; isInputFile(last) {
-		return "", nil, fmt.Errorf("%s is a file; to run its commands, write < %[1]s", last)
+		return "", nil, fmt.Errorf("%s is a file; to run its commands, %s", last, usershell.InputAdvice(last))
 	}
 	if len(words) == 0 {
 		return address, nil, nil

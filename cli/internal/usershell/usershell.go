@@ -1,0 +1,34 @@
+// Package usershell knows how the shells of Windows differ from those of Unix.
+//
+// Contract: it only examines and builds text. On other systems, it accepts every path.
+package usershell
+
+import (
+	"fmt"
+	"regexp"
+	"runtime"
+)
+
+var withDrive = regexp.MustCompile(`^[A-Za-z]:[/\\]`)
+
+// CheckZnode refuses the path of a znode that begins with a drive. Git Bash turns /app into
+// C:/Program Files/Git/app, which would name another znode, because the leading slash is optional.
+func CheckZnode(path string) error { return checkZnode(runtime.GOOS, path) }
+
+func checkZnode(system, path string) error {
+	if system == "windows" && withDrive.MatchString(path) {
+		return fmt.Errorf("%s is the path of a file, not of a znode; "+
+			"in Git Bash, run 'export MSYS_NO_PATHCONV=1' so that it leaves paths as they are", path)
+	}
+	return nil
+}
+
+// InputAdvice says how to give a file to a command as its input. PowerShell has no operator <.
+func InputAdvice(file string) string { return inputAdvice(runtime.GOOS, file) }
+
+func inputAdvice(system, file string) string {
+	if system == "windows" {
+		return fmt.Sprintf("write < %s, or in PowerShell: Get-Content %[1]s | zabkeeper cli", file)
+	}
+	return "write < " + file
+}

@@ -37,12 +37,14 @@ const (
 	fieldTable
 	fieldConfigZxid
 	fieldSpans
-	// Earlier releases do not send the fields from here on.
 	fieldAdoptsNothing
 	fieldChain
 	fieldFormat
 	fieldHasClients
 )
+
+// firstOptional is the first of the fields that earlier releases do not send.
+const firstOptional = fieldAdoptsNothing
 
 // content says what the second element of a message holds.
 type content uint8
@@ -54,8 +56,10 @@ const (
 	payload
 )
 
-// layout is the wire format of one kind. New elements may be added at the end if 0 is the right value when
-// they are missing. Any other change needs a new protocol version.
+// layout is the wire format of one kind. An element may be added at the end if 0 is the right value
+// when it is missing. It needs a new constant at the end of the fields, even if another kind has
+// the same value: the decoder requires those before firstOptional, so it would refuse what released
+// servers send. Any other change needs a new protocol version. released_test.go pins all layouts.
 type layout struct {
 	known  bool // false for a kind that does not exist
 	second content
@@ -237,7 +241,7 @@ func (d *decoder) each(known func(kind uint64) bool, fn func(kind uint64, elemen
 // message decodes the rest of a message with n elements, after its type.
 func (d *decoder) message(from zxid.ServerID, m *zab.Message, n int) {
 	format := layoutOf(m.Kind)
-	for last := len(format.fields) - 1; last >= 0 && format.fields[last] >= fieldAdoptsNothing && n <= headElements+last; last-- {
+	for last := len(format.fields) - 1; last >= 0 && format.fields[last] >= firstOptional && n <= headElements+last; last-- {
 		format.fields = format.fields[:last]
 	}
 	if want := headElements + len(format.fields); d.err == nil && n < want {

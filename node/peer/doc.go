@@ -18,7 +18,7 @@
 //
 // A frame is u32 length | u32 CRC-32C | payload, big-endian. A payload is a sequence of one or
 // more msgpack arrays. If a frame is too long, has a wrong checksum or cannot be decoded, its
-// connection is closed; no frame is skipped.
+// connection is closed with a warning; no frame is skipped.
 //
 //	hello        [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row, proof, progress,
 //	              votes as of]

@@ -221,11 +221,7 @@ func (t *Transport) receiveElection(c *connection, h Hello) {
 		_ = c.Close()
 		return
 	}
-	err := t.receiveElectionLoop(c, h)
-	if isInvalidData(err) {
-		t.Counters.FramesBad.Add(1)
-		t.opt.Log.Warn().Uint32("peer", uint32(h.Server)).Err(err).Msg("election connection closed")
-	}
+	t.noteIfUnreadable(h.Server, portServer, t.receiveElectionLoop(c, h))
 	t.mu.Lock()
 	if t.electionConns[h.Server] == c {
 		delete(t.electionConns, h.Server)

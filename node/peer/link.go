@@ -92,9 +92,7 @@ func (t *Transport) runLink(l *link, accepted bool) {
 		delete(t.accepted, l.peer)
 	}
 	t.mu.Unlock()
-	if isInvalidData(l.why) {
-		t.Counters.FramesBad.Add(1)
-	}
+	t.noteIfUnreadable(l.peer, portLeader, l.why)
 	t.opt.Log.Debug().Uint64("link", uint64(l.id)).Uint32("peer", uint32(l.peer)).Err(l.why).Msg("link ended")
 	t.opt.Handler.LinkDown(l.id, l.why)
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/election"
@@ -167,6 +168,22 @@ func TestBadFramesEndTheLink(t *testing.T) {
 			t.Errorf("%s: got %d bad frames, want 1", test.name, got)
 		}
 	}
+}
+
+func TestUnreadableMessagesAreLoggedAtALimitedRate(t *testing.T) {
+	var log bytes.Buffer
+	s := cluster(t, 2)[0]
+	s.opt.Log = zerolog.New(zerolog.SyncWriter(&log)).Level(zerolog.WarnLevel)
+	s.start(t)
+	pongWithoutTime := []byte{0x97, byte(zab.Pong), 0xc0, 0, 0, 2, 1, 1}
+	for range 3 * unreadableLinesMax {
+		_, err := s.raw(t, 2).Write(appendFrame(nil, pongWithoutTime))
+		require.NoError(t, err)
+		require.ErrorIs(t, (<-s.downs).why, ErrMalformed)
+	}
+	require.NoError(t, s.Close())
+	require.Equal(t, unreadableLinesMax, strings.Count(log.String(), "is unreadable"))
+	require.Contains(t, log.String(), "pong of 7 elements, want 8")
 }
 
 // TestNewestLinkOfAPeerCounts: the older link is probably broken.

@@ -59,6 +59,24 @@ func TestRollingUpgradeInFormat3(t *testing.T) {
 	require.Contains(t, outputOf(t, "ls", "--server", cluster.Servers[0].Client, "/house"), "kept")
 }
 
+// A rolling upgrade can succeed without this, because an old server leads if the new one cannot.
+func TestUpgradedServerLeads(t *testing.T) {
+	t.Parallel()
+	cluster := startRelease(t, releases.Last(t))
+	upgraded := cluster.Servers[0]
+	replace(t, cluster, upgraded, processes.Binary)
+	load := startLoad(t, cluster)
+	processes.Eventually(t, "the upgraded server leads", func() bool {
+		_, err := processes.Run("cli", upgraded.Client, "elect-leader", "--to", "1")
+		return err == nil && cluster.Leader() == upgraded
+	})
+	load.awaitProgress("under the upgraded leader")
+	load.finish()
+	for _, s := range cluster.Servers {
+		require.NotContains(t, s.ReadLog(), "is unreadable")
+	}
+}
+
 func startRelease(t *testing.T, version string) *processes.Cluster {
 	t.Helper()
 	cluster := processes.Prepare(t, processes.Loopback(t, 3), timeouts.Real+settings) // the versions must meet each other's timeouts

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -23,6 +24,46 @@ const zooKeeperFolder = "version-2"
 type zooKeeperFiles struct {
 	dir             string
 	snapshots, logs bool
+	folder          fs.FileInfo
+}
+
+// isSame also recognizes a volume that is mounted at two paths.
+func (f zooKeeperFiles) isSame(other zooKeeperFiles) bool {
+	return f.dir == other.dir || os.SameFile(f.folder, other.folder)
+}
+
+// partialFS is a file system in which some directories seem not to exist, so that nothing waits for them.
+type partialFS struct {
+	root   fs.FS
+	hidden []string // absolute paths
+}
+
+// noFiles is the file system outside of a container.
+var noFiles fs.FS = &partialFS{hidden: []string{"/"}}
+
+func (p *partialFS) hides(name string) bool {
+	return slices.ContainsFunc(p.hidden, func(dir string) bool { return isWithin("/"+name, dir) })
+}
+
+// Open implements fs.FS.
+func (p *partialFS) Open(name string) (fs.File, error) {
+	if p.hides(name) {
+		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
+	}
+	return p.root.Open(name)
+}
+
+// Stat implements fs.StatFS. Without it, fs.Stat would open the file, and block on a pipe.
+func (p *partialFS) Stat(name string) (fs.FileInfo, error) {
+	if p.hides(name) {
+		return nil, &fs.PathError{Op: "stat", Path: name, Err: fs.ErrNotExist}
+	}
+	return fs.Stat(p.root, name)
+}
+
+// isWithin reports whether a path is dir, or lies below it.
+func isWithin(name, dir string) bool {
+	return name == dir || strings.HasPrefix(name, strings.TrimSuffix(dir, "/")+"/")
 }
 
 // mountEscapes undoes the escapes in /proc/self/mountinfo.
@@ -48,9 +89,10 @@ func mountPoints(root fs.FS) (points []string) {
 // belowRoot returns the name that an fs.FS has for an absolute path.
 func belowRoot(name string) string { return strings.TrimPrefix(name, "/") }
 
-// findZooKeeperFiles returns the directories in the mounts that have ZooKeeper's files, sorted by name.
-func findZooKeeperFiles(root fs.FS) (found []zooKeeperFiles) {
-	var dirs []string
+// findZooKeeperFiles returns the directories that have ZooKeeper's files, in the mounts and among
+// some others, sorted by name.
+func findZooKeeperFiles(root fs.FS, others ...string) (found []zooKeeperFiles) {
+	dirs := slices.Clone(others)
 	for _, point := range mountPoints(root) {
 		if path.Base(point) == zooKeeperFolder {
 			dirs = append(dirs, path.Dir(point))
@@ -87,7 +129,8 @@ func upperDirectories(root fs.FS, point string) []string {
 // zooKeeperFilesIn looks into one directory. If ZooKeeper's folder exists but cannot be read, it counts as full.
 func zooKeeperFilesIn(root fs.FS, dir string) zooKeeperFiles {
 	folder := path.Join(dir, zooKeeperFolder)
-	if _, err := fs.Stat(root, belowRoot(folder)); err != nil {
+	info, err := fs.Stat(root, belowRoot(folder))
+	if err != nil {
 		return zooKeeperFiles{dir: dir}
 	}
 	entries, err := firstEntries(root, folder)
@@ -95,7 +138,7 @@ func zooKeeperFilesIn(root fs.FS, dir string) zooKeeperFiles {
 		matches := func(entry fs.DirEntry) bool { return strings.HasPrefix(entry.Name(), prefix) }
 		return errors.Is(err, fs.ErrPermission) || slices.ContainsFunc(entries, matches)
 	}
-	return zooKeeperFiles{dir: dir, snapshots: has("snapshot."), logs: has("log.")}
+	return zooKeeperFiles{dir: dir, snapshots: has("snapshot."), logs: has("log."), folder: info}
 }
 
 // firstEntries lists a directory up to the limit. It opens nothing else, because a mounted pipe would block.

@@ -1,16 +1,13 @@
 package config
 
 import (
-	"errors"
-	"io/fs"
-	"maps"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// This file makes sure that each variable for logins or TLS has an effect or a message.
+// This file knows which settings turn on logins or TLS, and which of them a container has.
 
 // protection is something that keeps strangers out. Its value says what happens without it.
 type protection string
@@ -30,9 +27,42 @@ var prerequisites = map[protection][]string{
 	protectsServerTLS:    {"ssl.quorum.keyStore.location=FILE", "ssl.quorum.trustStore.location=FILE"},
 }
 
-// withPrerequisites returns a line that turns a protection on, and those that it needs.
-func withPrerequisites(p property) string {
-	return p.shown() + " (which needs " + strings.Join(prerequisites[protectionOf(p)], " and ") + ")"
+// adviceToSet says how a layout gets the lines that turn protections on, and what they need.
+func (l *layout) adviceToSet(lines []property) string {
+	var settings, needs []string
+	for _, p := range lines {
+		settings = append(settings, l.spelling(p))
+		for _, line := range prerequisites[protectionOf(p)] {
+			key, value, _ := strings.Cut(line, "=")
+			if need := l.spelling(property{key: key, value: value}); !slices.Contains(needs, need) {
+				needs = append(needs, need)
+			}
+		}
+	}
+	all := strings.Join(settings, " and ") + " (which needs " + strings.Join(needs, " and ") + ")"
+	switch {
+	case l.hasZooCfg:
+		return "add " + all + " to " + l.Own
+	case l.image == officialImage:
+		return "add " + all + " to " + extraSettings
+	}
+	return "set " + all
+}
+
+// wordBoundary matches where a new word of a key begins, as in sessionRequireClientSASLAuth.
+var wordBoundary = regexp.MustCompile(`([a-z])([A-Z])|(SASL)([A-Z])`)
+
+// spelling returns a line of zoo.cfg in the form in which a layout accepts it.
+func (l *layout) spelling(p property) string {
+	name := strings.ReplaceAll(p.key, ".", "_")
+	switch {
+	case l.hasZooCfg || l.image == officialImage:
+	case l.image == bitnamiImage:
+		p.key = "ZOO_CFG_" + name
+	default:
+		p.key = confluentPrefix + strings.ToUpper(wordBoundary.ReplaceAllString(name, "$1${3}_$2$4"))
+	}
+	return p.shown()
 }
 
 // protectionOf returns the protection that a line of zoo.cfg turns on; "" for none.
@@ -66,6 +96,18 @@ func (s settingsInForce) has(wanted protection) bool {
 	return false
 }
 
+// lacking returns one line for each protection that these lines turn on, and the server would lack.
+func (s settingsInForce) lacking(lines []property) (lost []property) {
+	for _, p := range lines {
+		wanted := protectionOf(p)
+		isListed := slices.ContainsFunc(lost, func(other property) bool { return protectionOf(other) == wanted })
+		if wanted != "" && !s.has(wanted) && !isListed {
+			lost = append(lost, p)
+		}
+	}
+	return lost
+}
+
 // inForce returns the settings of a layout, with those on Java's command line.
 func (ch *containerChoice) inForce(l *layout) settingsInForce {
 	java := javaEnvironment{zoocfg: path.Join(l.Data, l.File), read: ch.files.Read, withoutStores: true}
@@ -90,44 +132,6 @@ func (ch *containerChoice) inForce(l *layout) settingsInForce {
 	return all
 }
 
-// checkProtection returns an error if a new server would lack a protection that a variable asks for. A server with data
-// only warns: it has run like this, or it replaces a ZooKeeper that has, and whose ACLs it keeps.
-func (ch *containerChoice) checkProtection(l *layout) error {
-	inForce := ch.inForce(l)
-	dropped := slices.Concat(l.droppedByZooCfg(inForce), ch.droppedAnonymousLogin(l, inForce))
-	if len(dropped) > 0 && !l.hasAnyData {
-		return dropped
-	}
-	l.Warnings = append(l.Warnings, dropped...)
-	ch.warnBesideZooCfg(l, inForce)
-	ch.warnOfLogins(l, inForce)
-	l.warnOfNewServerLogins()
-	if err := ch.checkOptionFiles(l); err != nil {
-		return err
-	}
-	ch.warnOfUnknownProtections(l)
-	return nil
-}
-
-// warnOnce warns of a variable, unless that has a warning already.
-func (l *layout) warnOnce(name, what, fix string) {
-	if !slices.ContainsFunc(l.Warnings, func(p Problem) bool { return p.File == "$"+name }) {
-		l.Warnings.add("$"+name, 0, "", what, fix)
-	}
-}
-
-// warnOfUnknownProtections warns of variables that look like an image's, but which none of the translations has read.
-func (ch *containerChoice) warnOfUnknownProtections(l *layout) {
-	for _, name := range slices.Sorted(maps.Keys(ch.values)) {
-		value := ch.values[name]
-		isConfluents := strings.HasPrefix(name, confluentPrefix) && aboutProtection.MatchString(name)
-		isBitnamis := strings.HasPrefix(name, "ALLOW_EMPTY_PASSWORD") && !meansYes(value) && !ch.enablesAuth(l)
-		if value != "" && !l.used[name] && (isConfluents || isBitnamis) {
-			l.warnOnce(name, "unknown variable: it has no effect", "correct or remove it")
-		}
-	}
-}
-
 // generated returns the settings that the variables stand for. The file of each is its variable, as in $ZOO_PORT.
 func (l *layout) generated() []property {
 	all := parseProperties([]byte(l.Text))
@@ -139,69 +143,15 @@ func (l *layout) generated() []property {
 	return all
 }
 
-// droppedByZooCfg returns the variables that ask for a protection which the operator's zoo.cfg lacks.
-func (l *layout) droppedByZooCfg(inForce settingsInForce) (dropped Problems) {
-	if !l.hasZooCfg {
-		return nil
-	}
-	for _, p := range l.generated() {
-		if wanted := protectionOf(p); wanted != "" && !inForce.has(wanted) {
-			dropped.add(p.file, 0, "", "it has no effect beside "+l.Own+", so "+string(wanted),
-				"add "+withPrerequisites(p)+" to that file, or remove the variable")
-		}
-	}
-	return dropped
-}
-
-// droppedAnonymousLogin reports an ALLOW_ANONYMOUS_LOGIN with which Bitnami's image refuses to start.
-func (ch *containerChoice) droppedAnonymousLogin(l *layout, inForce settingsInForce) (dropped Problems) {
-	name := anonymousLogin
-	value := ch.values[name]
-	if file := ch.values[name+"_FILE"]; file != "" {
-		name += "_FILE"
-		text, _ := ch.files.Read(file) // one that cannot be read allows nothing
-		value = strings.TrimSpace(string(text))
-	}
-	value = strings.Trim(value, `"'`) // a list in YAML and docker's --env-file keep the quotes
-	if ch.values[name] == "" || meansYes(value) || ch.enablesAuth(l) || inForce.has(protectsClientLogins) {
-		return nil
-	}
-	fix := "set ZOO_ENABLE_AUTH=yes with " + strings.Join(clientUserVariables, " and ")
-	if l.image != bitnamiImage || l.hasZooCfg {
-		fix = "add the setting " + withPrerequisites(property{key: "sessionRequireClientSASLAuth", value: "true"})
-	}
-	dropped.add("$"+name, 0, "", "this alone does not keep anonymous clients out", fix+", or remove the variable")
-	return dropped
-}
-
 func (ch *containerChoice) enablesAuth(l *layout) bool {
 	return l.image == bitnamiImage && meansYes(ch.values[clientAuthSwitch])
 }
 
-// warnBesideZooCfg warns of the other variables for logins or TLS, unless the operator's zoo.cfg says the same.
-func (ch *containerChoice) warnBesideZooCfg(l *layout, inForce settingsInForce) {
-	if !l.hasZooCfg {
-		return
-	}
-	names := slices.Concat(clientUserVariables, serverUserVariables)
-	for _, p := range l.generated() {
-		if aboutProtection.MatchString(p.key) && p.key != jaasKey && inForce[p.key] != p.value {
-			names = append(names, strings.TrimPrefix(p.file, "$"))
-		}
-	}
-	for _, name := range names {
-		if ch.values[name] != "" {
-			l.warnOnce(name, "it has no effect beside "+l.Own,
-				"make sure that this file or its JAAS file has the setting")
-		}
-	}
-}
-
 // warnOfLogins warns where logins are stricter, or less strict, than the variables suggest.
-func (ch *containerChoice) warnOfLogins(l *layout, inForce settingsInForce) {
+func (ch *containerChoice) warnOfLogins(l *layout) {
 	switch {
 	case !ch.enablesAuth(l) || l.hasZooCfg:
-	case inForce.has(protectsClientLogins):
+	case ch.inForce(l).has(protectsClientLogins):
 		l.Warnings.add("$"+clientAuthSwitch, 0, "",
 			"logins are mandatory: unlike Bitnami's image, this server refuses clients that do not log in",
 			"make sure that every client has a user and a password")
@@ -227,41 +177,4 @@ func (l *layout) warnOfNewServerLogins() {
 					"and then see docs/operate/security.md#logins-between-servers")
 		}
 	}
-}
-
-// checkOptionFiles reports variables such as JVMFLAGS_FILE. Reading them now could lock out the clients of an upgraded
-// server. Bitnami's image does read that one, so ZooKeeper's data is no reason to start without its protections.
-func (ch *containerChoice) checkOptionFiles(l *layout) error {
-	for _, name := range slices.Sorted(maps.Keys(ch.values)) {
-		base, isFile := strings.CutSuffix(name, "_FILE")
-		hasOptions := slices.Contains(zooKeeperVariables, base) || slices.Contains(kafkaVariables, base)
-		if !isFile || !hasOptions || ch.values[name] == "" {
-			continue
-		}
-		problem := Problem{
-			File: "$" + name,
-			What: "the options in this file have no effect",
-			Fix:  "move them to " + base,
-		}
-		if ch.mayProtect(ch.values[name], strings.Fields(ch.values[base])) {
-			problem.What += ", not even those for logins or TLS"
-			if !l.hasOwnData && (base == "JVMFLAGS" || !l.hasAnyData) {
-				return Problems{problem}
-			}
-		}
-		l.Warnings = append(l.Warnings, problem)
-	}
-	return nil
-}
-
-// mayProtect reports whether a file may have options for logins or TLS, other than those that the server gets anyway.
-func (ch *containerChoice) mayProtect(file string, given []string) bool {
-	text, err := ch.files.Read(file)
-	if err != nil {
-		return !errors.Is(err, fs.ErrNotExist)
-	}
-	return slices.ContainsFunc(strings.Fields(string(text)), func(option string) bool {
-		key, _, _ := strings.Cut(option, "=")
-		return isSetting(key) && aboutProtection.MatchString(key) && !slices.Contains(given, option)
-	})
 }

@@ -85,7 +85,7 @@ func TestEveryProtectionHasAnEffectOrAMessage(t *testing.T) {
 			if container.variables == allOn && strings.HasPrefix(name, "ALLOW_") { // they only demand ZOO_ENABLE_AUTH
 				continue
 			}
-			files := inImage(container.data, container.file, logIn(container.data), "/secret:"+value+"\n")
+			files := inImage(container.data, container.file, container.data+"/"+ownData, "/secret:"+value+"\n")
 			others := strings.Fields(container.variables)
 			others = slices.DeleteFunc(others, func(v string) bool { return v == variable })
 			without, _ := startWith(others, files)
@@ -98,7 +98,7 @@ func TestEveryProtectionHasAnEffectOrAMessage(t *testing.T) {
 	}
 }
 
-// TestDroppedProtection: a new server refuses to start until the operator makes one edit, and one with data warns.
+// TestDroppedProtection: only a server with its own data starts before the operator has made one edit.
 func TestDroppedProtection(t *testing.T) {
 	for _, test := range []struct{ variables, file, addedVariables, addedLine string }{
 		{variables: bitnamiClients, file: bitnamiZooCfg, addedLine: "sessionRequireClientSASLAuth=true"},
@@ -118,10 +118,11 @@ func TestDroppedProtection(t *testing.T) {
 
 			upgraded, err := ChooseContainer(variables, inImage("/bitnami", test.file, bitnamiImage.data+"/"+ownData))
 			require.NoError(t, err)
-			require.Contains(t, upgraded.Warnings.Error(), refusal.Error())
+			reason, _, _ := strings.Cut(refusal.Error(), "\n")
+			require.ErrorContains(t, upgraded.Warnings, reason)
 
 			_, err = ChooseContainer(variables, inImage("/bitnami", test.file, logIn(bitnamiImage.data)))
-			require.Equal(t, name == "JVMFLAGS_FILE", err != nil, "did ZooKeeper have this protection: %v", err)
+			require.ErrorContains(t, err, reason)
 
 			variables = append(variables, strings.Fields(test.addedVariables)...)
 			_, err = ChooseContainer(variables, inImage("/bitnami", test.file+test.addedLine))

@@ -321,9 +321,8 @@ func TestVariablesAreRewritten(t *testing.T) {
 		t.Errorf("got %+v, %v", second, err)
 	}
 	third, err := ChooseContainer([]string{"ZOO_CFG_EXTRA=secureClientPort=2281", "ZOOKEEPER_CLIENT_PORT=22181"}, later)
-	if err == nil || !strings.Contains(err.Error(), "ZOO_CFG_EXTRA is written for another image") {
-		t.Errorf("with TLS beside an old variable, got %+v, %v", third, err)
-	}
+	require.NoError(t, err)
+	require.ErrorContains(t, third.Warnings, "ZOO_CFG_EXTRA: it is written for another image")
 }
 
 // TestZooCfgStillAppliesAfterARestart: a zoo.cfg, which may ask for logins, still counts once it has put data into another image's directory.

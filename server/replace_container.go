@@ -9,7 +9,6 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/durable"
 	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
@@ -55,8 +54,13 @@ func (p *Plan) openAfterRehearsal(log zerolog.Logger, openPorts func() error) fu
 }
 
 // checkImageLogs returns an error if the settings lead to no log of ZooKeeper, while the log directory of one of its images has some. The
-// server would continue from a snapshot alone, which may be empty.
-func checkImageLogs(c *config.Config) error {
+// server would continue from a snapshot alone, which may be empty. It is for a manifest's own command, which bypasses
+// config.ChooseContainer.
+func (p *Plan) checkImageLogs() error {
+	if p.Container != nil {
+		return nil
+	}
+	c := p.Config
 	hasLogs := func(dir string) bool {
 		logs, _ := fs.Glob(os.DirFS(dir), "version-2/log.*") // the pattern is valid
 		return len(logs) > 0

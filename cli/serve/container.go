@@ -42,24 +42,23 @@ check: its exit status is 0 while the server serves clients.`,
 
 // runContainer runs a command of ZooKeeper's images.
 func runContainer(c *cobra.Command, command string, env *cluster.Environment) error {
-	if command == "-h" || command == "--help" {
-		return c.Help()
-	}
-	container, err := chooseContainer()
-	if err != nil {
-		return console.Exit(console.StatusUsage, err)
-	}
 	switch command {
+	case "-h", "--help":
+		return c.Help()
 	case "", "zkServer.sh start-foreground", "start-foreground", "/opt/bitnami/scripts/zookeeper/run.sh", "/etc/confluent/docker/run":
-		return serveContainer(c.Context(), container, env)
+		return serveContainer(c.Context(), env)
 	case "status", "zkServer.sh status":
-		return probeContainer(c.Context(), container, env)
+		return probeContainer(c.Context(), env)
 	default:
 		return fmt.Errorf("%q is not a command of this image; for others, set the entry point to zabkeeper", command)
 	}
 }
 
-func serveContainer(ctx context.Context, c *config.Container, env *cluster.Environment) error {
+func serveContainer(ctx context.Context, env *cluster.Environment) error {
+	c, err := config.ChooseContainer(os.Environ(), containerFiles())
+	if err != nil {
+		return console.Exit(console.StatusUsage, err)
+	}
 	if !zkscripts.InOwnImage() && !hasContainerSigns() {
 		return console.Exit(console.StatusUsage, errors.New("this command is the entry point of the container image; "+
 			"to run a server here, use 'zabkeeper serve' or set the image's variables, such as ZOO_DATA_DIR"))
@@ -151,9 +150,13 @@ func writeContainerConfig(c *config.Container, zoocfg string) error {
 }
 
 // probeContainer is the image's health check. With cap_drop, root cannot read the server's files, so it then becomes their owner.
-func probeContainer(ctx context.Context, c *config.Container, env *cluster.Environment) error {
+func probeContainer(ctx context.Context, env *cluster.Environment) error {
+	c, err := config.RunningContainer(os.Environ(), containerFiles())
+	if err != nil {
+		return console.Exit(console.StatusUsage, err)
+	}
 	s := containerStartup(c)
-	_, err := textfile.Read(s.zoocfg)
+	_, err = textfile.Read(s.zoocfg)
 	if errors.Is(err, fs.ErrPermission) && os.Getuid() == 0 && belongsTo(s.zoocfg, c.User) {
 		if err := becomeUser(c.User); err != nil {
 			return console.Exit(console.StatusFailed, fmt.Errorf("become user %d, who owns %s: %w", c.User, s.zoocfg, err))

@@ -20,12 +20,12 @@ func exists(file string) bool {
 	return err == nil
 }
 
-func chooseContainer() (*config.Container, error) {
+func containerFiles() config.ContainerFiles {
 	files := config.ContainerFiles{Read: textfile.Read, Mounted: mounted, Holds: server.HoldsData}
 	if zkscripts.InOwnImage() {
 		files.Root = os.DirFS("/")
 	}
-	return config.ChooseContainer(os.Environ(), files)
+	return files
 }
 
 // mounted reports whether a directory is a mount point.

@@ -83,17 +83,6 @@ func TestNoEmptyStartBesideZooKeepersData(t *testing.T) {
 	}
 }
 
-func TestServerWithDataWarnsOfZooKeepersData(t *testing.T) {
-	warnings := func(variables []string, files ...string) Problems {
-		c, err := ChooseContainer(variables, inImage("/old", append(files, "/data/"+ownData, logIn("/old"))...))
-		require.NoError(t, err)
-		return c.Warnings
-	}
-	require.ErrorContains(t, warnings(nil), ignoreData+"=/old")
-	require.Empty(t, warnings([]string{ignoreData + "=/old"}))
-	require.Empty(t, warnings(nil, snapshotIn("/data")), "a server that has replaced a ZooKeeper")
-}
-
 func TestAdviceForZooKeepersData(t *testing.T) {
 	both := []string{snapshotIn("/a"), logIn("/b")}
 	for _, test := range []struct {
@@ -133,7 +122,7 @@ func TestMountedZkEnvIsReported(t *testing.T) {
 			container := inImage(mount, "/zk/bin/zkEnv.sh:"+script, "/conf/login.env:JVMFLAGS="+loginOption)
 			c, err := ChooseContainer(nil, container)
 			require.NoError(t, err)
-			require.Equal(t, reported, strings.Contains(c.Warnings.Error(), "does NOT apply"), script)
+			require.Equal(t, reported, strings.Contains(c.Warnings.Error(), "NOT apply"), script)
 
 			c, err = ChooseContainer([]string{"ZOOBINDIR=/zk/bin"}, container)
 			require.NoError(t, err)
@@ -187,7 +176,7 @@ func TestSearchOfMountsIsBounded(t *testing.T) {
 		files = append(files, fmt.Sprintf("/wide/%d/file", i))
 	}
 	root := &countingFS{FS: inImage("/deep /wide /last", files...).Root}
-	require.Equal(t, []zooKeeperFiles{{dir: "/last/data", logs: true}}, findZooKeeperFiles(root))
+	require.Equal(t, []string{"/last/data"}, directoriesOf(findZooKeeperFiles(root)))
 	require.Less(t, root.opened, 2*searchDirectories)
 }
 
@@ -213,7 +202,7 @@ func TestWarningsOfWhatIsLeftBehind(t *testing.T) {
 		{file: "/conf" + options, mounts: "/conf"},
 		{file: "/zk/zoo_sample.cfg:sessionRequireClientSASLAuth=true", mounts: "/zk", want: "do NOT apply"},
 		{file: "/zk/zoo_sample.cfg:tickTime=2000", mounts: "/zk"},
-		{file: confluentTemplate + ":sessionRequireClientSASLAuth=true", want: "do NOT apply; " + moveToVariables},
+		{file: confluentTemplate + ":sessionRequireClientSASLAuth=true", want: "do NOT apply; to use it, add"},
 		{file: confluentTemplate + ":tickTime={{env['TICK']}}", want: fileIsUnread},
 		{file: "/data/conf" + settings, variables: "ZOOCFGDIR=/data/conf", want: "ZOO_CONF_DIR=/data/conf"},
 		{file: "/conf/my.cfg:tickTime=1", variables: "ZOOCFG=my.cfg", want: "mount it at /conf/zoo.cfg"},

@@ -1,0 +1,178 @@
+package config
+
+import (
+	"bytes"
+	"cmp"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+)
+
+// This file lists the files of a replaced image that the server does not read.
+
+const (
+	fileIsUnread       = "the server does not read this file"
+	protectionIsUnread = fileIsUnread + ", so its settings for logins or TLS do NOT apply"
+	moveToVariables    = "move its settings to the container's variables"
+)
+
+// otherSettings are files that count only if they turn on logins or TLS, because many mounts have
+// unused ones. Bitnami's image begins with a copy of zoo_sample.cfg.
+var otherSettings = []string{"zookeeper.properties", "zoo_sample.cfg"}
+
+// confluentTemplate is the file from which Confluent's image writes its settings. Operators replace it to set keys for
+// which that image has no variable, such as those that require logins.
+const confluentTemplate = "/etc/confluent/docker/zookeeper.properties.template"
+
+func (ch *containerChoice) unusedFiles(l *layout, inForce settingsInForce) unusedList {
+	list := slices.Concat(ch.unreadZooCfgs(l, inForce), ch.unreadProtections(l, inForce), ch.unreadZkEnvs(l, inForce))
+	return slices.DeleteFunc(list, func(u unused) bool { return ch.ignores(u.File) })
+}
+
+// withoutOtherMounts returns the files at which a server with its own data may look. It hides every
+// mount that has neither that data nor, by its path, the settings of an image.
+func (ch *containerChoice) withoutOtherMounts(l *layout) fs.FS {
+	if ch.files.Root == noFiles {
+		return noFiles
+	}
+	names := slices.Concat([]string{"conf", "zoo.cfg", "zkEnv.sh"}, otherSettings, shellFiles)
+	isNeeded := func(point string) bool {
+		return isWithin(l.data, point) ||
+			slices.Contains(names, path.Base(point)) ||
+			isWithin(point, path.Dir(confluentTemplate)) ||
+			l.Own != "" && isWithin(point, ch.scriptDirectory(l))
+	}
+	return &partialFS{root: ch.files.Root, hidden: slices.DeleteFunc(mountPoints(ch.files.Root), isNeeded)}
+}
+
+// findSettings returns the files with this name in the place of Debezium's image or of wurstmeister's. If the server
+// reads no zoo.cfg at all, it also returns any that is mounted.
+func (ch *containerChoice) findSettings(l *layout, name string) []string {
+	files := []string{"/zookeeper/conf/" + name}
+	inOpt, _ := fs.Glob(ch.files.Root, "opt/zookeeper*/conf/"+name) // the pattern is valid
+	for _, file := range inOpt {
+		files = append(files, "/"+file)
+	}
+	if !l.hasZooCfg {
+		files = append(files, ch.inMounts(name)...)
+	}
+	return ch.operatorsFiles(l, files)
+}
+
+// inMounts returns where a file with this name would be if it, or its directory, were mounted.
+func (ch *containerChoice) inMounts(name string) (files []string) {
+	for _, point := range mountPoints(ch.files.Root) {
+		if path.Base(point) == name {
+			point = path.Dir(point)
+		}
+		files = append(files, path.Join(point, name))
+	}
+	return files
+}
+
+// operatorsFiles returns those of the files that exist, except in the directory where the server writes its own.
+func (ch *containerChoice) operatorsFiles(l *layout, files []string) []string {
+	slices.Sort(files)
+	return slices.DeleteFunc(slices.Compact(files), func(file string) bool {
+		info, err := fs.Stat(ch.files.Root, belowRoot(file))
+		return err != nil || !info.Mode().IsRegular() || path.Dir(file) == l.Data
+	})
+}
+
+// unreadZooCfgs reports each zoo.cfg that the operator has provided in vain, also under another name.
+func (ch *containerChoice) unreadZooCfgs(l *layout, inForce settingsInForce) (list unusedList) {
+	namedForScript := path.Join("/", ch.scriptDirectory(l), cmp.Or(ch.values["ZOOCFG"], "zoo.cfg"))
+	files := append(ch.findSettings(l, "zoo.cfg"), namedForScript, confluentTemplate)
+	for _, file := range ch.operatorsFiles(l, files) {
+		text, _ := ch.files.Read(file) // one that cannot be read gets the warning, too
+		if bytes.HasPrefix(text, []byte(generatedNote)) || bytes.Equal(text, l.settings) {
+			continue
+		}
+		if lost := inForce.lacking(settingsInFile(text)); len(lost) > 0 {
+			list = append(list, ch.unreadProtection(file, cmp.Or(l.adviceToRead(file), l.adviceToSet(lost))))
+		} else {
+			list.add(unusedSetting, file, fileIsUnread, "to use it, "+cmp.Or(l.adviceToRead(file), moveToVariables))
+		}
+	}
+	return list
+}
+
+// unreadProtection returns the entry for a file whose logins or TLS the server would lack.
+func (ch *containerChoice) unreadProtection(file, use string) unused {
+	fix := "to use it, " + use + "; to ignore it, set " + ch.settingToIgnore(file)
+	return unused{kind: unusedProtectionFile, Problem: Problem{File: file, What: protectionIsUnread, Fix: fix}}
+}
+
+// scriptDirectory returns where ZooKeeper's start script looks for its files.
+func (ch *containerChoice) scriptDirectory(l *layout) string {
+	return path.Clean(cmp.Or(ch.values["ZOOCFGDIR"], path.Dir(l.Own)))
+}
+
+// adviceToRead says how the server can read a zoo.cfg; "" if it cannot. Only the official image has
+// ZOO_CONF_DIR, and data ties a server to its image.
+func (l *layout) adviceToRead(zoocfg string) string {
+	switch {
+	case path.Base(zoocfg) == "zoo.cfg" && (l.image == officialImage || !l.hasAnyData):
+		return "set ZOO_CONF_DIR=" + path.Dir(zoocfg)
+	case l.Own != "" && zoocfg != confluentTemplate:
+		return "mount it at " + l.Own
+	}
+	return ""
+}
+
+// unreadProtections reports the other files of ZooKeeper and its start script, if they turn on logins or TLS.
+func (ch *containerChoice) unreadProtections(l *layout, inForce settingsInForce) (list unusedList) {
+	for _, name := range slices.Concat(otherSettings, shellFiles) {
+		for _, file := range ch.findSettings(l, name) {
+			if slices.Contains(shellFiles, name) && path.Dir(file) == ch.scriptDirectory(l) { // the server reads it
+				continue
+			}
+			text, _ := ch.files.Read(file) // nothing is known of one that cannot be read
+			lost := inForce.lacking(settingsInFile(text))
+			if len(lost) > 0 && !bytes.HasPrefix(text, []byte(generatedNote)) {
+				list = append(list, ch.unreadProtection(file, l.adviceToSet(lost)))
+			}
+		}
+	}
+	return list
+}
+
+// unreadZkEnvs reports the settings in each mounted zkEnv.sh, except in the one that readZkEnv reports.
+func (ch *containerChoice) unreadZkEnvs(l *layout, inForce settingsInForce) (list unusedList) {
+	conf := ch.scriptDirectory(l)
+	for _, file := range ch.operatorsFiles(l, ch.inMounts("zkEnv.sh")) {
+		if file == zkEnvFile(ch.values["ZOOBINDIR"], conf) {
+			continue
+		}
+		options, err := zkEnvSettings(file, conf, ch.files.Read)
+		if err != nil {
+			list.add(unusedSetting, file, fileIsUnread, moveToVariables)
+		}
+		if lost := inForce.lacking(asSettings(options)); len(lost) > 0 {
+			list = append(list, ch.unreadProtection(file, l.adviceToSet(lost)))
+		}
+		for _, p := range asSettings(options) {
+			if protectionOf(p) == "" {
+				list.add(unusedSetting, p.file, "the server does not run zkEnv.sh, so its option "+p.key+" does NOT apply",
+					"move it to the container's variable for Java's options")
+			}
+		}
+	}
+	return list
+}
+
+// settingsInFile returns the lines of a file of properties, and what its options for Java stand for.
+// A script's quotes and line breaks would mislead parseProperties.
+func settingsInFile(text []byte) []property {
+	return append(parseProperties(text), asSettings(apparentOptions("", text))...)
+}
+
+// asSettings returns options for Java with their keys as in zoo.cfg.
+func asSettings(options []property) (settings []property) {
+	for _, p := range options {
+		p.key = strings.TrimPrefix(strings.TrimPrefix(p.key, "-D"), flagPrefix)
+		settings = append(settings, p)
+	}
+	return settings
+}

@@ -110,6 +110,7 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 		if err == nil || errors.Is(err, context.Canceled) { // while the server waited for others
 			return nil
 		}
+		p.startsAgain = true
 		if p.learnAddress(err, log) {
 			continue
 		}
@@ -243,6 +244,9 @@ func (p *Plan) startBackgroundTasks(n *node.Node, o *node.Options, ports *ports)
 	go func() { <-n.Done(); ports.close() }()
 	go collector.Pace(machine.Memory().Bytes, n.Done())
 	go reportToSystemd(n)
+	if p.inContainer() {
+		go announcePorts(n, o)
+	}
 	go p.warnOfStoredMembers(n, log)
 	go reloadKeytab(o.Auth, n.Done(), log)
 	go warnOfExpiry(o.Certificates, n.Done(), log)

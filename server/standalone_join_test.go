@@ -48,6 +48,17 @@ func TestStandaloneServerNeedsAToken(t *testing.T) {
 	}
 }
 
+func TestOnlyAnOpenStandaloneServerWarnsOfItsPorts(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for setting, warns := range map[string]bool{"": false, "joinWithoutToken=true": true, "standaloneEnabled=false": true} {
+		p := resolveZooCfg(t, "dataDir=data\nserver.1=127.0.0.1:2888:3888\nquorumListenOnAllIPs=true\n"+setting)
+		var log strings.Builder
+		_, err := p.options(zerolog.New(&log))
+		require.NoError(t, err)
+		require.Equal(t, warns, strings.Contains(log.String(), "any program"), setting)
+	}
+}
+
 // startReachableStandalone starts a server whose zoo.cfg opens its ports to other machines, and returns its address for clients.
 func startReachableStandalone(t *testing.T, setting string) string {
 	t.Helper()

@@ -275,3 +275,17 @@ func TestLeaderNamesVotersWithoutData(t *testing.T) {
 		t.Errorf("events %v", events)
 	}
 }
+
+// A server that still ran ZooKeeper when the others founded the cluster has lost nothing.
+func TestLeaderDoesNotNameTheLastServerOfAReplacement(t *testing.T) {
+	members := threeVoters()
+	members.Member(3).Incarnation = Incarnation{}
+	c := New(newTestCore(1).opt, Recovered{Accepted: 2, Last: zxid.New(2, 0), Spans: []record.Span{{Epoch: 2}}, Committed: members})
+	c.Tick(1000)
+	c.Lead()
+	c.LinkUp(3, 3, Incarnation{99})
+	c.Step(3, &Message{Kind: FollowerInfo, Blank: true})
+	if lost := c.LostVotes(); c.Role() != Leading || lost != "" {
+		t.Errorf("role %v, lost votes: %q", c.Role(), lost)
+	}
+}

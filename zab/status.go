@@ -123,7 +123,7 @@ func (c *Core) LostVotes() string {
 	}
 	var lost []string
 	for _, l := range c.lead.links {
-		if c.isVoter(l.peer) && !c.peerHasVote(l) {
+		if c.isVoter(l.peer) && !c.peerHasVote(l) && c.hasHadVote(l.peer) {
 			lost = append(lost, fmt.Sprintf("server %d", l.peer))
 		}
 	}

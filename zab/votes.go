@@ -14,6 +14,15 @@ func (c *Core) isVoter(id zxid.ServerID) bool {
 	return cfg.voter(id)
 }
 
+// hasHadVote reports whether the cluster has recorded a data directory for a member. It has none for
+// a server that still ran ZooKeeper when the others founded the cluster.
+func (c *Core) hasHadVote(id zxid.ServerID) bool {
+	return c.members.any(func(cfg *Configuration) bool {
+		m := cfg.Member(id)
+		return m != nil && m.Incarnation != Incarnation{}
+	})
+}
+
 // hasVoteIn reports whether cfg counts this server's own vote.
 func (c *Core) hasVoteIn(cfg *Configuration) bool {
 	return cfg.countsVote(c.opt.Self, c.opt.Incarnation)

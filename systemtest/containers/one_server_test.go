@@ -5,7 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
 // TestServerLineForAnUnknownHost: a standalone ZooKeeper runs with such a line, so compose files have it.
@@ -31,4 +34,17 @@ func TestScriptsAsInTheOfficialImage(t *testing.T) {
 	if err != nil || !strings.Contains(string(out), "Mode: standalone") {
 		t.Errorf("%v: %s", err, out)
 	}
+}
+
+// TestWaitOfTestcontainers: a test connects as soon as it sees ZooKeeper's line.
+func TestWaitOfTestcontainers(t *testing.T) {
+	network.Need(t)
+	t.Parallel()
+	c := (&start{variables: confluentPort}).prepare(t)
+	c.Start("/usr/bin/zabkeeper", "container")
+	processes.Eventually(t, "the log has the line", func() bool {
+		return strings.Contains(c.LogTail(), "binding to port 0.0.0.0/0.0.0.0:22181")
+	})
+	out, err := shell(c, 22181, "create", "/test")
+	require.NoError(t, err, out)
 }

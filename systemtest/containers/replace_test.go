@@ -118,6 +118,10 @@ func TestReplaceOfficialImage(t *testing.T) {
 		all[i].replace()
 		mode(i, "follower")
 	}
+	all[leader].java.Kill()
+	processes.Eventually(t, "the others continue without the last server", func() bool {
+		return strings.Contains(all[first].LogTail(), "binding to port")
+	})
 	all[leader].replace()
 	for i := range all {
 		mode(i, "leader or follower")
@@ -130,5 +134,8 @@ func TestReplaceOfficialImage(t *testing.T) {
 		if got := uid(t, c.PID()); got != fmt.Sprint(officialUser) {
 			t.Errorf("%s runs as user %s", services[i].name, got)
 		}
+		log, err := os.ReadFile(c.Root + ".log")
+		require.NoError(t, err)
+		require.NotContains(t, string(log), "backup restore", "no server has lost its data")
 	}
 }

@@ -392,6 +392,19 @@ func isSetting(option string) bool {
 	return defined && key != nil && key.effect.needless == ""
 }
 
+// UnsupportedOption reports whether an option like -Da is a setting of ZooKeeper that has no effect
+// on this server. The warning says what happens instead, and is empty for ZooKeeper's default value.
+func UnsupportedOption(option, value string) (warning string, unsupported bool) {
+	key := zooKeyNamed(strings.TrimPrefix(strings.TrimPrefix(option, "-D"), flagPrefix))
+	if key == nil || key.effect.unsupported == "" {
+		return "", false
+	}
+	if strings.EqualFold(value, key.zooDefault) {
+		return "", true
+	}
+	return key.effect.unsupported, true
+}
+
 // settingsOf returns the options that can have an effect on this server.
 func settingsOf(options []property) map[string]string {
 	return new(javaEnvironment).settingsOf(options)

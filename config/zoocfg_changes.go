@@ -1,12 +1,20 @@
 package config
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // ChangesFromZooKeeper returns a sentence for each thing that an operator will notice when this server replaces a ZooKeeper, although
 // no line of the zoo.cfg is wrong. They are no warnings, because they would be repeated at every start.
 func (c *Config) ChangesFromZooKeeper() (changes []string) {
 	if c.adminUnmentioned && c.Admin.Address == "" {
-		changes = append(changes, "The admin server on port 8080 closes. If monitoring or probes use it, add admin.enableServer=true.")
+		changes = append(changes, "The admin server on port 8080 closes. If monitoring or probes use it, add admin.enableServer=true. "+
+			"ZooKeeper 3.4 has none.")
+	}
+	if slices.Equal(c.FourLetterWords, []string{"srvr"}) {
+		changes = append(changes, "Unlike ZooKeeper 3.4, this server answers ruok, mntr and stat only if they are in the whitelist. "+
+			"If monitoring or probes use them, add 4lw.commands.whitelist=ruok,mntr,stat.")
 	}
 	if c.PurgeInterval <= 0 {
 		changes = append(changes, fmt.Sprintf("Only the newest %d snapshots and their logs are kept, even without autopurge.purgeInterval.", c.SnapshotsKept))

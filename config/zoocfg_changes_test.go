@@ -17,6 +17,8 @@ func TestChangesFromZooKeeper(t *testing.T) {
 		{"", "port 8080", true},
 		{"admin.enableServer=true", "port 8080", false},
 		{"admin.enableServer=false", "port 8080", false},
+		{"", "ruok, mntr", true},
+		{"4lw.commands.whitelist=ruok", "whitelist", false},
 		{"", "newest 3 snapshots", true},
 		{"autopurge.purgeInterval=1", "snapshots", false},
 		{"audit.enable=true", "audit log moves", true},

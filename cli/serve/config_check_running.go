@@ -32,11 +32,14 @@ func compareWithRunning(checked startup, running *jvm.Process) (warnings config.
 			Fix:   "write dataDir=" + filepath.Join(running.Directory, data),
 		})
 	}
-	if lost := lostOptions(checked, running); len(lost) > 0 {
+	lost, withoutEffect := lostOptions(checked, running)
+	warnings = append(warnings, withoutEffect...)
+	if len(lost) > 0 {
 		return append(warnings, lost...)
 	}
 	// The check assumes that a link zkServer.sh starts the server if there is one, but a service may run 'serve'.
-	for _, w := range lostOptions(startup{zoocfg: checked.zoocfg}, running) {
+	lost, _ = lostOptions(startup{zoocfg: checked.zoocfg}, running)
+	for _, w := range lost {
 		w.What = "the running ZooKeeper and the link zkServer.sh have this Java option, but 'zabkeeper serve' would not"
 		warnings = append(warnings, w)
 	}
@@ -44,11 +47,12 @@ func compareWithRunning(checked startup, running *jvm.Process) (warnings config.
 }
 
 // lostOptions names the settings among a ZooKeeper's options that differ for the checked server. It shows no values,
-// because they may be passwords.
-func lostOptions(checked startup, running *jvm.Process) (warnings config.Problems) {
+// because they may be passwords. Copying an option that has no effect here would not help, so its warning
+// does not stop packaging/check-service.
+func lostOptions(checked startup, running *jvm.Process) (lost, withoutEffect config.Problems) {
 	ours, err := checked.settings()
 	if err != nil { // the check reports it
-		return nil
+		return nil, nil
 	}
 	launch := config.Launch{Variables: running.Options, Sourced: true}
 	theirs, _ := startup{zoocfg: checked.zoocfg, launch: launch}.settings() // it skips files that it cannot read
@@ -61,17 +65,26 @@ func lostOptions(checked startup, running *jvm.Process) (warnings config.Problem
 		if value == theirs[key] || sameFile(value, theirs[key]) {
 			continue
 		}
+		if instead, unsupported := config.UnsupportedOption(key, theirs[key]); unsupported {
+			if instead != "" {
+				withoutEffect = append(withoutEffect, config.Problem{
+					Value: key,
+					What:  "ZooKeeper runs with this Java option, which has no effect here: " + instead,
+				})
+			}
+			continue
+		}
 		what := "the running ZooKeeper has this Java option, but this server would not get it"
 		if set {
 			what = "the running ZooKeeper has another value for this Java option"
 		}
-		warnings = append(warnings, config.Problem{
+		lost = append(lost, config.Problem{
 			Value: key,
 			What:  what,
 			Fix:   fmt.Sprintf("copy it from process %d to %s in the server's environment", running.ID, variable),
 		})
 	}
-	return warnings
+	return lost, withoutEffect
 }
 
 func userName(id int) string {

@@ -137,7 +137,7 @@ func TestOwnService(t *testing.T) {
 			require.Contains(t, said, "Data directory: "+c.data+"\n"+
 				"Found there:    ZooKeeper's data\n"+
 				"Client login:   required, with sasl\n")
-			require.NotRegexp(t, "No ZooKeeper runs|outside the service", said)
+			require.NotRegexp(t, "No ZooKeeper runs|outside the service|Stop ZooKeeper|zabkeeper serve", said)
 			m.requireReplaced("zookeeper", c.user, tree)
 			m.await("systemctl is-active broker")
 			m.await(`journalctl --unit zookeeper | grep "required, with sasl.*ZooKeeper's data"`)

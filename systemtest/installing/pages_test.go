@@ -54,6 +54,9 @@ var tutorial = regexp.MustCompile(`/(first-[a-z-]+|sharing)\.md$`)
 // withoutRoot matches the pages that an ordinary user follows. Those with Go programs would have to fill a new build cache.
 var withoutRoot = regexp.MustCompile(`/(sharing|first-lock-java|first-lock-python)\.md$`)
 
+// withSudo matches the pages whose reader is an ordinary user who may use sudo, so that a missing sudo fails.
+var withSudo = regexp.MustCompile(`/migrating(-back)?\.md$`)
+
 // doneAlready matches the harmless failures of a step that is repeated.
 var doneAlready = regexp.MustCompile(`already exists|does not exist|File exists`)
 
@@ -87,6 +90,7 @@ func TestPages(t *testing.T) {
 			t.Parallel()
 			r := reader{T: t, page: page, text: withoutProcedures(string(text)), skipped: skipped}
 			r.repeats, r.ordinary = tutorial.MatchString(page), withoutRoot.MatchString(page)
+			r.sudoer = withSudo.MatchString(page)
 			r.read(blocks(r.text))
 			commandsRun.Add(int64(r.commandsRun))
 		})
@@ -114,6 +118,7 @@ type reader struct {
 	leftOut     []*regexp.Regexp // commands of that page whose differences are accepted
 	repeats     bool             // see tutorial
 	ordinary    bool             // the reader is not root
+	sudoer      bool             // see withSudo
 	session     *session
 	skipped     []atomic.Int64 // for each entry of notRunnable, how many commands it has matched
 	commandsRun int            // how many visible commands were typed
@@ -247,6 +252,8 @@ func (r *reader) write(b block) {
 func (r *reader) do(c command) {
 	if c.visible {
 		r.commandsRun++
+	} else if r.sudoer { // root prepares what the page assumes
+		c.text = `sudo --preserve-env env "PATH=$PATH" bash -o pipefail -c ` + quote(c.text)
 	}
 	begin := time.Now()
 	defer func() {

@@ -51,6 +51,14 @@ for own in backup.sh reload.sh mailer; do
 done
 `
 
+// allowSudo is a script that gives an ordinary reader the real sudo, and lets them read the project.
+const allowSudo = `
+rm /usr/local/bin/sudo
+echo 'nobody ALL=(ALL:ALL) NOPASSWD: ALL' >/etc/sudoers.d/reader
+echo "127.0.0.1 $(hostname)" >>/etc/hosts # sudo looks it up
+chmod a+rx /root /root/zabkeeper
+`
+
 // installPackageFiles is a script that does what the package does.
 const installPackageFiles = `
 cp -a /root/zabkeeper/bin/root/. /
@@ -124,7 +132,13 @@ func (r *reader) start() {
 	r.session = m.open("/root/zabkeeper", "HOME=/root", "EDITOR=sed -i s/8/9/",
 		"ZABKEEPER="+program, // or run3.sh would link the program again for each page
 		"PATH=/usr/local/go/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin")
-	if r.ordinary {
+	switch {
+	case r.ordinary:
 		r.session.dropRoot()
+	case r.sudoer:
+		processes.NeedProgram(r, "sudo")
+		m.run(allowSudo)
+		r.session.dropRoot()
+		r.session.enter("cd /root/zabkeeper", false)
 	}
 }

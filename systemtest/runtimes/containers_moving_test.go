@@ -1,6 +1,7 @@
 package runtimes
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -14,6 +15,7 @@ type oldImage struct {
 	name      string
 	data, log string
 	variables string // of a typical compose file, as the items of a list
+	user      string // empty for root
 }
 
 var confluentImage = oldImage{
@@ -21,7 +23,10 @@ var confluentImage = oldImage{
 	data:      "/var/lib/zookeeper/data",
 	log:       "/var/lib/zookeeper/log",
 	variables: "ZOOKEEPER_CLIENT_PORT=2181",
+	user:      "1000",
 }
+
+func (old oldImage) tag() string { return "zabkeeper-test-old-" + old.name }
 
 // project is a compose file with the service zookeeper.
 type project struct{ engine }
@@ -30,10 +35,10 @@ type project struct{ engine }
 func startZooKeeper(t *testing.T, old oldImage) project {
 	t.Helper()
 	p := project{newEngine(t)}
-	name := "zabkeeper-test-old-" + old.name
+	name := old.tag()
 	p.environment = append(p.environment, "COMPOSE_PROJECT_NAME="+name, "COMPOSE_PROGRESS=quiet", "DOCKER_BUILDKIT=0")
-	p.write("Dockerfile", fmt.Sprintf("FROM %s\nENV ZOO_DATA_DIR=%s ZOO_DATA_LOG_DIR=%s\nVOLUME %[2]s %[3]s\n",
-		zooKeeperImage, old.data, old.log))
+	p.write("Dockerfile", fmt.Sprintf("FROM %s\nENV ZOO_DATA_DIR=%s ZOO_DATA_LOG_DIR=%s\nVOLUME %[2]s %[3]s\nUSER %s\n",
+		zooKeeperImage, old.data, old.log, cmp.Or(old.user, "root")))
 	p.run("docker build -q -t " + name + " .")
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -74,7 +79,7 @@ func (p project) update(image, variables, volumes string) {
 func (p project) awaitMoved() {
 	p.t.Helper()
 	p.await("zabkeeper get /greeting --server 127.0.0.1:2181 | grep -x hello")
-	require.Contains(p.t, p.log(), "serving clients")
+	p.await(composeProgram() + " logs | grep 'binding to port 0.0.0.0/0.0.0.0:2181'")
 	require.NotContains(p.t, p.log(), "empty tree")
 }
 
@@ -92,6 +97,30 @@ func TestContainerTakesOverAnonymousVolumes(t *testing.T) {
 			p.awaitMoved()
 		})
 	}
+}
+
+// TestContainerGoesBack follows the manual's way back, to an image that runs without root.
+func TestContainerGoesBack(t *testing.T) {
+	old := confluentImage
+	p := startZooKeeper(t, old)
+	volumes := fromManual(t, movingPage, "volumes: [")
+	p.update(shellImage, old.variables, volumes)
+	p.awaitMoved()
+	p.run("zabkeeper create /later written --server 127.0.0.1:2181")
+
+	owner := p.run(strings.Replace(fromManual(t, movingPage, "--entrypoint id"), "OLD_IMAGE", old.tag(), 1))
+	require.Equal(t, old.user, owner)
+	values := strings.NewReplacer("DATA", old.data, "LOG", old.log, "OWNER", owner,
+		"REGISTRY/zabkeeper:shell", shellImage,
+		" -it ", " -i ", "compose exec", "compose exec -T") // a test has no terminal
+	step := func(text string) string { return values.Replace(fromManual(t, movingPage, text)) }
+	p.enter(step("docker compose exec"))
+	p.enter(step("docker compose stop"))
+	p.write("steps", strings.Join([]string{"set -e", step("for dir in"), step("zookeeper DATA"), step("OWNER DATA")}, "\n"))
+	p.enter(step("--volumes-from") + " <steps")
+	p.update(old.tag(), old.variables, volumes)
+	p.await("zabkeeper get /later --server 127.0.0.1:2181 | grep -x written")
+	require.NotContains(t, p.log(), "serving clients", "ZooKeeper must have answered")
 }
 
 // TestContainerWithForgottenVolumes changes only the image, and then gets the data back as the manual says.

@@ -73,10 +73,12 @@ func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
 		Dialled:     h.Dialled,
 		Address:     h.ServerAddress,
 		Follows:     h.Follows,
+		CallsOnly:   h.CallsOnly,
+		Receives:    h.Receives,
 		Proof:       []byte(h.Proof),
 		Present:     h.Present,
 	}
-	if h.Follows {
+	if h.Follows || h.Receives {
 		e.state.RLock()
 		hello.Permission = roster.PermissionOf(e.state.Current().Tree, hello.Incarnation, hello.Proof, e.host.WallMs())
 		e.state.RUnlock()

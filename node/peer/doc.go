@@ -9,6 +9,9 @@
 // the wrong magic, version, port, cluster or server number is refused. The dialling side learns
 // the reason, and both sides report the hello to their Handler.
 //
+// A command that follows the cluster opens both connections to a server_port, so nobody has to reach
+// it; see Options.CallsOnly. It opens the second one only if the answer to its hello asks for that.
+//
 // With Options.Login, a login comes before the hellos. A caller that fails it gets no hello, and Greet never sees it.
 //
 // Two machines can run with one server number. Options.Greet chooses between them in both directions, and when another
@@ -21,7 +24,7 @@
 // connection is closed with a warning; no frame is skipped.
 //
 //	hello        [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row, proof, progress,
-//	              votes as of]
+//	              votes as of, realms, flags]
 //	election     [type, server number, epoch, counter, round, role, leader, leader's epoch, flags, [servers heard from...]]
 //	heartbeat    the same, and since 0.4.0: sent, echo, priority; since 0.7.0: sync time
 //	question     [32, number, bytes] on server_port, since 0.4.0; the answer is [33, number, bytes]

@@ -25,6 +25,8 @@ type electionSender struct {
 
 	askFrames chan []byte // frames with a question or an answer; see Transport.Ask
 
+	returns chan *connection // from a peer without places; see return_connections.go
+
 	mu    sync.Mutex
 	queue []election.Message
 	// dialled is the data directory of the server that answered the last successful dial.
@@ -37,7 +39,7 @@ type electionSender struct {
 
 func newElectionSender(t *Transport, p Peer) *electionSender {
 	s := &electionSender{t: t, peer: p, wake: make(chan struct{}, 1), peerIsBack: make(chan struct{}, 1),
-		reconnect: make(chan struct{}, 1), askFrames: make(chan []byte, askFramesMax)}
+		reconnect: make(chan struct{}, 1), askFrames: make(chan []byte, askFramesMax), returns: make(chan *connection)}
 	s.ctx, s.cancel = context.WithCancel(t.ctx)
 	return s
 }
@@ -111,6 +113,10 @@ func (s *electionSender) take(into []election.Message) []election.Message {
 // run maintains the connection until the transport closes or the peer is removed.
 func (s *electionSender) run() {
 	defer s.cancel()
+	if len(s.peer.Places) == 0 {
+		s.awaitReturnConnections()
+		return
+	}
 	var retry backoff
 	for attempt := 0; s.ctx.Err() == nil; attempt++ {
 		select {
@@ -121,22 +127,23 @@ func (s *electionSender) run() {
 		case <-s.reconnect:
 		default:
 		}
-		conn, h, err := s.t.connect(s.peer.ID, s.peer.Places[attempt%len(s.peer.Places)].ServerAddress, portServer)
+		address := s.peer.Places[attempt%len(s.peer.Places)].ServerAddress
+		conn, h, err := s.t.connect(s.t.ctx, s.peer.ID, address, portServer)
 		if err == nil {
 			s.noteDialled(&h)
 			started := time.Now()
-			s.serve(conn)
+			if s.t.opt.CallsOnly && h.awaitsReturn {
+				s.serveBothWays(conn, address)
+			} else {
+				s.serve(conn)
+			}
 			if time.Since(started) > stableAfter {
 				// The peer may have crashed, which the next attempt shows at once.
 				retry.reset()
 				continue
 			}
 		} else if s.ctx.Err() == nil {
-			// Drop queued messages, because outdated ones do more harm than none.
-			s.t.Counters.ElectionDropped.Add(uint64(len(s.take(nil))))
-			for len(s.askFrames) > 0 {
-				<-s.askFrames
-			}
+			s.dropQueued()
 			if isRefused(err) {
 				s.t.opt.Handler.Refused(s.peer.ID)
 			}
@@ -144,6 +151,15 @@ func (s *electionSender) run() {
 		if pause(s.ctx, retry.next(), s.peerIsBack) { // the peer has returned, and gets messages at once
 			retry.reset()
 		}
+	}
+}
+
+// dropQueued drops the messages that have waited for a connection, because outdated ones do more
+// harm than none.
+func (s *electionSender) dropQueued() {
+	s.t.Counters.ElectionDropped.Add(uint64(len(s.take(nil))))
+	for len(s.askFrames) > 0 {
+		<-s.askFrames
 	}
 }
 
@@ -216,7 +232,7 @@ func (s *electionSender) serve(c *connection) {
 
 // receiveElection receives election messages from a peer. A newer connection of the same peer replaces this one.
 func (t *Transport) receiveElection(c *connection, h Hello) {
-	defer t.closeWithTransport(c)()
+	defer closeWith(t.ctx, c)()
 	if !t.replaceElectionConn(h, c) {
 		_ = c.Close()
 		return

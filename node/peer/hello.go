@@ -28,14 +28,25 @@ type port uint8
 const (
 	portServer port = 1
 	portLeader port = 2
+	portReturn port = 3 // server_port, for a return connection
 )
 
 func (p port) String() string {
-	if p == portServer {
+	switch p {
+	case portServer:
 		return "server_port"
+	case portReturn:
+		return "the return direction of server_port"
+	default:
+		return "leader_port"
 	}
-	return "leader_port"
 }
+
+// The flags of a hello, since 0.12.0.
+const (
+	flagCallsOnly    = 1 << iota // Hello.CallsOnly
+	flagAwaitsReturn             // Hello.awaitsReturn
+)
 
 // Hello is the first message on every connection, in both directions (rule introduce-first).
 type Hello struct {
@@ -54,6 +65,8 @@ type Hello struct {
 	VotesAsOf zxid.Zxid
 	// Realms is how the server treats Kerberos principals. It is 0 if the server does not know, and before 0.9.0.
 	Realms realms.Mode
+	// CallsOnly is the sender's Options.CallsOnly.
+	CallsOnly bool
 
 	// Address is the remote address.
 	Address string
@@ -63,6 +76,8 @@ type Hello struct {
 	ServerAddress string
 	// Follows is set if the other server connected to this one's leader_port.
 	Follows bool
+	// Receives is set if the other server has opened a return connection, to get this one's messages.
+	Receives bool
 	// Present is the data directory of the server with the same number that is already connected; zero if
 	// there is none.
 	Present zab.Incarnation
@@ -73,6 +88,8 @@ type Hello struct {
 	Refused error
 
 	port port
+	// awaitsReturn answers CallsOnly. Earlier releases do not set it, and dial the caller instead.
+	awaitsReturn bool
 	// format1 is set for servers of format 1, which do not understand this version's messages.
 	format1 bool
 	// refusal is the reason why the other server refuses this one.
@@ -80,11 +97,18 @@ type Hello struct {
 }
 
 // appendHello encodes [magic, version, cluster, server, incarnation, boot, table
-// hash, table text, port, refusal, row, proof, progress, votes as of, realms]. It leaves out
-// the last three as far as they are zero.
+// hash, table text, port, refusal, row, proof, progress, votes as of, realms, flags]. It leaves out
+// the last four as far as they are zero.
 func appendHello(dst []byte, h *Hello) []byte {
 	e := newEncoder(dst)
-	optional := []uint64{uint64(h.Progress), uint64(h.VotesAsOf), uint64(h.Realms)}
+	var flags uint64
+	if h.CallsOnly {
+		flags |= flagCallsOnly
+	}
+	if h.awaitsReturn {
+		flags |= flagAwaitsReturn
+	}
+	optional := []uint64{uint64(h.Progress), uint64(h.VotesAsOf), uint64(h.Realms), flags}
 	for len(optional) > 0 && optional[len(optional)-1] == 0 {
 		optional = optional[:len(optional)-1]
 	}
@@ -145,7 +169,12 @@ func decodeHello(p []byte) (Hello, error) {
 	}
 	if n > 14 {
 		h.Realms = realms.Mode(d.uint(255))
-		d.skip(n - 15)
+	}
+	if n > 15 {
+		flags := d.uint(1<<64 - 1) // later versions may use more flags
+		h.CallsOnly = flags&flagCallsOnly != 0
+		h.awaitsReturn = flags&flagAwaitsReturn != 0
+		d.skip(n - 16)
 	}
 	d.end()
 	return h, d.err
@@ -154,7 +183,7 @@ func decodeHello(p []byte) (Hello, error) {
 func (t *Transport) hello(p port, refused error) *Hello {
 	h := &Hello{Version: protocolVersion, Cluster: t.opt.Cluster(), Server: t.opt.Self, Incarnation: t.opt.Incarnation,
 		Boot: t.opt.Boot, TableHash: t.opt.TableHash, TableText: t.opt.TableText, Row: t.opt.Row, Proof: t.opt.Proof,
-		Progress: t.opt.Progress, port: p}
+		Progress: t.opt.Progress, CallsOnly: t.opt.CallsOnly, port: p}
 	if t.opt.ProgressNow != nil {
 		h.Progress = t.opt.ProgressNow()
 	}
@@ -173,6 +202,7 @@ func (t *Transport) hello(p port, refused error) *Hello {
 // answer returns the hello for a server that has introduced itself with h.
 func (t *Transport) answer(h *Hello, p port, refused error) *Hello {
 	own := t.hello(p, refused)
+	own.awaitsReturn = h.CallsOnly
 	if h.ReachedAt != "" {
 		own.TableText = withHost(own.TableText, h.Server, h.ReachedAt)
 	}
@@ -208,6 +238,7 @@ func (t *Transport) checkHello(h *Hello, p port, want zxid.ServerID) (replace bo
 		return false, refusal.Errorf("server %d answered instead of server %d; compare the node tables", h.Server, want)
 	}
 	h.Follows = !h.Dialled && p == portLeader
+	h.Receives = !h.Dialled && p == portReturn
 	h.Present = t.connectedIncarnation(h.Server, p) // also after dialling, so that both directions use the same data directory
 	if t.opt.Greet == nil {
 		if _, known := t.roster.Load().peers[h.Server]; !known {

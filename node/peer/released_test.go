@@ -123,6 +123,9 @@ func TestReleasedHellos(t *testing.T) {
 		"9d" + common + "02 c4016e c40172 c40170 08":       {port: portLeader, Progress: 8},
 		"9e" + common + "02 c4016e c40172 c40170 08 09":    {port: portLeader, Progress: 8, VotesAsOf: 9},
 		"9f" + common + "02 c4016e c40172 c40170 08 09 01": {port: portLeader, Progress: 8, VotesAsOf: 9, Realms: 1},
+
+		"dc0010" + common + "03 c4016e c40172 c40170 08 09 00 01": {port: portReturn, Progress: 8, VotesAsOf: 9, CallsOnly: true},
+		"dc0010" + common + "01 c4016e c40172 c40170 08 09 00 02": {port: portServer, Progress: 8, VotesAsOf: 9, awaitsReturn: true},
 	} {
 		h.Version, h.Cluster = 1, [16]byte{7}
 		h.Server, h.Incarnation, h.Boot = 3, zab.Incarnation{4}, 5

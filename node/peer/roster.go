@@ -10,8 +10,9 @@ import (
 // Peer is another server.
 type Peer struct {
 	ID zxid.ServerID
-	// Places holds the addresses at which the server may be reached, at least one pair. Several are tried in turn, because
-	// the node table and the configuration in the log may differ while servers move.
+	// Places holds the addresses at which the server may be reached. Several are tried in turn, because
+	// the node table and the configuration in the log may differ while servers move. A peer without
+	// any is never dialled, and gets its messages on a connection that it opens; see Options.CallsOnly.
 	Places []Place
 }
 

@@ -77,6 +77,23 @@ func TestUpgradedServerLeads(t *testing.T) {
 	}
 }
 
+// The last release's command waits for the servers to call it, and its servers insist on calling.
+func TestBackupsBetweenReleases(t *testing.T) {
+	t.Parallel()
+	cluster := startRelease(t, releases.Last(t))
+	programs := []string{cluster.Program, processes.Binary}
+	for _, s := range cluster.Servers {
+		for _, program := range programs {
+			processes.Must(t, program, "backup", "create", t.TempDir(), s.Client)
+		}
+		replace(t, cluster, s, processes.Binary)
+	}
+	processes.Must(t, programs[0], "backup", "create", t.TempDir(), cluster.Addresses()[0])
+	for _, s := range cluster.Servers {
+		require.NotContains(t, s.ReadLog(), "compare the node tables")
+	}
+}
+
 func startRelease(t *testing.T, version string) *processes.Cluster {
 	t.Helper()
 	cluster := processes.Prepare(t, processes.Loopback(t, 3), timeouts.Real+settings) // the versions must meet each other's timeouts

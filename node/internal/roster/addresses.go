@@ -220,6 +220,7 @@ func (r *Roster) NoteFile(id zxid.ServerID, text string) (changed bool) {
 type Contact struct {
 	ID zxid.ServerID
 	// Places are tried in turn: while servers move, the node table and the configuration in the log may differ.
+	// A guest with Pass.CallsOnly has none.
 	Places []Place
 }
 
@@ -234,8 +235,12 @@ func placeOf(s *wire.EnsembleServer) Place {
 func (r *Roster) Contacts() []Contact {
 	contacts := r.memberContacts()
 	for _, id := range r.Guests() {
-		if contacts.index(id) < 0 {
-			contacts = append(contacts, Contact{ID: id, Places: []Place{placeOf(&r.servers[id].pass.At)}})
+		switch pass := &r.servers[id].pass; {
+		case contacts.index(id) >= 0:
+		case pass.CallsOnly:
+			contacts = append(contacts, Contact{ID: id})
+		default:
+			contacts = append(contacts, Contact{ID: id, Places: []Place{placeOf(&pass.At)}})
 		}
 	}
 	return contacts

@@ -28,6 +28,10 @@ type Hello struct {
 	Address string
 	// Follows is set if the other server wants a copy of the data.
 	Follows bool
+	// CallsOnly is set if it offers to open all connections itself, and Receives if it wants this
+	// server's election messages on this one.
+	CallsOnly bool
+	Receives  bool
 	// Proof is the signature made with its token, and Permission the result of checking it.
 	Proof      []byte
 	Permission Permission
@@ -75,12 +79,12 @@ func (r *Roster) Greet(h *Hello) (Verdict, error) {
 	return verdict, nil
 }
 
-// checkIdentity refuses servers of other clusters, and copies.
+// checkIdentity refuses servers of other clusters, copies, and callers that ask for messages without a right to them.
 func (r *Roster) checkIdentity(c *caller) error {
 	if c.Server == r.opt.Self {
 		return fmt.Errorf("another server was started with this server's number, %d; give each server its own", c.Server)
 	}
-	return cmp.Or(r.checkCluster(c.Hello), r.checkForeignTable(c), r.checkOlderCopy(c), c.checkSecondRun())
+	return cmp.Or(r.checkReceiver(c), r.checkCluster(c.Hello), r.checkForeignTable(c), r.checkOlderCopy(c), c.checkSecondRun())
 }
 
 // decide returns the verdict for a server that has passed checkIdentity, and its pass if it is a guest. It changes nothing.
@@ -266,7 +270,7 @@ func (r *Roster) passFor(c *caller) (*Pass, error) {
 	if !c.claimed.valid || c.Server == 0 || c.claimed.server.Number != uint32(c.Server) {
 		return nil, fmt.Errorf("server %d is not a member; start it with --join to add it", c.Server)
 	}
-	pass := &Pass{At: c.claimed.server}
+	pass := &Pass{At: c.claimed.server, CallsOnly: c.CallsOnly && c.isCommand()}
 	listed := c.addresses.listed
 	if listed != nil && c.claimed.dialable == "" { // it learns its address from this server
 		if !listed.valid {
@@ -291,7 +295,8 @@ func (r *Roster) passFor(c *caller) (*Pass, error) {
 // mayFollow reports whether a server that is not a member may get a copy of the data. For the election it needs no
 // permission, because it may be a member of a configuration that this server has missed.
 func (r *Roster) mayFollow(c *caller) bool {
-	if r.opt.Open || c.Permission == LetIn {
+	// A return connection earns no pass for the data. Otherwise a revoked one would outlast the leader.
+	if r.opt.Open || c.Permission == LetIn && !c.Receives {
 		return true
 	}
 	if c.Incarnation != (zab.Incarnation{}) && c.Incarnation == c.record.pass.Incarnation {

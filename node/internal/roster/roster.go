@@ -96,6 +96,8 @@ type Pass struct {
 	At wire.EnsembleServer
 	// Incarnation is the data directory that may follow; zero if none has permission yet.
 	Incarnation zab.Incarnation
+	// CallsOnly is set for a command that opens all its connections itself, and is not dialled.
+	CallsOnly bool
 }
 
 // New returns the roster of a server that knows no configuration yet.
@@ -234,7 +236,7 @@ func (r *Roster) Admit(id zxid.ServerID, pass Pass) (isNew bool, err error) {
 		return false, fmt.Errorf("%d servers follow without being members, which is the limit", guestsMax)
 	}
 	s := r.record(id)
-	isNew = !s.relation.hasPass() || s.pass.At.Line() != pass.At.Line()
+	isNew = !s.relation.hasPass() || s.pass.At.Line() != pass.At.Line() || s.pass.CallsOnly != pass.CallsOnly
 	s.apply(admitted)
 	s.pass = pass
 	return isNew, nil

@@ -1,0 +1,85 @@
+package peer
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// A command such as 'backup create' may run where no server can call it. So it also opens the
+// connection on which a server sends to it: the return connection. That has the same TLS, login and
+// hellos as any other, and Options.Greet decides about it. Its messages are those for the caller's
+// number, so it is used only for a peer without places. A peer with an address is always dialled.
+
+// serveBothWays is serve for a peer that waits for a return connection. That belongs to c, because
+// the next hello may come from a release that does not know it.
+func (s *electionSender) serveBothWays(c *connection, address string) {
+	ctx, cancel := context.WithCancel(s.ctx)
+	var receiving sync.WaitGroup
+	receiving.Go(func() { s.keepReturnConnection(ctx, address) })
+	s.serve(c)
+	cancel()
+	receiving.Wait()
+}
+
+// keepReturnConnection receives the peer's messages until ctx ends.
+func (s *electionSender) keepReturnConnection(ctx context.Context, address string) {
+	var retry backoff
+	for ctx.Err() == nil {
+		if c, h, err := s.t.connect(ctx, s.peer.ID, address, portReturn); err == nil {
+			started := time.Now()
+			undo := closeWith(ctx, c)
+			s.t.receiveElection(c, h)
+			undo()
+			if time.Since(started) > stableAfter {
+				retry.reset()
+			}
+		}
+		pause(ctx, retry.next(), nil)
+	}
+}
+
+// serveServerPort serves a connection that server_port has accepted.
+func (t *Transport) serveServerPort(c *connection, h Hello) {
+	if !h.Receives {
+		t.receiveElection(c, h)
+		return
+	}
+	// The caller tries again if SetPeers has not named it yet.
+	if s := t.roster.Load().senders[h.Server]; s == nil || !s.adopt(c) {
+		_ = c.Close()
+	}
+}
+
+// adopt makes a return connection replace the present one, and reports whether it did.
+func (s *electionSender) adopt(c *connection) bool {
+	if len(s.peer.Places) > 0 {
+		return false
+	}
+	signal(s.reconnect)
+	select {
+	case s.returns <- c:
+		return true
+	case <-s.ctx.Done():
+	case <-time.After(handshakeTimeout):
+	}
+	return false
+}
+
+// awaitReturnConnections is run for a peer without places.
+func (s *electionSender) awaitReturnConnections() {
+	for {
+		select {
+		case c := <-s.returns:
+			select {
+			case <-s.reconnect: // it was meant for the connection before
+			default:
+			}
+			s.dropQueued()
+			s.noteDialled(&Hello{Incarnation: c.incarnation, Present: c.present})
+			s.serve(c)
+		case <-s.ctx.Done():
+			return
+		}
+	}
+}

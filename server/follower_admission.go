@@ -58,20 +58,28 @@ const (
 // admission is a Follower's wait for a leader that accepts it.
 type admission struct {
 	granted   func() bool
+	whenSlow  func() error  // called once after reachTimeout; an error ends the wait
 	whenLate  func() error  // called once if the wait takes longer than an election; an error ends the wait
 	why       func() string // why a connection has failed; "" if unknown
-	address   string        // at which the members must reach the follower
+	address   string        // at which members of releases before 0.12.0 must reach the follower
 	uninvited error         // why it has no invitation, which not every cluster demands
 }
 
 // await returns nil once a leader has admitted the follower.
 func (a admission) await(ctx context.Context) error {
-	late := false
+	var slow, late bool
 	for began := time.Now(); !a.granted(); time.Sleep(invitePause) {
 		if ctx.Err() != nil {
 			return errors.New("this command was stopped before it had found the cluster's leader")
 		}
 		waited := time.Since(began)
+		if !slow && waited > reachTimeout {
+			slow = true
+			if err := a.whenSlow(); err != nil && !a.granted() {
+				return err
+			}
+			continue // the check takes time
+		}
 		if waited <= electionTimeout {
 			continue
 		}
@@ -96,12 +104,12 @@ func (a admission) await(ctx context.Context) error {
 
 // advise adds what to check. Most often no reason is known, because a firewall or NAT drops connections silently.
 func (a admission) advise(why string) string {
-	advice := fmt.Sprintf("check that this machine can connect to the members' two ports for servers, "+
-		"that they can connect to %s (--host) without NAT, and what their logs say. "+
+	advice := fmt.Sprintf("check that this machine can connect to the leader's two ports for servers, and what its log says. "+
+		"If the servers run a release before 0.12.0, also check that they can connect to %s (--host) without NAT. "+
 		"A backup with --data on a member's machine needs no connection", a.address)
 	if strings.Contains(why, certificateRefusal) {
 		host, _, _ := net.SplitHostPort(a.address)
-		advice = "both sides must trust each other's certificates, and this command's must be valid for " + host
+		advice = "both sides must trust each other's certificates, and this command's must be a server's, or valid for " + host
 	}
 	if why == "" {
 		return advice

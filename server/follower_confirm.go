@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -42,8 +41,5 @@ func (f *Follower) KeepConfirming(ctx context.Context, confirmed func(backup.Pro
 
 // Stranded reports whether one of these servers serves clients, while the follower has no leader.
 func (f *Follower) Stranded(ctx context.Context, servers []string) bool {
-	return !f.Admitted() && slices.ContainsFunc(servers, func(s string) bool {
-		self, err := askerOf(f.cluster).Self(ctx, s)
-		return err == nil && self.Serving
-	})
+	return !f.Admitted() && anyServes(ctx, f.cluster, servers)
 }

@@ -11,12 +11,15 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/internal/sasl/peerlogin"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/engine"
 )
 
 // neverAdmitted is the admission of a follower without an invitation.
 func neverAdmitted(why string) admission {
 	return admission{
 		granted:   func() bool { return false },
+		whenSlow:  func() error { return nil },
 		whenLate:  func() error { return nil },
 		why:       func() string { return why },
 		address:   "10.0.0.4:3888",
@@ -39,6 +42,8 @@ func TestFollowerSaysWhyItGivesUp(t *testing.T) {
 	invited.uninvited = nil
 	unencrypted := neverAdmitted("")
 	unencrypted.whenLate = func() error { return errors.New("server 2 encrypts") }
+	tunnelled := neverAdmitted("")
+	tunnelled.whenSlow = func() error { return ErrOnlyClientPort }
 	for _, c := range []struct {
 		admission admission
 		after     time.Duration
@@ -49,6 +54,7 @@ func TestFollowerSaysWhyItGivesUp(t *testing.T) {
 		{neverAdmitted("remote error: tls: bad certificate"), time.Minute, "valid for 10.0.0.4"},
 		{neverAdmitted("server 7 is not a member and has no token"), electionTimeout, "permission denied"},
 		{neverAdmitted(peerlogin.ErrNotConfigured.Error()), electionTimeout, "--zoocfg"},
+		{tunnelled, reachTimeout, "only the client port"},
 		{invited, electionTimeout, "has no token"},
 		{unencrypted, electionTimeout, "server 2 encrypts"},
 	} {
@@ -79,6 +85,25 @@ func TestFollowerTellsAReplacementFromAnOutage(t *testing.T) {
 		server.Word("self", self)
 		require.ErrorIs(t, checkHasLeader(t.Context(), clusterAt{address}), want, self)
 	}
+}
+
+func TestClosedPortsOfAClusterThatIsDownAreNoTunnel(t *testing.T) {
+	server := clienttest.New()
+	address, stop, err := server.Listen()
+	require.NoError(t, err)
+	t.Cleanup(stop)
+	const closed = "127.0.0.1:1"
+	o := &node.Options{ID: 9, Members: []engine.Member{{ID: 1, ServerAddress: closed, LeaderAddress: closed}}}
+	server.Word("self", `{"serving":true}`)
+	require.ErrorIs(t, checkReach(t.Context(), clusterAt{address}, o), ErrOnlyClientPort)
+	server.Word("self", `{}`)
+	require.NoError(t, checkReach(t.Context(), clusterAt{address}, o), "without a leader")
+	require.NoError(t, checkReach(t.Context(), clusterAt{closed}, o), "without an answer")
+
+	server.Word("self", `{"serving":true}`)
+	open := listenLoopback(t).Addr().String()
+	o.Members = append(o.Members, engine.Member{ID: 2, ServerAddress: open, LeaderAddress: open})
+	require.NoError(t, checkReach(t.Context(), clusterAt{address}, o), "with one member down")
 }
 
 func TestFollowerIsAskedWhyItIsNotAdmitted(t *testing.T) {

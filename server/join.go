@@ -77,7 +77,7 @@ func (p *Plan) explainLostAddress(err error) error {
 		return err
 	}
 	return fmt.Errorf("cannot listen on %s: this server has joined with that address, but this machine does not have it; "+
-		"if the address has changed, delete %s and %s, start the server again, and run 'zabkeeper node replace' with its new address",
+		"behind NAT, add --all-addresses; if the address has changed, delete %s and %s, start the server again, and run 'zabkeeper node replace' with its new address",
 		op.Addr, joinedTable.pathInDataDir(p.Config.Data), joinedTable.pathNextToDataDir(p.Config.Data))
 }
 
@@ -143,7 +143,7 @@ func (p *Plan) join(ctx context.Context) (*Plan, error) {
 		return p, err
 	}
 	if f.held != nil { // only now, because --join may name this server too, and a request would wait at its open port
-		if err := f.held.hold(&own, len(f.Ports) > 0); err != nil {
+		if err := f.held.hold(&own, f.listenHost(&own), len(f.Ports) > 0); err != nil {
 			return p, err
 		}
 	}
@@ -179,6 +179,9 @@ func (f Flags) findCluster(ctx context.Context, c *config.Config) (remote.Cluste
 	}
 	cluster, handshakeErr := f.withOwnCertificate(ctx, c, cluster)
 	contact, err := findFollowable(ctx, cluster)
+	if f.helper && errors.Is(err, ErrOnlyClientPort) {
+		return cluster, nil, err
+	}
 	if err != nil {
 		if remote.Mute(err) && handshakeErr != nil { // the port waits for TLS
 			err = handshakeErr
@@ -267,8 +270,8 @@ func checkFollowable(ctx context.Context, contact *remote.Self) error {
 	}
 	conn, err := resolver.DialWithin(ctx, remote.AskTime, servers[0].ElectionAddress())
 	if err != nil {
-		return fmt.Errorf("%s was started without a node table, so that only programs on its machine can follow it: "+
-			"run this command there, or start the server with a node table", contact.Address)
+		return fmt.Errorf("%w: %s was started without a node table, so that only programs on its machine can follow it: "+
+			"run this command there or in its container, or start the server with a node table", ErrOnlyClientPort, contact.Address)
 	}
 	return conn.Close()
 }
@@ -277,6 +280,9 @@ func checkFollowable(ctx context.Context, contact *remote.Self) error {
 func tableText(own config.Row, contact *remote.Self) []byte {
 	t := config.Table{Rows: []config.Row{own}}
 	for _, s := range contact.Ensemble() {
+		if own.ID >= replica.HelperNumbers && s.Number == contact.Number && isWildcard(s.Host) {
+			s.Host, _, _ = net.SplitHostPort(contact.Address) // it listens on all addresses, so also on this one
+		}
 		if s.Number != own.ID {
 			t.Rows = append(t.Rows, config.RowOf(&s))
 		}
@@ -415,19 +421,30 @@ func (f Flags) chooseAddress(contact *remote.Self, own *config.Row) error {
 	if len(ports) != 3 {
 		return fmt.Errorf("--ports has %d numbers, but needs three: server_port,leader_port,client_port", len(ports))
 	}
-	err := choosePorts(own, ports, len(f.Ports) > 0, f.keepPort)
+	err := choosePorts(own, f.listenHost(own), ports, len(f.Ports) > 0, f.keepPort)
 	if errno.Is(err, syscall.EADDRNOTAVAIL) { // not wrapped, because the usual advice, listen_on_all, does not help here
-		return fmt.Errorf("--host %s: this machine does not have that address; name one of its own, "+
-			"or see docs/reference/node-table.md#behind-nat", own.Host)
+		advice := "add --all-addresses if others reach it there through NAT; see docs/reference/node-table.md#behind-nat"
+		if f.helper {
+			advice = "omit --host"
+		}
+		return fmt.Errorf("--host %s: this machine does not have that address; name one of its own, or %s", own.Host, advice)
 	}
 	return err
 }
 
+// listenHost returns the host at which a joining server with this row listens; "" for all addresses.
+func (f Flags) listenHost(own *config.Row) string {
+	if f.AllAddresses || own == nil {
+		return ""
+	}
+	return own.Host
+}
+
 // choosePorts sets the three ports of a row. It keeps each one open until it has them all, because the system could otherwise
 // offer the same free port twice. If keep is not nil, it gets the open server_port, and must close it.
-func choosePorts(own *config.Row, wanted []int, required bool, keep func(net.Listener)) error {
+func choosePorts(own *config.Row, host string, wanted []int, required bool, keep func(net.Listener)) error {
 	for i, chosen := range []*uint16{&own.ServerPort, &own.LeaderPort, &own.ClientPort} {
-		l, err := listenPreferring(listenTCP, own.Host, wanted[i], required)
+		l, err := listenPreferring(listenTCP, host, wanted[i], required)
 		if err != nil {
 			return err
 		}

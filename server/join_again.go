@@ -76,7 +76,7 @@ func (p *Plan) withoutDisplaced(ctx context.Context, cluster remote.Cluster, con
 // withGuestDirectory is withEarlierDirectory for guests. No quorum needs them, so in doubt the server joins anew.
 func (p *Plan) withGuestDirectory(guests []joinedBefore) (*Plan, error) {
 	f := p.Flags
-	if len(guests) == 1 && (f.ID != 0 || f.held.claim(guests[0].row)) {
+	if len(guests) == 1 && (f.ID != 0 || f.held.claim(guests[0].row, f.listenHost(guests[0].row))) {
 		f.Data = guests[0].dir
 		return Resolve(f)
 	}

@@ -16,37 +16,38 @@ type heldPorts struct {
 	clients map[string]*socket.Listener
 }
 
-// hold opens the ports of a row. It replaces one that has been taken since its choice, unless the user requires it.
-func (h *heldPorts) hold(own *config.Row, required bool) error {
+// hold opens the ports of a row at host. It replaces one that has been taken since its choice, unless the user requires it.
+func (h *heldPorts) hold(own *config.Row, host string, required bool) error {
 	h.peers = map[string]net.Listener{}
 	for _, port := range []*uint16{&own.ServerPort, &own.LeaderPort} {
-		l, err := listenPreferring(listenTCP, own.Host, int(*port), required)
+		l, err := listenPreferring(listenTCP, host, int(*port), required)
 		if err != nil {
 			return err
 		}
 		*port = portOf(l)
-		h.peers[addressAt(own.Host, int(*port))] = l
+		h.peers[addressAt(host, int(*port))] = l
 	}
-	l, err := listenPreferring(socket.Listen, own.Host, int(own.ClientPort), required)
+	l, err := listenPreferring(socket.Listen, host, int(own.ClientPort), required)
 	if err != nil {
 		return err
 	}
 	own.ClientPort = portOf(l)
-	h.clients = map[string]*socket.Listener{addressAt(own.Host, int(own.ClientPort)): l}
+	h.clients = map[string]*socket.Listener{addressAt(host, int(own.ClientPort)): l}
 	return nil
 }
 
 // claim opens the server_port of a stopped server, so that only one of several simultaneous starts becomes that server.
 // It returns false if it cannot. h and own may be nil, which leaves nothing to claim.
-func (h *heldPorts) claim(own *config.Row) bool {
+func (h *heldPorts) claim(own *config.Row, host string) bool {
 	if h == nil || own == nil {
 		return true
 	}
-	l, err := listenTCP(own.ServerAddress())
+	address := addressAt(host, int(own.ServerPort))
+	l, err := listenTCP(address)
 	if err != nil {
 		return false
 	}
-	h.peers = map[string]net.Listener{own.ServerAddress(): l}
+	h.peers = map[string]net.Listener{address: l}
 	return true
 }
 

@@ -14,9 +14,9 @@ import (
 // TestChosenPortsDiffer asks for one port three times, because the system offers a free port twice only by chance.
 func TestChosenPortsDiffer(t *testing.T) {
 	own := config.Row{Host: "127.0.0.1"}
-	require.NoError(t, choosePorts(&own, []int{0, 0, 0}, false, nil))
+	require.NoError(t, choosePorts(&own, own.Host, []int{0, 0, 0}, false, nil))
 	free := int(own.ServerPort)
-	require.NoError(t, choosePorts(&own, []int{free, free, free}, false, nil))
+	require.NoError(t, choosePorts(&own, own.Host, []int{free, free, free}, false, nil))
 	if own.ServerPort == own.LeaderPort || own.ServerPort == own.ClientPort || own.LeaderPort == own.ClientPort {
 		t.Errorf("got the ports %d, %d and %d", own.ServerPort, own.LeaderPort, own.ClientPort)
 	}
@@ -25,7 +25,7 @@ func TestChosenPortsDiffer(t *testing.T) {
 func TestKeptPortCannotBeTaken(t *testing.T) {
 	own := config.Row{Host: "127.0.0.1"}
 	var kept net.Listener
-	require.NoError(t, choosePorts(&own, []int{0, 0, 0}, false, func(l net.Listener) { kept = l }))
+	require.NoError(t, choosePorts(&own, own.Host, []int{0, 0, 0}, false, func(l net.Listener) { kept = l }))
 	defer kept.Close()
 	_, err := listenPreferring(listenTCP, own.Host, int(own.ServerPort), true)
 	require.Error(t, err)

@@ -2,12 +2,15 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"os"
 	"time"
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/server/remote"
@@ -17,7 +20,7 @@ import (
 // not. Neither of them can tell that from a connection that fails.
 func checkSameEncryption(ctx context.Context, o *node.Options) error {
 	for _, m := range o.Members {
-		if m.ID == o.ID || m.LeaderAddress == "" {
+		if m.ID == o.ID || m.LeaderAddress == "" || encryptsAlike(ctx, o, m.LeaderAddress) {
 			continue
 		}
 		encrypts, err := speaksTLS(ctx, m.LeaderAddress)
@@ -35,6 +38,33 @@ func checkSameEncryption(ctx context.Context, o *node.Options) error {
 	}
 	return nil
 }
+
+// encryptsAlike reports whether a port accepts this server's kind of connection. It comes before
+// speaksTLS, whose handshake the other server logs as a failure of encryption.
+func encryptsAlike(ctx context.Context, o *node.Options, address string) bool {
+	ctx, cancel := context.WithTimeout(ctx, remote.AskTime)
+	defer cancel()
+	if o.DialPeer != nil {
+		conn, err := o.DialPeer(ctx, "tcp", address)
+		return err == nil && conn.Close() == nil
+	}
+	conn, err := resolver.Dial(ctx, "tcp", address)
+	if err != nil {
+		return false
+	}
+	defer conn.Close() //nolint:errcheck // nothing is left to send
+	// A port with TLS hangs up after a wrong header. One without it waits for the rest of a frame's.
+	_ = conn.SetDeadline(time.Now().Add(hangUpTimeout))
+	if _, err = conn.Write(make([]byte, tlsHeaderBytes)); err == nil {
+		_, err = conn.Read(make([]byte, 1))
+	}
+	return errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+const (
+	tlsHeaderBytes = 5
+	hangUpTimeout  = time.Second
+)
 
 // speaksTLS reports whether a port answers a TLS handshake. It returns an error if the port is closed or silent.
 func speaksTLS(ctx context.Context, address string) (bool, error) {

@@ -6,6 +6,7 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/node/peer"
 )
 
 // TestOtherEncryption: the reason why servers do not find each other must name the one that differs.
@@ -48,3 +50,37 @@ func TestOtherEncryption(t *testing.T) {
 		}
 	}
 }
+
+func TestProbeOfEncryptionIsNoFailureForTheOtherServer(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}))
+	certs, err := certificates.New(certificates.Options{
+		Certificate: filepath.Join(dir, "own.pem"),
+		Trusted:     filepath.Join(dir, certificates.AuthorityFile),
+		ClientAuth:  tls.RequireAndVerifyClientCert,
+		AnyHost:     true,
+	})
+	require.NoError(t, err)
+	for _, encrypts := range []bool{true, false} {
+		l := listenLoopback(t)
+		o := node.Options{ID: 1, Members: []engine.Member{{ID: 2, LeaderAddress: l.Addr().String()}}}
+		if encrypts {
+			l = certs.Listener(l, false)
+			o.DialPeer = certs.Dial
+		}
+		var refusals refusalCounter
+		other, err := peer.Start(peer.Options{Self: 2, LeaderListener: l, Handler: &refusals})
+		require.NoError(t, err)
+		require.NoError(t, checkSameEncryption(t.Context(), &o))
+		require.NoError(t, other.Close())
+		require.Zero(t, refusals.count.Load(), "with TLS: %t", encrypts)
+	}
+}
+
+// refusalCounter is the handler of a transport that gets no valid hello.
+type refusalCounter struct {
+	peer.Handler
+	count atomic.Int32
+}
+
+func (r *refusalCounter) PeerHello(peer.Hello) { r.count.Add(1) }

@@ -2,19 +2,24 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // TestStandaloneServerNeedsAToken: a standalone ZooKeeper keeps the ports in its server line closed, so operators do not guard them.
@@ -56,6 +61,46 @@ func TestOnlyAnOpenStandaloneServerWarnsOfItsPorts(t *testing.T) {
 		_, err := p.options(zerolog.New(&log))
 		require.NoError(t, err)
 		require.Equal(t, warns, strings.Contains(log.String(), "any program"), setting)
+	}
+}
+
+// electionRecorder is the handler of a transport that opens no link.
+type electionRecorder struct {
+	peer.Handler
+	messages atomic.Int64
+	refusals atomic.Int64 // for lack of a token
+}
+
+func (r *electionRecorder) ElectionMessage(*election.Message) { r.messages.Add(1) }
+func (r *electionRecorder) Refused(zxid.ServerID)             {}
+
+func (r *electionRecorder) PeerHello(h peer.Hello) {
+	if h.Refused != nil && strings.Contains(h.Refused.Error(), tokenRefusal) {
+		r.refusals.Add(1)
+	}
+}
+
+func TestReturnConnectionNeedsAToken(t *testing.T) {
+	for setting, getsMessages := range map[string]bool{"": false, "joinWithoutToken=true\n": true} {
+		address := startReachableStandalone(t, setting)
+		processes.Connect(t, client.Options{Servers: []string{address}})
+		self, err := askerOf(clusterAt{address}).Self(t.Context(), address)
+		require.NoError(t, err)
+		var got electionRecorder
+		caller, err := peer.Start(peer.Options{
+			Self:        replica.HelperNumbers,
+			Incarnation: [16]byte{1},
+			Row:         fmt.Sprintf("server.%d=127.0.0.1:1:2", replica.HelperNumbers),
+			CallsOnly:   true,
+			Peers:       []peer.Peer{{ID: 1, Places: []peer.Place{{ServerAddress: self.Ensemble()[0].ElectionAddress()}}}},
+			Handler:     &got,
+		})
+		require.NoError(t, err)
+		processes.Eventually(t, "the caller gets a message, or is refused again and again", func() bool {
+			return got.messages.Load() > 0 || got.refusals.Load() >= 5
+		})
+		require.NoError(t, caller.Close())
+		require.Equal(t, getsMessages, got.messages.Load() > 0, setting)
 	}
 }
 

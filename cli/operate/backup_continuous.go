@@ -68,7 +68,7 @@ func (m *backupMaker) archive(ctx context.Context) (err error) {
 	}
 	defer remove()
 	a := archiver{backupMaker: m, dataDir: filepath.Join(part, "follower")}
-	if a.follower, err = m.joinFlags.Follow(ctx, m.env, m.source, a.dataDir); err != nil {
+	if a.follower, err = m.startFollower(ctx, a.dataDir); err != nil {
 		return err
 	}
 	defer func() {

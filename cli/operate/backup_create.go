@@ -29,6 +29,8 @@ type backupMaker struct {
 	every     time.Duration // between two backups; 0 for a single one
 	keep      int           // how many backups to keep; 0 for all
 
+	exportCommand string // is advised if only the client port can be reached
+
 	treeBytes int64 // about the size of the snapshot of the last state that was loaded; 0 before the first
 
 	continuous bool
@@ -76,6 +78,7 @@ other machine can follow it. For a server that does not run, name its data direc
 				return err
 			}
 			m.given = m.source
+			m.exportCommand = exportCommand(c.Flags(), m.given.Servers)
 			if zooCfg != "" || settings != "" {
 				if err := m.joinFlags.UseKeysOf(zooCfg, settings, env, m.source); err != nil {
 					return console.Failed(err)

@@ -8,11 +8,15 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"strings"
 	"syscall"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/internal/collector"
+	"github.com/zabkeeper/zabkeeper/internal/remedy"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/server"
 )
@@ -36,7 +40,7 @@ func (m *backupMaker) load(ctx context.Context) (state backup.Loaded, err error)
 	}
 	defer remove()
 	data := filepath.Join(tempDir, "follower")
-	follower, err := m.joinFlags.Follow(ctx, m.env, m.source, data)
+	follower, err := m.startFollower(ctx, data)
 	if err != nil {
 		return state, err
 	}
@@ -55,6 +59,34 @@ func (m *backupMaker) load(ctx context.Context) (state backup.Loaded, err error)
 	}
 	state.Confirmed = proof.At
 	return state, err
+}
+
+// startFollower starts the follower from whose copy the backup is taken.
+func (m *backupMaker) startFollower(ctx context.Context, data string) (*serve.Follower, error) {
+	follower, err := m.joinFlags.Follow(ctx, m.env, m.source, data)
+	if errors.Is(err, server.ErrOnlyClientPort) {
+		err = fmt.Errorf("%w\nThe client port is enough for a copy of the znodes, though not as of one moment:\n  %s", err, m.exportCommand)
+	}
+	return follower, err
+}
+
+// exportCommand returns the command that exports the tree of these servers, with the user's flags
+// for the connection. It does not repeat a password.
+func exportCommand(flags *pflag.FlagSet, servers []string) string {
+	words := []string{"zabkeeper", "export"}
+	if !flags.Changed("cluster") {
+		words = append(words, strings.Join(servers, ","))
+	}
+	for _, name := range []string{"cluster", "ca", "cert", "key"} {
+		if flags.Changed(name) {
+			words = append(words, "--"+name, remedy.Quote(flags.Lookup(name).Value.String()))
+		}
+	}
+	command := strings.Join(words, " ") + " >znodes.json"
+	if flags.Changed("auth") {
+		command += "    # add your --auth"
+	}
+	return command
 }
 
 // hasOnlyZooKeepersFiles reports whether a directory is that of a ZooKeeper, or of its stand-in.

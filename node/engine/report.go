@@ -10,6 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -129,6 +130,11 @@ func (e *Engine) noteMissing() {
 	missing := e.replica.Election().Missing()
 	why := "a new cluster starts with all its voters: waiting for "
 	advice := "not serving yet; start what is missing, or correct the node table on all servers"
+	if e.opt.Joining {
+		why = "this server joins a cluster, and waits for a connection from "
+		advice = "not serving yet; the members must be running, and able to connect to " + e.announcedAddress() +
+			"; behind NAT, join with an empty directory, --all-addresses, and the public address in --host"
+	}
 	if slices.ContainsFunc(missing, e.refusedByCluster) {
 		why = "this server has no data, and the existing cluster has not admitted it yet: waiting for "
 		advice = "not serving yet; the others must first reach this server at its address"
@@ -136,7 +142,7 @@ func (e *Engine) noteMissing() {
 	if len(missing) == 0 && e.lookingSince > 0 && e.host.Now()-e.lookingSince > unheardAfter {
 		missing = e.replica.Election().Unheard()
 		why = "a leader needs a majority, and this server does not hear "
-		advice = "no leader; start what is missing, and check that the others can connect to " + e.opt.Self.ServerAddress +
+		advice = "no leader; start what is missing, and check that the others can connect to " + e.announcedAddress() +
 			" and that no second server has the number of this one"
 	}
 	if !slices.Equal(missing, e.missing) {
@@ -150,6 +156,14 @@ func (e *Engine) noteMissing() {
 	e.missingLogged = true
 	e.why = why + formatServers(missing)
 	e.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("why", joinReasons(e.why, e.whyNotCalling())).Msg(advice)
+}
+
+// announcedAddress returns where the others call this server, which may listen on all addresses.
+func (e *Engine) announcedAddress() string {
+	if row, err := wire.ParseEnsembleServer(e.opt.Self.Line()); err == nil {
+		return row.ElectionAddress()
+	}
+	return e.opt.Self.ServerAddress
 }
 
 func (e *Engine) refusedByCluster(id zxid.ServerID) (refused bool) {

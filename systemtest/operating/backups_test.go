@@ -15,7 +15,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/process"
-	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -53,14 +52,10 @@ func TestBackupTakesNoMembersPlace(t *testing.T) {
 	}
 }
 
-// TestBackupAtLocalhostOfFollower: the leader on another machine must reach the follower in the command.
+// TestBackupAtLocalhostOfFollower: the leader is on another machine.
 func TestBackupAtLocalhostOfFollower(t *testing.T) {
-	network.Need(t)
 	t.Parallel()
-	m := &machines{Namespaces: network.NewNamespaces(t, 3, false), t: t, dir: t.TempDir()}
-	for _, s := range m.Specs() {
-		m.hosts = append(m.hosts, s.Host)
-	}
+	m := newMachines(t, 3)
 	m.zooCfg()
 	var follower int
 	processes.Eventually(t, "a server follows", func() bool {

@@ -1,0 +1,73 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/server/remote"
+)
+
+// ErrOnlyClientPort means that a cluster serves this machine as a client, but cannot be followed
+// from here.
+var ErrOnlyClientPort = errors.New("only the client port can be reached from here, as with a tunnel or a published port")
+
+// reachTimeout is how long a follower waits for a leader before it checks the ports for servers.
+const reachTimeout = 2 * time.Second
+
+// checkReach returns ErrOnlyClientPort if the cluster serves clients, but no member can be reached
+// at its ports for servers. A cluster that is down is no error, because it may return.
+func checkReach(ctx context.Context, cluster remote.Cluster, o *node.Options) error {
+	members := slices.DeleteFunc(slices.Clone(o.Members), func(m engine.Member) bool { return m.ID == o.ID })
+	problem := reachAny(ctx, members)
+	if problem == nil || !anyServes(ctx, cluster, cluster.Addresses()) {
+		return nil
+	}
+	return fmt.Errorf("%w: %w. Run this command on a server's machine or in its container, "+
+		"or let this machine connect to the members' two ports for servers", ErrOnlyClientPort, problem)
+}
+
+// reachAny returns nil as soon as one member accepts connections, and otherwise the first problem.
+func reachAny(ctx context.Context, members []engine.Member) (first error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan error, len(members))
+	for _, m := range members {
+		go func() { results <- reach(ctx, m) }()
+	}
+	for range members {
+		err := <-results
+		if err == nil {
+			return nil
+		}
+		first = cmp.Or(first, err)
+	}
+	return first
+}
+
+// reach connects to a member's ports for servers. It sends nothing, so the member logs nothing.
+func reach(ctx context.Context, m engine.Member) error {
+	resolver.Await(ctx, m.ServerAddress) // a slow name server is no closed port
+	for _, address := range []string{m.ServerAddress, m.LeaderAddress} {
+		conn, err := resolver.DialWithin(ctx, remote.AskTime, address)
+		if err != nil {
+			return fmt.Errorf("cannot connect to server %d at %s: %s", m.ID, address, remote.Reason(err))
+		}
+		_ = conn.Close()
+	}
+	return nil
+}
+
+// anyServes reports whether a server at one of these addresses serves clients.
+func anyServes(ctx context.Context, cluster remote.Cluster, addresses []string) bool {
+	return slices.ContainsFunc(addresses, func(address string) bool {
+		self, err := askerOf(cluster).Self(ctx, address)
+		return err == nil && self.Serving
+	})
+}

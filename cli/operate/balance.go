@@ -241,6 +241,7 @@ func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFla
 	}
 	o.Dialer = c.Dialer
 	table := c.Table()
+	o.HasZero = table.HasZero()
 	for i := range table.Rows {
 		r := &table.Rows[i]
 		if r.ClientPort == 0 {

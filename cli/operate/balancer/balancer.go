@@ -34,6 +34,8 @@ type Server struct {
 // Options configure a Balancer. Only Servers is required.
 type Options struct {
 	Servers []Server
+	// HasZero is set if Servers come from a node table with a server 0, which routes then accept.
+	HasZero bool
 	// Follow makes the router follow the cluster's membership: servers that join get
 	// clients, and clients of servers that leave move to others. Without it, the router
 	// only uses Servers. ConfigVersion is the version of the configuration that Servers
@@ -89,6 +91,7 @@ type Balancer struct {
 	changed  chan struct{} // closed and replaced when there is news of a server
 	named    namedCluster
 	listedID string // the cluster in use if named has no ID, as with a node table; "" until a server tells its own
+	hasZero  bool   // by Options, or because a member says so
 	sessions routes.Sessions
 	serving  bool
 	refused  uint64 // connections that could not be routed
@@ -122,6 +125,7 @@ func New(o Options) (*Balancer, error) {
 		changed: make(chan struct{}), started: time.Now()}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.version = o.ConfigVersion
+	b.hasZero = o.HasZero
 	b.named = o.named
 	b.named.detours = maps.Clone(o.named.detours)
 	b.random = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))

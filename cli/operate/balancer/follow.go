@@ -51,6 +51,7 @@ func (o *Options) Discover(ctx context.Context, addresses []string) error {
 			var text string
 			if text, err = o.sendWord(ctx, a, "conf", discoverTimeout); err == nil {
 				if servers := serversIn(text); len(servers) > 0 {
+					o.named = namedCluster{given: addresses, members: servers}
 					o.Servers, o.ConfigVersion = servers, 0
 					return nil
 				}
@@ -59,6 +60,9 @@ func (o *Options) Discover(ctx context.Context, addresses []string) error {
 		if len(addresses) == 1 && !errors.Is(err, errTimeout) && o.isStandalone(ctx, a, self) {
 			o.Servers, o.ConfigVersion = []Server{{ID: max(self.number, 1), Address: a}}, self.version
 			return nil
+		}
+		if err == nil && self.number != 0 && !self.status.Serving {
+			err = errors.New("it does not serve clients yet; try again when its cluster has a leader")
 		}
 		if err == nil {
 			err = errors.New("it does not name the other servers' client ports; use a node table instead")

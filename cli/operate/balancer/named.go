@@ -11,7 +11,7 @@ import (
 // namedCluster is the cluster at the addresses that the user gave. Balancer.mu guards all fields but given.
 type namedCluster struct {
 	given []string
-	id    string // "" if its servers do not tell
+	id    string // "" until a member tells it
 	// leftID is the cluster that the balancer has left for one that no given address has shown; "" for none. It may only have been down.
 	leftID  string
 	members []Server // as advertised; an address may be empty

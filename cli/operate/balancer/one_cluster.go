@@ -23,11 +23,15 @@ func (b *Balancer) checkCluster(s *backend, self selfAnswer) error {
 	defer b.mu.Unlock()
 	s.cluster = self.status.Cluster
 	s.misnumbered = self.number != s.id
+	if b.named.id == "" && len(b.named.given) > 0 && !s.misnumbered { // ZooKeepers were named, and tell no cluster
+		b.named.id = s.cluster
+	}
 	if b.named.id == "" && b.isForeign(s) {
 		b.preferLargerCluster(s)
 	}
 	if !b.isForeign(s) {
 		s.servedCluster = s.cluster
+		b.hasZero = b.hasZero || self.status.HasZero
 		b.named.confirm(s.address, s.cluster)
 		return nil
 	}

@@ -1,14 +1,18 @@
 package balancer_test
 
 import (
+	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/cli/operate/balancer"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -109,4 +113,57 @@ func TestClusterAtTheGivenAddressWinsWhenItIsBack(t *testing.T) {
 	awaitState(t, b, 1, "up")
 	awaitState(t, b, 2, "refused")
 	awaitHangUp(t, conn)
+}
+
+func TestClusterIsLearnedAfterZooKeeperIsReplaced(t *testing.T) {
+	all := []*fake{newFake(t, 1, "leader"), newFake(t, 2, "follower"), newFake(t, 3, "follower")}
+	var conf string
+	for _, f := range all {
+		conf += fmt.Sprintf("server.%d=127.0.0.1:1:2;%s\n", f.row.ID, f.row.Address)
+	}
+	all[0].Word("conf", conf)
+	b := startAt(t, all[0].row.Address)
+	setCluster(all[1], "own", all...)
+	all[1].mode("leader")
+	all[0].stop()
+	all[2].stop()
+	awaitState(t, b, 1, "down")
+	awaitState(t, b, 3, "down")
+	processes.Eventually(t, "the replaced server was probed", func() bool { return b.Status().Leader == 2 })
+
+	setCluster(all[1], "other", all[1])
+	awaitState(t, b, 2, "refused")
+}
+
+func TestDiscoverNamesAClusterThatStarts(t *testing.T) {
+	starting := newFake(t, 1, "")
+	starting.Word("self", `{"number":1}`)
+	_, _, err := balancer.Discover(t.Context(), []string{starting.row.Address})
+	require.ErrorContains(t, err, "does not serve clients yet")
+}
+
+func TestRoutesAcceptServerZero(t *testing.T) {
+	for name, test := range map[string]struct {
+		inTable bool
+		self    string
+		want    int
+	}{
+		"by the table":  {inTable: true, want: http.StatusOK},
+		"by the server": {self: `,"has_zero":true`, want: http.StatusOK},
+		"a real 256":    {want: http.StatusNotFound},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFake(t, wire.NumberOfZero, "leader")
+			f.Word("self", `{"number":256`+test.self+`}`)
+			o := options(f.row)
+			o.HasZero = test.inTable
+			b, _ := start(t, o)
+			awaitState(t, b, wire.NumberOfZero, "up")
+			page := httptest.NewServer(b.Handler())
+			defer page.Close()
+			status, _ := request(t, http.MethodPost, page.URL+"/servers/0/drain")
+			require.Equal(t, test.want, status)
+			require.Equal(t, test.want == http.StatusOK, state(b, wire.NumberOfZero) == "drained")
+		})
+	}
 }

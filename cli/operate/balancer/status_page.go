@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/zabkeeper/zabkeeper/internal/ledger"
+	"github.com/zabkeeper/zabkeeper/internal/serverzero"
 )
 
 const (
@@ -115,14 +116,17 @@ func (b *Balancer) serveHealth(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (b *Balancer) serveDrain(w http.ResponseWriter, r *http.Request) {
-	id, err := strconv.ParseUint(r.PathValue("id"), 10, 32)
+	typed, err := strconv.ParseUint(r.PathValue("id"), 10, 32)
 	if err == nil {
+		b.mu.Lock()
+		id := serverzero.Internal(uint32(typed), b.hasZero)
+		b.mu.Unlock()
 		if strings.HasSuffix(r.URL.Path, "/undrain") {
-			err = b.Undrain(uint32(id))
+			err = b.Undrain(id)
 		} else {
 			ctx, cancel := context.WithTimeout(r.Context(), drainTimeout)
 			defer cancel()
-			err = b.Drain(ctx, uint32(id))
+			err = b.Drain(ctx, id)
 		}
 	}
 	switch {

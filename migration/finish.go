@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
@@ -62,7 +64,37 @@ func (c *Copier) CheckFinish(dir *files.Directory, copied int64) (files.Found, e
 		c.Warn(fmt.Sprintf("this directory does not prove that the ensemble has ended. Its last transaction is 0x%x, "+
 			"and any later writes are lost. All ZooKeepers must be stopped, and stay stopped", found.Zxid))
 	}
+	c.warnOfOtherTarget(announcedClients(attempt.Members))
 	return found, nil
+}
+
+// announcedClients returns the client addresses that a migration has added to a configuration.
+// Their lines are observers on loopback.
+func announcedClients(configuration string) (addresses []string) {
+	members, _ := wire.ParseEnsemble(configuration) // the migration has parsed it before
+	for _, m := range members {
+		if m.Observer && m.Host == "127.0.0.1" && m.ClientAddress() != "" {
+			addresses = append(addresses, m.ClientAddress())
+		}
+	}
+	return addresses
+}
+
+// warnOfOtherTarget warns if a switch has announced none of this cluster's addresses. Nothing else
+// ties a directory to a copy. It is no refusal, because a server can have several addresses.
+func (c *Copier) warnOfOtherTarget(announced []string) {
+	if len(announced) == 0 || c.Warn == nil {
+		return
+	}
+	own, _ := clientAddresses(c.ctx, c) // without them, the warning is the safe side
+	if c.client != nil {
+		own = append(own, c.client.Server()) // a server on its own has no members
+	}
+	if slices.ContainsFunc(own, func(address string) bool { return slices.Contains(announced, address) }) {
+		return
+	}
+	c.Warn(fmt.Sprintf("the switch in this directory announced the servers %s, and this cluster has none of these addresses. "+
+		"Check that the directory belongs to the ensemble that this cluster has copied", strings.Join(announced, ", ")))
 }
 
 // checkAbandoned accepts an attempt without a fence only if it is a thing of the past: 'follow' has continued the copy

@@ -118,3 +118,20 @@ func TestFinishCompletesOnlyASwitchThatTookPlace(t *testing.T) {
 		})
 	}
 }
+
+func TestFinishWarnsOfASwitchToOtherServers(t *testing.T) {
+	copier := copierFor(t, embedded.Start(t))
+	require.NoError(t, copier.Begin())
+	for announced, want := range map[string]int{copier.client.Server(): 0, "192.0.2.1:2181": 1} {
+		members := "server.1=192.0.2.9:2888:3888:participant;2181\nserver.202=127.0.0.1:5:6:observer;" + announced
+		dir, copied, _ := logOf(t, "wa|wf", members)
+		var warnings []string
+		copier.Warn = func(text string) { warnings = append(warnings, text) }
+		_, err := copier.CheckFinish(dir, copied)
+		require.NoError(t, err)
+		require.Len(t, warnings, want)
+		for _, text := range warnings {
+			require.Contains(t, text, "the servers "+announced+",")
+		}
+	}
+}

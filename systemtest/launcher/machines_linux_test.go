@@ -164,6 +164,16 @@ func TestAdviceForOwnNamesOnLoopback(t *testing.T) {
 	machines[3].do("bin/zabkeeper cli node0 2181 create list")
 }
 
+func TestRowsOfALocalRoute(t *testing.T) {
+	t.Parallel()
+	machine := rentMachines(t, strings.ReplaceAll(publicTable, "203.0.113.", "10.7.0."))[1] // it has ip_nonlocal_bind
+	machine.refuse("./test_scripts/run3.sh nodes.txt", "--id")
+	asRoot := machine.enter[:slices.Index(machine.enter, "setpriv")]
+	processes.Must(t, slices.Concat(asRoot, strings.Fields("ip route add local 10.7.0.0/24 dev lo"))...)
+	machine.do("./test_scripts/run3.sh nodes.txt")
+	machine.do("bin/zabkeeper cli 10.7.0.12 2181 create list")
+}
+
 func TestAdviceOfServeBehindNAT(t *testing.T) {
 	t.Parallel()
 	machines := rentMachines(t, publicTable)

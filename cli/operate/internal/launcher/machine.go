@@ -121,7 +121,18 @@ func (s *subject) isIndirect(ctx context.Context, row *config.Row) bool {
 // isHere reports whether this machine has the address of a host, which is "" for a standalone server. Listening would
 // prove nothing, because ip_nonlocal_bind allows it at any address.
 func isHere(ctx context.Context, host string) bool {
-	return host == "" || cluster.IsHere(ctx, net.JoinHostPort(host, "0"))
+	return host == "" || cluster.IsHere(ctx, net.JoinHostPort(host, "0")) || isRoutedHere(ctx, host)
+}
+
+// isRoutedHere reports whether a local route gives this machine an IPv4 address that no interface
+// has. Only then can a socket connect from that address, even with ip_nonlocal_bind. No packet is sent.
+func isRoutedHere(ctx context.Context, host string) bool {
+	addresses, _ := resolver.Lookup(ctx, host) // a name without an address is not here
+	return slices.ContainsFunc(addresses, func(a netip.Addr) bool {
+		const discardPort = 9
+		conn, err := net.DialUDP("udp4", &net.UDPAddr{IP: a.AsSlice()}, &net.UDPAddr{IP: a.AsSlice(), Port: discardPort})
+		return err == nil && conn.Close() == nil
+	})
 }
 
 // isOwnName reports whether a name may be loopback only here. Debian and Ubuntu give a machine's own name 127.0.1.1.

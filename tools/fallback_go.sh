@@ -7,7 +7,7 @@ command -v go >/dev/null || exit 0      # need_go.sh reports that
 
 if ! go version >/dev/null && installed=$(GOTOOLCHAIN=local go version); then
   wanted=$(sed -n 's/^toolchain //p' go.mod)
-  echo "warning: cannot get $wanted; trying ${installed#go version }, which may lack security fixes." >&2
+  echo "warning: cannot get $wanted; trying ${installed#go version }." >&2
   echo "To skip the download, set GOTOOLCHAIN=local." >&2
   echo local
 fi

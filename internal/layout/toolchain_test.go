@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -61,5 +62,22 @@ func TestMakeWithAnEarlierGo(t *testing.T) {
 		output, err := command.CombinedOutput()
 		require.Equal(t, tt.fails, err != nil, "%+v: %s", tt, output)
 		require.Contains(t, string(output), tt.want, "%+v", tt)
+	}
+	for installed, warns := range map[string]bool{
+		"go1.26rc1": true,
+		"go1.26.2":  true,
+		"go1.26.8":  false,
+		"go1.26.10": false,
+		"go1.27.0":  false,
+	} {
+		command := exec.CommandContext(t.Context(), "make", "-C", dir, "build")
+		command.Env = []string{
+			"PATH=" + filepath.Join(dir, "path") + ":" + os.Getenv("PATH"),
+			"INSTALLED=" + installed,
+			"GOTOOLCHAIN=local",
+		}
+		output, err := command.CombinedOutput()
+		require.NoError(t, err, "%s", output)
+		require.Equal(t, warns, strings.Contains(string(output), "lacks the security fixes"), "%s", output)
 	}
 }

@@ -12,16 +12,18 @@ import (
 
 // onWindows has the codes that Windows returns instead, from winerror.h.
 var onWindows = map[syscall.Errno][]syscall.Errno{
-	syscall.EINVAL:        {1, 87},       // ERROR_INVALID_FUNCTION, ERROR_INVALID_PARAMETER
-	syscall.EROFS:         {19},          // ERROR_WRITE_PROTECT
-	syscall.ENOSPC:        {39, 112},     // ERROR_HANDLE_DISK_FULL, ERROR_DISK_FULL
-	syscall.EDQUOT:        {1295},        // ERROR_DISK_QUOTA_EXCEEDED
-	syscall.EMFILE:        {4, 10024},    // ERROR_TOO_MANY_OPEN_FILES, WSAEMFILE
-	syscall.ENOMEM:        {8, 14},       // ERROR_NOT_ENOUGH_MEMORY, ERROR_OUTOFMEMORY
-	syscall.EADDRINUSE:    {10048},       // WSAEADDRINUSE
-	syscall.EADDRNOTAVAIL: {10049},       // WSAEADDRNOTAVAIL
-	syscall.ECONNRESET:    {64, 10054},   // ERROR_NETNAME_DELETED, WSAECONNRESET
-	syscall.ECONNREFUSED:  {1225, 10061}, // ERROR_CONNECTION_REFUSED, WSAECONNREFUSED
+	syscall.EINVAL:        {1, 87},           // ERROR_INVALID_FUNCTION, ERROR_INVALID_PARAMETER
+	syscall.EROFS:         {19},              // ERROR_WRITE_PROTECT
+	syscall.ENOSPC:        {39, 112},         // ERROR_HANDLE_DISK_FULL, ERROR_DISK_FULL
+	syscall.EDQUOT:        {1295},            // ERROR_DISK_QUOTA_EXCEEDED
+	syscall.EMFILE:        {4, 10024},        // ERROR_TOO_MANY_OPEN_FILES, WSAEMFILE
+	syscall.ENOMEM:        {8, 14},           // ERROR_NOT_ENOUGH_MEMORY, ERROR_OUTOFMEMORY
+	syscall.EPIPE:         {109, 232, 10053}, // ERROR_BROKEN_PIPE, ERROR_NO_DATA, WSAECONNABORTED
+	syscall.EACCES:        {10013},           // WSAEACCES
+	syscall.EADDRINUSE:    {10048},           // WSAEADDRINUSE
+	syscall.EADDRNOTAVAIL: {10049},           // WSAEADDRNOTAVAIL
+	syscall.ECONNRESET:    {64, 10054},       // ERROR_NETNAME_DELETED, WSAECONNRESET
+	syscall.ECONNREFUSED:  {1225, 10061},     // ERROR_CONNECTION_REFUSED, WSAECONNREFUSED
 }
 
 // Is is errors.Is for an error of the system.
@@ -33,6 +35,16 @@ func is(system string, err error, unix syscall.Errno) bool {
 	}
 	code, found := errors.AsType[syscall.Errno](err)
 	return found && system == "windows" && slices.Contains(onWindows[unix], code)
+}
+
+// ErrInUse marks the failure of an operation on a file that another program has open. Nothing has
+// changed, and a later attempt may succeed. Only Windows refuses operations for that reason.
+var ErrInUse = errors.New("another program has the file open")
+
+// NotADirectory reports whether a path leads through a file. On Windows, ENOTDIR is also the code
+// for a missing directory, so it proves nothing there.
+func NotADirectory(err error) bool {
+	return errors.Is(err, syscall.ENOTDIR) && !errors.Is(err, fs.ErrNotExist)
 }
 
 // CannotSync reports whether the sync of a directory has failed because it is not possible there, and not because of the disk: the

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
@@ -164,7 +165,11 @@ func (a *Archive) follow(from Server, waitingMax int64) error {
 		}
 	}
 	if a.sender != nil {
-		return a.log.TrimThrough(a.sender.lastSent())
+		err := a.log.TrimThrough(a.sender.lastSent())
+		if errors.Is(err, errno.ErrInUse) {
+			return nil // the next call tries again
+		}
+		return err
 	}
 	return a.log.Seal()
 }

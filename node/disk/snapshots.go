@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
@@ -96,8 +97,10 @@ func (s *Snapshot) Write() (done bool, err error) {
 	if err := s.d.removeDamaged(s.header.Zxid); err != nil {
 		return false, err
 	}
-	err = s.d.removeSurplus()
-	return err == nil, err
+	if err := s.d.removeSurplus(); err != nil && !errors.Is(err, errno.ErrInUse) { // the next purge tries again
+		return false, err
+	}
+	return true, nil
 }
 
 // Save writes a snapshot in one go. The state must not change in the meantime. complete is false if it gave up because

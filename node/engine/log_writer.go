@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/internal/reuse"
 	"github.com/zabkeeper/zabkeeper/node/disk"
@@ -33,6 +34,9 @@ const (
 	diskFullRetry   = time.Second
 	exhaustionRetry = 50 * time.Millisecond
 )
+
+// inUseRetry is how often a purge is repeated while another program has one of its files open.
+const inUseRetry = 200 * time.Millisecond
 
 // slowSync is the duration from which a sync is logged, like ZooKeeper's fsync.warningthresholdms.
 const slowSync = time.Second
@@ -65,6 +69,7 @@ type logWriter struct {
 	sealSyncAt   time.Duration   // when to sync the seal; 0 if none waits for that
 	sealedUpTo   zxid.Zxid       // the newest record that the seal marks as decided
 	spaceCheckAt time.Duration   // when to check for disk space again; 0 unless the disk is full
+	trimAt       time.Duration   // when to repeat the purge; 0 unless a file was in use
 	retryAt      time.Duration   // when to repeat ops that failed for lack of resources
 }
 
@@ -150,7 +155,8 @@ func (w *logWriter) idle(now time.Duration) worker.Next {
 	if w.sealAt == 0 && w.sealedUpTo < zxid.Zxid(w.decided.Load()) {
 		w.sealAt = now + sealDelay(w.lastSync)
 	}
-	return worker.Next{State: worker.Parked, At: earliest(earliest(w.sealAt, w.sealSyncAt), w.spaceCheckAt)}
+	at := earliest(earliest(w.sealAt, w.sealSyncAt), earliest(w.spaceCheckAt, w.trimAt))
+	return worker.Next{State: worker.Parked, At: at}
 }
 
 // retryLater postpones all disk work, because the machine lacks space, file descriptors or memory.
@@ -271,10 +277,21 @@ func (w *logWriter) reserveSegment() {
 
 // trim removes log segments that no snapshot needs any more, if that was requested.
 func (w *logWriter) trim() {
+	wasInUse := w.trimAt > 0
+	if wasInUse && w.e.host.Now() >= w.trimAt {
+		w.trimAt = 0
+		w.e.disk.AskTrim()
+	}
 	base, trimmed, err := w.e.disk.TrimIfAsked()
-	if errors.Is(err, disk.ErrTwoHistories) {
+	switch {
+	case errors.Is(err, disk.ErrTwoHistories):
 		w.e.opt.Fail(stopReason(err))
-	} else if err != nil {
+	case errors.Is(err, errno.ErrInUse):
+		w.trimAt = w.e.host.Now() + inUseRetry
+		if !wasInUse {
+			w.e.opt.Log.Warn().Err(err).Msg("an old file will be removed when the program that reads it has closed it")
+		}
+	case err != nil:
 		w.e.opt.Log.Warn().Err(err).Msg("old or damaged files could not be removed")
 	}
 	if trimmed {

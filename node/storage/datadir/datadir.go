@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 
@@ -217,9 +218,9 @@ func (d *Dir) create(o Options) (err error) {
 	if err := d.fs.SyncDir(d.dir); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	for p := d.dir; path.Dir(p) != p; p = path.Dir(p) {
+	for p := d.dir; parent(p) != p; p = parent(p) {
 		// The server has created nothing in an ancestor that cannot be synced.
-		if err := d.fs.SyncDir(path.Dir(p)); err != nil && !errno.CannotSync(err) {
+		if err := d.fs.SyncDir(parent(p)); err != nil && !errno.CannotSync(err) {
 			return fmt.Errorf("data directory: %w", err)
 		}
 	}
@@ -325,6 +326,9 @@ func (d *Dir) removeContent() error {
 }
 
 func (d *Dir) path(name string) string { return path.Join(d.dir, name) }
+
+// parent is path.Dir for a path that may have a drive and backslashes.
+func parent(dir string) string { return filepath.ToSlash(filepath.Dir(dir)) }
 
 // LogDir returns the directory of the write-ahead log.
 func (d *Dir) LogDir() string { return d.path("log") }

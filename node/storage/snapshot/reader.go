@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 	"path"
+	"path/filepath"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/zabkeeper/zabkeeper/internal/formats"
@@ -33,7 +34,7 @@ func open(fsys vfs.FS, file, name string) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Reader{blocks: blockReader{f: f, name: path.Base(file)}}
+	r := &Reader{blocks: blockReader{f: f, name: filepath.Base(file)}}
 	if err := r.begin(name); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}

@@ -76,7 +76,7 @@ func (OS) OpenWrite(name string) (File, error) { return wrap(openFile(name, os.O
 func (OS) Rename(oldName, newName string) error { return rename(oldName, newName) }
 
 // Remove implements FS.
-func (OS) Remove(name string) error { return os.Remove(name) }
+func (OS) Remove(name string) error { return remove(name) }
 
 // MkdirAll implements FS.
 func (OS) MkdirAll(dir string) error { return os.MkdirAll(dir, 0o700) }

@@ -18,6 +18,8 @@ func openDir(dir string) (*os.File, error) { return os.Open(dir) }
 
 func rename(oldName, newName string) error { return os.Rename(oldName, newName) }
 
+func remove(name string) error { return os.Remove(name) }
+
 func isDeleted(f *os.File) bool {
 	var st unix.Stat_t
 	return unix.Fstat(int(f.Fd()), &st) != nil || st.Nlink == 0

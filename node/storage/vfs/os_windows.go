@@ -2,12 +2,16 @@ package vfs
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
+	"time"
 
 	"golang.org/x/sys/windows"
+
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 )
 
 // openFile uses an os.Root, because only files that it has opened can be renamed and removed while they are open.
@@ -17,7 +21,19 @@ func openFile(name string, flag int, perm fs.FileMode) (*os.File, error) {
 		return nil, err
 	}
 	defer func() { _ = root.Close() }()
-	return root.OpenFile(filepath.Base(name), flag, perm)
+	f, err := root.OpenFile(filepath.Base(name), flag, perm)
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		failed.Path = name // the root leaves out the directory
+	}
+	return f, markInUse(err)
+}
+
+// markInUse adds errno.ErrInUse to an error that another program's open file has caused.
+func markInUse(err error) error {
+	if errors.Is(err, windows.ERROR_SHARING_VIOLATION) || errors.Is(err, windows.ERROR_USER_MAPPED_FILE) {
+		return fmt.Errorf("%w: %w", errno.ErrInUse, err)
+	}
+	return err
 }
 
 // openDir asks for the right to write, which a sync needs.
@@ -34,8 +50,27 @@ func openDir(dir string) (*os.File, error) {
 	return os.NewFile(uintptr(h), dir), nil
 }
 
-// rename uses an os.Root, which can replace a file that is open.
+func remove(name string) error { return markInUse(os.Remove(name)) }
+
+// replaceTimeout is how long rename waits for another program to close a file.
+const replaceTimeout = 5 * time.Second
+
+// rename waits if it replaces a file, because callers can neither postpone that nor work around it.
 func rename(oldName, newName string) error {
+	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
+		err := markInUse(renameOnce(oldName, newName))
+		// If the open file is the target, Windows may only deny access.
+		if !errors.Is(err, errno.ErrInUse) && !errors.Is(err, windows.ERROR_ACCESS_DENIED) {
+			return err
+		}
+		if _, missing := os.Lstat(newName); missing != nil || time.Since(began) > replaceTimeout {
+			return err
+		}
+	}
+}
+
+// renameOnce uses an os.Root, which can replace a file that this program has open.
+func renameOnce(oldName, newName string) error {
 	if filepath.Dir(oldName) != filepath.Dir(newName) {
 		return os.Rename(oldName, newName)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -149,8 +150,13 @@ func (l *Log) Rebase(base zxid.Zxid, chain uint64) error {
 	l.release(active)
 	l.durable, l.sealed = s.end, false
 	for _, replaced := range old {
-		if replaced.name != s.name {
-			err = errors.Join(err, l.retire(replaced))
+		if replaced.name == s.name {
+			continue
+		}
+		if failure := l.retire(replaced); errors.Is(failure, errno.ErrInUse) {
+			l.obsolete = append(l.obsolete, replaced)
+		} else {
+			err = errors.Join(err, failure)
 		}
 	}
 	if err = errors.Join(err, l.dir.Sync()); err != nil {
@@ -169,6 +175,9 @@ func (l *Log) setBase(s *segment) {
 
 // TrimThrough removes the oldest segments that have no record after z, but never the active one.
 // The caller must have a verified snapshot as of z or later (rule keep-good-snapshots).
+//
+// If another program has a file open on Windows, the error is not final: the log is trimmed, and
+// the next call removes the file.
 func (l *Log) TrimThrough(z zxid.Zxid) error {
 	if l.failed != nil {
 		return l.failed
@@ -180,14 +189,7 @@ func (l *Log) TrimThrough(z zxid.Zxid) error {
 		base := l.segs[0].base
 		l.spans = slices.DeleteFunc(l.spans, func(s record.Span) bool { return s.Epoch < base.Epoch() })
 		l.mu.Unlock()
-		// Remove one at a time, because a crash must not restore an older segment without the next one.
-		err := l.retire(old)
-		if err == nil {
-			err = l.dir.Sync()
-		}
-		if err != nil {
-			return l.fail("trim the log", err)
-		}
+		l.obsolete = append(l.obsolete, old)
 	}
-	return nil
+	return l.purge()
 }

@@ -55,17 +55,18 @@ type Log struct {
 	buf             []byte
 	frames          []bufferedFrame // the frames in buf
 	packer          packer
-	durable         int64     // offset in the active segment
-	sealed          bool      // the last frame of the active segment is a seal that calls all earlier ones durable
-	onlySealsDirty  bool      // every frame after durable is a seal
-	partialWriteEnd int64     // where a partial write ends that failed because the disk was full; 0 for none
-	committed       zxid.Zxid // stored in frames, as a hint for recovery
-	generation      uint64    // the highest generation used so far
-	floor           uint64    // see header.floor
-	next            spare     // the file of the next segment, if it is ready
-	spares          []string  // further files for segments
-	spareCount      int       // number for the next spare's name
-	noFileIdentity  bool      // the file system cannot tell whether a name still refers to an open file
+	durable         int64      // offset in the active segment
+	sealed          bool       // the last frame of the active segment is a seal that calls all earlier ones durable
+	onlySealsDirty  bool       // every frame after durable is a seal
+	partialWriteEnd int64      // where a partial write ends that failed because the disk was full; 0 for none
+	committed       zxid.Zxid  // stored in frames, as a hint for recovery
+	generation      uint64     // the highest generation used so far
+	floor           uint64     // see header.floor
+	next            spare      // the file of the next segment, if it is ready
+	spares          []string   // further files for segments
+	obsolete        []*segment // files that have left the log, and wait for purge; oldest first
+	spareCount      int        // number for the next spare's name
+	noFileIdentity  bool       // the file system cannot tell whether a name still refers to an open file
 	// activePath caches the path of the active segment, so that Unlinked need not build it before every write.
 	activePath struct{ name, path string }
 

@@ -4,9 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path"
+	"path/filepath"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
@@ -38,7 +39,9 @@ func (l *Log) prepare() error {
 	for n := len(l.spares); n > 0; n-- {
 		name := l.spares[n-1]
 		f, err := l.fs.OpenWrite(l.path(name))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if errors.Is(err, errno.ErrInUse) {
+			l.giveUpSpare(name)
+		} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("prepare the next log segment: %w", err)
 		}
 		l.spares = l.spares[:n-1]
@@ -47,21 +50,27 @@ func (l *Log) prepare() error {
 			return nil
 		}
 	}
+	var err error
+	l.next, err = l.createSpare()
+	return err
+}
+
+// createSpare creates a file with the size of a segment.
+func (l *Log) createSpare() (spare, error) {
 	l.spareCount++
 	name := fmt.Sprintf("%s%d", sparePrefix, l.spareCount)
 	f, err := l.fs.Create(l.path(name))
 	if err != nil {
-		return fmt.Errorf("prepare the next log segment: %w", err)
+		return spare{}, fmt.Errorf("prepare the next log segment: %w", err)
 	}
 	if err = f.Preallocate(l.o.SegmentBytes); err == nil {
 		err = f.Sync()
 	}
 	if err != nil {
 		err = errors.Join(err, f.Close(), l.fs.Remove(l.path(name)))
-		return fmt.Errorf("prepare the next log segment of %d bytes: %w", l.o.SegmentBytes, err)
+		return spare{}, fmt.Errorf("prepare the next log segment of %d bytes: %w", l.o.SegmentBytes, err)
 	}
-	l.next = spare{name, f}
-	return nil
+	return spare{name, f}, nil
 }
 
 // begin turns a spare into a segment. The segment becomes part of the log with install.
@@ -88,7 +97,7 @@ func (l *Log) begin(h header) (*segment, error) {
 func (l *Log) install(s *segment) error {
 	err := s.f.Sync()
 	if err == nil {
-		err = l.fs.Rename(l.path(s.name), l.path(segmentName(s.base)))
+		err = l.renameSpare(s)
 	}
 	if err == nil {
 		s.name = segmentName(s.base)
@@ -104,10 +113,10 @@ func (l *Log) install(s *segment) error {
 // opened, which install has changed since.
 func withoutSpareName(err error) error {
 	failed, ok := err.(*fs.PathError) //nolint:errorlint // the text of a wrapped error can no longer change
-	if !ok || !strings.HasPrefix(path.Base(failed.Path), sparePrefix) {
+	if !ok || !strings.HasPrefix(filepath.Base(failed.Path), sparePrefix) {
 		return err
 	}
-	return &fs.PathError{Op: failed.Op, Path: path.Dir(failed.Path), Err: failed.Err}
+	return &fs.PathError{Op: failed.Op, Path: filepath.Dir(failed.Path), Err: failed.Err}
 }
 
 // rotate begins a new active segment.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -116,6 +117,9 @@ func (l *Log) open(s *segment) error {
 		return nil
 	}
 	f, err := l.fs.OpenWrite(l.path(s.name))
+	if errors.Is(err, errno.ErrInUse) { // the active segment is always open, and others are only read
+		f, err = l.fs.Open(l.path(s.name))
+	}
 	opened := err == nil
 
 	l.mu.Lock()

@@ -1,0 +1,70 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/errno"
+)
+
+// On Windows, a file cannot be renamed or removed while another program, such as one for backups,
+// has it open. That loses nothing, so the log works around such a file.
+
+// purge retires the obsolete segments. If one is in use, it and the later ones stay for the next
+// call, and the log remains usable.
+func (l *Log) purge() error {
+	for len(l.obsolete) > 0 {
+		// Remove one at a time, because a crash must not restore an older segment without the next one.
+		err := l.retire(l.obsolete[0])
+		if errors.Is(err, errno.ErrInUse) {
+			return fmt.Errorf("trim the log: %w", err)
+		}
+		if err == nil {
+			err = l.dir.Sync()
+		}
+		if err != nil {
+			return l.fail("trim the log", err)
+		}
+		l.obsolete = slices.Delete(l.obsolete, 0, 1)
+	}
+	return nil
+}
+
+// renameSpare gives a durable new segment its name. If its spare file is in use, a copy gets the
+// name, and the spare waits for the next purge.
+func (l *Log) renameSpare(s *segment) error {
+	name := segmentName(s.base)
+	err := l.fs.Rename(l.path(s.name), l.path(name))
+	if errors.Is(err, errno.ErrInUse) {
+		if err = l.moveToNewFile(s); err == nil {
+			err = l.fs.Rename(l.path(s.name), l.path(name))
+		}
+	}
+	if err == nil { // an obsolete file with this name was replaced, so purge must leave the name alone
+		l.obsolete = slices.DeleteFunc(l.obsolete, func(old *segment) bool { return old.name == name })
+	}
+	return err
+}
+
+// moveToNewFile copies a segment that is not installed yet to a new spare file, durably.
+func (l *Log) moveToNewFile(s *segment) error {
+	fresh, err := l.createSpare()
+	if err != nil {
+		return err
+	}
+	if _, err = io.Copy(io.NewOffsetWriter(fresh.f, 0), io.NewSectionReader(s.f, 0, s.end)); err == nil {
+		err = fresh.f.Sync()
+	}
+	if err != nil {
+		return errors.Join(err, fresh.f.Close())
+	}
+	_ = s.f.Close() // the copy has its content
+	l.giveUpSpare(s.name)
+	s.name, s.f = fresh.name, fresh.f
+	return nil
+}
+
+// giveUpSpare leaves a spare file that is in use to the next purge.
+func (l *Log) giveUpSpare(name string) { l.obsolete = append(l.obsolete, &segment{name: name}) }

@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/coordinate"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/cli/internal/usershell"
 	"github.com/zabkeeper/zabkeeper/cli/measure"
 	"github.com/zabkeeper/zabkeeper/cli/migrate"
 	"github.com/zabkeeper/zabkeeper/cli/operate"
@@ -41,6 +42,8 @@ var groups = []struct {
 // the exit status: 0 for success, 1 if something failed, 2 for a mistake in the
 // command line, 3 if no server could be reached.
 func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	usershell.EnableEscapes(stdout)
+	usershell.EnableEscapes(stderr)
 	output := console.NewOutput(stdout)
 	env := &cluster.Environment{
 		Streams: console.Streams{Stdin: stdin, Stdout: output, Stderr: stderr}, Cluster: &cluster.Flags{Isolated: true}}

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
@@ -28,7 +28,7 @@ func (z *zooCfg) identity(read func(string) ([]byte, error)) {
 	switch {
 	case err == nil:
 		z.useNumber(path, textfile.FirstLine(text)) // as in ZooKeeper; some scripts append a line at every start
-	case errors.Is(err, syscall.ENOTDIR):
+	case errno.NotADirectory(err):
 		z.problems.add(z.file, z.values["dataDir"].line, z.config.Data, "not a directory", "correct dataDir")
 	case !errors.Is(err, fs.ErrNotExist):
 		z.problems.add(path, 0, "", err.Error(), "make it readable for the server's user")

@@ -15,13 +15,11 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
-	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/internal/ospath"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/engine"
@@ -85,16 +83,12 @@ func New(o Options) (*Server, error) {
 }
 
 // stablePath returns a name that still leads to dir after the program has changed its working directory. A server stops if the name of its
-// directory leads elsewhere. filepath.Abs would resolve ".." wrongly if $PWD has a symbolic link.
+// directory leads elsewhere.
 func stablePath(dir string) (string, error) {
-	if filepath.IsAbs(dir) || os.IsPathSeparator(dir[0]) {
+	if !ospath.IsRelative(dir) {
 		return dir, nil
 	}
-	here, err := syscall.Getwd()
-	if err != nil {
-		return "", fmt.Errorf("%s is relative, and the working directory is unknown: %w", dir, err)
-	}
-	return filepath.Join(here, dir), nil
+	return ospath.Absolute(dir)
 }
 
 // historyBytes is the default of watch_history_bytes.

@@ -3,6 +3,7 @@ package server
 import (
 	"bufio"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -76,11 +77,20 @@ func copyTree(ctx context.Context, data string, n *node.Node) (*monitor.TreeCopy
 
 // createUnlinkedFile creates a file in dir that the system deletes when it is closed.
 func createUnlinkedFile(dir string) (*os.File, error) {
-	f, err := os.CreateTemp(dir, "admin-")
+	root, err := os.OpenRoot(dir) // on Windows, only its files can be removed while they are open
 	if err != nil {
 		return nil, err
 	}
-	return f, os.Remove(f.Name())
+	defer root.Close() //nolint:errcheck // it was only read
+	name := "admin-" + rand.Text()
+	f, err := root.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := root.Remove(name); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
 }
 
 // restoreTree replaces the content of the whole cluster by a snapshot. Before it changes anything, it

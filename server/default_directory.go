@@ -8,6 +8,8 @@ import (
 	"strconv"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/ospath"
+	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/server/internal/places"
 )
 
@@ -83,5 +85,31 @@ func (p *Plan) keepDataDirectory() {
 	if dir := places.DataDirectory(p.placeSettings()); dir != p.Config.Data {
 		p.Data = dir
 		p.Config.Data = dir
+	}
+}
+
+// keepMisplacedData lets a server stay with the data of a version up to 0.11.0. On Windows, those
+// joined a path such as /tmp/zookeeper to the working directory. Call it before makeAbsolute.
+func (p *Plan) keepMisplacedData() {
+	c := p.Config
+	if ospath.IsRelative(c.Data) || filepath.IsAbs(c.Data) {
+		return
+	}
+	earlier, err := ospath.BelowWorkingDirectory(c.Data)
+	if err != nil || !places.HasServed(earlier) {
+		return
+	}
+	meant, err := ospath.Absolute(c.Data)
+	if err != nil || files.Same(earlier, meant) {
+		return
+	}
+	p.Warnings = append(p.Warnings, config.Problem{
+		Value: c.Data,
+		What:  fmt.Sprintf("the server continues with the data that an earlier version has put in %s, and does not use %s", earlier, meant),
+		Fix:   fmt.Sprintf("name %s in the settings, or move that directory away to use the other one", earlier),
+	})
+	c.Data = earlier
+	if logs, err := ospath.BelowWorkingDirectory(c.DataLogDir); err == nil && c.DataLogDir != "" {
+		c.DataLogDir = logs
 	}
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"net"
+	"path/filepath"
 	"regexp"
 	"strings"
 )
@@ -28,4 +29,6 @@ func HasPort(arg string) bool {
 }
 
 // IsPath reports whether an argument begins as a path to a file or folder, or as a URL of a store.
-func IsPath(arg string) bool { return pathLike.MatchString(arg) }
+func IsPath(arg string) bool {
+	return filepath.IsAbs(arg) || pathLike.MatchString(filepath.ToSlash(arg))
+}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -107,6 +108,9 @@ func hasLogin(text string, line int) bool {
 
 // checkPrivate returns an error if other users of the machine can read the file.
 func checkPrivate(file string) error {
+	if runtime.GOOS == "windows" { // it has access lists instead of modes, and home folders are private
+		return nil
+	}
 	info, err := os.Stat(file)
 	if err != nil {
 		return err

@@ -2,7 +2,7 @@ package operate
 
 import (
 	"fmt"
-	"path"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -53,4 +53,4 @@ func argumentsCheck(want ...argument) cobra.PositionalArgs {
 	}
 }
 
-func namesFolder(arg string) bool { return cluster.IsPath(arg) || backup.IsName(path.Base(arg)) }
+func namesFolder(arg string) bool { return cluster.IsPath(arg) || backup.IsName(filepath.Base(arg)) }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"syscall"
 
 	"github.com/zabkeeper/zabkeeper/internal/errno"
@@ -33,7 +34,11 @@ func Explain(err error) string {
 	if errno.Is(err, syscall.EADDRNOTAVAIL) && errors.As(err, &op) && op.Addr != nil {
 		return notThisMachine(op.Addr)
 	}
-	if errors.Is(err, syscall.EACCES) && errors.As(err, &op) && op.Op == "listen" && op.Addr != nil {
+	if errno.Is(err, syscall.EACCES) && errors.As(err, &op) && op.Op == "listen" && op.Addr != nil {
+		if runtime.GOOS == "windows" {
+			return fmt.Sprintf("cannot listen on %s: Windows or another program has reserved the port; "+
+				"choose one that 'netsh interface ipv4 show excludedportrange protocol=tcp' does not list", op.Addr)
+		}
 		return fmt.Sprintf("cannot listen on %s: this user may not open ports below 1024; choose a higher one, or give the program "+
 			"CAP_NET_BIND_SERVICE (in a unit file: AmbientCapabilities)", op.Addr)
 	}
@@ -61,13 +66,13 @@ func explainFile(err error, file *fs.PathError) string {
 			"free some space and try again", filepath.Dir(file.Path))
 	case errno.Is(err, syscall.ENOSPC):
 		return fmt.Sprintf("the disk of %s is full; free some space and try again", filepath.Dir(file.Path))
-	case errors.Is(err, syscall.EROFS):
+	case errno.Is(err, syscall.EROFS):
 		return fmt.Sprintf("the file system of %s is read-only. Linux makes it so after an error of the disk, which dmesg shows; "+
 			"repair it and mount it for writing, or choose another directory", filepath.Dir(file.Path))
 	case errors.Is(err, syscall.ENOLCK):
 		return fmt.Sprintf("the file system of %s has no locks, which keep two servers from using one directory; use a local disk, or mount "+
 			"NFS with its lock service", filepath.Dir(file.Path))
-	case errors.Is(err, syscall.ENOTDIR):
+	case errno.NotADirectory(err):
 		return fmt.Sprintf("%s cannot be opened, because there is a file where a directory must be; move it away, or choose another directory",
 			file.Path)
 	}

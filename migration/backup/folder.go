@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/machine"
@@ -175,12 +174,19 @@ func (f *Folder) write(ctx context.Context, state Loaded, continuous bool) (Kept
 				continue
 			}
 		}
-		err := os.Rename(filepath.Join(workDir, "backup"), filepath.Join(f.dir, backup.name))
-		if errors.Is(err, fs.ErrExist) || errors.Is(err, syscall.ENOTEMPTY) {
+		target := filepath.Join(f.dir, backup.name)
+		err := os.Rename(filepath.Join(workDir, "backup"), target)
+		if err != nil && isTaken(target, err) {
 			continue
 		}
 		return backup, errors.Join(err, vfs.OS{}.SyncDir(f.dir))
 	}
+}
+
+// isTaken reports whether a rename has failed because its target exists. Windows only denies access.
+func isTaken(target string, renameErr error) bool {
+	_, err := os.Lstat(target)
+	return err == nil || errors.Is(renameErr, fs.ErrExist)
 }
 
 // kindFiles returns the files that say what kind of backup a new one is.

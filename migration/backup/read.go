@@ -30,7 +30,7 @@ func ReadUpTo(ctx context.Context, address string, z zxid.Zxid, report func(stri
 }
 
 func read(ctx context.Context, address string, until moment, report func(string)) (state Loaded, err error) {
-	parent, name := path.Split(strings.TrimRight(address, "/"))
+	parent, name := path.Split(strings.TrimRight(filepath.ToSlash(address), "/"))
 	if !IsName(name) {
 		parent, name = address, ""
 	}

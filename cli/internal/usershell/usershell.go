@@ -1,6 +1,6 @@
-// Package usershell knows how the shells of Windows differ from those of Unix.
+// Package usershell knows how the shells and consoles of Windows differ from those of Unix.
 //
-// Contract: it only examines and builds text. On other systems, it accepts every path.
+// Contract: on other systems, it accepts every path and changes no terminal.
 package usershell
 
 import (

@@ -21,6 +21,9 @@ func (s *search) reportMisplaced(log string) {
 	switch {
 	case s.LogDir == "" && (!s.ZooCfg || logDirOf(log) == log):
 		// An operator has made the link, which is the only way without a zoo.cfg.
+	case wanted != "" && !mayLink():
+		s.caveat("the log is in %s, and not in dataLogDir, because this user may not create symbolic links; "+
+			"a new server uses dataLogDir if Windows is in Developer Mode", log)
 	case wanted == "":
 		s.caveat("the log is in %s, and not in dataDir. To keep it there, set dataLogDir=%s. "+how,
 			log, logDirOf(log), s.copyCommand(s.link, log))

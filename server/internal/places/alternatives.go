@@ -42,6 +42,10 @@ func DataDirectory(settings Settings) string {
 // isUnused reports whether the data directory has never served. A start that has failed at its ports may have created it.
 func (s *search) isUnused() bool { return isNew(s.Data) || s.dir != nil && s.dir.Fresh() }
 
+// HasServed reports whether a server has served from a data directory. A damaged one counts, so
+// that the node reports the damage.
+func HasServed(data string) bool { return !newSearch(Settings{Data: data}).isUnused() }
+
 // hasThisServer reports whether another directory has the data of a server with this number.
 func (s *search) hasThisServer(other string) bool {
 	dir, err := datadir.Inspect(vfs.OS{}, other)

@@ -129,6 +129,9 @@ func (s *search) chooseNewLog(wanted string) error {
 			"The old data can be read once its link 'log' leads there",
 			wanted, s.Data, s.LogDir)
 	}
+	if wanted != "" && !mayLink() {
+		wanted = "" // reportMisplaced says so
+	}
 	s.found.Target = wanted
 	s.found.Relink = wanted != "" || s.hasUselessLink()
 	return nil

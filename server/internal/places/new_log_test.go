@@ -47,6 +47,23 @@ func TestAnExistingLogStaysWhereItIs(t *testing.T) {
 	require.Len(t, found.Caveats, 1)
 }
 
+func TestUserWhoMayNotCreateLinks(t *testing.T) {
+	original := mayLink
+	defer func() { mayLink = original }()
+	mayLink = func() bool { return false }
+	s := Settings{Data: t.TempDir(), LogDir: t.TempDir(), ZooCfg: true}
+	for range 2 {
+		found, err := open(s)
+		require.NoError(t, err)
+		require.Empty(t, found.Target)
+		require.Equal(t, s.Data, found.LogDir)
+		require.Len(t, found.Caveats, 1)
+		log := filepath.Join(s.Data, "log")
+		require.Contains(t, found.Caveats[0], resolved(log)+", and not in dataLogDir, because this user may not")
+		require.NoError(t, os.MkdirAll(log, 0o750))
+	}
+}
+
 // TestLogDirectoryLayouts: whatever ZooKeeper accepts as dataDir and dataLogDir, the log can be written, also at the next start.
 func TestLogDirectoryLayouts(t *testing.T) {
 	for _, test := range []struct{ data, logs, link, want string }{

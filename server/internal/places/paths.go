@@ -1,12 +1,15 @@
 package places
 
 import (
+	"crypto/rand"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
@@ -30,6 +33,17 @@ func holdsLog(dir string) bool {
 	entries, _ := os.ReadDir(dir) // others report why it cannot be read
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "log.") && datadir.IsOwn(e.Name()) })
 }
+
+// mayLink reports whether this process may create symbolic links. Windows allows that only to
+// administrators, or in Developer Mode. The trial leaves the server's directories alone.
+var mayLink = sync.OnceValue(func() bool {
+	if runtime.GOOS != "windows" {
+		return true
+	}
+	link := filepath.Join(os.TempDir(), "zabkeeper-link-"+rand.Text())
+	defer os.Remove(link) //nolint:errcheck // it may not exist
+	return os.Symlink("nowhere", link) == nil && linkTarget(link) != ""
+})
 
 // linkTarget returns the absolute path in a symbolic link; "" if name is no link.
 func linkTarget(name string) string {

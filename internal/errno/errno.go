@@ -37,10 +37,6 @@ func is(system string, err error, unix syscall.Errno) bool {
 	return found && system == "windows" && slices.Contains(onWindows[unix], code)
 }
 
-// ErrInUse marks the failure of an operation on a file that another program has open. Nothing has
-// changed, and a later attempt may succeed. Only Windows refuses operations for that reason.
-var ErrInUse = errors.New("another program has the file open")
-
 // NotADirectory reports whether a path leads through a file. On Windows, ENOTDIR is also the code
 // for a missing directory, so it proves nothing there.
 func NotADirectory(err error) bool {

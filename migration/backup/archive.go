@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
@@ -166,7 +165,7 @@ func (a *Archive) follow(from Server, waitingMax int64) error {
 	}
 	if a.sender != nil {
 		err := a.log.TrimThrough(a.sender.lastSent())
-		if errors.Is(err, errno.ErrInUse) {
+		if errors.Is(err, vfs.ErrInUse) {
 			return nil // the next call tries again
 		}
 		return err

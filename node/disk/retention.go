@@ -6,7 +6,6 @@ import (
 	"path"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -68,7 +67,7 @@ func (d *Disk) emptyLog(s *replica.State) error {
 		return err
 	}
 	d.freeSpace()
-	if err := d.log.TrimThrough(s.Zxid); err != nil && !errors.Is(err, errno.ErrInUse) {
+	if err := d.log.TrimThrough(s.Zxid); err != nil && !errors.Is(err, vfs.ErrInUse) {
 		return err
 	}
 	return d.log.Rebase(s.Zxid, s.Chain)

@@ -7,10 +7,10 @@ import (
 	"path"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -97,7 +97,7 @@ func (s *Snapshot) Write() (done bool, err error) {
 	if err := s.d.removeDamaged(s.header.Zxid); err != nil {
 		return false, err
 	}
-	if err := s.d.removeSurplus(); err != nil && !errors.Is(err, errno.ErrInUse) { // the next purge tries again
+	if err := s.d.removeSurplus(); err != nil && !errors.Is(err, vfs.ErrInUse) { // the next purge tries again
 		return false, err
 	}
 	return true, nil

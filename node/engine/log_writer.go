@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/internal/reuse"
 	"github.com/zabkeeper/zabkeeper/node/disk"
@@ -286,7 +285,7 @@ func (w *logWriter) trim() {
 	switch {
 	case errors.Is(err, disk.ErrTwoHistories):
 		w.e.opt.Fail(stopReason(err))
-	case errors.Is(err, errno.ErrInUse):
+	case errors.Is(err, vfs.ErrInUse):
 		w.trimAt = w.e.host.Now() + inUseRetry
 		if !wasInUse {
 			w.e.opt.Log.Warn().Err(err).Msg("an old file will be removed when the program that reads it has closed it")

@@ -8,6 +8,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/errno"
 )
 
+// ErrInUse marks the failure of an operation on a file that another program has open. Nothing has
+// changed, and a later attempt may succeed. Only Windows refuses operations for that reason.
+var ErrInUse = errors.New("another program has the file open")
+
 // Lacks reports whether an operation failed only because the machine has run out of file
 // descriptors, memory or disk space. Then nothing was lost, and the caller may repeat the operation.
 // That is never true for a failed Sync (rule failed-sync-is-final).

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/windows"
-
-	"github.com/zabkeeper/zabkeeper/internal/errno"
 )
 
 // openFile uses an os.Root, because only files that it has opened can be renamed and removed while they are open.
@@ -28,10 +26,10 @@ func openFile(name string, flag int, perm fs.FileMode) (*os.File, error) {
 	return f, markInUse(err)
 }
 
-// markInUse adds errno.ErrInUse to an error that another program's open file has caused.
+// markInUse adds ErrInUse to an error that another program's open file has caused.
 func markInUse(err error) error {
 	if errors.Is(err, windows.ERROR_SHARING_VIOLATION) || errors.Is(err, windows.ERROR_USER_MAPPED_FILE) {
-		return fmt.Errorf("%w: %w", errno.ErrInUse, err)
+		return fmt.Errorf("%w: %w", ErrInUse, err)
 	}
 	return err
 }
@@ -60,7 +58,7 @@ func rename(oldName, newName string) error {
 	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		err := markInUse(renameOnce(oldName, newName))
 		// If the open file is the target, Windows may only deny access.
-		if !errors.Is(err, errno.ErrInUse) && !errors.Is(err, windows.ERROR_ACCESS_DENIED) {
+		if !errors.Is(err, ErrInUse) && !errors.Is(err, windows.ERROR_ACCESS_DENIED) {
 			return err
 		}
 		if _, missing := os.Lstat(newName); missing != nil || time.Since(began) > replaceTimeout {

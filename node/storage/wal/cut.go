@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/errno"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -153,7 +153,7 @@ func (l *Log) Rebase(base zxid.Zxid, chain uint64) error {
 		if replaced.name == s.name {
 			continue
 		}
-		if failure := l.retire(replaced); errors.Is(failure, errno.ErrInUse) {
+		if failure := l.retire(replaced); errors.Is(failure, vfs.ErrInUse) {
 			l.obsolete = append(l.obsolete, replaced)
 		} else {
 			err = errors.Join(err, failure)

@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/errno"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
 // On Windows, a file cannot be renamed or removed while another program, such as one for backups,
@@ -18,7 +18,7 @@ func (l *Log) purge() error {
 	for len(l.obsolete) > 0 {
 		// Remove one at a time, because a crash must not restore an older segment without the next one.
 		err := l.retire(l.obsolete[0])
-		if errors.Is(err, errno.ErrInUse) {
+		if errors.Is(err, vfs.ErrInUse) {
 			return fmt.Errorf("trim the log: %w", err)
 		}
 		if err == nil {
@@ -37,7 +37,7 @@ func (l *Log) purge() error {
 func (l *Log) renameSpare(s *segment) error {
 	name := segmentName(s.base)
 	err := l.fs.Rename(l.path(s.name), l.path(name))
-	if errors.Is(err, errno.ErrInUse) {
+	if errors.Is(err, vfs.ErrInUse) {
 		if err = l.moveToNewFile(s); err == nil {
 			err = l.fs.Rename(l.path(s.name), l.path(name))
 		}

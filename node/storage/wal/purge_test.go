@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
@@ -59,7 +58,7 @@ type heldLog struct {
 
 func newHeldLog(t *testing.T) *heldLog {
 	t.Helper()
-	l := &heldLog{files: &heldFiles{FS: vfs.NewMemory(), err: errno.ErrInUse}}
+	l := &heldLog{files: &heldFiles{FS: vfs.NewMemory(), err: vfs.ErrInUse}}
 	l.Log, _ = mustOpen(t, l.files, smallSegments())
 	l.fillSegments(t, 4)
 	return l
@@ -86,7 +85,7 @@ func TestSegmentInUseWaitsForTheNextPurge(t *testing.T) {
 	before, all := l.files.list(t, segmentPrefix), content(t, l.Log)
 	l.files.names = before[1:2]
 	require.Equal(t, all, content(t, l.Log))
-	require.ErrorIs(t, l.TrimThrough(l.Last()), errno.ErrInUse)
+	require.ErrorIs(t, l.TrimThrough(l.Last()), vfs.ErrInUse)
 	require.Equal(t, before[1:], l.files.list(t, segmentPrefix), "the files must have no gap")
 	l.fillSegments(t, 1)
 
@@ -99,7 +98,7 @@ func TestSegmentInUseWaitsForTheNextPurge(t *testing.T) {
 func TestRestartBeforeThePostponedPurge(t *testing.T) {
 	l := newHeldLog(t)
 	l.files.names = l.files.list(t, segmentPrefix)[1:2]
-	require.ErrorIs(t, l.TrimThrough(l.Last()), errno.ErrInUse)
+	require.ErrorIs(t, l.TrimThrough(l.Last()), vfs.ErrInUse)
 	l.requireRestart(t)
 }
 

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
@@ -39,7 +38,7 @@ func (l *Log) prepare() error {
 	for n := len(l.spares); n > 0; n-- {
 		name := l.spares[n-1]
 		f, err := l.fs.OpenWrite(l.path(name))
-		if errors.Is(err, errno.ErrInUse) {
+		if errors.Is(err, vfs.ErrInUse) {
 			l.giveUpSpare(name)
 		} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("prepare the next log segment: %w", err)

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -117,7 +116,7 @@ func (l *Log) open(s *segment) error {
 		return nil
 	}
 	f, err := l.fs.OpenWrite(l.path(s.name))
-	if errors.Is(err, errno.ErrInUse) { // the active segment is always open, and others are only read
+	if errors.Is(err, vfs.ErrInUse) { // the active segment is always open, and others are only read
 		f, err = l.fs.Open(l.path(s.name))
 	}
 	opened := err == nil

@@ -103,12 +103,14 @@ part_simulator() {
   go_test -count=1 -timeout 0 -run 'TestMutants$/^M(5|16|22|27|47)$' ./node/sim -simulator-first -mutant-seeds 15
 }
 
-# The other systems for which the program must compile. Only 'make release' links it for them.
+# The other systems for which the program must compile. Only 'make release' and 'make windows' link it for them.
 part_platforms() {
   local program=(. ./embedded ./client/... ./examples/...)
   go build -o bin/tools/typecheck ./tools/typecheck
   GOOS=darwin GOARCH=arm64 bin/tools/typecheck -test $(unit_packages)
-  GOOS=windows bin/tools/typecheck "${program[@]}"
+  # Most tests do not compile for Windows, so an overlay hides them from vet.
+  find "$PWD" -path "$PWD/bin" -prune -o -name '*_test.go' -printf '"%p": ""\n' | paste -s -d , | sed 's/.*/{"Replace": {&}}/' >bin/without-tests.json
+  GOOS=windows go vet -overlay bin/without-tests.json '-gcflags=all=-N -l -dwarf=false' $(GOOS=windows go list -deps "${program[@]}" | grep "^$(go list -m)")
   GOOS=freebsd bin/tools/typecheck "${program[@]}"
   # The linter sees only the files for Linux. Nothing runs this code, so it is not optimized.
   if $full; then GOOS=darwin GOARCH=arm64 go vet '-gcflags=all=-N -l -dwarf=false' ./node/...; fi

@@ -1,11 +1,16 @@
 #!/usr/bin/env bash
 # Installs the Debian packages that 'make test-all' needs: ZooKeeper and its clients, Maven, a Kerberos server, Prometheus,
 # a browser. It names them first, and neither starts nor enables their services. Does nothing if all are installed.
+# With arguments, it installs those packages instead.
 set -euo pipefail
 packages=(default-jdk-headless maven python3-venv python3-kazoo python3-pure-sasl python3-kerberos zookeeper libcurator-recipes-java
   krb5-kdc krb5-admin-server krb5-user tmux zsh git chromium prometheus rpm gcc libc6-dev libssl-dev dpkg-dev debootstrap
   systemd-container nftables iproute2 strace openssh-client qemu-user curl openssl valgrind sudo)
 services=(krb5-kdc krb5-admin-server prometheus) # each has the name of its package
+if [ $# -gt 0 ]; then
+  packages=("$@")
+  services=()
+fi
 
 installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
 missing=()

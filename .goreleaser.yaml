@@ -5,28 +5,36 @@ dist: bin/release
 before:
   hooks:
     - make packages VERSION={{ .Version }} ARCHITECTURES="amd64 arm64"
+    - packaging/prepare-archives.sh
 builds:
-  - env: [CGO_ENABLED=0]
+  - &build
+    id: unix
+    env: [CGO_ENABLED=0]
     flags: [-trimpath]
     ldflags: ["-s -w -X github.com/zabkeeper/zabkeeper/cli/console.release={{ .Version }}"]
     goos: [linux, darwin]
     goarch: [amd64, arm64]
     mod_timestamp: "{{ .CommitTimestamp }}"
+  - <<: *build
+    id: windows
+    goos: [windows]
+    goarch: [amd64]
 archives:
-  - wrap_in_directory: true
+  - id: unix
+    ids: [unix]
+    wrap_in_directory: true
     files:
-      - LICENSE
-      - src: bin/root/usr/share/doc/zabkeeper # the manual, with README.md and THIRD-PARTY-NOTICES
-        dst: .
-      - src: bin/root/usr/share/man/man1/*
-        dst: man1
-        strip_parent: true
-      - src: packaging/zabkeeper.service
-        strip_parent: true
-      - src: packaging/replace.conf
-        strip_parent: true
-      - src: packaging/check-service
-        strip_parent: true
+      - {src: bin/archives/all, dst: .}
+      - {src: bin/archives/unix, dst: .}
+      - {src: bin/archives/program-link, dst: bin/zabkeeper}
+  - id: windows
+    ids: [windows]
+    formats: [zip]
+    wrap_in_directory: true
+    files:
+      - {src: bin/archives/all, dst: .}
+      - test_scripts/nodes3.txt
+      - test_scripts/input.txt
 checksum:
   name_template: SHA256SUMS
   extra_files: [{glob: bin/packages/*}]

@@ -46,7 +46,7 @@ export GOTOOLCHAIN := local
 endif
 endif
 
-.PHONY: help go-version build install files packages release test-release manifests containers kubernetes try test test-all check layout lint exports vulncheck site fuzz explore cost bench bench-compare search mutants faults cycles failover workloads procedures migrations applications states upstream run stop clients clean
+.PHONY: help go-version build install files packages release test-release manifests containers kubernetes windows try test test-all check layout lint exports vulncheck site fuzz explore cost bench bench-compare search mutants faults cycles failover workloads procedures migrations applications states upstream run stop clients clean
 
 DAILY := build try stop check test test-all
 DESCRIBE := awk -F ':.*\#\# ' '/^[a-z][a-z -]*:.*\#\# / {printf "  %-14s %s\n", $$1, $$2}'
@@ -61,7 +61,7 @@ go-version:
 	@./tools/need_go.sh
 
 build test test-all check layout lint exports vulncheck manifests fuzz explore cost bench bench-compare search mutants clients states: go-version
-faults cycles failover workloads procedures migrations applications containers kubernetes: go-version
+faults cycles failover workloads procedures migrations applications containers kubernetes windows: go-version
 $(addprefix $(TOOLS)/,nfpm goreleaser gotestsum golangci-lint apidiff): | go-version
 
 build: ## build the static binary, bin/zabkeeper
@@ -75,23 +75,7 @@ install: files ## install the binary, manual pages, shell completions and a syst
 
 # The files of 'make install' and of the packages. In bin/server.toml every setting is commented out.
 files: build
-	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/share/zabkeeper
-	install -m 755 bin/zabkeeper $(DESTDIR)$(PREFIX)/bin/zabkeeper
-	install -d $(DESTDIR)$(PREFIX)/share/bash-completion/completions $(DESTDIR)$(PREFIX)/share/zsh/site-functions $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d
-	bin/zabkeeper completion bash >$(DESTDIR)$(PREFIX)/share/bash-completion/completions/zabkeeper
-	bin/zabkeeper completion zsh >$(DESTDIR)$(PREFIX)/share/zsh/site-functions/_zabkeeper
-	bin/zabkeeper completion fish >$(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/zabkeeper.fish
-	./packaging/copy-manual.sh $(DESTDIR)$(PREFIX)/share/doc/zabkeeper
-	./packaging/notices.sh >bin/THIRD-PARTY-NOTICES
-	install -m 644 bin/THIRD-PARTY-NOTICES $(DESTDIR)$(PREFIX)/share/doc/zabkeeper
-	install -m 644 packaging/monitoring/alerts.yaml packaging/monitoring/dashboard.json $(DESTDIR)$(PREFIX)/share/zabkeeper
-	install -d $(DESTDIR)$(PREFIX)/share/man/man1 $(DESTDIR)$(PREFIX)/lib/systemd/system
-	bin/zabkeeper manual $(DESTDIR)$(PREFIX)/share/man/man1
-	sed 's|/usr/local|$(PREFIX)|' packaging/zabkeeper.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/zabkeeper.service
-	sed -E -f packaging/zabkeeper-zookeeper.sed $(DESTDIR)$(PREFIX)/lib/systemd/system/zabkeeper.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/zabkeeper-zookeeper.service
-	sed -n -f packaging/sandbox.sed $(DESTDIR)$(PREFIX)/lib/systemd/system/zabkeeper-zookeeper.service >$(DESTDIR)$(PREFIX)/share/zabkeeper/sandbox.conf
-	sed 's|/usr/local|$(PREFIX)|' packaging/replace.conf >$(DESTDIR)$(PREFIX)/share/zabkeeper/replace.conf
-	install -m 755 packaging/check-service $(DESTDIR)$(PREFIX)/share/zabkeeper
+	PREFIX="$(PREFIX)" DESTDIR="$(DESTDIR)" ./packaging/install-files.sh
 	sed -E 's/^([a-z_]+ = |\[[a-z0-9_]+\]$$)/#\1/' config/sample.toml >bin/server.toml
 
 $(TOOLS)/nfpm:
@@ -126,6 +110,9 @@ manifests: ## generate plain Kubernetes manifests from the chart, and check both
 containers kubernetes: ## as root, run the manual's commands on podman, or on a Kubernetes of one node (needs Debian 12, micromamba, control groups v1)
 	./systemtest/install.sh
 	./systemtest/runtimes/run.sh $@ $(FLAGS)
+
+windows: ## as root, run the program for Windows under Wine, which it installs (needs Debian 12)
+	./systemtest/windows/run.sh
 
 try: ## start three servers, use them, kill the leader, and leave the cluster running
 	./test_scripts/try.sh

@@ -21,7 +21,7 @@ echo "zabkeeper contains the following works of others."
 print_notices Go "$(go env GOROOT)" || print_notices Go "$(go list -f '{{.Dir}}' golang.org/x/sys/unix)/.."
 
 format='{{if and .Module (not .Module.Main)}}{{.Module.Path}}|{{.Module.Version}}|{{.Module.Dir}}|{{.Dir}}{{end}}'
-packages=$(GOOS=linux go list -deps -f "$format" . && GOOS=darwin go list -deps -f "$format" .)
+packages=$(for system in linux darwin windows; do GOOS=$system go list -deps -f "$format" . || exit; done)
 seen='|'
 while IFS='|' read -r module version root directory; do
   root=${root:-$PWD/vendor/$module} # a vendored module has no directory of its own

@@ -9,5 +9,5 @@
 (
   here=$(dirname -- "${BASH_SOURCE:-$0}")
   [ -f "$here/signal_servers.sh" ] || here=./test_scripts # sh does not say which file it sources
-  exec bash "$here/signal_servers.sh" "${DATA:-run}" "$@"
+  exec bash "$here/signal_servers.sh" "${DATA:-}" "$@"
 )

@@ -2,6 +2,8 @@
 # Does the work of kill.sh, which says what the arguments mean.
 #
 #   signal_servers.sh DATA_DIR [WHICH] [SIGNAL]
+#
+# An empty DATA_DIR stands for the default.
 set -euo pipefail
 unset CDPATH
 here=$(cd "$(dirname "$0")" && pwd)
@@ -25,7 +27,7 @@ await_leader() {
 }
 
 [ $# -le 3 ] || usage_error "$usage"
-directory=$1
+directory=${1:-$(default_directory)}
 which=${2:-all}
 signal=${3:-KILL}
 case $which in

@@ -1,9 +1,13 @@
 package installing
 
 import (
+	"archive/zip"
 	"flag"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -49,7 +53,8 @@ func requireGreeting(t *testing.T, addresses []string) {
 
 func TestPublishedArchive(t *testing.T) {
 	dir := t.TempDir()
-	processes.Must(t, "tar", "-x", "--strip-components=1", "-C", dir, "-f", publishedFile(t, "release/zabkeeper_%s_linux_%s.tar.gz"))
+	archive := publishedFile(t, "release/zabkeeper_%s_linux_%s.tar.gz")
+	processes.Must(t, "tar", "-x", "--strip-components=1", "-C", dir, "-f", archive)
 	for _, name := range []string{"README.md", "THIRD-PARTY-NOTICES", "docs/index.md", "man1/zabkeeper.1.gz"} {
 		require.FileExists(t, filepath.Join(dir, name))
 	}
@@ -66,6 +71,49 @@ func TestPublishedArchive(t *testing.T) {
 	processes.KillTogether(c.Servers...)
 	c.StartAll()
 	requireGreeting(t, c.Addresses())
+
+	t.Run("README", func(t *testing.T) {
+		network.Need(t)
+		m := newMachine(t, "archive", []string{debian(t)}, nil, "--private-network")
+		processes.Must(t, "cp", archive, filepath.Join(m.root, "opt/zabkeeper.tar.gz"))
+		m.followReadme("mkdir 'my files' && cd 'my files' && tar -xf /opt/zabkeeper.tar.gz && cd zabkeeper_*")
+	})
+}
+
+// followReadme types the README's lines with run3.sh and kill.sh, as a new user who has neither Go
+// nor variables. enter is a command that changes to the README's folder.
+func (m *machine) followReadme(enter string) {
+	m.Helper()
+	const block = "```sh\n(\\./test_scripts/run3\\.sh[^`]*)```"
+	lines := regexp.MustCompile(block).FindStringSubmatch(readFile(m.T, "../../README.md"))
+	require.NotNil(m, lines, "the README has no block that begins with run3.sh")
+	script := "exec 2>&1\n" + enter + "\n" + lines[1]
+	require.NoError(m, os.WriteFile(filepath.Join(m.root, "opt/readme.sh"), []byte(script), 0o644))
+	out := m.run("useradd --create-home reader; su --login reader -c 'bash -e /opt/readme.sh'")
+	require.Contains(m, out, "hello from an input file")
+	require.Equal(m, 1, strings.Count(out, ": KILL (process"), out)
+	require.Equal(m, 2, strings.Count(out, ": TERM (process"), out)
+	require.NotContains(m, out, "warning")
+}
+
+func TestPublishedZip(t *testing.T) {
+	archive, err := zip.OpenReader(publishedFile(t, "release/zabkeeper_%[1]s_windows_amd64.zip"))
+	require.NoError(t, err)
+	defer archive.Close()
+	folder := "zabkeeper_" + console.SourceVersion() + "_windows_amd64/"
+	for _, name := range []string{"zabkeeper.exe", "LICENSE", "THIRD-PARTY-NOTICES", "docs/index.md", "test_scripts/input.txt"} {
+		_, err := fs.Stat(archive, folder+name)
+		require.NoError(t, err)
+	}
+}
+
+func TestPublishedScriptsOfThePackage(t *testing.T) {
+	packaged := publishedFile(t, "packages/zabkeeper_%s_%s.deb")
+	network.Need(t)
+	m := newMachine(t, "package", []string{debian(t)}, nil, "--private-network")
+	processes.Must(t, "cp", packaged, filepath.Join(m.root, "opt/zabkeeper.deb"))
+	m.run("dpkg --install /opt/zabkeeper.deb")
+	m.followReadme("cd /usr/share/doc/zabkeeper")
 }
 
 // TestPublishedPackage installs the .deb on one new machine, and upgrades the last release's on two others.

@@ -5,9 +5,9 @@ usage() {
 usage: run3.sh [NODE_TABLE [DATA_DIR]] [--id NUMBER[,NUMBER...]]
        run5.sh [NODE_TABLE [DATA_DIR]] [--id NUMBER[,NUMBER...]]
 
-Builds the program, runs this machine's servers of the node table, and prints
-their status. If the table has several machines, run this on each of them. The
-znodes stay if the table changes. kill.sh stops the servers.
+Runs this machine's servers of the node table, and prints their status. In a
+clone, it builds the program first. If the table has several machines, run this
+on each of them. The znodes stay if the table changes. kill.sh stops the servers.
 
 NODE_TABLE is test_scripts/nodes3.txt or nodes5.txt by default. Each row is:
   number IP server_port leader_port client_port
@@ -15,7 +15,8 @@ NODE_TABLE is test_scripts/nodes3.txt or nodes5.txt by default. Each row is:
 --id says which rows are this machine's. You need it behind NAT, or if the
 machine's name resolves to 127.0.1.1; its servers then listen on all addresses.
 
-DATA_DIR is $DATA, or run by default. It gets:
+DATA_DIR is $DATA, or run by default. If a release's scripts cannot write to
+the current directory, they use ~/.local/state/zabkeeper/run. It gets:
   env              source it to point your shell to these servers
   N, N.log, N.pid  the data, the log and the process ID of server N
   retired          data directories that are no longer in use
@@ -50,7 +51,7 @@ read_arguments() {
     shift
   done
   table=${words[0]:-$default_table}
-  directory=${words[1]:-${DATA:-run}}
+  directory=${words[1]:-$(default_directory)}
   if [ -z "$default_table" ]; then
     [ ${#words[@]} -ge 2 ] || usage_error "$(usage)"
     only=${words[*]:2}

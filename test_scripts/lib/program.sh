@@ -13,15 +13,31 @@ usage_error() {
   exit 2
 }
 
+# has_source fails in a release's archive or package.
+has_source() {
+  [ -e "$here/../go.mod" ]
+}
+
+# default_directory prints where the data is if no argument says so. Users cannot write to the folders of a package.
+default_directory() {
+  if [ -n "${DATA:-}" ] || [ -w . ] || [ -w run ] || has_source; then
+    echo "${DATA:-run}"
+  else
+    echo ~/.local/state/zabkeeper/run
+  fi
+}
+
 can_build() {
-  [ -e "$here/../go.mod" ] && command -v go >/dev/null && command -v make >/dev/null
+  command -v go >/dev/null && command -v make >/dev/null
 }
 
 build() {
   if [ ! -x "$here/../bin/zabkeeper" ]; then
     echo "building bin/zabkeeper, which takes a minute or two the first time" >&2
+  elif ! has_source; then
+    return
   elif ! can_build; then
-    echo "using bin/zabkeeper as it is, because Go, make or the source is missing" >&2
+    echo "using bin/zabkeeper as it is, because Go or make is missing" >&2
     return
   fi
   # With git's state in the program, any new file in the checkout would restart the servers.

@@ -29,7 +29,8 @@ type comparison struct {
 	zxids, sessions renaming
 	times           [2]map[int64]int64 // for ZooKeeper and zabkeeper: the time of each zxid
 	lastReply       [2]int64           // for ZooKeeper and zabkeeper: the zxid of the last reply
-	tolerated       map[string]int     // how often a difference was intended, by reason
+	allowed         []intendedDifference
+	tolerated       map[string]int // how often a difference was intended, by reason
 }
 
 // difference is the first point at which two transcripts differ.
@@ -43,9 +44,9 @@ type difference struct {
 
 // compare returns the first difference that is not intended, or nil. The reference is ZooKeeper's
 // transcript.
-func compare(program []step, reference, ours [][]observation, tolerated map[string]int) *difference {
+func compare(program []step, reference, ours [][]observation, allowed []intendedDifference, tolerated map[string]int) *difference {
 	c := &comparison{zxids: newRenaming(), sessions: newRenaming(),
-		times: [2]map[int64]int64{{}, {}}, tolerated: tolerated}
+		times: [2]map[int64]int64{{}, {}}, allowed: allowed, tolerated: tolerated}
 	for i := range program {
 		if i >= len(reference) || i >= len(ours) {
 			return &difference{step: min(len(reference), len(ours)), why: "a server ended"}
@@ -99,7 +100,7 @@ func (c *comparison) compareObservations(s *step, a, b []observation) *differenc
 			a, b = a[1:], b[1:]
 			continue
 		}
-		reason, skipA, skipB := intended(s, a, b)
+		reason, skipA, skipB := intended(c.allowed, s, a, b)
 		if reason == "" {
 			return &difference{reference: describe(a), ours: describe(b), why: "different"}
 		}
@@ -188,11 +189,9 @@ func checkEventZxids(s *step, side int, all []observation, written map[int64]boo
 		}
 		z := all[i].reply.Zxid
 		catchUp := s.has(wire.OpSetWatches, wire.OpSetWatches2)
-		ok := z == -1
-		if side == 1 {
-			ok = written[z] || z == -1 && catchUp || z > 0 && s.kind != stepSend
-		}
-		if !ok {
+		ok := written[z] || z == -1 && catchUp || z > 0 && s.kind != stepSend
+		unstamped := side == 0 && z == -1 // by a ZooKeeper before 3.9.0
+		if !ok && !unstamped {
 			return fmt.Sprintf("server %d sent an event with zxid 0x%x, which no write of this step has", side, z)
 		}
 	}

@@ -40,12 +40,26 @@ func TestMain(m *testing.M) {
 // pair holds the two servers that are compared.
 type pair struct {
 	reference, ours *Server
+	allowed         []intendedDifference
 	answerCounts    map[string]int // how often zabkeeper gave each answer
 }
 
-// TestDifferential compares zabkeeper with ZooKeeper.
+// TestDifferential compares zabkeeper with Debian's ZooKeeper, and in the full tier also with the newest.
 func TestDifferential(t *testing.T) {
-	p := &pair{reference: New(t, ZooKeeper, Configuration{}),
+	t.Run("Debian", func(t *testing.T) { compareSequences(t, Configuration{}, intendedDifferences) })
+	t.Run(newestZooKeeper, func(t *testing.T) {
+		if testing.Short() {
+			t.Skip("only in the full tier: go test -run Differential ./systemtest/compatibility")
+		}
+		processes.NeedProgram(t, "mvn")
+		jars := processes.Prepared(t, "./zookeeper_jars.sh", newestZooKeeper)
+		reference := Configuration{Jars: jars + ":" + processes.ZooKeeperJars}
+		compareSequences(t, reference, slices.Concat(intendedDifferences, differencesFromNewest))
+	})
+}
+
+func compareSequences(t *testing.T, reference Configuration, allowed []intendedDifference) {
+	p := &pair{reference: New(t, ZooKeeper, reference), allowed: allowed,
 		ours: New(t, Zabkeeper, Configuration{}), answerCounts: map[string]int{}}
 	tolerated := map[string]int{}
 	begin := time.Now()
@@ -74,7 +88,7 @@ func TestDifferential(t *testing.T) {
 	for _, what := range slices.Sorted(maps.Keys(p.answerCounts)) {
 		t.Logf("%6d times: %s", p.answerCounts[what], what)
 	}
-	for _, d := range intendedDifferences {
+	for _, d := range allowed {
 		t.Logf("%6d times: %s", tolerated[d.reason], d.reason)
 	}
 }
@@ -124,7 +138,7 @@ func (p *pair) run(program []step, tolerated map[string]int) outcome {
 			}
 		}
 	}
-	out.diff = compare(program, out.reference, out.ours, tolerated)
+	out.diff = compare(program, out.reference, out.ours, p.allowed, tolerated)
 	for i, s := range []*Server{p.reference, p.ours} {
 		if errs[i] == nil && s.Running() {
 			continue

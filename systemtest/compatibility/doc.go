@@ -1,6 +1,6 @@
 // Package compatibility compares zabkeeper with ZooKeeper byte by byte, over raw connections.
 //
-//   - TestDifferential sends the same random requests, valid and invalid, to ZooKeeper 3.8 and to zabkeeper. It
+//   - TestDifferential sends the same random requests, valid and invalid, to ZooKeeper 3.8 or 3.9 and to zabkeeper. It
 //     compares every reply, Stat, error, watch event and closed connection. Zxids, times and sessions may differ, but
 //     must correspond. intended_test.go lists the intended differences with their reasons. If there is another
 //     difference, the test shrinks the sequence, prints it, and names the seed that repeats it. After some sequences it

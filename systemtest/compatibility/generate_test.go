@@ -345,9 +345,12 @@ func (g *generator) acl(path string) (wire.ACLs, string) {
 		}
 		return wire.NewACLs(b...), fmt.Sprintf("acl %v", b)
 	case 6:
-		return wire.ACLs{}, "null acl"
+		return wire.ACLs{}, nullACL
 	case 7:
 		return wire.NewACLs(append(read, wire.WorldAnyone(31), aclEntry(31, "ip", "127.0.0.0/8"))...), "ip net"
 	}
 	return openACL, ""
 }
+
+// nullACL is in the text of a request with such an ACL.
+const nullACL = "null acl"

@@ -2,6 +2,7 @@ package compatibility
 
 import (
 	"bytes"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -92,7 +93,7 @@ var intendedDifferences = []intendedDifference{
 	}},
 	{"the refused deleteContainer has a reply", func(_ *step, a, b *observation) (int, int) {
 		if b != nil && b.what == "reply" && b.req.tags&tagUnanswered != 0 && b.reply.Err == wire.ErrUnimplemented &&
-			a != nil && a.what == "silent" {
+			a != nil && (a.what == "silent" || a.what == "closed") { // 3.9 closes the connection
 			return 0, 1
 		}
 		return 0, 0
@@ -102,8 +103,23 @@ var intendedDifferences = []intendedDifference{
 	}},
 }
 
+// differencesFromNewest are allowed in addition for newestZooKeeper. The comparison with Debian's
+// checks these cases exactly.
+var differencesFromNewest = []intendedDifference{
+	{"setWatches also reports a change of a znode that the client may not read", func(s *step, _, b *observation) (int, int) {
+		if !s.has(wire.OpSetWatches, wire.OpSetWatches2) || b == nil || b.what != "event" || b.reply.Zxid != -1 {
+			return 0, 0
+		}
+		return 0, 1
+	}},
+	{"in a multi, a null ACL fails only its operation, as in 3.8", func(_ *step, a, b *observation) (int, int) {
+		return skipBothIf(areRepliesToSameRequest(a, b) && a.req.op == wire.OpMulti && strings.Contains(a.req.text, nullACL) &&
+			a.reply.Err == wire.ErrMarshalling && b.reply.Err == wire.OK)
+	}},
+}
+
 // intended returns the reason for a difference, or "" if it is not intended.
-func intended(s *step, a, b []observation) (reason string, skipA, skipB int) {
+func intended(allowed []intendedDifference, s *step, a, b []observation) (reason string, skipA, skipB int) {
 	var x, y *observation
 	if len(a) > 0 {
 		x = &a[0]
@@ -111,8 +127,7 @@ func intended(s *step, a, b []observation) (reason string, skipA, skipB int) {
 	if len(b) > 0 {
 		y = &b[0]
 	}
-	for i := range intendedDifferences {
-		d := &intendedDifferences[i]
+	for _, d := range allowed {
 		if skipA, skipB := d.applies(s, x, y); skipA+skipB > 0 {
 			return d.reason, skipA, skipB
 		}

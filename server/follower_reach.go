@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -12,11 +13,44 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/server/remote"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // ErrOnlyClientPort means that a cluster serves this machine as a client, but cannot be followed
 // from here.
 var ErrOnlyClientPort = errors.New("only the client port can be reached from here, as with a tunnel or a published port")
+
+// membersOf returns the members at the addresses that this server will dial. A command calls the
+// contact at the host that the user has named, if only that works: its line may have a wildcard, or
+// a public address that its own machine cannot reach.
+func (f Flags) membersOf(ctx context.Context, contact *remote.Self) []wire.EnsembleServer {
+	members := contact.Ensemble()
+	i := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == contact.Number })
+	if !f.helper || i < 0 {
+		return members
+	}
+	listed, named := members[i], members[i]
+	named.Host, _, _ = net.SplitHostPort(contact.Address)
+	// With another client port, that host is a relay, and its ports for servers may be anybody's.
+	isDirect := contact.Address == addressAt(named.Host, int(named.ClientPort))
+	if isWildcard(listed.Host) || isDirect && named.Host != listed.Host && answersOnlyAt(ctx, &named, &listed) {
+		members[i] = named
+	}
+	return members
+}
+
+// detourTimeout is short, because most followers need no other host than that in the node table.
+const detourTimeout = time.Second
+
+// answersOnlyAt reports whether a member accepts connections at the named host, and not at the listed one.
+func answersOnlyAt(ctx context.Context, named, listed *wire.EnsembleServer) bool {
+	portsOf := func(s *wire.EnsembleServer) engine.Member {
+		return engine.Member{ServerAddress: s.ElectionAddress(), LeaderAddress: s.QuorumAddress()}
+	}
+	briefly, cancel := context.WithTimeout(ctx, detourTimeout)
+	defer cancel()
+	return reach(briefly, portsOf(named)) == nil && reach(ctx, portsOf(listed)) != nil
+}
 
 // reachTimeout is how long a follower waits for a leader before it checks the ports for servers.
 const reachTimeout = 2 * time.Second

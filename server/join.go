@@ -156,7 +156,7 @@ func (p *Plan) join(ctx context.Context) (*Plan, error) {
 
 	f.named = &namedCluster{contact: contact}
 	trial := f
-	trial.joined = tableText(own, contact)
+	trial.joined = tableText(own, f.membersOf(ctx, contact))
 	if _, err := Resolve(trial); err != nil {
 		return p, err
 	}
@@ -226,7 +226,7 @@ func (p *Plan) withCurrentMembers(ctx context.Context) *Plan {
 		}
 		f := p.Flags
 		f.named = &namedCluster{contact: contact}
-		f.joined = tableText(own, contact)
+		f.joined = tableText(own, f.membersOf(ctx, contact))
 		if current, err := Resolve(f); err == nil {
 			current.Warnings = p.Warnings
 			return current
@@ -277,12 +277,9 @@ func checkFollowable(ctx context.Context, contact *remote.Self) error {
 }
 
 // tableText returns the node table of a joined server: its own row, and those of the other members.
-func tableText(own config.Row, contact *remote.Self) []byte {
+func tableText(own config.Row, members []wire.EnsembleServer) []byte {
 	t := config.Table{Rows: []config.Row{own}}
-	for _, s := range contact.Ensemble() {
-		if own.ID >= replica.HelperNumbers && s.Number == contact.Number && isWildcard(s.Host) {
-			s.Host, _, _ = net.SplitHostPort(contact.Address) // it listens on all addresses, so also on this one
-		}
+	for _, s := range members {
 		if s.Number != own.ID {
 			t.Rows = append(t.Rows, config.RowOf(&s))
 		}

@@ -130,6 +130,9 @@ func TestTableFromZeroBehindNAT(t *testing.T) {
 
 	client.refuse("echo start | bin/zabkeeper cli 203.0.113.10 2181", "is not in operators; servers elect a leader")
 	machines[0].do("bin/zabkeeper cli 127.0.0.1 2181 elect-leader --to 0")
+	for _, machine := range machines[:3] { // the leader's machine cannot reach its own public address
+		machine.do("bin/zabkeeper backup create backups localhost:2181")
+	}
 	machines[1].refuse("./test_scripts/kill.sh leader", "server 0 leads at 203.0.113.10:2181")
 	require.Contains(t, machines[0].do(documented("./test_scripts/kill.sh leader")), "server 0: KILL")
 	machines[1].refuse(start(0), "run 'kill.sh 1' first")

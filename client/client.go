@@ -42,6 +42,7 @@ type Client struct {
 	lastErr     error        // of the last attempt to connect
 	final       error        // why the client ended; set once and never cleared
 	closing     bool         // Close was called
+	closed      bool         // a server has answered Close's request
 	queue       []*request   // not sent yet
 	urgent      []*request   // the client's own requests, such as setWatches; sent before those in queue
 	sent        fifo         // in flight, in the order in which they will be answered
@@ -119,7 +120,8 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 // Close ends the session and the client. The session's ephemeral znodes are
 // deleted at once. Outstanding requests finish first. If no server can be reached
 // before ctx or the session timeout ends, Close still stops the client but returns
-// an error, and the session lives on until it expires.
+// an error, and the session lives on until it expires. Close returns nil only if the
+// session has ended, also when it is called again.
 //
 // With a context that has ended already, Close sends nothing, so the session keeps its znodes and locks until it
 // expires. A program's own context has usually ended at shutdown, for example by a signal. So close like this:
@@ -131,40 +133,51 @@ func (c *Client) Close(ctx context.Context) error {
 		c.mu.Unlock()
 		select {
 		case <-c.done:
-			return nil
+			return c.checkSessionEnded(c.finalError())
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
 	c.closing = true
-	timeout, betweenSessions := c.timeout, c.sessionID == 0
+	betweenSessions := c.sessionID == 0 // the old session has expired, and there is no new one to end
 	c.mu.Unlock()
-	if betweenSessions { // the old session has expired, and there is no new one to end
-		c.stop()
-		<-c.done
-		return nil
+	err := ErrClosed
+	if !betweenSessions {
+		err = c.closeSession(ctx)
 	}
+	c.stop()
+	<-c.done
+	return c.checkSessionEnded(err)
+}
 
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+// closeSession asks the servers to end the current session, whichever one ctx is pinned to.
+func (c *Client) closeSession(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(c.unpin(ctx), c.SessionTimeout())
 	defer cancel()
-	err := ErrConnectionLoss.Err()
-	for errors.Is(err, ErrConnectionLoss) {
+	for {
 		req := c.newRequest(wire.OpCloseSession)
 		req.onFinish = func(_ []byte, err error) {
 			if err == nil {
 				c.final = ErrClosed
 			}
+			// ErrSessionExpired means that an earlier attempt succeeded, but its answer was lost.
+			c.closed = err == nil || errors.Is(err, ErrSessionExpired)
 		}
-		_, err = c.do(ctx, req)
+		if _, err := c.do(ctx, req); !errors.Is(err, ErrConnectionLoss) {
+			return err
+		}
 	}
-	c.stop()
-	<-c.done
-	// ErrSessionExpired means that an earlier attempt succeeded, but its answer was lost.
-	if err != nil && !errors.Is(err, ErrSessionExpired) {
-		return &OpError{Op: "close", Err: fmt.Errorf(
-			"the servers did not confirm the end of session 0x%x, which expires in %v: %w", uint64(c.sessionID), timeout, err)}
+}
+
+// checkSessionEnded returns an error with this cause if the session has outlived the client.
+func (c *Client) checkSessionEnded(cause error) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed || c.sessionID == 0 || errors.Is(c.final, ErrSessionExpired) {
+		return nil
 	}
-	return nil
+	return &OpError{Op: "close", Err: fmt.Errorf(
+		"the servers did not confirm the end of session 0x%x, which expires in %v: %w", uint64(c.sessionID), c.timeout, cause)}
 }
 
 // Done returns a channel that is closed when the client has ended: it was closed,

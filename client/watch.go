@@ -152,21 +152,40 @@ func (c *Client) enterWatchGate(ctx context.Context) error {
 	}
 }
 
-// Close ends the watch and closes its channel, whatever the server answers. The watch
-// is removed on the server if it was the last one of its kind on the path.
+// Close ends the watch and closes its channel, whatever the server answers, and also if ctx
+// has ended. The watch is removed on the server if it was the last one of its kind on the path.
 func (w *Watch) Close(ctx context.Context) error {
 	c, intent := w.c, &w.intent
-	ctx = context.WithValue(ctx, pinKey{c}, 0) // the watch has moved on to the current session
+	c.mu.Lock()
+	ended := intent.sink.ended
+	c.watches.drop(intent.kind, intent.path, intent.sink)
+	c.mu.Unlock()
+	if ended {
+		return nil
+	}
+	err := w.removeIfLast(c.unpin(ctx)) // the watch has moved on to the current session
+	if err == nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.removeIfUnused(intent.path) // this needs no context, because it does not wait
+	return &OpError{"removeWatches", intent.sink.path, err}
+}
+
+// removeIfLast removes a closed watch on the server, unless the client has another one of its
+// kind on the path.
+func (w *Watch) removeIfLast(ctx context.Context) error {
+	c, intent := w.c, &w.intent
 	if err := c.enterWatchGate(ctx); err != nil {
-		return &OpError{"removeWatches", intent.sink.path, err}
+		return err
 	}
 	defer func() { <-c.watchGate }()
 	c.mu.Lock()
-	ended := intent.sink.ended
-	others := c.watches.drop(intent.kind, intent.path, intent.sink)
+	others := len(c.watches.tables[intent.kind][intent.path]) > 0
 	noWatchesLeft := c.watchCount(intent.path) == 0
 	c.mu.Unlock()
-	if ended || others {
+	if others {
 		return nil
 	}
 	watcherType := WatcherPersistent
@@ -185,7 +204,7 @@ func (w *Watch) Close(ctx context.Context) error {
 		errors.Is(err, ErrSessionExpired):
 		return nil // the server dropped the watch together with the connection
 	}
-	return &OpError{"removeWatches", intent.sink.path, err}
+	return err
 }
 
 // watchCount returns how many watches of any kind the client has on path. The caller holds c.mu.

@@ -181,16 +181,15 @@ func (r *registry) remove(kind watchKind, path string, last *Event) {
 	delete(r.tables[kind], path)
 }
 
-// drop removes one sink and reports whether others of its kind remain on the path.
-func (r *registry) drop(kind watchKind, path string, s *sink) (others bool) {
+// drop ends one sink, and removes it.
+func (r *registry) drop(kind watchKind, path string, s *sink) {
 	s.end(nil)
 	rest := slices.DeleteFunc(r.tables[kind][path], func(o *sink) bool { return o == s })
 	if len(rest) == 0 {
 		delete(r.tables[kind], path)
-		return false
+		return
 	}
 	r.tables[kind][path] = rest
-	return true
 }
 
 // setWatchesBytesMax bounds the paths of one setWatches frame.

@@ -12,7 +12,7 @@ var errReleased = errors.New("the lock was released")
 // context is canceled from the start. A later Release does not cancel it.
 //
 // For the lock's client, the context is also pinned to the lock's session (Client.PinSession). Other clients can use
-// it in any of their sessions.
+// it in any of their sessions. A context that is still live after Release loses that pin.
 func (h *Held) Context(ctx context.Context) (held context.Context, end context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	work := &heldContext{Context: ctx, held: h, cancel: cancel}
@@ -52,6 +52,9 @@ func (c *heldContext) Err() error {
 func (c *heldContext) Value(key any) any {
 	if value := c.Context.Value(key); value != nil {
 		return value
+	}
+	if released := !c.held.monitored.Load(); released && c.Err() == nil {
+		return nil
 	}
 	return c.held.pin.Value(key)
 }

@@ -72,10 +72,37 @@ func TestFormerHolderCannotWriteInItsNextSession(t *testing.T) {
 		_, err := c.Create(context.WithoutCancel(working), "/state", nil, client.CreateOptions{})
 		require.ErrorIs(w, err, client.ErrSessionExpired)
 
+		_ = held.Release(w.Context()) // the session has ended, and the znode with it
+		_, err = c.Create(context.WithoutCancel(working), "/state", nil, client.CreateOptions{})
+		require.ErrorIs(w, err, client.ErrSessionExpired)
+
 		later, end := held.Context(w.Context())
 		defer end()
 		_, err = c.Create(context.WithoutCancel(later), "/state", nil, client.CreateOptions{})
 		require.ErrorIs(w, err, client.ErrSessionExpired)
+	})
+}
+
+func TestContextThatOutlivesAReleaseServesTheNextSession(t *testing.T) {
+	withEachHeld(t, func(w *fixture, c *client.Client, held *recipes.Held) {
+		working, end := held.Context(w.Context())
+		defer end()
+		require.NoError(w, held.Release(working))
+		w.server.Expire()
+		synctest.Wait()
+		_, err := c.Create(working, "/state", nil, client.CreateOptions{})
+		require.NoError(w, err)
+	})
+}
+
+func TestReleaseOfALostLockDoesNotLetItsContextWrite(t *testing.T) {
+	withEachHeld(t, func(w *fixture, _ *client.Client, held *recipes.Held) {
+		working, end := held.Context(w.Context())
+		defer end()
+		synctest.Wait()
+		held.OutliveSession() // nothing has noticed it yet
+		require.NoError(w, held.Release(w.Context()))
+		require.ErrorIs(w, working.Err(), context.Canceled)
 	})
 }
 

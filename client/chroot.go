@@ -5,6 +5,9 @@ import (
 	"errors"
 )
 
+// Chroot returns the path that the client prepends to every other, or "" for none.
+func (c *Client) Chroot() string { return c.opt.Chroot }
+
 // missingChrootError is an ErrNoNode with a better message.
 type missingChrootError string
 

@@ -16,6 +16,9 @@ import (
 // outstandingMax bounds a client's requests that are queued or unanswered.
 const outstandingMax = 10_000
 
+// requestsAtOnce is how many requests a call keeps in flight if it needs one for each znode.
+const requestsAtOnce = 64
+
 // Client is one session, or one after the other with Options.RenewSession. Dial opens it and Close ends it.
 type Client struct {
 	opt  Options

@@ -62,6 +62,11 @@ type Options struct {
 	// RetryReads repeats a read or a Sync on the next connection if the last one was lost before the answer came. The
 	// read then fails with ErrConnectionLoss only if that happens five times. Writes are never repeated.
 	RetryReads bool
+	// AnswerTimeout limits how long each request waits for a connection and its answer, also
+	// within a call that sends many, such as DeleteAll. The call then fails with
+	// context.DeadlineExceeded. With RetryReads, it replaces the limit of five attempts. 0 is no
+	// limit.
+	AnswerTimeout time.Duration
 	// StepwiseParents makes CreateOptions.Parents work with ZooKeeper, except in a Multi. There the client creates the
 	// missing parents as EnsurePath does: they get DefaultACL instead of the znode's ACL, and stay if a later step
 	// fails. It changes nothing with zabkeeper.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -99,12 +100,16 @@ func (c *Client) pageFromFullList(ctx context.Context, path string, o PageOption
 	if !o.Stats {
 		return page, nil
 	}
-	for i := range page.Children {
+	err = parallel.UntilError(len(page.Children), requestsAtOnce, func(i int) (err error) {
 		child := &page.Children[i]
 		child.Stat, child.HasStat, err = c.Exists(ctx, strings.TrimSuffix(path, "/")+"/"+child.Name)
-		if err != nil && !errors.Is(err, ErrNoAuth) {
-			return Page{}, err
+		if errors.Is(err, ErrNoAuth) {
+			return nil
 		}
+		return err
+	})
+	if err != nil {
+		return Page{}, err
 	}
 	return page, nil
 }

@@ -60,11 +60,18 @@ func (c *Client) do(ctx context.Context, req *request) ([]byte, error) {
 		return nil, fmt.Errorf("%w: it has %d bytes, and the limit is %d", ErrTooLarge, len(req.frame)-wire.FrameHeaderBytes,
 			c.opt.FrameBytesMax)
 	}
+	attemptsMax := readAttemptsMax
+	if c.opt.AnswerTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.opt.AnswerTimeout)
+		defer cancel()
+		attemptsMax = math.MaxInt
+	}
 	for attempt := 1; ; attempt++ {
 		if err := c.submit(ctx, req); err != nil {
 			return nil, err
 		}
-		if attempt == readAttemptsMax || !c.shouldRetry(req) {
+		if attempt == attemptsMax || !c.shouldRetry(req) {
 			break
 		}
 	}
@@ -82,7 +89,7 @@ func (c *Client) shouldRetry(req *request) bool {
 	if !c.opt.RetryReads || req.onFinish != nil {
 		return false
 	}
-	onlyReads := req.op.Class() == wire.ClassRead || req.op.Class() == wire.ClassSync
+	onlyReads := req.op.Class() == wire.ClassRead || req.op.Class() == wire.ClassSync || req.op == wire.OpWhoAmI
 	return onlyReads && (errors.Is(req.err, ErrConnectionLoss) || errors.Is(req.err, wire.ErrSessionMoved))
 }
 

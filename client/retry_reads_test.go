@@ -1,8 +1,10 @@
 package client_test
 
 import (
+	"context"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -67,5 +69,22 @@ func TestRetryReadsIsBoundedAndSparesWrites(t *testing.T) {
 		_, err = w.client.Set(w.Context(), "/", nil, client.AnyVersion)
 		require.ErrorIs(w, err, client.ErrConnectionLoss)
 		require.EqualValues(w, 1, writes.Load())
+	})
+}
+
+func TestAnswerTimeoutAppliesToEachRequest(t *testing.T) {
+	const timeout = 3 * time.Second
+	withFixture(t, client.Options{RetryReads: true, AnswerTimeout: timeout}, func(w *fixture) {
+		w.loseAnswers(wire.OpGetData, 8) // more than RetryReads alone allows
+		_, _, err := w.client.Get(w.Context(), "/")
+		require.NoError(w, err)
+
+		w.server.Refuse(true)
+		w.server.Drop()
+		began := time.Now() // the time is fake
+		_, _, err = w.client.Get(w.Context(), "/")
+		require.ErrorIs(w, err, context.DeadlineExceeded)
+		require.Equal(w, timeout, time.Since(began))
+		w.server.Refuse(false)
 	})
 }

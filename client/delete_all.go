@@ -1,0 +1,188 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// operationBytes is an upper bound on the size of one operation in a Multi, without its path and data.
+const operationBytes = 32
+
+// deletionRoundsMax limits how often DeleteAll starts over, because other clients may create
+// znodes as fast as it deletes them.
+const deletionRoundsMax = 1000
+
+// Deleted says what DeleteAll did.
+type Deleted struct {
+	Nodes  int  // znodes deleted by this call, not by other clients
+	Atomic bool // everything was deleted in one transaction
+}
+
+// DeleteAll deletes a znode and everything below it, on any server. With batch 0 it
+// tries DeleteRecursive first. If the server does not support that, or the subtree
+// has more than DeleteLimitMax znodes, it deletes from the leaves up, 1000 znodes per
+// transaction. With any other batch it goes from the leaves up at once, batch znodes per
+// transaction. Long paths make a transaction smaller.
+//
+// From the leaves up, it also deletes the znodes that other clients create in the meantime, and
+// goes on after a lost connection. If it may not delete some znodes, it deletes the others, and
+// then returns ErrNoAuth.
+func (c *Client) DeleteAll(ctx context.Context, path string, batch int) (Deleted, error) {
+	if path == "/" || batch < 0 {
+		return Deleted{}, &OpError{"deleteAll", path, ErrBadArguments}
+	}
+	if batch == 0 {
+		n, err := c.DeleteRecursive(ctx, path, AnyVersion, DeleteLimitMax)
+		if !errors.Is(err, ErrUnsupported) && !errors.Is(err, ErrLimitExceeded) {
+			return Deleted{n, err == nil}, err
+		}
+		batch = 1000
+	}
+	var done Deleted
+	for round, fruitless := 1, 0; ; round++ {
+		d := deletionRound{c: c, batch: batch, unreadable: map[string]error{}}
+		err := d.run(ctx, path)
+		done.Nodes += d.deleted
+		if errors.Is(err, ErrNoNode) && round > 1 {
+			return done, nil
+		}
+		lost := errors.Is(err, ErrConnectionLoss)
+		if lost && d.deleted == 0 { // a server hangs up on every transaction that is too long for it
+			fruitless++
+		}
+		repeats := errors.Is(err, ErrNotEmpty) || lost && fruitless < readAttemptsMax
+		if !repeats || round == deletionRoundsMax {
+			return done, err
+		}
+	}
+}
+
+// deletionRound lists a subtree once, and deletes what it has found.
+type deletionRound struct {
+	c     *Client
+	batch int
+
+	unreadable map[string]error // the refusals to list children, by path
+	deleted    int
+	denied     error // the first refusal that has kept a znode
+	notEmpty   error // the first znode that still had children
+}
+
+// run returns nil if root is gone. ErrNotEmpty means that another round may succeed.
+func (d *deletionRound) run(ctx context.Context, root string) error {
+	paths, err := d.c.subtree(ctx, root, d.unreadable)
+	if err != nil {
+		return err
+	}
+	slices.Reverse(paths)
+	for len(paths) > 0 {
+		n := d.batchLength(paths)
+		if err := d.deleteBatch(ctx, paths[:n]); err != nil {
+			return err
+		}
+		paths = paths[n:]
+	}
+	return cmp.Or(d.denied, d.notEmpty)
+}
+
+// batchLength returns how many of the paths go into the next transaction.
+func (d *deletionRound) batchLength(paths []string) int {
+	size := 0
+	for i, path := range paths {
+		size += len(d.c.opt.Chroot) + len(path) + operationBytes
+		if i == d.batch || i > 0 && size > wire.FrameBytesMax {
+			return i
+		}
+	}
+	return len(paths)
+}
+
+// deleteBatch deletes znodes in one transaction. If one of them prevents that, each gets a
+// request of its own, so that a busy lock does not hold up the others.
+func (d *deletionRound) deleteBatch(ctx context.Context, paths []string) error {
+	var ops Ops
+	for _, path := range paths {
+		ops.Delete(path, AnyVersion)
+	}
+	_, err := d.c.Multi(ctx, &ops)
+	if err == nil {
+		d.deleted += len(paths)
+		return nil
+	}
+	if !errors.Is(err, ErrNoNode) && !errors.Is(err, ErrNotEmpty) && !errors.Is(err, ErrNoAuth) {
+		return err
+	}
+	for len(paths) > 0 {
+		n := 1
+		for n < len(paths) && strings.Count(paths[n], "/") == strings.Count(paths[0], "/") {
+			n++
+		}
+		if err := d.deleteEach(ctx, paths[:n]); err != nil {
+			return err
+		}
+		paths = paths[n:]
+	}
+	return nil
+}
+
+// deleteEach deletes znodes of one level in parallel.
+func (d *deletionRound) deleteEach(ctx context.Context, paths []string) error {
+	var mu sync.Mutex
+	return parallel.UntilError(len(paths), requestsAtOnce, func(i int) error {
+		err := d.c.Delete(ctx, paths[i], AnyVersion)
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case err == nil:
+			d.deleted++
+		case errors.Is(err, ErrNoAuth):
+			d.denied = cmp.Or(d.denied, err)
+		case errors.Is(err, ErrNotEmpty):
+			d.notEmpty = cmp.Or(d.notEmpty, err)
+			d.denied = cmp.Or(d.denied, d.unreadable[paths[i]])
+		case !errors.Is(err, ErrNoNode):
+			return err
+		}
+		return nil
+	})
+}
+
+// Subtree returns path and all paths below it, level by level. It skips znodes that
+// are deleted while it reads.
+func (c *Client) Subtree(ctx context.Context, path string) ([]string, error) {
+	return c.subtree(ctx, path, nil)
+}
+
+// subtree adds the znodes whose children it may not list to unreadable, and goes on. If that map
+// is nil, it fails instead.
+func (c *Client) subtree(ctx context.Context, path string, unreadable map[string]error) ([]string, error) {
+	paths := []string{path}
+	leaf := []bool{false} // parallel to paths: the znode had no children when its parent was read
+	for i := 0; i < len(paths); i++ {
+		if leaf[i] {
+			continue
+		}
+		for child, err := range c.AllChildren(ctx, paths[i], PageOptions{Stats: true}) {
+			if errors.Is(err, ErrNoNode) && i > 0 {
+				break
+			}
+			if errors.Is(err, ErrNoAuth) && unreadable != nil {
+				unreadable[paths[i]] = err
+				break
+			}
+			if err != nil {
+				return nil, err
+			}
+			paths = append(paths, strings.TrimSuffix(paths[i], "/")+"/"+child.Name)
+			leaf = append(leaf, child.HasStat && child.Stat.NumChildren == 0)
+		}
+	}
+	return paths, nil
+}

@@ -1,0 +1,37 @@
+package client_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+func TestDeleteAllGoesOnAfterALostConnection(t *testing.T) {
+	for _, op := range []wire.OpCode{wire.OpGetChildren2, wire.OpMulti} {
+		withFixture(t, client.Options{}, func(w *fixture) {
+			w.create("/a", "")
+			for i := range 10 {
+				w.create(fmt.Sprint("/a/", i), "")
+			}
+			w.loseAnswers(op, 2)
+			_, err := w.client.DeleteAll(w.Context(), "/a", 3)
+			require.NoError(w, err)
+			_, exists := w.server.Data("/a")
+			require.False(w, exists)
+		})
+	}
+}
+
+func TestDeleteAllGivesUpIfEveryConnectionBreaks(t *testing.T) {
+	withFixture(t, client.Options{}, func(w *fixture) {
+		w.create("/a", "")
+		attempts := w.loseAnswers(wire.OpGetChildren2, 100)
+		_, err := w.client.DeleteAll(w.Context(), "/a", 3)
+		require.ErrorIs(w, err, client.ErrConnectionLoss)
+		require.EqualValues(w, 5, attempts.Load())
+	})
+}

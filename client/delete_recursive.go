@@ -33,4 +33,3 @@ func (c *Client) DeleteRecursive(ctx context.Context, path string, version int32
 	err = c.call(ctx, "deleteRecursive", path, req, res.Decode)
 	return int(res.Value), err
 }
-

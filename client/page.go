@@ -106,11 +106,15 @@ func (c *Client) pageFromFullList(ctx context.Context, path string, o PageOption
 		if errors.Is(err, ErrNoAuth) {
 			return nil
 		}
+		if !child.HasStat { // it was deleted, and must not look unreadable
+			*child = Child{}
+		}
 		return err
 	})
 	if err != nil {
 		return Page{}, err
 	}
+	page.Children = slices.DeleteFunc(page.Children, func(child Child) bool { return child.Name == "" })
 	return page, nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/access"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/tomldepth"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -75,6 +76,10 @@ func (f *accessFile) decode(text []byte) (tables map[string]any) {
 			f.add(i+1, "", "quotation marks are missing, or tables are nested", `write lists like ["ip:10.0.3.0/24"]`)
 			return nil
 		}
+	}
+	if line := tomldepth.TooDeep(text); line > 0 {
+		f.add(line, "", "tables or lists are nested too deeply", ruleExample)
+		return nil
 	}
 	_, err := toml.Decode(string(text), &tables)
 	if parseErr, ok := errors.AsType[toml.ParseError](err); ok {

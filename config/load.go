@@ -14,6 +14,7 @@ import (
 	"github.com/BurntSushi/toml"
 
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/tomldepth"
 )
 
 // fileBytesMax limits the size of every file that this package reads.
@@ -169,6 +170,9 @@ func (c *Config) contradictions(name string, lines map[string]int) (found Proble
 
 // decode returns the values in a file by key. The keys of nested tables are joined with dots.
 func decode(name string, text []byte) (map[string]any, error) {
+	if line := tomldepth.TooDeep(text); line > 0 {
+		return nil, Problems{{File: name, Line: line, What: "tables or lists are nested too deeply", Fix: "is this the right file?"}}
+	}
 	raw, flat := map[string]any{}, map[string]any{}
 	if _, err := toml.Decode(string(text), &raw); err != nil {
 		if parseErr, ok := errors.AsType[toml.ParseError](err); ok {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/tomldepth"
 )
 
 // profile is one entry of clusters.toml.
@@ -85,6 +86,9 @@ func loadFile(file string) (map[string]profile, error) {
 	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, err
+	}
+	if line := tomldepth.TooDeep(text); line > 0 {
+		return nil, fmt.Errorf("%s:%d: tables or lists are nested too deeply; see 'zabkeeper help clusters'", file, line)
 	}
 	metadata, err := toml.Decode(string(text), &profiles)
 	if parseErr, is := errors.AsType[toml.ParseError](err); is && hasLogin(string(text), parseErr.Position.Line) { // it may quote the password

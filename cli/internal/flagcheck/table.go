@@ -62,14 +62,12 @@ var forms = map[string][]form{
 	},
 	"balance":     {noLogin, with("nodes").ignores("server")},
 	"node format": {when("without a number", hasNoArguments).ignores("yes timeout auth")},
-	"node list":   {noLogin},
 	"status": {
 		addressAt(0),
 		with("nodes").ignores("server"),
 		with("local").reads("local timeout output " + connection),
 		when("with --local", func(l *line) bool { return l.has("local") && isStructured(l) }).ignores("output"),
 		without("watch").ignores("interval"),
-		without("may-stop").ignores("auth"),
 	},
 	"top": {
 		addressAt(0),
@@ -80,7 +78,7 @@ var forms = map[string][]form{
 	"top owner":   {addressAt(1)},
 	"top release": {addressAt(1)},
 	"top slow":    {addressAt(1)},
-	"word":        {addressAt(1), noLogin},
+	"word":        {addressAt(1)},
 
 	"diff": {address(func(l *line) bool { return l.hasAddress(0) && l.hasAddress(1) })},
 	"follow": {

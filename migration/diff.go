@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
@@ -26,6 +27,11 @@ type Comparison struct {
 	Numbers bool
 	// Compared is called with the number of znodes compared so far.
 	Compared func(nodes int)
+	// Unreadable is called for a znode that one of the clients may not read. Run then leaves it out,
+	// with what is below it. If Unreadable is nil, Run fails instead.
+	Unreadable func(path string)
+	// HiddenDigests is called for a znode whose ACLs look the same only as far as the servers show them.
+	HiddenDigests func(path string)
 }
 
 const (
@@ -49,6 +55,13 @@ func (c *Comparison) Run(ctx context.Context, each func(Difference) error) error
 			results := make([]nodeResult, len(batch))
 			parallel.For(len(batch), compareAtOnce, func(i int) { results[i] = c.node(ctx, batch[i]) })
 			for i, r := range results {
+				if errors.Is(r.err, client.ErrNoAuth) && c.Unreadable != nil {
+					c.Unreadable(batch[i])
+					continue
+				}
+				if r.hidden && c.HiddenDigests != nil {
+					c.HiddenDigests(batch[i])
+				}
 				if r.err != nil {
 					return fmt.Errorf("%s: %w", batch[i], r.err)
 				}
@@ -71,13 +84,13 @@ func (c *Comparison) Run(ctx context.Context, each func(Difference) error) error
 type nodeResult struct {
 	what     string
 	children []string // paths that both clusters have
+	hidden   bool     // the ACLs are equal, but lack their digests
 	err      error
 }
 
 // node compares a znode until it is the same in both clusters, at most attemptsMax times.
 func (c *Comparison) node(ctx context.Context, path string) (r nodeResult) {
-	statistics := strings.HasPrefix(path, "/zookeeper/quota/") && strings.HasSuffix(path, "/zookeeper_stats")
-	if path == "/zookeeper/config" || statistics {
+	if describesCluster(c.A, path) && describesCluster(c.B, path) {
 		return r
 	}
 	for attempt := 1; ; attempt++ {
@@ -87,6 +100,7 @@ func (c *Comparison) node(ctx context.Context, path string) (r nodeResult) {
 			return r
 		}
 		if r.what = c.difference(&a, &b); r.what == "" || attempt == attemptsMax {
+			r.hidden = a.HidesDigests() && slices.Equal(a.ACL, b.ACL)
 			for _, name := range a.names {
 				if _, both := slices.BinarySearch(b.names, name); both {
 					r.children = append(r.children, strings.TrimSuffix(path, "/")+"/"+name)
@@ -101,25 +115,26 @@ func (c *Comparison) node(ctx context.Context, path string) (r nodeResult) {
 	}
 }
 
+// describesCluster reports whether a client's path is one of those in the real /zookeeper that differ
+// between any two clusters.
+func describesCluster(cluster *client.Client, path string) bool {
+	full := cluster.Chroot() + path
+	statistics := strings.HasPrefix(full, "/zookeeper/quota/") && strings.HasSuffix(full, "/zookeeper_stats")
+	return path != "/" && (full == "/zookeeper/config" || statistics)
+}
+
 // nodeView is what a client sees of a znode.
 type nodeView struct {
+	subtree.Znode
 	absent bool
-	top    bool // the znode is the root of the compared tree
-	data   []byte
-	stat   client.Stat
-	acl    []client.ACL
+	top    bool     // the znode is the root of the compared tree
 	names  []string // of its children, sorted
 }
 
 func view(ctx context.Context, cluster *client.Client, path string) (v nodeView, err error) {
 	v.top = path == "/"
-	if v.data, v.stat, err = cluster.Get(ctx, path); err == nil {
-		v.acl, _, err = cluster.GetACL(ctx, path)
-	}
-	if len(v.acl) == 0 { // ClickHouse Keeper does not store the open ACL
-		v.acl = client.OpenACL()
-	}
-	if err == nil && v.stat.NumChildren > 0 {
+	v.Znode, err = subtree.Reader{Client: cluster, Ephemerals: true}.Read(ctx, path)
+	if err == nil && v.Stat.NumChildren > 0 {
 		v.names, _, err = cluster.ListAll(ctx, path)
 	}
 	if errors.Is(err, client.ErrNoNode) {
@@ -138,19 +153,19 @@ func (c *Comparison) difference(a, b *nodeView) string {
 		return "only in the first cluster"
 	}
 	var what []string
-	if string(a.data) != string(b.data) {
-		what = append(what, fmt.Sprintf("different data, of %d and %d bytes", len(a.data), len(b.data)))
-	} else if (a.data == nil) != (b.data == nil) && !a.top { // an import does not change the root's data
+	if string(a.Data) != string(b.Data) {
+		what = append(what, fmt.Sprintf("different data, of %d and %d bytes", len(a.Data), len(b.Data)))
+	} else if (a.Data == nil) != (b.Data == nil) && !a.top { // an import does not change the root's data
 		what = append(what, "no data in one, and empty data in the other")
 	}
-	if !slices.Equal(a.acl, b.acl) {
-		what = append(what, fmt.Sprintf("ACLs %v and %v", a.acl, b.acl))
+	if !slices.Equal(a.ACL, b.ACL) {
+		what = append(what, fmt.Sprintf("ACLs %v and %v", a.ACL, b.ACL))
 	}
 	if !slices.Equal(a.names, b.names) {
 		what = append(what, unmatchedChildren(a.names, b.names)...)
 	}
-	if c.Numbers && a.stat != b.stat {
-		what = append(what, fmt.Sprintf("numbers %+v and %+v", a.stat, b.stat)) // zxids, times and versions
+	if c.Numbers && a.Stat != b.Stat {
+		what = append(what, fmt.Sprintf("numbers %+v and %+v", a.Stat, b.Stat)) // zxids, times and versions
 	}
 	return strings.Join(what, "; ")
 }

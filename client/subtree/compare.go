@@ -2,14 +2,13 @@ package subtree
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
-	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // Change is a create or update that makes a znode match the export.
@@ -39,63 +38,60 @@ func Compare(ctx context.Context, zk *client.Client, root string, in io.Reader, 
 
 // CompareBatches is like Compare, but calls fn with up to a few hundred changes, for Apply.
 func CompareBatches(ctx context.Context, zk *client.Client, root string, in io.Reader, fn func([]*Change) error) error {
-	return compareBatches(ctx, zk, root, newReader(in), func(*input) {}, fn)
+	return forEachBatch(newReader(in), fn, func(batch []*input) ([]*Change, error) { return compareBatch(ctx, zk, root, batch) })
 }
 
-// compareBatches is CompareBatches, and also calls onNode for every node of the input.
-func compareBatches(ctx context.Context, zk *client.Client, root string, r *reader, onNode func(*input), fn func([]*Change) error) error {
+// forEachBatch passes the changes that find returns for each batch to fn, also those before an error.
+func forEachBatch(r *reader, fn func([]*Change) error, find func([]*input) ([]*Change, error)) error {
 	for {
-		batch, stopErr := r.batch()
+		batch, inputErr := r.batch()
 		if len(batch) == 0 {
-			return stopErr
+			return inputErr
 		}
-		found, errs := make([]*Change, len(batch)), make([]error, len(batch))
-		for _, n := range batch {
-			onNode(n)
-		}
-		parallel.For(len(batch), concurrencyMax, func(i int) { found[i], errs[i] = compare(ctx, zk, root, batch[i]) })
-		var changes []*Change
-		for i, c := range found {
-			if errs[i] != nil {
-				stopErr = batch[i].wrapError(errs[i])
-				break
-			}
-			if c != nil {
-				changes = append(changes, c)
-			}
-		}
+		changes, findErr := find(batch)
 		if len(changes) > 0 {
 			if err := fn(changes); err != nil {
 				return err
 			}
 		}
-		if stopErr != nil {
-			return stopErr
+		if err := cmp.Or(findErr, inputErr); err != nil {
+			return err
 		}
 	}
 }
 
-func compare(ctx context.Context, zk *client.Client, root string, n *input) (*Change, error) {
-	c := &Change{Path: join(root, n.Path), After: n.Bytes, node: n}
-	if n.Text != nil {
-		c.After = []byte(*n.Text)
+// compareBatch returns the changes up to the first error.
+func compareBatch(ctx context.Context, zk *client.Client, root string, batch []*input) (changes []*Change, _ error) {
+	found, errs := make([]*Change, len(batch)), make([]error, len(batch))
+	parallel.For(len(batch), concurrencyMax, func(i int) { found[i], errs[i] = compare(ctx, zk, root, batch[i]) })
+	for i, c := range found {
+		if errs[i] != nil {
+			return changes, batch[i].wrapError(errs[i])
+		}
+		if c != nil {
+			changes = append(changes, c)
+		}
 	}
+	return changes, nil
+}
+
+// newCreate returns the change for a missing node.
+func newCreate(root string, n *input) (*Change, error) {
+	acl, err := n.parseACL()
+	if err != nil {
+		return nil, err
+	}
+	return &Change{Path: join(root, n.Path), Create: true, After: n.data(), Access: n.ACL, acl: acl, node: n}, nil
+}
+
+func compare(ctx context.Context, zk *client.Client, root string, n *input) (*Change, error) {
+	c := &Change{Path: join(root, n.Path), node: n}
 	before, stat, err := zk.Get(ctx, c.Path)
+	if errors.Is(err, client.ErrNoNode) {
+		return newCreate(root, n)
+	}
+	c.After = n.data()
 	switch {
-	case errors.Is(err, client.ErrNoNode):
-		c.Create = true
-		c.Access = n.ACL
-		if len(n.ACL) == 0 {
-			c.acl = client.OpenACL() // and not the client's default
-		}
-		for _, text := range n.ACL {
-			entry, err := wire.ParseACL(text)
-			if err != nil {
-				return nil, fmt.Errorf("%w: %w", ErrInput, err)
-			}
-			c.acl = append(c.acl, entry)
-		}
-		return c, nil
 	case err != nil || sameData(before, c.After):
 		return nil, err
 	case before == nil && len(c.After) == 0: // exports of versions up to 0.4.0 have empty data in place of none

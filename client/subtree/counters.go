@@ -44,6 +44,14 @@ func counterOf(stat *client.Stat) int64 {
 // fillerName is the name of the child that raiseCounter creates and deletes.
 const fillerName = ".counter"
 
+// addFillers adds the operations that raise a node's counter by steps.
+func addFillers(ops *client.Ops, parent string, steps int64) {
+	child := path.Join(parent, fillerName)
+	for range steps {
+		ops.Create(child, nil, client.CreateOptions{}).Delete(child, client.AnyVersion)
+	}
+}
+
 // raiseCounter makes a node's counter of sequential children at least next. No request sets it, but every create adds one, so it creates
 // and deletes a child in one transaction. Only watches notice that.
 func raiseCounter(ctx context.Context, zk *client.Client, parent string, next int64) error {
@@ -70,9 +78,7 @@ func raiseCounter(ctx context.Context, zk *client.Client, parent string, next in
 		}
 		if err := forEachWithRetry(batches, func(pairs int64) error { // a transaction that is repeated only leaves a gap in the numbers
 			var ops client.Ops
-			for range pairs {
-				ops.Create(child, nil, client.CreateOptions{}).Delete(child, client.AnyVersion)
-			}
+			addFillers(&ops, parent, pairs)
 			_, err := zk.Multi(ctx, &ops)
 			if errors.Is(err, client.ErrNoNode) {
 				return nil // an empty container was deleted, which the next round sees
@@ -112,13 +118,18 @@ const (
 
 // CompareBatches is like the function CompareBatches, and also records the sequential nodes of the input, whether or not they are new.
 func (c *Counters) CompareBatches(ctx context.Context, zk *client.Client, root string, in io.Reader, fn func([]*Change) error) error {
-	if c.next == nil {
-		c.next, c.exported = map[string]int64{}, map[string]int64{}
-	}
-	return compareBatches(ctx, zk, root, newReader(in), func(n *input) { c.record(root, &n.Node) }, fn)
+	return forEachBatch(newReader(in), fn, func(batch []*input) ([]*Change, error) {
+		for _, n := range batch {
+			c.record(root, &n.Node)
+		}
+		return compareBatch(ctx, zk, root, batch)
+	})
 }
 
 func (c *Counters) record(root string, n *Node) {
+	if c.next == nil {
+		c.next, c.exported = map[string]int64{}, map[string]int64{}
+	}
 	if n.Counter != nil {
 		c.exported[join(root, n.Path)] = *n.Counter
 	}
@@ -141,7 +152,7 @@ func (c *Counters) Raise(ctx context.Context, zk *client.Client, warn func(error
 	steps := make(map[string]int64, len(parents))
 	for _, parent := range parents {
 		stat, _, err := zk.Exists(ctx, parent)
-		if err != nil {
+		if err != nil && !errors.Is(err, client.ErrNoAuth) { // raiseCounter meets that again, for a warning
 			return err
 		}
 		steps[parent] = max(0, c.next[parent]-counterOf(&stat))

@@ -6,6 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/spool"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // The limits of a batch. Its changes fit into one transaction, also on servers that accept only short requests.
@@ -41,6 +45,39 @@ type input struct {
 	number int // 1 for the first one
 }
 
+func (n *input) data() []byte {
+	if n.Text != nil {
+		return []byte(*n.Text)
+	}
+	return n.Bytes
+}
+
+func (n *input) hasACL() bool { return len(n.ACL) > 0 }
+
+func (n *input) parseACL() (acl []client.ACL, _ error) {
+	if !n.hasACL() {
+		return client.OpenACL(), nil // and not the client's default
+	}
+	for _, text := range n.ACL {
+		entry, err := wire.ParseACL(text)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrInput, err)
+		}
+		acl = append(acl, entry)
+	}
+	return acl, nil
+}
+
+// isProtectedValue reports whether the node has data that not everyone may read.
+func (n *input) isProtectedValue() bool {
+	hasData := len(n.Bytes) > 0 || n.Text != nil && *n.Text != ""
+	if !hasData || !n.hasACL() {
+		return false
+	}
+	acl, _ := n.parseACL() // an ACL with a mistake allows nothing
+	return !everyoneCanRead(acl)
+}
+
 // wrapError adds the node's number and path to err.
 func (n *input) wrapError(err error) error {
 	return fmt.Errorf("node %d of the input, %s: %w", n.number, cmp.Or(n.Path, "unreadable"), err)
@@ -52,6 +89,9 @@ type reader struct {
 	json  *json.Decoder
 	count int
 	next  *input // read already, but not part of the last batch
+
+	failed bool         // the input has an error, so nothing follows
+	spool  *spool.Spool // has what lookAhead has read; nil before that
 }
 
 func newReader(in io.Reader) *reader {
@@ -71,6 +111,7 @@ func (r *reader) batch() ([]*input, error) {
 		if r.next = nil; n == nil {
 			var err error
 			if n, err = r.node(); n == nil {
+				r.failed = err != nil
 				return batch, err
 			}
 		}
@@ -82,6 +123,35 @@ func (r *reader) batch() ([]*input, error) {
 		batch = append(batch, n)
 	}
 	return batch, nil
+}
+
+// lookAhead calls fn for the remaining batches, up to an error in the input. The method batch then
+// returns them again.
+func (r *reader) lookAhead(fn func([]*input) error) error {
+	if r.failed {
+		return nil
+	}
+	r.spool = spool.New(io.MultiReader(r.json.Buffered(), r.in.Reader))
+	ahead := newReader(r.spool)
+	ahead.next = r.next
+	for !ahead.failed {
+		batch, _ := ahead.batch() // the second reading reports an error in its place
+		if len(batch) == 0 {
+			break
+		}
+		if err := fn(batch); err != nil {
+			return err
+		}
+	}
+	again := newReader(r.spool.Again())
+	r.in, r.json = again.in, again.json
+	return nil
+}
+
+func (r *reader) close() {
+	if r.spool != nil {
+		r.spool.Close()
+	}
 }
 
 // node returns the next node, or nil at the end of the input and after an error.

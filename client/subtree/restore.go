@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"iter"
 	"path"
-	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -78,13 +77,6 @@ func Save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
 		return nil, fmt.Errorf("%s did not exist, or was ephemeral", root)
 	}
 	return &Saved{byPath["/"]}, nil
-}
-
-const systemPath = "/zookeeper"
-
-// within reports whether p is root or below it.
-func within(p, root string) bool {
-	return p == root || strings.HasPrefix(p, strings.TrimSuffix(root, "/")+"/")
 }
 
 // Restore returns a subtree to the saved state, while other clients work: it deletes, changes and creates nodes with ordinary

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
 // nodeDiff is a saved node, and how the node at that path in the current tree differs from it.
@@ -52,12 +53,8 @@ func (d *nodeDiff) compareNode(ctx context.Context, zk *client.Client) error {
 	if d.missing {
 		return nil
 	}
-	var acl []client.ACL
-	data, stat, err := zk.Get(ctx, d.path)
-	if err == nil && !d.isAncestor {
-		acl, _, err = zk.GetACL(ctx, d.path)
-	}
-	if err == nil && !d.isAncestor && stat.NumChildren > 0 {
+	z, err := Reader{Client: zk, Ephemerals: true}.Read(ctx, d.path)
+	if err == nil && !d.isAncestor && z.Stat.NumChildren > 0 {
 		d.childNames, _, err = zk.ListAll(ctx, d.path)
 		slices.Sort(d.childNames)
 	}
@@ -65,9 +62,9 @@ func (d *nodeDiff) compareNode(ctx context.Context, zk *client.Client) error {
 		*d = nodeDiff{saved: d.saved, missing: true}
 		return nil
 	}
-	d.stat = stat
-	d.dataDiffers = !sameData(data, d.data)
-	d.aclDiffers = !slices.Equal(acl, d.create.ACL)
+	d.stat = z.Stat
+	d.dataDiffers = !sameData(z.Data, d.data)
+	d.aclDiffers = !slices.Equal(z.ACL, d.create.ACL)
 	return err
 }
 
@@ -133,22 +130,15 @@ func (d *nodeDiff) unsavedChildren() (paths []string) {
 // listSubtrees returns these nodes of the tree and all below them, parents first.
 func listSubtrees(ctx context.Context, zk *client.Client, paths []string) ([]*nodeDiff, error) {
 	var all []*nodeDiff
-	for _, p := range paths {
-		all = append(all, &nodeDiff{saved: &saved{path: p}})
+	read := func(path string) (*nodeDiff, error) {
+		d := &nodeDiff{saved: &saved{path: path}}
+		return d, retryOnConnectionLoss(func() error { return d.compareNode(ctx, zk) })
 	}
-	for done := 0; done < len(all); {
-		batch := all[done:min(done+batchNodesMax, len(all))]
-		if err := forEachWithRetry(batch, func(d *nodeDiff) error { return d.compareNode(ctx, zk) }); err != nil {
-			return nil, err
-		}
-		for _, d := range batch {
-			for _, p := range d.unsavedChildren() {
-				all = append(all, &nodeDiff{saved: &saved{path: p}})
-			}
-		}
-		done += len(batch)
-	}
-	return all, nil
+	err := parallel.Levels(paths, concurrencyMax, read, func(_ string, d *nodeDiff, err error) ([]string, error) {
+		all = append(all, d)
+		return d.unsavedChildren(), err
+	})
+	return all, err
 }
 
 // optionalRaiseMax limits how far a counter is raised beyond what the names of the saved children require. A lock's counter

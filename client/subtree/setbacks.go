@@ -28,11 +28,7 @@ type setback struct {
 }
 
 func newSetbacks(root string) *setbacks {
-	return &setbacks{
-		root:     root,
-		parents:  map[string]*setback{},
-		imported: Counters{next: map[string]int64{}, exported: map[string]int64{}},
-	}
+	return &setbacks{root: root, parents: map[string]*setback{}}
 }
 
 // record notes an exported node and its counter. Parents come first.

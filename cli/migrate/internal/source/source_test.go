@@ -54,24 +54,7 @@ func TestChangesAreNoticed(t *testing.T) {
 	}
 }
 
-func TestCounter(t *testing.T) {
-	for _, test := range []struct {
-		name               string
-		cversion, children int32
-		keeper             bool
-		want               int64
-	}{
-		{"a new root", -1, 1, false, 0},
-		{"10 created, 7 deleted", 17, 3, false, 10},
-		{"cversion has wrapped", -4, 2, false, 1<<31 - 1},
-		{"10 created, 7 deleted, and then converted for Keeper", 10, 3, true, 10},
-	} {
-		require.Equal(t, test.want, counter(client.Stat{Cversion: test.cversion, NumChildren: test.children}, test.keeper), test.name)
-	}
-}
-
-func TestOnlyEphemeralsAreLeftOut(t *testing.T) {
-	require.True(t, isEphemeral(client.Stat{EphemeralOwner: -7}), "a session of a server with a high number")
-	require.False(t, isEphemeral(client.Stat{EphemeralOwner: containerOwner}))
-	require.False(t, isEphemeral(client.Stat{EphemeralOwner: -7, NumChildren: 1}))
+func TestKeeperCounter(t *testing.T) {
+	converted := client.Stat{Cversion: 10, NumChildren: 3} // 10 created and 7 deleted, in ZooKeeper
+	require.EqualValues(t, 10, keeperCounter(converted))
 }

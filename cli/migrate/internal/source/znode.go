@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -47,18 +48,23 @@ type znode struct {
 }
 
 func (r *Reader) readNode(ctx context.Context, path string) (znode, error) {
-	data, stat, err := r.client.Get(ctx, path)
+	z, err := subtree.Reader{Client: r.client, Kinds: r.summary.Kinds}.Read(ctx, path)
+	stat := z.Stat
 	n := znode{stat: stat}
-	if err != nil || isEphemeral(stat) {
+	if err != nil || z.Mode == client.ModeEphemeral {
 		return n, err
 	}
 	// This only spares the wait for checkUnchanged. Restored data can have zxids that its server has not reached.
 	if written := max(stat.Mzxid, stat.Pzxid); written > r.began && written <= r.client.LastZxid() && !r.summary.Keeper {
 		return n, ErrChanged
 	}
+	if err := r.checkComplete(path, &z); err != nil {
+		return n, err
+	}
 	n.record = &wire.MirrorNode{
 		Path:     []byte(path),
-		Data:     data,
+		Data:     z.Data,
+		ACL:      wire.NewACLs(z.ACL...),
 		Czxid:    stat.Czxid,
 		Mzxid:    stat.Mzxid,
 		Pzxid:    stat.Pzxid,
@@ -66,38 +72,42 @@ func (r *Reader) readNode(ctx context.Context, path string) (znode, error) {
 		Mtime:    stat.Mtime,
 		Version:  stat.Version,
 		Aversion: stat.Aversion,
-		Created:  counter(stat, r.summary.Keeper),
+		Created:  z.Counter(),
 	}
-	if stat.EphemeralOwner == containerOwner {
+	if r.summary.Keeper {
+		n.record.Created = keeperCounter(stat)
+	}
+	if z.Mode == client.ModeContainer {
 		n.record.Kind = wire.NodeContainer
 	}
-	if n.record.ACL, err = r.readACL(ctx, path); err != nil {
-		return n, err
-	}
-	if err := r.readKind(ctx, n.record); err != nil {
-		return n, err
+	if z.Mode == client.ModeTTL {
+		n.record.Kind = wire.NodeTTL
+		n.record.Owner = uint64(z.TTL.Milliseconds())
 	}
 	n.children, err = r.readChildren(ctx, path, stat)
 	return n, err
 }
 
-// containerOwner is the owner that Keeper shows for a container.
-const containerOwner = math.MinInt64
-
-// isEphemeral reports whether a znode ends with a session. One with children never does, whatever its owner stands for.
-func isEphemeral(stat client.Stat) bool {
-	return stat.EphemeralOwner != 0 && stat.EphemeralOwner != containerOwner && stat.NumChildren == 0
+// checkComplete returns an error unless an exact copy of the znode is possible.
+func (r *Reader) checkComplete(path string, z *subtree.Znode) error {
+	switch {
+	case len(z.ACL) > tree.ACLEntriesMax:
+		return fmt.Errorf("the ACL of %s has %d entries, and the limit is %d; shorten it", path, len(z.ACL), tree.ACLEntriesMax)
+	case z.HidesDigests():
+		first := slices.IndexFunc(z.ACL, func(entry client.ACL) bool { return entry.ID.Scheme == "digest" })
+		return fmt.Errorf("the ACL of %s shows %s, so its digest is %w", path, z.ACL[first].ID.ID, ErrHidden)
+	case z.KindUnknown && r.summary.Kinds:
+		return fmt.Errorf("the kind of %s is %w", path, ErrHidden)
+	}
+	return nil
 }
 
-// counter returns the number of a znode's next sequential child, which no server shows.
+// keeperCounter returns the number of a znode's next sequential child in ClickHouse Keeper.
 //
 // In ZooKeeper, it counts the creates, and cversion counts the creates and the deletes. Keeper's converter starts both at ZooKeeper's
-// counter, so that formula could hand out numbers again. But every create raises both, so Keeper's cversion is never too low.
-func counter(stat client.Stat, keeper bool) int64 {
-	if keeper {
-		return max(int64(uint32(stat.Cversion)), int64(stat.NumChildren))
-	}
-	return int64(uint32(stat.Cversion+stat.NumChildren) / 2)
+// counter, so ZooKeeper's formula could hand out numbers again. But every create raises both, so Keeper's cversion is never too low.
+func keeperCounter(stat client.Stat) int64 {
+	return max(int64(uint32(stat.Cversion)), int64(stat.NumChildren))
 }
 
 // hasWrapped reports whether the highest sequence number of the children is above next, only because cversion has too few bits.
@@ -111,40 +121,6 @@ func hasWrapped(next int64, children []string) bool {
 		highest = max(highest, number)
 	}
 	return highest >= next && highest < numberMax && highest%period < next
-}
-
-func (r *Reader) readACL(ctx context.Context, path string) (none wire.ACLs, _ error) {
-	acl, _, err := r.client.GetACL(ctx, path)
-	switch {
-	case err != nil:
-		return none, err
-	case len(acl) == 0: // Keeper does not store the open ACL
-		acl = client.OpenACL()
-	case len(acl) > tree.ACLEntriesMax:
-		return none, fmt.Errorf("the ACL of %s has %d entries, and the limit is %d; shorten it", path, len(acl), tree.ACLEntriesMax)
-	}
-	for _, entry := range acl {
-		// Servers show an x instead of the digest to clients without the permission ADMIN.
-		if entry.ID.Scheme == "digest" && strings.HasSuffix(entry.ID.ID, ":x") {
-			return none, fmt.Errorf("the ACL of %s shows %s, so its digest is %w", path, entry.ID.ID, ErrHidden)
-		}
-	}
-	return wire.NewACLs(acl...), nil
-}
-
-func (r *Reader) readKind(ctx context.Context, n *wire.MirrorNode) error {
-	if !r.summary.Kinds {
-		return nil
-	}
-	mode, ttl, err := r.client.Kind(ctx, string(n.Path))
-	if mode == client.ModeContainer {
-		n.Kind = wire.NodeContainer
-	}
-	if mode == client.ModeTTL {
-		n.Kind = wire.NodeTTL
-		n.Owner = uint64(ttl.Milliseconds())
-	}
-	return err
 }
 
 func (r *Reader) readChildren(ctx context.Context, path string, stat client.Stat) ([]string, error) {

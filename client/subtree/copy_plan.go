@@ -1,0 +1,171 @@
+package subtree
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+)
+
+// copyPlan has the znodes that Copy or Move creates, parents first.
+type copyPlan struct {
+	nodes []*copiedNode
+
+	ephemerals, unknownKinds wording.Paths
+}
+
+// copiedNode is a znode with its new path.
+type copiedNode struct {
+	Znode
+	from, to string
+	children int64 // that are copied
+	// needed is the lowest counter with which new sequential children follow the copied ones.
+	needed int64
+	// counter is what the copy's counter will be.
+	counter int64
+}
+
+// planCopy reads the znodes. It calls denied for those that the client may not read, and leaves
+// them out if that returns nil.
+func planCopy(ctx context.Context, zk *client.Client, paths []string, to string, denied func(path string) error) (*copyPlan, error) {
+	nodes, errs := make([]copiedNode, len(paths)), make([]error, len(paths))
+	err := parallel.UntilError(len(paths), concurrencyMax, func(i int) error {
+		reader := Reader{Client: zk, Kinds: true, Ephemerals: i == 0}
+		nodes[i].Znode, errs[i] = reader.Read(ctx, paths[i])
+		if i > 0 && (errors.Is(errs[i], client.ErrNoNode) || errors.Is(errs[i], client.ErrNoAuth)) {
+			return nil
+		}
+		return errs[i]
+	})
+	if err != nil {
+		return nil, err
+	}
+	p := &copyPlan{}
+	var hidden hiddenDigests
+	var ancestors []*copiedNode
+	for i, from := range paths {
+		n := &nodes[i]
+		n.from, n.to = from, to+strings.TrimPrefix(from, paths[0])
+		for len(ancestors) > 0 && !within(from, ancestors[len(ancestors)-1].from) {
+			ancestors = ancestors[:len(ancestors)-1]
+		}
+		switch {
+		case i > 0 && ancestors[len(ancestors)-1].from != path.Dir(from): // its parent was left out
+		case errors.Is(errs[i], client.ErrNoNode):
+		case errs[i] != nil:
+			if err := denied(from); err != nil {
+				return nil, err
+			}
+		case i > 0 && n.Mode == client.ModeEphemeral:
+			p.ephemerals.Add(from)
+		default:
+			hidden.record(from, n.ACL)
+			p.add(n, ancestors)
+			ancestors = append(ancestors, n)
+		}
+	}
+	if hidden.paths.Len() > 0 {
+		return nil, fmt.Errorf("%s, so a copy would lock their users out; nothing was changed; %s", hidden.problem(), hidden.advice())
+	}
+	return p, nil
+}
+
+func (p *copyPlan) add(n *copiedNode, ancestors []*copiedNode) {
+	p.nodes = append(p.nodes, n)
+	if n.KindUnknown {
+		p.unknownKinds.Add(n.from)
+	}
+	if len(ancestors) == 0 {
+		return
+	}
+	parent := ancestors[len(ancestors)-1]
+	parent.children++
+	if number, ok := sequenceOf(path.Base(n.from)); ok && number < parent.Counter() {
+		parent.needed = max(parent.needed, number+1)
+	}
+}
+
+func (n *copiedNode) addCreate(ops *client.Ops, acl []client.ACL) {
+	o := client.CreateOptions{Mode: n.Mode, TTL: n.TTL, ACL: acl}
+	if n.Mode == client.ModeEphemeral { // the user has named this znode, and wants more than this session's lifetime
+		o.Mode = client.ModePersistent
+	}
+	ops.Create(n.to, n.Data, o)
+}
+
+// size estimates how many bytes it takes to create and delete the znode.
+func (n *copiedNode) size() int {
+	return len(n.Data) + 2*len(n.from) + len(n.to) + 100*len(n.ACL) + 100
+}
+
+// isEmptyContainer reports whether the servers would delete the copy after a raise of its counter.
+// They delete the original like that at any time, so no program can rely on that counter.
+func (n *copiedNode) isEmptyContainer() bool {
+	return n.Mode == client.ModeContainer && n.children == 0
+}
+
+// steps returns how many children must be created and deleted beside the copied ones.
+func (n *copiedNode) steps() int64 { return n.counter - n.children }
+
+// planNeededCounters raises the counters above the copied children, and returns the node that takes
+// the most steps.
+func (p *copyPlan) planNeededCounters() (steps int64, costliest *copiedNode) {
+	costliest = p.nodes[0]
+	for _, n := range p.nodes {
+		n.counter = max(n.children, n.needed)
+		steps += n.steps()
+		if n.steps() > costliest.steps() {
+			costliest = n
+		}
+	}
+	return steps, costliest
+}
+
+// planExactCounters raises as many counters to their original values as a budget allows.
+func (p *copyPlan) planExactCounters(budget int64, stepCost func(*copiedNode) int64) {
+	cost := func(n *copiedNode) int64 { return (n.Counter() - n.counter) * stepCost(n) }
+	lower := p.lowerCounters()
+	slices.SortStableFunc(lower, func(a, b *copiedNode) int { return cmp.Compare(cost(a), cost(b)) })
+	for _, n := range lower {
+		if budget -= cost(n); budget < 0 {
+			return
+		}
+		n.counter = n.Counter()
+	}
+}
+
+func (p *copyPlan) lowerCounters() (lower []*copiedNode) {
+	for _, n := range p.nodes {
+		if n.counter < n.Counter() && !n.isEmptyContainer() {
+			lower = append(lower, n)
+		}
+	}
+	return lower
+}
+
+// warnings says how the copy differs from the original.
+func (p *copyPlan) warnings() (all []string) {
+	if text := describeEphemerals(&p.ephemerals); text != "" {
+		all = append(all, text)
+	}
+	if p.unknownKinds.Len() > 0 {
+		all = append(all, fmt.Sprintf("the server does not tell the kind of %s; "+
+			"a container or a node with a TTL among them has become an ordinary node", &p.unknownKinds))
+	}
+	var lower wording.Paths
+	for _, n := range p.lowerCounters() {
+		lower.Add(n.to)
+	}
+	if lower.Len() > 0 {
+		all = append(all, fmt.Sprintf("the sequence counter of %s is lower than the original's; "+
+			"locks and queues work there, but get numbers that were used before", &lower))
+	}
+	return all
+}

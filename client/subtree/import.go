@@ -1,0 +1,242 @@
+package subtree
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+)
+
+// ErrExposure means that an import would store a protected value where everyone can read it.
+var ErrExposure = errors.New("everyone could read protected values")
+
+// Import imports one export into a tree that is protected and in use. Call CompareBatches, and make
+// its changes with Apply or in a transaction. Then raise the Counters, and call Finish, also after
+// an error. Existing nodes keep their ACLs.
+type Import struct {
+	Client *client.Client
+	Root   string
+	// Replace says that the caller also makes the changes of existing nodes.
+	Replace bool
+	// DryRun makes Apply a Rehearsal, and lets Finish change nothing.
+	DryRun   bool
+	Counters Counters
+
+	parents   map[string]bool // the paths in the input that have children; nil before the survey
+	grants    grants
+	rehearsal Rehearsal
+	refusals  refusals
+
+	otherACLs wording.Paths
+	hidden    wording.Paths // created with an x for their digests
+	system    wording.Paths
+}
+
+// CompareBatches is like the function CompareBatches, and also compares ACLs. It goes on after a
+// node that the client may not read. With Replace, it first reads the whole input, and returns
+// ErrExposure before any call of fn.
+func (im *Import) CompareBatches(ctx context.Context, in io.Reader, fn func([]*Change) error) error {
+	r := newReader(in)
+	defer r.close()
+	return forEachBatch(r, fn, func(batch []*input) ([]*Change, error) {
+		// A plain export streams through, so that both ends of a pipe work at the same time.
+		if im.parents == nil && (im.Replace || slices.ContainsFunc(batch, (*input).hasACL)) {
+			if err := im.survey(ctx, batch, r); err != nil {
+				return nil, err
+			}
+		}
+		for _, n := range batch {
+			im.Counters.record(im.Root, &n.Node)
+		}
+		return im.compareBatch(ctx, batch)
+	})
+}
+
+// survey reads ahead, to learn which nodes get children, and which values would be exposed.
+func (im *Import) survey(ctx context.Context, first []*input, r *reader) error {
+	im.parents = map[string]bool{}
+	var exposed wording.Paths
+	inspect := func(batch []*input) error {
+		var protected []*input
+		for _, n := range batch {
+			im.parents[path.Dir(n.Path)] = true
+			if im.Replace && n.isProtectedValue() {
+				protected = append(protected, n)
+			}
+		}
+		exposes := make([]bool, len(protected))
+		err := parallel.UntilError(len(protected), concurrencyMax, func(i int) (err error) {
+			exposes[i], err = im.wouldExpose(ctx, protected[i])
+			return err
+		})
+		for i, n := range protected {
+			if exposes[i] {
+				exposed.Add(join(im.Root, n.Path))
+			}
+		}
+		return err
+	}
+	if err := inspect(first); err != nil {
+		return err
+	}
+	if err := r.lookAhead(inspect); err != nil || exposed.Len() == 0 {
+		return err
+	}
+	return fmt.Errorf("nothing was changed, because %w", exposureError(&exposed))
+}
+
+// wouldExpose reports whether a protected value would replace other data that everyone can read.
+func (im *Import) wouldExpose(ctx context.Context, n *input) (bool, error) {
+	acl, _, err := readACL(ctx, im.Client, join(im.Root, n.Path))
+	var c *Change
+	if err == nil && everyoneCanRead(acl) {
+		c, err = compare(ctx, im.Client, im.Root, n)
+	}
+	if errors.Is(err, client.ErrNoNode) || errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrBadArguments) {
+		return false, nil // the comparison deals with these
+	}
+	return c != nil && !c.Create, err
+}
+
+func exposureError(paths *wording.Paths) error {
+	return fmt.Errorf("%w: the input protects %s, but the existing ACL does not; "+
+		`first protect them with setAcl, or delete them, or remove "acl" from their lines`, ErrExposure, paths)
+}
+
+// comparison is how the tree differs from one node of the input.
+type comparison struct {
+	change *Change      // nil if the data is the same
+	acl    []client.ACL // of the existing node; nil if it is missing
+	err    error
+}
+
+func (im *Import) compareNode(ctx context.Context, n *input) (c comparison) {
+	c.change, c.err = compare(ctx, im.Client, im.Root, n)
+	if c.err != nil || c.change != nil && c.change.Create {
+		return c
+	}
+	c.acl, _, c.err = readACL(ctx, im.Client, join(im.Root, n.Path))
+	if errors.Is(c.err, client.ErrNoNode) {
+		c.change, c.err = newCreate(im.Root, n)
+	}
+	return c
+}
+
+// compareBatch returns the changes up to the first error.
+func (im *Import) compareBatch(ctx context.Context, batch []*input) (changes []*Change, stopErr error) {
+	found := make([]comparison, len(batch))
+	parallel.For(len(batch), batchNodesMax, func(i int) { found[i] = im.compareNode(ctx, batch[i]) })
+	for i, n := range batch {
+		c := found[i]
+		if errors.Is(c.err, client.ErrNoAuth) {
+			im.refusals.paths.Add(join(im.Root, n.Path))
+			continue
+		}
+		if c.err == nil {
+			c.err = im.judge(n, c)
+		}
+		if c.err != nil {
+			stopErr = n.wrapError(c.err)
+			break
+		}
+		if c.change != nil {
+			changes = append(changes, c.change)
+		}
+	}
+	if err := im.grantParents(ctx, changes); err != nil {
+		return nil, err
+	}
+	return changes, stopErr
+}
+
+// judge records what people must know about a node, or refuses it.
+func (im *Import) judge(n *input, c comparison) error {
+	full := join(im.Root, n.Path)
+	if c.change != nil && within(realPath(im.Client, full), systemPath) && realPath(im.Client, im.Root) == "/" {
+		im.system.Add(full)
+	}
+	if c.acl == nil {
+		if hidesDigests(c.change.acl) {
+			im.hidden.Add(full)
+		}
+		return nil
+	}
+	wanted, err := n.parseACL()
+	if err != nil { // it is only an obstacle for a node that must be created
+		im.otherACLs.Add(full)
+		return nil //nolint:nilerr // see above
+	}
+	if im.Replace && c.change != nil && n.isProtectedValue() && everyoneCanRead(c.acl) { // it was opened after the survey
+		var exposed wording.Paths
+		exposed.Add(full)
+		return exposureError(&exposed)
+	}
+	if sameACL(c.acl, wanted) {
+		return nil
+	}
+	if interrupted := im.parents[n.Path] && im.grants.adopt(parent{full, wanted}, c.acl); !interrupted {
+		im.otherACLs.Add(full)
+	}
+	return nil
+}
+
+// grantParents lets the client create the children of the nodes that these changes create.
+func (im *Import) grantParents(ctx context.Context, changes []*Change) error {
+	var creates []*Change
+	var parents []parent
+	for _, c := range changes {
+		if c.Create && im.parents[c.node.Path] {
+			creates = append(creates, c)
+			parents = append(parents, parent{c.Path, c.acl})
+		}
+	}
+	if err := im.grants.prepare(ctx, im.Client, parents); err != nil {
+		return err
+	}
+	for i, c := range creates {
+		c.acl = im.grants.initialACL(parents[i])
+	}
+	return nil
+}
+
+// Finish removes the permissions that the import has given itself to create children.
+func (im *Import) Finish(ctx context.Context) error {
+	if im.DryRun {
+		return nil
+	}
+	return im.grants.revoke(ctx, im.Client)
+}
+
+// Incomplete returns an ErrNoAuth that names the nodes that were left out, or nil for none.
+func (im *Import) Incomplete() error {
+	if im.refusals.paths.Len() == 0 {
+		return nil
+	}
+	return &incompleteError{&im.refusals.paths}
+}
+
+type incompleteError struct{ paths *wording.Paths }
+
+func (e *incompleteError) Error() string { return "permission denied for " + e.paths.String() }
+
+func (*incompleteError) Unwrap() error { return client.ErrNoAuth }
+
+// Warnings returns messages for people about ACLs, and about nodes in /zookeeper.
+func (im *Import) Warnings() (all []string) {
+	warn := func(format string, paths *wording.Paths) {
+		if paths.Len() > 0 {
+			all = append(all, fmt.Sprintf(format, paths))
+		}
+	}
+	warn("the ACL of %s differs from that in the input, and stays as it is; setAcl changes it", &im.otherACLs)
+	warn("the input has an x instead of the digests in the ACL of %s, which locks their users out; "+
+		"export again with a login that has the permission ADMIN", &im.hidden)
+	warn("the input puts %s into /zookeeper, which belongs to the servers, and which exports leave out", &im.system)
+	return all
+}

@@ -1,0 +1,115 @@
+package subtree
+
+import (
+	"context"
+	"errors"
+	"path"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+)
+
+// Apply is like the function Apply, and calls made for each change that it has made. It goes on
+// after a refusal, after a lost connection, and if a node was deleted since its comparison.
+func (im *Import) Apply(ctx context.Context, changes []*Change, made func(*Change)) error {
+	for {
+		changes = im.refusals.withoutHopeless(changes)
+		if len(changes) == 0 {
+			return nil
+		}
+		done, err := im.send(ctx, changes)
+		for _, c := range changes[:done] {
+			made(c)
+		}
+		if err == nil {
+			return nil
+		}
+		if err := im.settle(ctx, changes[done], err, made); err != nil {
+			return err
+		}
+		changes = changes[done+1:]
+	}
+}
+
+func (im *Import) send(ctx context.Context, changes []*Change) (int, error) {
+	if im.DryRun {
+		return im.rehearsal.Apply(ctx, im.Client, changes)
+	}
+	return Apply(ctx, im.Client, changes)
+}
+
+// settle deals with a change that has failed with err. It returns nil if the import can go on.
+func (im *Import) settle(ctx context.Context, c *Change, err error, made func(*Change)) error {
+	for range attemptsMax {
+		lost := errors.Is(err, client.ErrConnectionLoss)
+		outdated := c.Create && errors.Is(err, client.ErrNodeExists) || !c.Create && errors.Is(err, client.ErrNoNode)
+		if errors.Is(err, client.ErrNoAuth) {
+			im.refusals.record(c)
+			return nil
+		}
+		if !lost && !outdated {
+			return err
+		}
+		now, compareErr := compare(ctx, im.Client, im.Root, c.node)
+		switch {
+		case compareErr != nil:
+			return err
+		case now == nil && lost: // only the answer was lost
+			made(c)
+			return nil
+		case now == nil: // another client has created the same node
+			return nil
+		case now.Create && !c.Create:
+			c = now
+			if err := im.grantParents(ctx, []*Change{c}); err != nil {
+				return err
+			}
+		case !lost:
+			return err
+		}
+		if _, err = im.send(ctx, []*Change{c}); err == nil {
+			made(c)
+			return nil
+		}
+	}
+	return err
+}
+
+// refusalsPerParentMax is how many children of one parent an import tries in vain, before it leaves
+// out the others. Each attempt takes two round trips. Access rules can refuse only some children.
+const refusalsPerParentMax = 100
+
+// refusals has the nodes that an import leaves out.
+type refusals struct {
+	paths wording.Paths
+	// byParent counts refused creates. A parent that was itself left out has the maximum.
+	byParent map[string]int
+}
+
+func (r *refusals) record(c *Change) {
+	r.paths.Add(c.Path)
+	if !c.Create {
+		return
+	}
+	if r.byParent == nil {
+		r.byParent = map[string]int{}
+	}
+	r.byParent[path.Dir(c.Path)]++
+	r.byParent[c.Path] = refusalsPerParentMax
+}
+
+// withoutHopeless records and removes the creates that are not worth an attempt.
+func (r *refusals) withoutHopeless(changes []*Change) []*Change {
+	if len(r.byParent) == 0 {
+		return changes
+	}
+	var rest []*Change
+	for _, c := range changes {
+		if c.Create && r.byParent[path.Dir(c.Path)] >= refusalsPerParentMax {
+			r.record(c)
+		} else {
+			rest = append(rest, c)
+		}
+	}
+	return rest
+}

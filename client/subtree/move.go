@@ -1,0 +1,106 @@
+package subtree
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/client"
+)
+
+// moveInSteps is the way for what one transaction cannot move.
+const moveInSteps = "stop the writers, then use cp -r and deleteall"
+
+// Move is Copy and the deletion of the originals, in one transaction. That fails if another client
+// changes, adds or deletes one of the znodes meanwhile. Move refuses ephemeral znodes, and those
+// that the client may not read.
+func Move(ctx context.Context, zk *client.Client, paths []string, to string) (Copied, error) {
+	p, err := planCopy(ctx, zk, paths, to, func(path string) error {
+		return &client.OpError{Op: "get", Path: path, Err: client.ErrNoAuth}
+	})
+	if err != nil {
+		return Copied{}, err
+	}
+	if p.ephemerals.Len() > 0 || p.nodes[0].Mode == client.ModeEphemeral {
+		return Copied{}, fmt.Errorf("%s has an ephemeral node, which belongs to its session and cannot be moved", paths[0])
+	}
+	extensions, err := zk.Extensions(ctx)
+	if err != nil {
+		return Copied{}, err
+	}
+	guarded, err := p.planMove(zk, extensions.Has(client.ExtCheckCzxid))
+	if err != nil {
+		return Copied{}, err
+	}
+	full := p.moveOps(guarded)
+	_, err = zk.Multi(ctx, full)
+	if mayPassWithLess(err) {
+		p.planNeededCounters()
+		if least := p.moveOps(guarded && !isOverBudget(err)); least.Len() < full.Len() {
+			_, err = zk.Multi(ctx, least)
+		}
+	}
+	if err != nil {
+		return Copied{}, p.explainMove(err)
+	}
+	return Copied{Nodes: len(p.nodes), Warnings: p.warnings()}, nil
+}
+
+// planMove fills the transaction in the order of importance: the counters that keep queues in order,
+// the checks for znodes that were created again, and exact counters. It reports whether the checks fit.
+func (p *copyPlan) planMove(zk *client.Client, canCheck bool) (guarded bool, err error) {
+	const bytesOfPair, bytesOfCheck = 120, 25 // without the paths
+	stepBytes := func(n *copiedNode) int64 { return int64(bytesOfPair + 2*len(zk.Chroot()+n.to+fillerName)) }
+	steps, costliest := p.planNeededCounters()
+	room, checks := int64(TransactionBytesMax), int64(0)
+	for _, n := range p.nodes {
+		room -= int64(n.size()) + n.steps()*stepBytes(n)
+		checks += int64(bytesOfCheck + len(zk.Chroot()+n.from))
+	}
+	if room < 0 && steps > 0 {
+		return false, fmt.Errorf("one transaction cannot raise the sequence counter of %s to %d, so new children would be out of order; %s",
+			costliest.to, costliest.counter, moveInSteps)
+	}
+	guarded = canCheck && checks <= room
+	if guarded {
+		room -= checks
+	}
+	p.planExactCounters(room, stepBytes)
+	return guarded, nil
+}
+
+func (p *copyPlan) moveOps(guarded bool) *client.Ops {
+	ops := &client.Ops{}
+	for _, n := range p.nodes {
+		if guarded { // versions start again in a znode that is created again
+			ops.CheckCzxid(n.from, n.Stat.Czxid, n.Stat.Version)
+		}
+		n.addCreate(ops, n.ACL)
+		addFillers(ops, n.to, n.steps())
+	}
+	for _, n := range slices.Backward(p.nodes) {
+		ops.Delete(n.from, n.Stat.Version)
+	}
+	return ops
+}
+
+// mayPassWithLess reports whether the optional operations of a move can have caused its failure.
+func mayPassWithLess(err error) bool {
+	return errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrQuotaExceeded) || isOverBudget(err)
+}
+
+func isOverBudget(err error) bool {
+	return errors.Is(err, client.ErrLimitExceeded) || errors.Is(err, client.ErrMarshalling) || errors.Is(err, client.ErrTooLarge)
+}
+
+// explainMove names the way if the ACL of a new parent has refused its child.
+func (p *copyPlan) explainMove(err error) error {
+	op, ok := errors.AsType[*client.OpError](err)
+	top := p.nodes[0].to
+	if ok && errors.Is(err, client.ErrNoAuth) && op.Path != top && within(op.Path, top) {
+		return fmt.Errorf("the ACL of its parent does not let this login create %s, and one transaction cannot change an ACL; %s",
+			op.Path, moveInSteps)
+	}
+	return err
+}

@@ -1,0 +1,95 @@
+package subtree
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+)
+
+// Znode is what a client can learn about a znode, apart from its children.
+type Znode struct {
+	Data []byte // nil for none
+	Stat client.Stat
+	ACL  []client.ACL // see HidesDigests
+
+	// Mode is ModePersistent, ModeEphemeral, ModeContainer or ModeTTL.
+	Mode client.CreateMode
+	TTL  time.Duration
+	// KindUnknown is set if a znode in ModePersistent may also be a container, or have a TTL.
+	KindUnknown bool
+}
+
+// Counter returns the number that the znode's next sequential child gets.
+func (z *Znode) Counter() int64 { return counterOf(&z.Stat) }
+
+// HidesDigests reports whether the ACL has an x in place of its digests, as servers show it to a
+// client without the permission ADMIN. No password matches a copy of such an entry.
+func (z *Znode) HidesDigests() bool { return hidesDigests(z.ACL) }
+
+// Reader reads whole znodes, for everything that copies or compares them.
+type Reader struct {
+	Client *client.Client
+	// Kinds also asks which znodes are containers or have a TTL, with one more request for each.
+	Kinds bool
+	// Ephemerals also reads the ACLs of ephemeral znodes, which copies leave out.
+	Ephemerals bool
+}
+
+// keeperContainer is the owner that ClickHouse Keeper shows for a container.
+const keeperContainer = math.MinInt64
+
+// Read returns a znode. It fails with ErrNoNode if the znode is deleted meanwhile, even if another
+// one takes its place: the data of one must not get the ACL of the other. After an error, the
+// result has what was read before it.
+func (r Reader) Read(ctx context.Context, path string) (z Znode, err error) {
+	if z.Data, z.Stat, err = r.Client.Get(ctx, path); err != nil {
+		return z, err
+	}
+	z.Mode = modeOf(&z.Stat)
+	z.KindUnknown = z.Mode == client.ModePersistent
+	if z.Mode == client.ModeEphemeral && !r.Ephemerals {
+		return z, nil
+	}
+	if z.KindUnknown && r.Kinds {
+		if err := r.readKind(ctx, path, &z); err != nil {
+			return z, err
+		}
+	}
+	acl, now, err := readACL(ctx, r.Client, path)
+	if err == nil && now.Czxid != z.Stat.Czxid {
+		err = &client.OpError{Op: "getAcl", Path: path, Err: client.ErrNoNode}
+	}
+	z.ACL = acl
+	return z, err
+}
+
+// modeOf returns the kind that a stat shows.
+func modeOf(stat *client.Stat) client.CreateMode {
+	switch {
+	case stat.EphemeralOwner == keeperContainer:
+		return client.ModeContainer
+	case stat.EphemeralOwner != 0 && stat.NumChildren == 0: // with children, the owner stands for something else
+		return client.ModeEphemeral
+	}
+	return client.ModePersistent
+}
+
+func (r Reader) readKind(ctx context.Context, path string, z *Znode) (err error) {
+	z.Mode, z.TTL, err = r.Client.Kind(ctx, path)
+	z.KindUnknown = err != nil
+	if errors.Is(err, client.ErrUnsupported) || errors.Is(err, client.ErrNoAuth) { // that refusal is the parent's
+		return nil
+	}
+	return err
+}
+
+func readACL(ctx context.Context, zk *client.Client, path string) ([]client.ACL, client.Stat, error) {
+	acl, stat, err := zk.GetACL(ctx, path)
+	if len(acl) == 0 && err == nil { // ClickHouse Keeper does not store the open ACL
+		acl = client.OpenACL()
+	}
+	return acl, stat, err
+}

@@ -1,0 +1,30 @@
+package parallel
+
+import "slices"
+
+// Levels walks trees level by level, so that a slow link costs one round trip for limit nodes,
+// whatever the shape of the trees. It calls read for that many paths at a time, and then visit for
+// each of them, in order and in the caller's goroutine. visit returns the paths of the children.
+func Levels[T any](
+	roots []string,
+	limit int,
+	read func(path string) (T, error),
+	visit func(path string, node T, err error) (children []string, _ error),
+) error {
+	nodes, errs := make([]T, limit), make([]error, limit)
+	for level := roots; len(level) > 0; {
+		var next []string
+		for batch := range slices.Chunk(level, limit) {
+			For(len(batch), limit, func(i int) { nodes[i], errs[i] = read(batch[i]) })
+			for i, path := range batch {
+				children, err := visit(path, nodes[i], errs[i])
+				if err != nil {
+					return err
+				}
+				next = append(next, children...)
+			}
+		}
+		level = next
+	}
+	return nil
+}

@@ -1,0 +1,38 @@
+package spool
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/iotest"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestSecondReadingEqualsTheStream(t *testing.T) {
+	stream := make([]byte, 3*memoryBytesMax)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(stream)
+	broken := errors.New("broken")
+	temporary := t.TempDir()
+	for _, folder := range []string{temporary, filepath.Join(temporary, "missing")} {
+		t.Setenv("TMPDIR", folder)
+		for _, first := range []int64{0, 10, 2 * memoryBytesMax, 4 * memoryBytesMax} {
+			s := New(io.MultiReader(bytes.NewReader(stream), iotest.ErrReader(broken)))
+			_, _ = io.CopyN(io.Discard, s, first)
+			if folder == temporary {
+				require.LessOrEqual(t, s.memory.Len(), memoryBytesMax)
+			}
+			again, err := io.ReadAll(s.Again())
+			require.ErrorIs(t, err, broken)
+			require.True(t, bytes.Equal(stream, again), "after %d bytes", first)
+			s.Close()
+		}
+	}
+	left, err := os.ReadDir(temporary)
+	require.NoError(t, err)
+	require.Empty(t, left)
+}

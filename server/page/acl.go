@@ -24,7 +24,7 @@ func writeACL(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 		}
 		acl = append(acl, entry)
 	}
-	seen, err := version(r)
+	seen, err := seenVersion(ctx, c, r)
 	if err != nil {
 		return nil, err
 	}

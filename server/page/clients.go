@@ -109,7 +109,7 @@ func connect(b Browser, authorization string) (*client.Client, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	dial := func(context.Context, string, string) (net.Conn, error) { return b.Connect() }
-	o := client.Options{Servers: []string{"this server"}, Dialer: dial, OnState: func(client.StateChange) {}}
+	o := client.Options{Servers: []string{"this server"}, Dialer: dial, RetryReads: true, OnState: func(client.StateChange) {}}
 	scheme, login, err := parseLogin(authorization)
 	if err != nil {
 		return nil, err

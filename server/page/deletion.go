@@ -70,6 +70,9 @@ func (d *deletion) addChildren(ctx context.Context, c *client.Client, parent nod
 		return nil
 	}
 	for child, err := range c.AllChildren(ctx, parent.path, client.PageOptions{Stats: true}) {
+		if errors.Is(err, client.ErrNoNode) { // deleteSubtree plans again, and notices the difference
+			return nil
+		}
 		if err != nil {
 			return err
 		}

@@ -177,6 +177,8 @@ func refuse(w http.ResponseWriter, err error) {
 		{client.ErrAuthRequired, http.StatusUnauthorized},
 		{errLogin, http.StatusUnauthorized},
 		{client.ErrBadVersion, http.StatusConflict},
+		{client.ErrNodeReplaced, http.StatusConflict},
+		{subtree.ErrExposure, http.StatusConflict},
 		{client.ErrNodeExists, http.StatusConflict},
 		{client.ErrNotEmpty, http.StatusConflict},
 		{client.ErrNoChildrenForEphemerals, http.StatusConflict},

@@ -75,7 +75,21 @@ func readStat(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 	return describe(&s), err
 }
 
-// version returns the version of the node that the browser has seen.
+// seenVersion returns the version that the browser has seen. If the browser also sends the zxid that
+// created that node, it returns ErrNodeReplaced for another node at its path, whose versions have
+// started again.
+func seenVersion(ctx context.Context, c *client.Client, r *http.Request) (int32, error) {
+	seen, err := version(r)
+	if err != nil || r.FormValue("czxid") == "" {
+		return seen, err
+	}
+	now, exists, err := c.Exists(ctx, r.FormValue("path"))
+	if exists && describe(&now).Czxid != r.FormValue("czxid") {
+		return 0, client.ErrNodeReplaced
+	}
+	return seen, err
+}
+
 func version(r *http.Request) (int32, error) {
 	n, err := strconv.ParseInt(r.FormValue("version"), 10, 32)
 	if err != nil {
@@ -95,7 +109,7 @@ func writeNode(ctx context.Context, c *client.Client, r *http.Request) (any, err
 		_, err := c.Create(ctx, path, data, client.CreateOptions{})
 		return nil, err
 	}
-	seen, err := version(r)
+	seen, err := seenVersion(ctx, c, r)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +118,7 @@ func writeNode(ctx context.Context, c *client.Client, r *http.Request) (any, err
 }
 
 func deleteNode(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
-	seen, err := version(r)
+	seen, err := seenVersion(ctx, c, r)
 	if err != nil {
 		return nil, err
 	}

@@ -2,12 +2,14 @@ package page
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"path"
 	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 const (
@@ -22,14 +24,17 @@ type search struct {
 	Visited int     `json:"visited"`
 	// Stopped is set if the search has reached one of its limits.
 	Stopped bool `json:"stopped"`
+	// Unreadable names the znodes below which the client may not look; "" for none.
+	Unreadable string `json:"unreadable,omitempty"`
 
 	start    string
 	text     string // in lower case
 	deadline time.Time
 	pending  []string // znodes with children, relative to start
+	denied   wording.Paths
 }
 
-// searchNames searches a subtree, without regard to case. It skips what the client may not read.
+// searchNames searches a subtree, without regard to case. It names what the client may not read.
 func searchNames(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	s := &search{Matches: []child{}, start: r.FormValue("path"), text: strings.ToLower(r.FormValue("name"))}
 	deadline, _ := ctx.Deadline() // every action has one
@@ -40,9 +45,16 @@ func searchNames(ctx context.Context, c *client.Client, r *http.Request) (any, e
 	for len(s.pending) > 0 && !s.Stopped {
 		dir := s.pending[0]
 		s.pending = s.pending[1:]
-		if err := s.visit(ctx, c, dir); err != nil && !isOutOfReach(err) {
+		err := s.visit(ctx, c, dir)
+		if errors.Is(err, client.ErrNoAuth) {
+			s.denied.Add(path.Join(s.start, dir))
+		}
+		if err != nil && !isOutOfReach(err) {
 			return nil, err
 		}
+	}
+	if s.denied.Len() > 0 {
+		s.Unreadable = s.denied.String()
 	}
 	return s, nil
 }
@@ -75,6 +87,9 @@ func (s *search) addChild(dir string, entry client.Child) {
 	entry.Name = path.Join(dir, name)
 	if strings.Contains(strings.ToLower(name), s.text) {
 		s.Matches = append(s.Matches, childOf(entry))
+	}
+	if !entry.HasStat {
+		s.denied.Add(path.Join(s.start, entry.Name))
 	}
 	if entry.Stat.NumChildren > 0 {
 		s.pending = append(s.pending, entry.Name)

@@ -2,6 +2,7 @@ package page
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -27,7 +28,7 @@ var (
 
 func exportSubtree(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	nodes, size, denied := []*subtree.Node{}, 0, []string{}
-	warning, err := subtree.ExportWithWarning(ctx, c, r.FormValue("path"), func(n *subtree.Node) error {
+	gaps, err := subtree.ExportWithGaps(ctx, c, r.FormValue("path"), func(n *subtree.Node) error {
 		size += len(n.Path) + len(n.Bytes)
 		if n.Text != nil {
 			size += len(*n.Text)
@@ -37,7 +38,13 @@ func exportSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 		}
 		return nil
 	}, func(path string) { denied = append(denied, path) })
-	return map[string]any{"nodes": nodes, "denied": denied, "warning": warning}, err
+	return map[string]any{
+		"nodes":      nodes,
+		"denied":     denied,
+		"warning":    gaps.Counters,
+		"digests":    gaps.Digests,
+		"ephemerals": gaps.Ephemerals,
+	}, err
 }
 
 // importSubtree answers with the changes that an import would make. When the browser sends their
@@ -49,15 +56,15 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 		return nil, errImport
 	}
 	changes, ops := []*subtree.Change{}, client.Ops{}
-	var counters subtree.Counters
-	err = counters.CompareBatches(ctx, c, query.Get("path"), textfile.NewStrictReader(bytes.NewReader(body)), func(batch []*subtree.Change) error {
+	im := subtree.Import{Client: c, Root: query.Get("path"), Replace: true}
+	err = im.CompareBatches(ctx, textfile.NewStrictReader(bytes.NewReader(body)), func(batch []*subtree.Change) error {
 		changes = append(changes, batch...)
 		for _, change := range batch {
 			change.AddTo(&ops)
 		}
 		return nil
 	})
-	if err != nil {
+	if err := cmp.Or(err, im.Incomplete()); err != nil {
 		return nil, err
 	}
 	encoded, err := json.Marshal(changes)
@@ -67,17 +74,22 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 	sum := sha256.Sum256(encoded)
 	digest := hex.EncodeToString(sum[:])
 	if !query.Has("apply") {
-		return map[string]any{"changes": changes, "digest": digest}, nil
+		return map[string]any{"changes": changes, "digest": digest, "warnings": im.Warnings()}, nil
 	}
 	if query.Get("apply") != digest {
 		return nil, errStale
 	}
-	if _, err = c.Multi(ctx, &ops); err != nil {
-		return nil, err
+	if _, err = c.Multi(ctx, &ops); err == nil {
+		err = raiseCounters(ctx, &im)
 	}
+	// Also an action that has timed out must not leave a parent with its temporary permissions.
+	finishing, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+	defer cancel()
+	return nil, errors.Join(err, im.Finish(finishing))
+}
+
+func raiseCounters(ctx context.Context, im *subtree.Import) error {
 	var raiseErr error
-	if err := counters.Raise(ctx, c, func(err error) { raiseErr = fmt.Errorf("the nodes were imported, but %w", err) }); err != nil {
-		return nil, err
-	}
-	return nil, raiseErr
+	err := im.Counters.Raise(ctx, im.Client, func(err error) { raiseErr = fmt.Errorf("the nodes were imported, but %w", err) })
+	return cmp.Or(err, raiseErr)
 }

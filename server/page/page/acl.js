@@ -25,13 +25,13 @@ export function aclButton(card, path, node) {
   button.addEventListener('click', () => {
     const acl = node.acl ?? []
     if (acl.some(entry => /[\n\ufffd]/.test(entry))) return trouble("This ACL has characters that a field cannot hold. Use setAcl in 'zabkeeper cli'.")
-    card.replaceChildren(editor(path, acl, node.stat.acl_version))
+    card.replaceChildren(editor(path, acl, node.stat))
     card.querySelector('select').focus()
   })
   return button
 }
 
-function editor(path, before, version) {
+function editor(path, before, { acl_version: version, czxid }) {
   const rows = el('div', { className: 'cards' }, ...before.map(entry => row(parse(entry))))
   const add = el('button', { type: 'button' }, 'Add an entry')
   const cancel = el('button', { type: 'button' }, 'Cancel')
@@ -48,7 +48,7 @@ function editor(path, before, version) {
     const after = [...rows.children].map(entryOf)
     if (!after.length) return trouble('An ACL needs at least one entry.')
     if (after.join('\n') === before.join('\n')) return reload()
-    confirm(path, before, after, () => api('PUT', 'acl', { path, version }, JSON.stringify(after)).then(reload, e => trouble(explain(e))))
+    confirm(path, before, after, () => api('PUT', 'acl', { path, version, czxid }, JSON.stringify(after)).then(reload, e => trouble(explain(e))))
   })
   return form
 }

@@ -128,8 +128,9 @@ function describeLock(lock) {
     lock.waiting ? `; ${number(lock.waiting)} waiting` : '']
 }
 
-function describeSearch({ matches, visited, stopped }) {
-  const found = `${plural(matches.length, 'match', 'matches')} in ${plural(visited, 'znode')}.`
+function describeSearch({ matches, visited, stopped, unreadable }) {
+  let found = `${plural(matches.length, 'match', 'matches')} in ${plural(visited, 'znode')}.`
+  if (unreadable) found += ` You may not look below ${unreadable}.`
   return stopped ? `${found} The search stopped there; type more of the name, or begin further down.` : found
 }
 

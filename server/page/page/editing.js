@@ -12,7 +12,7 @@ export function editButton(card, path, node) {
   edit.addEventListener('click', () => {
     const before = asText(fromBase64(node.data))
     if (before.replace(/\r\n?|\n/g, lineEnd(before)) !== before) return trouble("This data has different line ends. Use 'zabkeeper edit'.")
-    showEditor(card, { path, version: node.stat.version, before, typed: before })
+    showEditor(card, { path, version: node.stat.version, czxid: node.stat.czxid, before, typed: before })
   })
   return edit
 }
@@ -24,7 +24,7 @@ export function resumeEdit(card, path) {
 const lineEnd = text => text.includes('\r\n') ? '\r\n' : '\n' // a textarea only has \n
 
 function showEditor(card, edit) {
-  const { path, version, before } = edit
+  const { path, version, czxid, before } = edit
   const area = el('textarea', { value: edit.typed, rows: Math.min(24, edit.typed.split('\n').length + 3), spellcheck: false, ariaLabel: 'New data' })
   const save = el('button', { className: 'main' }, 'Save')
   const cancel = el('button', { type: 'button' }, 'Cancel')
@@ -54,9 +54,9 @@ function showEditor(card, edit) {
     event.preventDefault()
     const damage = damageToJSON(before, typed())
     if (damage && warning.hidden) return warn(`The data was valid JSON, but your text is not: ${damage}`)
-    api('PUT', 'node', { path, version }, typed()).then(close, e => {
+    api('PUT', 'node', { path, version, czxid }, typed()).then(close, e => {
       draft = edit
-      trouble(e.status === 409 && e.message.includes('version') ? 'Another client has changed this znode since you read it. Cancel shows what it has now.' : e.message)
+      trouble(e.status === 409 && /version|created again/.test(e.message) ? 'Another client has changed this znode since you read it. Cancel shows what it has now.' : e.message)
     })
   })
   card.replaceChildren(form)

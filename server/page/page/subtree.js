@@ -25,23 +25,30 @@ export function subtreeButtons(card, path, reload) {
 
 // The file is the same as that of 'zabkeeper export': a node per line.
 async function exportFile(path) {
-  const { nodes, denied, warning } = await api('GET', 'subtree', { path })
+  const { nodes, denied, warning, digests, ephemerals } = await api('GET', 'subtree', { path })
   const problems = []
-  if (denied.length) problems.push(`Not exported, because you may not read them: ${denied.join(', ')}`)
-  if (warning) problems.push(`Warning: ${warning}`)
+  if (denied.length) problems.push(`Not exported, because you may not read them: ${firstOf(denied)}`)
+  for (const text of [digests, ephemerals, warning]) {
+    if (text) problems.push(`Warning: ${text}`)
+  }
   trouble(problems.join('. '))
   const url = URL.createObjectURL(new Blob(nodes.map(n => JSON.stringify(n) + '\n')))
   el('a', { href: url, download: (path.split('/').pop() || 'tree') + '.json' }).click()
   setTimeout(() => URL.revokeObjectURL(url), 60_000) // a busy browser takes a while to begin
 }
 
-function showChanges(card, path, text, { changes, digest }, reload) {
+const namedMax = 10
+
+const firstOf = paths => paths.slice(0, namedMax).join(', ') + (paths.length > namedMax ? ` and ${paths.length - namedMax} more` : '')
+
+function showChanges(card, path, text, { changes, digest, warnings }, reload) {
   const cancel = el('button', { type: 'button' }, changes.length ? 'Cancel' : 'Back')
   cancel.addEventListener('click', reload)
   const apply = el('button', { type: 'button', className: 'main' }, `Apply ${changes.length === 1 ? '1 change' : changes.length.toLocaleString() + ' changes'}`)
   apply.addEventListener('click', () => api('PUT', 'subtree', { path, apply: digest }, text).then(reload, e => trouble(e.message)))
   card.replaceChildren(el('div', { className: 'bar' }, el('h2', {}, 'Import into ', stored(path)), cancel, changes.length ? apply : ''),
     el('p', { className: 'soft' }, changes.length ? 'Nothing has changed yet. Znodes that the file lacks stay as they are.' : 'The tree has all of this already.'),
+    ...(warnings ?? []).map(warning => el('p', { className: 'caution', role: 'alert' }, stored(`Warning: ${warning}.`))),
     ...changes.map(c => el('section', { className: 'change' },
       el('h3', {}, stored(c.path), el('span', { className: 'soft' }, c.create ? ['new', ...c.access ?? []].join(', ') : 'changed')),
       el('pre', { tabIndex: 0, ariaLabel: 'Differences' }, ...difference(lines(c.before), lines(c.after))))))

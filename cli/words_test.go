@@ -111,7 +111,8 @@ func TestUnreadableNodesAreNamed(t *testing.T) {
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
 	run("create /a\ncreate /a/private x digest:a:b:cdrwa\ncreate /b\n", "cli")
 	status, stdout, stderr := run("", "ls", "-R", "/a")
-	if status != 1 || stdout != "/a\n/a/private\n" || stderr != "/a/private: permission denied\n" {
+	const want = "/a/private: permission denied\nls /a: incomplete: no permission to read 1 node (/a/private), and what is below\n"
+	if status != 1 || stdout != "/a\n/a/private\n" || stderr != want {
 		t.Errorf("got %d, %q, %q", status, stdout, stderr)
 	}
 }

@@ -20,15 +20,6 @@ func (c *Cluster) Connecting(ctx context.Context) (context.Context, context.Canc
 	return context.WithTimeout(ctx, ConnectTime)
 }
 
-// Dial connects to the cluster that args or the flags name.
-func Dial(ctx context.Context, env *Environment, args []string) (*client.Client, error) {
-	c, err := env.Cluster.Find(Address(args))
-	if err != nil {
-		return nil, err
-	}
-	return c.Connect(ctx, client.Options{})
-}
-
 // Addresses returns c.Servers.
 func (c *Cluster) Addresses() []string { return c.Servers }
 

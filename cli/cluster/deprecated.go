@@ -8,7 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// The functions in this file get no Cluster, so they connect with client.DefaultDialer. Commands use the methods of Cluster.
+// Except for Dial, the functions in this file get no Cluster, so they connect with
+// client.DefaultDialer. Commands use the methods of Cluster.
 
 // shareDialer makes dial that of the whole process, unless the flags are Isolated.
 func (f *Flags) shareDialer(dial client.Dialer) {
@@ -59,4 +60,15 @@ func ReasonOrTLS(ctx context.Context, server string, err error) string {
 // Deprecated: Use Cluster.Old.
 func Old(ctx context.Context, address string) (*Cluster, error) {
 	return new(Cluster).Old(ctx, address)
+}
+
+// Dial connects to the cluster that args or the flags name.
+//
+// Deprecated: Use Flags.Find and Cluster.Connect.
+func Dial(ctx context.Context, env *Environment, args []string) (*client.Client, error) {
+	c, err := env.Cluster.Find(Address(args))
+	if err != nil {
+		return nil, err
+	}
+	return c.Connect(ctx, client.Options{})
 }

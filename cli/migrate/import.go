@@ -15,25 +15,24 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 	"github.com/zabkeeper/zabkeeper/cli/internal/importkind"
+	"github.com/zabkeeper/zabkeeper/cli/internal/treesession"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
+// importer imports an export.
 type importer struct {
-	zk                     *client.Client
-	replace, dryRun        bool
-	rehearsal              subtree.Rehearsal
-	out                    io.Writer
+	subtree.Import
+	env                    *cluster.Environment
 	created, changed, kept int
 }
 
 func newImportCommand(env *cluster.Environment) *cobra.Command {
-	im := &importer{out: env.Stdout}
+	im := &importer{Import: subtree.Import{Root: "/"}, env: env}
 	var from zooKeeperFiles
 	var sourceLogins []string
-	var counters subtree.Counters
 	c := &cobra.Command{
 		Use:   "import [DIRECTORY | OLD:PORT | FILE] [HOST:PORT[,HOST:PORT...]][/PATH]",
 		Short: "Import ZooKeeper's files, a running server's tree, or an export",
@@ -48,8 +47,8 @@ sessions. Stop the old cluster's clients first: the import fails if a znode chan
 
 Otherwise read an export from FILE or standard input, and create its znodes at PATH,
 whose parent must exist. Znodes that exist with other data are listed and stay as they are,
-unless you use --replace. Nothing is deleted. Sequential creates go on after the imported
-znodes. If an import is interrupted, run it again to continue.`,
+unless you use --replace. Existing znodes keep their ACLs, and nothing is deleted. Sequential
+creates go on after the imported znodes. If an import is interrupted, run it again to continue.`,
 		Example: `  zabkeeper import /var/lib/zookeeper localhost:2181
   zabkeeper import old:2181 localhost:2181
   zabkeeper export old:2181 | zabkeeper import new:2181
@@ -58,61 +57,74 @@ znodes. If an import is interrupted, run it again to continue.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			kind := importkind.Of(args, from.logs)
 			if kind == importkind.Server {
-				return serverImport{env: env, logins: sourceLogins, dryRun: im.dryRun}.run(c, args)
+				return serverImport{env: env, logins: sourceLogins, dryRun: im.DryRun}.run(c, args)
 			}
 			if len(sourceLogins) > 0 {
 				return errors.New("--source-auth needs two addresses: the old cluster, and then the new one")
 			}
 			if kind == importkind.Directory {
-				from.data, from.dryRun = args[0], im.dryRun
+				from.data, from.dryRun = args[0], im.DryRun
 				return importZooKeeper(c.Context(), env, from, args[1:], env.Stderr)
 			}
-			if counters.StepsMax < 0 {
-				return errors.New("--counter-steps cannot be negative")
-			}
-			in, args, err := openExport(env, args)
-			if err != nil {
-				return err
-			}
-			defer in.Close() //nolint:errcheck // it was only read
-			if err := emptyname.InPath(cmp.Or(cluster.Address(args), "/")).WarnOrRefuse(env.Stderr); err != nil {
-				return err
-			}
-			nodes := bufio.NewReader(in)
-			if _, err := nodes.Peek(1); errors.Is(err, io.EOF) {
-				return console.Failed(nothingToImport(args))
-			}
-			if im.zk, err = cluster.Dial(c.Context(), env, args); err != nil {
-				return console.Exit(console.StatusNoServers, err)
-			}
-			defer cluster.Close(im.zk)
-			err = counters.CompareBatches(c.Context(), im.zk, "/", textfile.NewStrictReader(nodes), func(changes []*subtree.Change) error {
-				return im.apply(c.Context(), changes)
-			})
-			if !im.dryRun { // also for what was imported before an error
-				err = cmp.Or(err, raiseCounters(c.Context(), im.zk, &counters, func(err error) {
-					_, _ = fmt.Fprintln(env.Stderr, "warning:", wording.PrintableLine(err.Error()))
-				}))
-			}
-			summary := "%d created, %d changed, %d different and kept\n"
-			if im.dryRun {
-				summary = "would create %d, change %d, and keep %d that are different\n"
-			}
-			_, _ = fmt.Fprintf(env.Stderr, summary, im.created, im.changed, im.kept)
-			if err != nil { // it may quote the input
-				return console.Failed(errors.New(wording.PrintableLine(console.PlainWords(err))))
-			}
-			return nil
+			return im.run(c.Context(), args)
 		},
 	}
 	c.Flags().StringVar(&from.logs, "logs", "", "ZooKeeper's dataLogDir, if it is not DIRECTORY")
 	c.Flags().BoolVar(&from.incomplete, "incomplete", false, "import DIRECTORY even if its last transactions are missing")
 	c.Flags().StringArrayVar(&sourceLogins, "source-auth", nil, "log in at OLD with this `SCHEME:CREDENTIALS` instead of --auth; can be repeated")
-	c.Flags().BoolVar(&im.replace, "replace", false, "overwrite znodes that have other data")
-	c.Flags().Int64Var(&counters.StepsMax, "counter-steps", 0, "raise the counters of sequential znodes by at most this much in all (default: about 10000000, and 100 for each such znode)")
-	c.Flags().BoolVar(&im.dryRun, "dry-run", false, "check everything and print what would be done, but do nothing")
+	c.Flags().BoolVar(&im.Replace, "replace", false, "overwrite znodes that have other data")
+	c.Flags().Int64Var(&im.Counters.StepsMax, "counter-steps", 0, "raise the counters of sequential znodes by at most this much in all (default: about 10000000, and 100 for each such znode)")
+	c.Flags().BoolVar(&im.DryRun, "dry-run", false, "check everything and print what would be done, but do nothing")
 	return c
 }
+
+func (im *importer) run(ctx context.Context, args []string) error {
+	if im.Counters.StepsMax < 0 {
+		return errors.New("--counter-steps cannot be negative")
+	}
+	in, args, err := openExport(im.env, args)
+	if err != nil {
+		return err
+	}
+	defer in.Close() //nolint:errcheck // it was only read
+	if err := emptyname.InPath(cmp.Or(cluster.Address(args), "/")).WarnOrRefuse(im.env.Stderr); err != nil {
+		return err
+	}
+	nodes := bufio.NewReader(in)
+	if _, err := nodes.Peek(1); errors.Is(err, io.EOF) {
+		return console.Failed(nothingToImport(args))
+	}
+	if im.Client, err = treesession.Dial(ctx, im.env, args); err != nil {
+		return console.Exit(console.StatusNoServers, err)
+	}
+	defer cluster.Close(im.Client)
+	err = im.CompareBatches(ctx, textfile.NewStrictReader(nodes), func(changes []*subtree.Change) error {
+		return im.apply(ctx, changes)
+	})
+	if !im.DryRun && !errors.Is(err, context.DeadlineExceeded) { // also for what was imported before an error
+		err = cmp.Or(err, raiseCounters(ctx, im.Client, &im.Counters, im.warn))
+	}
+	if finishErr := im.Finish(ctx); finishErr != nil {
+		im.warn(finishErr)
+		err = cmp.Or(err, errors.New("not all ACLs are set; run the command again"))
+	}
+	printWarnings(im.env.Stderr, im.Warnings())
+	summary := "%d created, %d changed, %d different and kept\n"
+	if im.DryRun {
+		summary = "would create %d, change %d, and keep %d that are different\n"
+	}
+	_, _ = fmt.Fprintf(im.env.Stderr, summary, im.created, im.changed, im.kept)
+	var failures []error
+	if refused := im.Incomplete(); refused != nil {
+		failures = append(failures, fmt.Errorf("the import is incomplete: %w; log in with --auth, and run it again", refused))
+	}
+	if err != nil { // it may quote the input
+		failures = append(failures, errors.New(wording.PrintableLine(console.PlainWords(treesession.Explain(err)))))
+	}
+	return console.Failed(errors.Join(failures...))
+}
+
+func (im *importer) warn(err error) { printWarnings(im.env.Stderr, []string{err.Error()}) }
 
 // extraCounterSteps is what import adds to the default limit of subtree.Counters. That takes about a minute, which is too long for a program's
 // default, but better than a queue out of order.
@@ -157,40 +169,31 @@ func nothingToImport(target []string) error {
 func (im *importer) apply(ctx context.Context, changes []*subtree.Change) error {
 	var wanted []*subtree.Change
 	for _, c := range changes {
-		if c.Create || im.replace {
+		if c.Create || im.Replace {
 			wanted = append(wanted, c)
 		} else {
 			im.kept++
 		}
 		var verb string
 		switch {
-		case !c.Create && im.replace:
+		case !c.Create && im.Replace:
 			verb = "change"
 		case !c.Create:
 			verb = "differs"
-		case im.dryRun:
+		case im.DryRun:
 			verb = "create"
 		default: // the usual case, which is only counted
 			continue
 		}
-		if _, err := fmt.Fprintln(im.out, verb, wording.PrintableLine(c.Path)); err != nil {
+		if _, err := fmt.Fprintln(im.env.Stdout, verb, wording.PrintableLine(c.Path)); err != nil {
 			return err
 		}
 	}
-	done, err := len(wanted), error(nil)
-	switch {
-	case done == 0:
-	case im.dryRun:
-		done, err = im.rehearsal.Apply(ctx, im.zk, wanted)
-	default:
-		done, err = subtree.Apply(ctx, im.zk, wanted)
-	}
-	for _, c := range wanted[:done] {
+	return im.Apply(ctx, wanted, func(c *subtree.Change) {
 		if c.Create {
 			im.created++
 		} else {
 			im.changed++
 		}
-	}
-	return err
+	})
 }

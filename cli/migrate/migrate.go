@@ -1,13 +1,11 @@
 package migrate
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/signal"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -16,7 +14,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
@@ -274,63 +271,6 @@ func rehearseFinish(env *cluster.Environment, copier *migration.Copier, dir *fil
 	}
 	_, _ = fmt.Fprintf(env.Stderr, "with this directory, the new cluster would take over at transaction 0x%x\n", found.Zxid)
 	return nil
-}
-
-func newDiffCommand(env *cluster.Environment) *cobra.Command {
-	var numbers bool
-	var output console.Format
-	c := &cobra.Command{
-		Use:   "diff HOST:PORT[,HOST:PORT...][/PATH] HOST:PORT[,HOST:PORT...][/PATH]",
-		Short: "Compare the data of two clusters",
-		Long: `Compare the data and ACLs of two clusters, znode by znode, while both serve
-clients. Both can run zabkeeper or ZooKeeper. A znode that differs is read again before it
-is reported. The exit status is 1 if there are differences.`,
-		Args: cobra.ExactArgs(2),
-		RunE: func(c *cobra.Command, args []string) error {
-			first, second, err := findBoth(c.Context(), env, args, false)
-			if err != nil {
-				return console.Exit(console.StatusNoServers, err)
-			}
-			a, err := first.Connect(c.Context(), client.Options{})
-			if err != nil {
-				return console.Exit(console.StatusNoServers, err)
-			}
-			defer cluster.Close(a)
-			b, err := second.Connect(c.Context(), client.Options{})
-			if err != nil {
-				return console.Exit(console.StatusNoServers, err)
-			}
-			defer cluster.Close(b)
-			var nodes atomic.Int64
-			different := 0
-			endProgress := console.ShowProgress(env.Stderr, func() string { return fmt.Sprintf("%d nodes compared", nodes.Load()) })
-			comparison := migration.Comparison{A: a, B: b, Numbers: numbers,
-				Compared: func(n int) { nodes.Store(int64(n)) }}
-			err = comparison.Run(c.Context(), func(d migration.Difference) error {
-				different++
-				if output != console.Text {
-					return output.Write(env.Stdout, map[string]string{"path": d.Path, "difference": d.What})
-				}
-				_, err := fmt.Fprintln(env.Stdout, wording.PrintableLine(d.Path+": "+d.What))
-				return err
-			})
-			endProgress()
-			switch {
-			case err != nil:
-				return console.Exit(console.StatusFailed, err)
-			case different > 0:
-				return console.Exit(console.StatusFailed, fmt.Errorf("%d of %d nodes differ", different, nodes.Load()))
-			}
-			if _, exists, err := a.Exists(c.Context(), "/"); err != nil || !exists {
-				return console.Failed(cmp.Or(err, fmt.Errorf("nothing to compare: neither %s nor %s exists", args[0], args[1])))
-			}
-			_, _ = fmt.Fprintf(env.Stderr, "%d nodes compared, no differences\n", nodes.Load())
-			return nil
-		},
-	}
-	output.AddTo(c)
-	c.Flags().BoolVar(&numbers, "numbers", false, "also compare zxids, times and versions, which 'follow' copies")
-	return c
 }
 
 // findBoth returns the two clusters of diff or import. One of them may lack TLS, because the certificates can be meant for the other.

@@ -18,7 +18,7 @@ func aclCommands() []*command {
 		{name: "getAcl", args: "PATH", short: "Print a znode's ACL: who may do what",
 			minArgs: 1, maxArgs: 1, paths: 1, flags: statFlag, run: runGetACL},
 		{name: "setAcl", args: "PATH SCHEME:ID:PERMS[,...]", short: "Set a znode's ACL: who may do what",
-			minArgs: 2, maxArgs: 2, paths: 1, mutates: true, run: runSetACL,
+			minArgs: 2, maxArgs: 2, paths: 1, mutates: true, noTimeout: true, run: runSetACL,
 			long: "PERMS are letters from cdrwa: create and delete children, read, write, administer.",
 			flags: func(f *pflag.FlagSet) {
 				statFlag(f)
@@ -48,19 +48,14 @@ func runSetACL(ctx context.Context, sh *shell, in *input) (result, error) {
 		return result{}, &usageError{err.Error()}
 	}
 	sh.warnOfPasswords(acl)
-	paths := in.args[:1]
-	if in.bool("recursive") {
-		if paths, err = sh.client.Subtree(ctx, in.args[0]); err != nil {
-			return result{}, err
-		}
-	}
 	var stat client.Stat
-	for i := len(paths) - 1; i >= 0; i-- {
-		if stat, err = sh.client.SetACL(ctx, paths[i], acl, int32(in.int("version"))); err != nil {
-			return result{}, err
-		}
+	if in.bool("recursive") {
+		change := aclChange{sh: sh, root: in.args[0], acl: acl, version: in.version()}
+		stat, err = change.run(ctx)
+	} else {
+		stat, err = sh.client.SetACL(ctx, in.args[0], acl, in.version())
 	}
-	return withStat(in, "", map[string]any{"path": in.args[0]}, stat), nil
+	return withStat(in, "", map[string]any{"path": in.args[0]}, stat), err
 }
 
 // warnOfPasswords tells people that a list has a password where the servers expect its hash, so that the user has no access.

@@ -23,7 +23,7 @@ func runAppend(ctx context.Context, sh *shell, in *input) (result, error) {
 		_, _ = fmt.Fprintln(sh.Stderr, `this appends the text -; to append standard input, write "$(cat)"`)
 	}
 	for {
-		data, stat, err := sh.read(ctx, path)
+		data, stat, err := sh.client.Get(ctx, path)
 		if err != nil {
 			return result{}, err
 		}
@@ -66,7 +66,7 @@ const (
 
 // checkAppend compares a znode with its state before the write and with the data that was written.
 func (sh *shell) checkAppend(ctx context.Context, path string, want []byte, before client.Stat) (outcome, error) {
-	data, stat, err := sh.read(ctx, path)
+	data, stat, err := sh.client.Get(ctx, path)
 	switch {
 	case errors.Is(err, client.ErrNoNode), err == nil && stat.Czxid != before.Czxid:
 		return outcomeRepeat, errAppendUnknown

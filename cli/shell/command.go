@@ -30,7 +30,7 @@ type command struct {
 	offline          bool // works without a session
 	mutates          bool // writes, so it must not be repeated if its outcome is unknown
 	strictPath       bool // refuses an empty name in its path, which older commands must still accept
-	noTimeout        bool // --timeout does not limit the whole command
+	noTimeout        bool // --timeout limits only each answer, and not also the whole command
 	topLevel         bool // also a command of zabkeeper itself
 	flags            func(*pflag.FlagSet)
 	singleDash       []string // long flags that ZooKeeper's shell writes with one dash

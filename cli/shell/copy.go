@@ -10,71 +10,26 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/parallel"
+	"github.com/zabkeeper/zabkeeper/client/subtree"
 )
 
-// The limits of one transaction of cp and mv: servers refuse requests above 1 MiB.
-const (
-	copyBytesMax = 900 << 10
-	copyNodesMax = 5000
-)
+// moveAttemptsMax limits how often mv starts over because a node was deleted.
+const moveAttemptsMax = 10
+
+const copyHelp = "Containers, TTLs and sequence counters are kept. To see the digests in an ACL, you need\nthe permission ADMIN."
 
 func copyCommand() *command {
 	return &command{name: "cp", args: "FROM TO", short: "Copy a znode with its data and ACL",
 		minArgs: 2, maxArgs: 2, paths: 2, mutates: true, noTimeout: true, topLevel: true, run: runCopy,
-		long:  "TO must not exist yet. With -r, ephemeral znodes are left out: they belong to their sessions.",
+		long:  "TO must not exist yet. With -r, ephemeral znodes are left out: they belong to their sessions.\n" + copyHelp,
 		flags: func(f *pflag.FlagSet) { recursiveFlag(f, "r", "also copy everything below it") }}
 }
 
 func moveCommand() *command {
 	return &command{name: "mv", args: "FROM TO", short: "Move a znode and everything below it in one transaction",
 		minArgs: 2, maxArgs: 2, paths: 2, mutates: true, noTimeout: true, topLevel: true, run: runMove,
-		long: "TO must not exist yet. If another client changes one of the znodes, nothing is moved."}
+		long: "TO must not exist yet. If another client changes one of the znodes, nothing is moved.\n" + copyHelp}
 }
-
-// copiedNode is a node with everything that a copy needs.
-type copiedNode struct {
-	*node
-	data []byte
-	acl  []client.ACL
-}
-
-// size estimates how many bytes the node takes in the request of cp or mv.
-func (c *copiedNode) size(to string) int {
-	return max(len(c.data), int(c.stat.DataLength)) + 2*len(c.path) + len(to) + 100*len(c.acl) + 100
-}
-
-// list returns the node at path and, if recursive, everything below it, without data and ACLs.
-func (sh *shell) list(ctx context.Context, path string, recursive bool) (all []copiedNode, err error) {
-	err = sh.walk(ctx, path, func(n *node) error {
-		if n.denied {
-			return fmt.Errorf("%s: %w", n.path, client.ErrNoAuth)
-		}
-		if !recursive {
-			n.children = nil
-		}
-		all = append(all, copiedNode{node: n})
-		return nil
-	})
-	return all, err
-}
-
-// load reads the data and ACLs.
-func (sh *shell) load(ctx context.Context, all []copiedNode) error {
-	return parallel.UntilError(len(all), parallelMax, func(i int) error {
-		c := &all[i]
-		return sh.retry(ctx, func(ctx context.Context) (err error) {
-			if c.data, c.stat, err = sh.client.Get(ctx, c.path); err != nil {
-				return err
-			}
-			c.acl, _, err = sh.client.GetACL(ctx, c.path)
-			return err
-		})
-	})
-}
-
-// movedPath returns the new path of the node at path.
-func movedPath(path, from, to string) string { return to + strings.TrimPrefix(path, from) }
 
 func checkPaths(from, to string) error {
 	switch {
@@ -91,30 +46,36 @@ func runCopy(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err := checkPaths(from, to); err != nil {
 		return result{}, err
 	}
-	all, err := sh.list(ctx, from, in.bool("recursive"))
-	if err == nil {
-		err = sh.load(ctx, all)
+	var paths []string
+	err := sh.walk(ctx, from, func(n *node) error {
+		if n.denied && n.depth == 0 {
+			return client.ErrNoAuth
+		}
+		if !in.bool("recursive") {
+			n.children = nil
+		}
+		if !n.denied {
+			paths = append(paths, n.path)
+		}
+		return nil
+	})
+	if err != nil {
+		return result{}, err
+	}
+	done, err := subtree.Copy(ctx, sh.client, paths, to, sh.skipUnreadable)
+	printWarnings(sh.Stderr, done.Warnings...)
+	err = explainTransfer(err, from)
+	if err != nil && done.Nodes > 0 {
+		return result{}, withNote(err, "incomplete: %s has %d of about %s; delete it before you try again",
+			to, done.Nodes, console.Plural(len(paths), "node"))
 	}
 	if err != nil {
 		return result{}, err
 	}
-	done, size, ops := 0, 0, &client.Ops{}
-	for i := range all {
-		c := &all[i]
-		if c.stat.EphemeralOwner != 0 && i > 0 {
-			continue
-		}
-		path := movedPath(c.path, from, to)
-		if size += c.size(path); ops.Len() > 0 && (size > copyBytesMax || ops.Len() == copyNodesMax) {
-			if err := sh.commit(ctx, ops); err != nil {
-				return result{}, fmt.Errorf("%s copied, then: %w", console.Plural(done, "node"), err)
-			}
-			size, ops = c.size(path), &client.Ops{}
-		}
-		ops.Create(path, c.data, client.CreateOptions{ACL: c.acl})
-		done++
+	if in.bool("recursive") {
+		sh.warnOfQuotasLeft(ctx, from)
 	}
-	return sh.transferred("Copied", done, to), sh.commit(ctx, ops)
+	return sh.transferred("Copied", done.Nodes, to), nil
 }
 
 func runMove(ctx context.Context, sh *shell, in *input) (result, error) {
@@ -122,55 +83,66 @@ func runMove(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err := checkPaths(from, to); err != nil {
 		return result{}, err
 	}
-	const advice = "not fit into one transaction; stop the writers, then use cp -r and deleteall"
-	nodes := 1
-	_ = sh.retry(ctx, func(ctx context.Context) error { // ZooKeeper 3.5 cannot count
-		below, err := sh.client.GetAllChildrenNumber(ctx, from)
-		nodes += below
-		return err
-	})
-	if nodes > copyNodesMax {
-		return result{}, fmt.Errorf("%s do %s", console.Plural(nodes, "node"), advice)
-	}
-	all, err := sh.list(ctx, from, true)
-	if err != nil {
-		return result{}, err
-	}
-	size := 0
-	for i := range all {
-		if all[i].stat.EphemeralOwner != 0 {
-			return result{}, fmt.Errorf("%s is ephemeral: it belongs to its session and cannot be moved", all[i].path)
+	for attempt := 1; ; attempt++ {
+		paths, err := sh.listMovable(ctx, from, to)
+		if err != nil {
+			return result{}, err
 		}
-		size += all[i].size(movedPath(all[i].path, from, to))
+		done, err := subtree.Move(ctx, sh.client, paths, to)
+		if hasVanished(err, from) && attempt < moveAttemptsMax {
+			continue
+		}
+		if err != nil {
+			return result{}, explainTransfer(err, from)
+		}
+		printWarnings(sh.Stderr, done.Warnings...)
+		sh.warnOfQuotasLeft(ctx, from)
+		return sh.transferred("Moved", done.Nodes, to), nil
 	}
-	if size > copyBytesMax {
-		return result{}, fmt.Errorf("%s with about %d KiB do %s", console.Plural(len(all), "node"), size>>10, advice)
-	}
-	if err := sh.load(ctx, all); err != nil {
-		return result{}, err
-	}
-	ops := &client.Ops{}
-	for i := range all {
-		ops.Create(movedPath(all[i].path, from, to), all[i].data, client.CreateOptions{ACL: all[i].acl})
-	}
-	for i := len(all) - 1; i >= 0; i-- {
-		ops.Delete(all[i].path, all[i].stat.Version)
-	}
-	return sh.transferred("Moved", len(all), to), sh.commit(ctx, ops)
 }
 
-// commit carries out all operations or none. Its error names the node that prevented it.
-func (sh *shell) commit(ctx context.Context, ops *client.Ops) error {
-	ctx, cancel := sh.withTimeout(ctx)
-	defer cancel()
-	_, err := sh.client.Multi(ctx, ops)
-	var op *client.OpError
+// listMovable returns the paths of a subtree, if one transaction can move it. It reads no data.
+func (sh *shell) listMovable(ctx context.Context, from, to string) (paths []string, _ error) {
+	const advice = "not fit into one transaction; stop the writers, then use cp -r and deleteall"
+	below, _ := sh.client.GetAllChildrenNumber(ctx, from) // ZooKeeper 3.5 cannot count
+	if below >= subtree.TransactionNodesMax {
+		return nil, fmt.Errorf("%s do %s", console.Plural(1+below, "node"), advice)
+	}
+	size := 0
+	err := sh.walk(ctx, from, func(n *node) error {
+		switch {
+		case n.denied:
+			return fmt.Errorf("%s: %w", n.path, client.ErrNoAuth)
+		case n.stat.EphemeralOwner != 0:
+			return fmt.Errorf("%s is ephemeral: it belongs to its session and cannot be moved", n.path)
+		}
+		paths = append(paths, n.path)
+		size += int(n.stat.DataLength) + 3*len(n.path) - len(from) + len(to) + 100
+		return nil
+	})
+	if err == nil && size > subtree.TransactionBytesMax {
+		err = fmt.Errorf("%s with about %d KiB do %s", console.Plural(len(paths), "node"), size>>10, advice)
+	}
+	return paths, err
+}
+
+// hasVanished reports whether err is about a node of the subtree at root that no longer exists.
+func hasVanished(err error, root string) bool {
+	op, ok := errors.AsType[*client.OpError](err)
+	return ok && errors.Is(err, client.ErrNoNode) && within(op.Path, root)
+}
+
+// explainTransfer names the node that has prevented a copy or move of the subtree at from.
+func explainTransfer(err error, from string) error {
+	op, ok := errors.AsType[*client.OpError](err)
 	switch {
-	case !errors.As(err, &op) || op.Path == "":
+	case !ok || op.Path == "" || isUnanswered(err) || errors.Is(err, client.ErrNotSent):
 		return err
+	case hasVanished(err, from):
+		return fmt.Errorf("another client deleted %s; nothing was changed", op.Path)
 	case errors.Is(err, client.ErrNoNode):
 		return fmt.Errorf("parent %s does not exist", parent(op.Path))
-	case errors.Is(err, client.ErrBadVersion), errors.Is(err, client.ErrNotEmpty):
+	case errors.Is(err, client.ErrBadVersion), errors.Is(err, client.ErrNotEmpty), errors.Is(err, client.ErrNodeReplaced):
 		return fmt.Errorf("another client changed %s; nothing was moved", op.Path)
 	}
 	return fmt.Errorf("%s: %s", op.Path, client.Describe(op.Err))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 func deleteAllCommand() *command {
@@ -37,6 +38,9 @@ func runDeleteAll(ctx context.Context, sh *shell, in *input) (result, error) {
 	} else {
 		done, err = sh.client.DeleteAll(ctx, path, batch)
 	}
+	if err != nil && done.Nodes > 0 {
+		return result{}, withNote(err, "incomplete: deleted %s%s", console.Plural(done.Nodes, "node"), sh.describeRemains(ctx, path, err))
+	}
 	if err != nil {
 		return result{}, err
 	}
@@ -48,4 +52,21 @@ func runDeleteAll(ctx context.Context, sh *shell, in *input) (result, error) {
 		}
 	}
 	return result{text, map[string]any{"deleted": done.Nodes, "atomic": done.Atomic}}, nil
+}
+
+// describeRemains names what a deletion that has failed with err has left.
+func (sh *shell) describeRemains(ctx context.Context, path string, err error) string {
+	const unknown = "; run the command again to delete the others"
+	if isUnanswered(err) || errors.Is(err, client.ErrNotSent) {
+		return unknown
+	}
+	var remains wording.Paths
+	err = sh.walk(ctx, path, func(n *node) error {
+		remains.Add(n.path)
+		return nil
+	})
+	if err != nil {
+		return unknown
+	}
+	return ", and left " + remains.String()
 }

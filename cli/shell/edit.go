@@ -6,8 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -27,7 +29,7 @@ and your text is kept in a file.`}
 
 func runEdit(ctx context.Context, sh *shell, in *input) (result, error) {
 	path := in.args[0]
-	before, stat, err := sh.read(ctx, path)
+	before, stat, err := sh.client.Get(ctx, path)
 	if err != nil {
 		return result{}, err
 	}
@@ -41,14 +43,53 @@ func runEdit(ctx context.Context, sh *shell, in *input) (result, error) {
 			_ = os.RemoveAll(dir) // a leftover in the temporary directory does no harm
 		}
 	}()
-	file := filepath.Join(dir, filepath.Base(cmp.Or(path[strings.LastIndexByte(path, '/')+1:], "root")))
+	file := filepath.Join(dir, fileNameFor(path))
 	if err := os.WriteFile(file, before, 0o600); err != nil {
 		return result{}, err
 	}
+	res, err := sh.editAndStore(ctx, path, file, before, stat)
+	switch {
+	case err == nil:
+		return res, nil
+	case !hasText(file, before):
+		keep = true
+		return res, withNote(err, "your text is in %s; to store it anyway: set --file %s %s", file, quote(file), quote(path))
+	case hasOtherFiles(dir): // such as the unsaved text of an editor that has crashed
+		keep = true
+		return res, withNote(err, "the editor's files are in %s", dir)
+	}
+	return res, err
+}
+
+// fileNameBytesMax leaves room for what editors add to the names of their own files.
+const fileNameBytesMax = 100
+
+var unsafeInFileNames = regexp.MustCompile(`[\\:*?"<>|]`)
+
+// fileNameFor keeps the end of a node's name, because editors choose their mode by the extension.
+func fileNameFor(path string) string {
+	name := cmp.Or(path[strings.LastIndexByte(path, '/')+1:], "root")
+	name = strings.ToValidUTF8(name[max(0, len(name)-fileNameBytesMax):], "")
+	return unsafeInFileNames.ReplaceAllString(name, "_")
+}
+
+// hasText reports whether a file is missing, or has exactly this text.
+func hasText(file string, text []byte) bool {
+	saved, err := textfile.ReadBytes(file, max(len(text), textfile.BytesMax))
+	return errors.Is(err, fs.ErrNotExist) || err == nil && bytes.Equal(saved, text)
+}
+
+func hasOtherFiles(dir string) bool {
+	entries, _ := os.ReadDir(dir) // without the folder, there is nothing to keep
+	return len(entries) > 1
+}
+
+// editAndStore lets the user edit the file, which has the data before of the node with this stat.
+func (sh *shell) editAndStore(ctx context.Context, path, file string, before []byte, stat client.Stat) (result, error) {
 	if err := sh.runEditor(file); err != nil {
 		return result{}, err
 	}
-	after, err := textfile.ReadBytes(file, textfile.BytesMax)
+	after, err := textfile.ReadBytes(file, sh.dataBytesMax())
 	if err != nil {
 		return result{}, err
 	}
@@ -58,27 +99,34 @@ func runEdit(ctx context.Context, sh *shell, in *input) (result, error) {
 	if bytes.Equal(before, after) {
 		return result{"Nothing was changed\n", map[string]any{"path": path, "version": stat.Version}}, nil
 	}
-	writing, cancel := sh.withTimeout(ctx)
-	defer cancel()
-	newStat, err := sh.client.Set(writing, path, after, stat.Version)
-	if err == nil {
-		value := map[string]any{"path": path, "version": newStat.Version}
-		return result{fmt.Sprintf("Version %d is stored\n", newStat.Version), value}, nil
-	}
-	keep = true
-	if errors.Is(err, client.ErrBadVersion) {
+	stored, err := sh.setIfUnchanged(ctx, path, after, stat)
+	if errors.Is(err, client.ErrBadVersion) || errors.Is(err, client.ErrNodeReplaced) {
 		err = sh.conflict(ctx, path, after)
 	}
-	return result{}, fmt.Errorf("%w\nyour text is in %s; to store it anyway: set --file %s %s", err, file, file, path)
+	value := map[string]any{"path": path, "version": stored.Version}
+	return result{fmt.Sprintf("Version %d is stored\n", stored.Version), value}, err
 }
 
-// read returns the data of a node, and retries while connections are lost.
-func (sh *shell) read(ctx context.Context, path string) (data []byte, stat client.Stat, err error) {
-	err = sh.retry(ctx, func(ctx context.Context) (err error) {
-		data, stat, err = sh.client.Get(ctx, path)
-		return err
-	})
-	return data, stat, err
+// setIfUnchanged also compares the zxid that created the node, because versions start again in a node
+// that is created again. Only zabkeeper can do that in the same transaction.
+func (sh *shell) setIfUnchanged(ctx context.Context, path string, data []byte, seen client.Stat) (client.Stat, error) {
+	var ops client.Ops
+	ops.CheckCzxid(path, seen.Czxid, seen.Version).Set(path, data, seen.Version)
+	results, err := sh.client.Multi(ctx, &ops)
+	if err == nil {
+		return results[1].Stat, nil
+	}
+	if !errors.Is(err, client.ErrUnsupported) && !errors.Is(err, client.ErrTooLarge) { // the check takes some bytes
+		return client.Stat{}, err
+	}
+	now, exists, err := sh.client.Exists(ctx, path)
+	if err != nil {
+		return client.Stat{}, err
+	}
+	if exists && now.Czxid != seen.Czxid {
+		return client.Stat{}, client.ErrNodeReplaced
+	}
+	return sh.client.Set(ctx, path, data, seen.Version)
 }
 
 func (sh *shell) runEditor(file string) error {
@@ -93,7 +141,7 @@ func (sh *shell) runEditor(file string) error {
 
 // conflict returns an error with the difference between the node's data and the user's.
 func (sh *shell) conflict(ctx context.Context, path string, ours []byte) error {
-	theirs, stat, err := sh.read(ctx, path)
+	theirs, stat, err := sh.client.Get(ctx, path)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ type explainedError struct {
 	text string
 	err  error
 	path string // of the znode that it is about; "" if that is unknown
+	note string // of a notedError
 	// unknown is set for a write that may or may not have been carried out.
 	unknown bool
 	// partial is set if earlier steps of the command may have been carried out.
@@ -50,6 +51,9 @@ func (sh *shell) explain(ctx context.Context, c *command, in *input, err error) 
 		text += sh.hint(ctx, c, in, err)
 	}
 	explained := &explainedError{text: text, err: err, unknown: unknown, partial: c.takesSeveralSteps(in)}
+	if noted, ok := errors.AsType[*notedError](err); ok {
+		explained.note = noted.note
+	}
 	if op, ok := errors.AsType[*client.OpError](err); ok {
 		explained.path = op.Path
 	} else if c.paths > 0 && len(in.args) > 0 {
@@ -155,3 +159,8 @@ func (sh *shell) similarPath(ctx context.Context, path string) string {
 func parent(path string) string { return path[:max(1, strings.LastIndexByte(path, '/'))] }
 
 func childPath(path, name string) string { return strings.TrimSuffix(path, "/") + "/" + name }
+
+// within reports whether path is root or below it.
+func within(path, root string) bool {
+	return path == root || strings.HasPrefix(path, childPath(root, ""))
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/treesession"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
@@ -33,44 +34,45 @@ copy a tree from one cluster to another:
 
   zabkeeper export old:2181/app | zabkeeper import new:2181/app`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(c *cobra.Command, args []string) error {
-			zk, err := cluster.Dial(c.Context(), env, args)
-			if err != nil {
-				return console.Exit(console.StatusNoServers, err)
-			}
-			defer cluster.Close(zk)
-			nodes, denied := 0, 0
-			enc := json.NewEncoder(newScreen(env.Stdout))
-			enc.SetEscapeHTML(false)
-			warning, err := subtree.ExportWithWarning(c.Context(), zk, "/", func(n *subtree.Node) error {
-				nodes++
-				return enc.Encode(n)
-			}, func(path string) {
-				denied++
-				_, _ = fmt.Fprintf(env.Stderr, "%s: permission denied\n", wording.PrintableLine(path))
-			})
-			if errors.Is(err, client.ErrNoNode) && nodes == 0 {
-				return console.Exit(console.StatusFailed, errors.New("the node to export does not exist"))
-			}
-			if err != nil {
-				return console.Exit(console.StatusFailed, fmt.Errorf("after %s: %w", console.Plural(nodes, "node"), err))
-			}
-			if !quiet {
-				if warning != "" {
-					_, _ = fmt.Fprintln(env.Stderr, "warning:", warning)
-				}
-				adviseOnRoot(env, c, args) // scripts find the count in the last line
-				_, _ = fmt.Fprintln(env.Stderr, console.Plural(nodes, "node"))
-			}
-			if denied > 0 {
-				return console.Exit(console.StatusFailed, fmt.Errorf("the export is incomplete: no permission to read %s, and what is below",
-					console.Plural(denied, "node")))
-			}
-			return nil
-		},
+		RunE: func(c *cobra.Command, args []string) error { return runExport(env, c, args, quiet) },
 	}
 	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print only errors on standard error, as for a nightly job")
 	return cmd
+}
+
+func runExport(env *cluster.Environment, c *cobra.Command, args []string, quiet bool) error {
+	zk, err := treesession.Dial(c.Context(), env, args)
+	if err != nil {
+		return console.Exit(console.StatusNoServers, err)
+	}
+	defer cluster.Close(zk)
+	nodes := 0
+	var denied wording.Paths
+	enc := json.NewEncoder(newScreen(env.Stdout))
+	enc.SetEscapeHTML(false)
+	gaps, err := subtree.ExportWithGaps(c.Context(), zk, "/", func(n *subtree.Node) error {
+		nodes++
+		return enc.Encode(n)
+	}, func(path string) {
+		denied.Add(path)
+		_, _ = fmt.Fprintf(env.Stderr, "%s: permission denied\n", wording.PrintableLine(path))
+	})
+	if errors.Is(err, client.ErrNoNode) && nodes == 0 {
+		return console.Failed(errors.New("the node to export does not exist"))
+	}
+	if err != nil {
+		return console.Failed(fmt.Errorf("after %s: %w", console.Plural(nodes, "node"), treesession.Explain(err)))
+	}
+	printWarnings(env.Stderr, gaps.Digests) // also a nightly job must learn that its files are useless
+	if !quiet {
+		printWarnings(env.Stderr, gaps.Counters, gaps.Ephemerals)
+		adviseOnRoot(env, c, args) // scripts find the count in the last line
+		_, _ = fmt.Fprintln(env.Stderr, console.Plural(nodes, "node"))
+	}
+	if denied.Len() > 0 {
+		return console.Failed(fmt.Errorf("the export is incomplete: %w", unreadableError(&denied)))
+	}
+	return nil
 }
 
 // adviseOnRoot says where the export of a subtree belongs. The file cannot say so, because the import of earlier

@@ -61,8 +61,6 @@ func runList(ctx context.Context, sh *shell, in *input) (result, error) {
 	if in.paged() {
 		return listPages(ctx, sh, in)
 	}
-	ctx, cancel := sh.withTimeout(ctx)
-	defer cancel()
 	return listChildren(ctx, sh, in)
 }
 
@@ -94,45 +92,59 @@ type nodeWithValue struct {
 	Data any    `json:"data"`
 }
 
+// unreadableValue stands in JSON and YAML for a node that the client may not read.
+func unreadableValue(path string) any {
+	return map[string]any{"path": path, "error": client.Describe(client.ErrNoAuth)}
+}
+
 // listValues prints the children of a node, or everything below it, with their data.
 func listValues(ctx context.Context, sh *shell, in *input) (result, error) {
 	root := in.args[0]
 	paths := []string{}
+	reported := map[string]bool{} // as unreadable
 	var err error
 	if in.bool("recursive") {
 		err = sh.walk(ctx, root, func(n *node) error {
 			paths = append(paths, n.path)
+			if n.denied {
+				reported[n.path] = true
+			}
 			return nil
 		})
 	} else {
 		var names []string
-		err = sh.retry(ctx, func(ctx context.Context) (err error) {
-			names, _, err = sh.client.ListAll(ctx, root)
-			return err
-		})
+		names, _, err = sh.client.ListAll(ctx, root)
 		for _, name := range names {
 			paths = append(paths, childPath(root, name))
 		}
 	}
+	if err != nil {
+		return result{}, err
+	}
 	var text strings.Builder
-	values := []nodeWithValue{}
+	values := []any{}
 	for batch := range slices.Chunk(paths, parallelMax) {
 		data, errs := make([][]byte, len(batch)), make([]error, len(batch))
-		parallel.For(len(batch), parallelMax, func(i int) { data[i], _, errs[i] = sh.read(ctx, batch[i]) })
+		parallel.For(len(batch), parallelMax, func(i int) { data[i], _, errs[i] = sh.client.Get(ctx, batch[i]) })
 		for i, path := range batch {
 			switch {
 			case errors.Is(errs[i], client.ErrNoNode): // it was deleted in the meantime
-				continue
 			case errors.Is(errs[i], client.ErrNoAuth):
-				sh.warn(path, errs[i])
+				if !reported[path] {
+					sh.skipUnreadable(path)
+				}
+				text.WriteString(path + " (permission denied)\n")
+				values = append(values, unreadableValue(path))
 			case errs[i] != nil:
 				return result{}, errs[i]
+			case sh.format == console.Text:
+				text.WriteString(path + dataSuffix(data[i]) + "\n")
+			default:
+				values = append(values, nodeWithValue{path, dataValue(data[i])})
 			}
-			text.WriteString(path + dataSuffix(data[i]) + "\n")
-			values = append(values, nodeWithValue{path, dataValue(data[i])})
 		}
 	}
-	return result{text.String(), values}, err
+	return result{text.String(), values}, nil
 }
 
 func onePerLine(words []string) string {
@@ -182,11 +194,7 @@ func listPages(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	all := []any{}
 	for {
-		var page client.Page
-		err := sh.retry(ctx, func(ctx context.Context) (err error) { // only this page: earlier ones have been printed
-			page, err = list(ctx, in.args[0], o)
-			return err
-		})
+		page, err := list(ctx, in.args[0], o)
 		if err != nil {
 			return result{}, err
 		}

@@ -18,7 +18,8 @@ import (
 // Quotas are znodes, as in ZooKeeper: the limits of /a are at
 // /zookeeper/quota/a/zookeeper_limits, and the servers keep its usage at zookeeper_stats.
 const (
-	quotaRoot   = "/zookeeper/quota"
+	systemPath  = "/zookeeper"
+	quotaRoot   = systemPath + "/quota"
 	quotaLimits = "/zookeeper_limits"
 	quotaUsage  = "/zookeeper_stats"
 )
@@ -36,7 +37,7 @@ var limitFlags = []quotaLimit{
 func quotaCommands() []*command {
 	return []*command{
 		{name: "setquota", args: "PATH", short: "Limit the znodes and bytes in a znode and everything below it",
-			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, run: runSetQuota,
+			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, run: runSetQuota,
 			flags: func(f *pflag.FlagSet) {
 				for _, l := range limitFlags {
 					f.IntP(l.flag, l.letter, -1, l.usage)
@@ -44,9 +45,9 @@ func quotaCommands() []*command {
 				}
 			}},
 		{name: "listquota", args: "PATH", short: "Print a znode's quota and its use",
-			minArgs: 1, maxArgs: 1, paths: 1, run: runListQuota},
+			minArgs: 1, maxArgs: 1, paths: 1, noTimeout: true, run: runListQuota},
 		{name: "delquota", args: "PATH", short: "Remove a znode's quota",
-			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, run: runDeleteQuota,
+			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, run: runDeleteQuota,
 			flags: func(f *pflag.FlagSet) {
 				for _, l := range limitFlags {
 					f.BoolP(l.flag, l.letter, false, "only the limit of setquota -"+l.letter)
@@ -60,7 +61,7 @@ func (sh *shell) quotaOf(path string) (string, error) {
 	switch {
 	case sh.cluster.Chroot != "":
 		return "", fmt.Errorf("quotas are outside %s, the root of this connection; connect without it", sh.cluster.Chroot)
-	case path == "/" || strings.HasPrefix(path+"/", "/zookeeper/"):
+	case path == "/" || within(path, systemPath):
 		return "", errors.New("this node cannot have a quota")
 	}
 	return quotaRoot + path, nil
@@ -104,7 +105,11 @@ func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 		}
 	}
 	text := limitsText(values)
-	if _, err := sh.client.Children(ctx, in.args[0]); err != nil {
+	_, exists, err := sh.client.Exists(ctx, in.args[0])
+	if err == nil && !exists {
+		err = client.ErrNoNode
+	}
+	if err != nil && !errors.Is(err, client.ErrNoAuth) { // an unreadable node exists
 		return result{}, err
 	}
 	if err := sh.client.EnsurePath(ctx, dir+quotaUsage); err != nil {
@@ -113,6 +118,9 @@ func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 	_, err = sh.client.Create(ctx, dir+quotaLimits, []byte(text), client.CreateOptions{})
 	if errors.Is(err, client.ErrNodeExists) {
 		_, err = sh.client.Set(ctx, dir+quotaLimits, []byte(text), client.AnyVersion)
+	}
+	if err == nil {
+		sh.warnOfNestedQuotas(ctx, in.args[0])
 	}
 	return result{"", map[string]any{"path": in.args[0], "quota": text}}, err
 }

@@ -69,13 +69,6 @@ func checkRead(in *input) error {
 	return nil
 }
 
-// retry repeats a read while connections are lost, for at most --timeout.
-func (sh *shell) retry(ctx context.Context, read func(context.Context) error) error {
-	ctx, cancel := sh.withTimeout(ctx)
-	defer cancel()
-	return sh.retryForever(ctx, func() error { return read(ctx) })
-}
-
 // withStat returns a result, with the stat if -s asks for it.
 func withStat(in *input, text string, value map[string]any, stat client.Stat) result {
 	if in.bool("stat") {

@@ -55,6 +55,7 @@ type shell struct {
 	history       history
 	eventPrinters sync.WaitGroup
 	interrupts    chan os.Signal // holds a Ctrl-C; nothing receives from it
+	unreadable    wording.Paths  // what the current command has left out
 	failed        bool           // a command has failed
 	quit          bool
 }
@@ -129,6 +130,8 @@ func (sh *shell) connect(ctx context.Context) (err error) {
 		ReadOnly:        sh.readOnly,
 		FrameBytesMax:   sh.link.frameBytesMax,
 		StepwiseParents: true,
+		RetryReads:      true,
+		AnswerTimeout:   sh.timeout,
 	}
 	if sh.prompt != nil {
 		o.OnState = sh.prompt.showState(sh.cluster.String())
@@ -224,16 +227,16 @@ func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) e
 		limit = 0
 	}
 	var res result
-	err = sh.interruptible(ctx, limit, func(ctx context.Context) error {
-		for {
-			res, err = c.run(ctx, sh, in)
-			if c.mutates || !errors.Is(err, client.ErrConnectionLoss) {
-				return err
-			} // reads can be repeated
-		}
+	sh.unreadable = wording.Paths{}
+	err = sh.interruptible(ctx, limit, func(ctx context.Context) (err error) {
+		res, err = c.run(ctx, sh, in)
+		return err
 	})
 	if err != nil {
 		return sh.fail(label, sh.explain(ctx, c, in, err))
+	}
+	if sh.unreadable.Len() > 0 {
+		return sh.reportIncomplete(label, res, c.takesSeveralSteps(in))
 	}
 	err = sh.report(label, res)
 	if err == nil {
@@ -272,9 +275,14 @@ func (sh *shell) fail(label string, err error) error {
 	if odd := textfile.Oddity(label); odd != "" {
 		err = fmt.Errorf("%w; it has %s", err, odd)
 	}
-	_, _ = fmt.Fprintf(sh.Stderr, "%s\n", wording.Printable(sh.errorLine(label, err)))
-	failure := map[string]any{"command": label, "ok": false, "error": err.Error()}
+	line, text := sh.errorLine(label, err), err.Error()
 	explained, ok := errors.AsType[*explainedError](err)
+	if ok && explained.note != "" {
+		line += "\n" + explained.note
+		text += "\n" + explained.note
+	}
+	_, _ = fmt.Fprintf(sh.Stderr, "%s\n", wording.Printable(line))
+	failure := map[string]any{"command": label, "ok": false, "error": text}
 	unknown := ok && explained.unknown
 	if unknown {
 		failure["outcome"] = "unknown"
@@ -283,12 +291,6 @@ func (sh *shell) fail(label string, err error) error {
 		_ = sh.format.Write(sh.out, failure)
 	}
 	return err
-}
-
-// warn prints an error about one node of several. The command goes on.
-func (sh *shell) warn(path string, err error) {
-	sh.failed = true
-	_, _ = fmt.Fprintf(sh.Stderr, "%s: %s\n", wording.Printable(path), client.Describe(err))
 }
 
 // screen serializes the output of commands and events. On a terminal it replaces control

@@ -37,6 +37,9 @@ func runTree(ctx context.Context, sh *shell, in *input) (result, error) {
 		if depth := in.int("depth"); depth > 0 && n.depth == depth {
 			n.children = nil
 		}
+		if sh.format != console.Text && n.noStat {
+			return found.add("", unreadableValue(n.path))
+		}
 		if sh.format != console.Text {
 			return found.add("", map[string]any{"path": n.path, "stat": statValueOf(n.stat)})
 		}
@@ -91,11 +94,8 @@ func runFind(ctx context.Context, sh *shell, in *input) (result, error) {
 func (sh *shell) addWithData(ctx context.Context, found *lineResult, paths []string, text string) error {
 	matches := make([]bool, len(paths))
 	err := parallel.UntilError(len(paths), parallelMax, func(i int) error {
-		err := sh.retry(ctx, func(ctx context.Context) error {
-			data, _, err := sh.client.Get(ctx, paths[i])
-			matches[i] = bytes.Contains(data, []byte(text))
-			return err
-		})
+		data, _, err := sh.client.Get(ctx, paths[i])
+		matches[i] = bytes.Contains(data, []byte(text))
 		if errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrNoNode) { // walk has already reported missing permissions
 			return nil
 		}

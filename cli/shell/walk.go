@@ -22,6 +22,7 @@ type node struct {
 	depth    int  // levels below the start of the walk
 	last     bool // the last child of its parent
 	denied   bool // the client may not read the children
+	noStat   bool // nor the stat
 }
 
 // lineResult is a long result with one line for each node.
@@ -63,7 +64,7 @@ func (sh *shell) walk(ctx context.Context, path string, visit func(*node) error)
 
 func (sh *shell) descend(ctx context.Context, n *node, visit func(*node) error) error {
 	if n.denied {
-		sh.warn(n.path, client.ErrNoAuth)
+		sh.skipUnreadable(n.path)
 	}
 	if err := visit(n); err != nil {
 		return err
@@ -73,6 +74,7 @@ func (sh *shell) descend(ctx context.Context, n *node, visit func(*node) error) 
 		err := parallel.UntilError(len(names), parallelMax, func(i int) (err error) {
 			found[i], err = sh.readNode(ctx, childPath(n.path, names[i]))
 			if errors.Is(err, client.ErrNoNode) {
+				found[i] = nil
 				return nil
 			}
 			return err
@@ -95,22 +97,21 @@ func (sh *shell) descend(ctx context.Context, n *node, visit func(*node) error) 
 
 func (sh *shell) readNode(ctx context.Context, path string) (*node, error) {
 	n := &node{path: path}
-	err := sh.retry(ctx, func(ctx context.Context) (err error) {
-		n.children, n.stat, err = sh.client.ListAll(ctx, path)
-		return err
-	})
-	if errors.Is(err, client.ErrNoAuth) { // some servers still return its stat
-		n.denied = true
-		err = sh.retry(ctx, func(ctx context.Context) (err error) {
-			n.stat, _, err = sh.client.Exists(ctx, path)
-			return err
-		})
-		if errors.Is(err, client.ErrNoAuth) {
-			err = nil
-		}
+	var err error
+	n.children, n.stat, err = sh.client.ListAll(ctx, path)
+	if !errors.Is(err, client.ErrNoAuth) {
+		return n, err
 	}
-	if err != nil {
+	n.denied = true
+	stat, exists, err := sh.client.Exists(ctx, path) // some servers still return its stat
+	switch {
+	case errors.Is(err, client.ErrNoAuth):
+		n.noStat = true
+	case err != nil:
 		return nil, err
+	case !exists:
+		return nil, &client.OpError{Op: "exists", Path: path, Err: client.ErrNoNode}
 	}
+	n.stat = stat
 	return n, nil
 }

@@ -1,19 +1,12 @@
 package shell
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
-	"slices"
-	"strings"
-	"unicode/utf8"
 
 	"github.com/spf13/pflag"
 
-	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
@@ -25,6 +18,7 @@ func watchCommand() *command {
 once and in order. If data is overwritten before it can be read, only the fact that it changed
 is printed. After a lost connection, the server sends the changes that were missed. If it cannot,
 as with ZooKeeper, only each znode's last change is printed, with the number of those before it.
+A znode that you may not read is named on standard error, and counts as neither empty nor deleted.
 
 COMMAND gets the new data on standard input, and $ZABKEEPER_CHANGE (created, changed or
 deleted), $ZABKEEPER_PATH and $ZABKEEPER_VERSION in its environment.`,
@@ -59,13 +53,21 @@ type watcher struct {
 	path      string
 	recursive bool
 	nodes     map[string]nodeState
+	denied    map[string]bool    // the nodes that the client could not read
 	report    func(change) error // prints a change, or runs the command for it
 	quiet     bool               // while reading the state at the start, unless --initial
 }
 
 func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
-	w := &watcher{sh: sh, path: in.args[0], recursive: in.bool("recursive"), nodes: map[string]nodeState{},
-		report: sh.printChange, quiet: !in.bool("initial")}
+	w := &watcher{
+		sh:        sh,
+		path:      in.args[0],
+		recursive: in.bool("recursive"),
+		nodes:     map[string]nodeState{},
+		denied:    map[string]bool{},
+		report:    sh.printChange,
+		quiet:     !in.bool("initial"),
+	}
 	if command := in.args[1:]; len(command) > 0 {
 		w.report = func(c change) error { return sh.runCommandFor(ctx, command, c) }
 	}
@@ -115,10 +117,10 @@ func (w *watcher) session(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case e, open := <-watch.Events():
-			if !open || e.Type == client.EventEnded {
+			if !open {
 				return client.ErrSessionExpired
 			}
-			if err := w.event(ctx, e); err != nil {
+			if err := w.showEvents(ctx, withWaiting(e, watch.Events())); err != nil {
 				return err
 			}
 		}
@@ -136,202 +138,109 @@ func (sh *shell) retryForever(ctx context.Context, do func() error) error {
 	}
 }
 
-func (w *watcher) get(ctx context.Context, path string) (data []byte, stat client.Stat, err error) {
-	err = w.sh.retryForever(ctx, func() (err error) {
-		data, stat, err = w.sh.client.Get(ctx, path)
-		return err
-	})
-	return data, stat, err
+// eventsAtOnce is how many waiting events the watcher looks at before it reads their nodes.
+const eventsAtOnce = 1024
+
+// withWaiting returns an event, and those that wait after it. They end with the first resync,
+// because the reads for the others are older than what catchUp finds.
+func withWaiting(first client.Event, events <-chan client.Event) []client.Event {
+	batch := []client.Event{first}
+	for len(events) > 0 && len(batch) < eventsAtOnce && batch[len(batch)-1].Type != client.EventResync {
+		batch = append(batch, <-events)
+	}
+	return batch
+}
+
+// showEvents shows changes in their order, but reads their nodes in parallel.
+func (w *watcher) showEvents(ctx context.Context, batch []client.Event) error {
+	values := readsFor(w.sh, batch)
+	for _, e := range batch {
+		if err := w.event(ctx, e, values); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // event shows one change, unless catchUp has shown it.
-func (w *watcher) event(ctx context.Context, e client.Event) error {
+func (w *watcher) event(ctx context.Context, e client.Event, values *readAhead) error {
 	previous, known := w.nodes[e.Path]
 	switch e.Type {
+	case client.EventEnded:
+		return client.ErrSessionExpired
 	case client.EventResync:
 		return w.catchUp(ctx)
 	case client.EventDeleted:
-		if !known || e.Zxid > 0 && (previous.czxid > e.Zxid || previous.czxid == e.Zxid && previous.listed) {
+		unseen := !known && !w.isHidden(e.Path)
+		if unseen || e.Zxid > 0 && (previous.czxid > e.Zxid || previous.czxid == e.Zxid && previous.listed) {
 			return nil
 		}
 		delete(w.nodes, e.Path)
+		delete(w.denied, e.Path)
 		return w.show(change{Change: "deleted", Path: e.Path, Zxid: zxidText(e.Zxid)})
 	case client.EventCreated, client.EventDataChanged:
+		now := values.next(ctx, e.Path)
 		created := e.Type == client.EventCreated
 		if known && (created && e.Zxid <= previous.czxid || !created && e.Zxid > 0 && e.Zxid <= previous.mzxid) {
 			return nil
 		}
-		if !known && !created { // deleted before catchUp could read it
+		if !known && !created && !w.isHidden(e.Path) { // deleted before catchUp could read it
 			return nil
 		}
-		return w.showWrite(ctx, e, created)
+		return w.showWrite(e, now)
 	default: // events about children; with -r each child has its own events
 		return nil
 	}
 }
 
 // showWrite shows that a node was created or its data changed.
-func (w *watcher) showWrite(ctx context.Context, e client.Event, created bool) error {
-	data, stat, err := w.get(ctx, e.Path)
-	gone := errors.Is(err, client.ErrNoNode) || errors.Is(err, client.ErrNoAuth)
-	if err != nil && !gone {
-		return err
+func (w *watcher) showWrite(e client.Event, now value) error {
+	created := e.Type == client.EventCreated
+	gone, denied := errors.Is(now.err, client.ErrNoNode), errors.Is(now.err, client.ErrNoAuth)
+	if now.err != nil && !gone && !denied {
+		return now.err
+	}
+	if denied {
+		w.denied[e.Path] = true
+		w.sh.skipUnreadable(e.Path)
+		return nil
 	}
 	if e.Zxid <= 0 { // ZooKeeper before 3.9 sends no zxid, so use the node's mzxid
-		if gone || !created && w.nodes[e.Path].mzxid == stat.Mzxid {
+		if gone || !created && w.nodes[e.Path].mzxid == now.stat.Mzxid {
 			return nil
 		}
-		e.Zxid = stat.Mzxid
+		e.Zxid = now.stat.Mzxid
 	}
-	state := w.nodes[e.Path]
+	state, known := w.nodes[e.Path]
+	if !known && now.stat.Czxid <= e.Zxid { // it was unreadable before
+		state.czxid = now.stat.Czxid
+	}
 	state.mzxid, state.version = e.Zxid, state.version+1
 	c := change{Change: "changed", Path: e.Path, Zxid: zxidText(e.Zxid)}
 	if created {
 		state = nodeState{czxid: e.Zxid, mzxid: e.Zxid}
 		c.Change = "created"
 	}
-	if gone || stat.Mzxid > e.Zxid {
+	if gone || now.stat.Mzxid > e.Zxid {
 		c.Overwritten = true
 	} else {
-		state.version = stat.Version
-		c.Version, c.Data, c.data = &stat.Version, dataValue(data), data
+		state.version = now.stat.Version
+		c.Version, c.Data, c.data = &now.stat.Version, dataValue(now.data), now.data
 	}
 	w.nodes[e.Path] = state
 	return w.show(c)
 }
 
-// catchUp reads all nodes and shows how they differ from what has been shown.
-func (w *watcher) catchUp(ctx context.Context) error {
-	exist := map[string]bool{}
-	var found []*node
-	err := w.sh.retryForever(ctx, func() error {
-		clear(exist)
-		found = found[:0]
-		return w.sh.walk(ctx, w.path, func(n *node) error {
-			exist[n.path] = true
-			found = append(found, n)
-			if !w.recursive {
-				n.children = nil
-			}
-			return nil
-		})
-	})
-	if errors.Is(err, client.ErrNoNode) {
-		err = nil
-	}
-	if err != nil {
-		return err
-	}
-	var gone []string
-	for path := range w.nodes {
-		if !exist[path] {
-			gone = append(gone, path)
+// isHidden reports whether a node is one that the client could not read, or is below one. Such a
+// node may exist although it is not in w.nodes.
+func (w *watcher) isHidden(path string) bool {
+	for ; len(w.denied) > 0; path = parent(path) {
+		if w.denied[path] {
+			return true
+		}
+		if path == "/" {
+			break
 		}
 	}
-	slices.Sort(gone)
-	for _, path := range slices.Backward(gone) { // children before their parents
-		delete(w.nodes, path)
-		if err := w.show(change{Change: "deleted", Path: path}); err != nil {
-			return err
-		}
-	}
-	for _, n := range found {
-		if err := w.compare(ctx, n); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// compare shows how a node has changed since it was shown.
-func (w *watcher) compare(ctx context.Context, n *node) error {
-	previous, known := w.nodes[n.path]
-	if known && previous.mzxid == n.stat.Mzxid && previous.czxid == n.stat.Czxid { // a restore can set a node back
-		return nil
-	}
-	data, stat, err := w.get(ctx, n.path)
-	deleted := errors.Is(err, client.ErrNoNode)
-	if deleted || errors.Is(err, client.ErrNoAuth) {
-		stat, err = n.stat, nil
-	}
-	if err != nil {
-		return err
-	}
-	recreated := known && previous.czxid != stat.Czxid
-	if recreated {
-		delete(w.nodes, n.path)
-		if err := w.show(change{Change: "deleted", Path: n.path}); err != nil {
-			return err
-		}
-	}
-	if deleted { // events tell what happened to the node that was found
-		return nil
-	}
-	w.nodes[n.path] = nodeState{stat.Czxid, stat.Mzxid, stat.Version, true}
-	c := change{Change: "changed", Path: n.path, Zxid: zxidText(stat.Mzxid), Version: &stat.Version}
-	c.Data, c.data = dataValue(data), data
-	if !known || recreated {
-		c.Change = "created"
-	} else {
-		c.Missed = max(0, stat.Version-previous.version-1)
-	}
-	return w.show(c)
-}
-
-func zxidText(zxid int64) string {
-	if zxid <= 0 {
-		return ""
-	}
-	return hex(zxid)
-}
-
-func (sh *shell) printChange(c change) error {
-	if sh.format != console.Text {
-		return sh.format.Write(sh.out, c)
-	}
-	text := c.Change + " " + c.Path
-	if c.Missed > 0 {
-		text += fmt.Sprintf(" (missed %s before it)", console.Plural(int(c.Missed), "change"))
-	}
-	if c.Overwritten {
-		text += " (and changed again since)"
-	} else {
-		text += dataSuffix(c.data)
-	}
-	_, err := fmt.Fprintln(sh.out, text)
-	return err
-}
-
-// dataSuffix formats data for a line that begins with the node's path.
-func dataSuffix(data []byte) string {
-	switch lines := strings.TrimSuffix(string(data), "\n"); {
-	case !utf8.ValidString(lines):
-		return fmt.Sprintf(" (%s of binary data)", console.Plural(len(data), "byte"))
-	case strings.Contains(lines, "\n"):
-		return "\n    " + strings.ReplaceAll(lines, "\n", "\n    ")
-	case lines != "":
-		return " " + lines
-	}
-	return ""
-}
-
-// runCommandFor runs a command for a change. If the command fails, watch prints that and goes on.
-func (sh *shell) runCommandFor(ctx context.Context, command []string, c change) error {
-	if c.Overwritten {
-		return nil
-	}
-	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(c.data), console.Direct(sh.Stdout), sh.Stderr
-	cmd.Env = append(os.Environ(), "ZABKEEPER_CHANGE="+c.Change, "ZABKEEPER_PATH="+c.Path)
-	if c.Version != nil {
-		cmd.Env = append(cmd.Env, fmt.Sprintf("ZABKEEPER_VERSION=%d", *c.Version))
-	}
-	err := cmd.Run()
-	if errors.Is(err, exec.ErrNotFound) {
-		return err
-	}
-	if err != nil && ctx.Err() == nil {
-		_, _ = fmt.Fprintf(sh.Stderr, "%s failed after %s was %s: %v\n", command[0], c.Path, c.Change, err)
-	}
-	return nil
+	return false
 }

@@ -90,6 +90,10 @@ func (sh *shell) data(ctx context.Context, in *input) ([]byte, error) {
 	file := in.string("file")
 	switch {
 	case sh.mode == oneCommand && (file == "-" || file == "" && text == "-"):
+		if file == "" && sh.link.active {
+			printWarnings(sh.Stderr, "this stores standard input, where ZooKeeper's shell stores a dash; "+
+				"for the dash, write: printf - | zkCli.sh ...")
+		}
 		return sh.readStdin(ctx)
 	case file != "":
 		return sh.readFile(ctx, file)

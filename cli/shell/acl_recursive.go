@@ -1,0 +1,138 @@
+package shell
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+)
+
+// aclAttemptsMax limits how often setAcl -R sends one change whose answers are lost.
+const aclAttemptsMax = 10
+
+// aclChange is setAcl -R. It goes from the top down, so that a parent is closed before its list of
+// children counts as complete.
+type aclChange struct {
+	sh      *shell
+	root    string
+	acl     []client.ACL
+	version int32
+
+	rootStat client.Stat
+	changed  int
+	refusal  error // the first one
+	// refused nodes keep their ACL, and so do the children of unlisted ones. The refusals in the
+	// servers' own nodes are no failure.
+	refused, unlisted, system wording.Paths
+}
+
+// aclOutcome is what has happened to one node.
+type aclOutcome struct {
+	stat     client.Stat
+	children []string
+	setErr   error // a refusal to set the ACL
+	listErr  error // a refusal to list the children
+}
+
+// run returns the new stat of the root.
+func (c *aclChange) run(ctx context.Context) (client.Stat, error) {
+	change := func(path string) (aclOutcome, error) { return c.changeNode(ctx, path) }
+	err := parallel.Levels([]string{c.root}, parallelMax, change, c.record)
+	if c.system.Len() > 0 {
+		_, _ = fmt.Fprintf(c.sh.Stderr, "left out %s, because /zookeeper belongs to the servers\n", &c.system)
+	}
+	var gaps []string
+	if c.refused.Len() > 0 {
+		gaps = append(gaps, "could not set that of "+c.refused.String())
+	}
+	if c.unlisted.Len() > 0 {
+		gaps = append(gaps, "could not list the children of "+c.unlisted.String())
+	}
+	if err != nil && c.changed > 0 {
+		gaps = append(gaps, "did not reach the others; run the command again")
+	}
+	if len(gaps) == 0 {
+		return c.rootStat, err
+	}
+	return c.rootStat, withNote(cmp.Or(err, c.refusal), "incomplete: set the ACL of %s, but %s",
+		console.Plural(c.changed, "node"), strings.Join(gaps, ", and "))
+}
+
+// changeNode lists the children first, because the new ACL may forbid that. It lists them again if
+// they have changed meanwhile, or if only the new ACL may allow it.
+func (c *aclChange) changeNode(ctx context.Context, path string) (o aclOutcome, _ error) {
+	zk := c.sh.client
+	var listed client.Stat
+	o.children, listed, o.listErr = zk.ListAll(ctx, path)
+	if o.listErr != nil && !errors.Is(o.listErr, client.ErrNoAuth) {
+		return o, o.listErr
+	}
+	for range aclAttemptsMax { // setting an ACL twice does no harm
+		o.stat, o.setErr = zk.SetACL(ctx, path, c.acl, c.version)
+		if !errors.Is(o.setErr, client.ErrConnectionLoss) {
+			break
+		}
+	}
+	switch {
+	case errors.Is(o.setErr, client.ErrNoAuth), errors.Is(o.setErr, client.ErrBadVersion):
+		return o, nil
+	case o.setErr != nil:
+		return o, o.setErr
+	case o.stat.NumChildren == 0:
+		return aclOutcome{stat: o.stat}, nil
+	case o.listErr == nil && o.stat.Pzxid == listed.Pzxid && len(o.children) == int(listed.NumChildren):
+		return o, nil
+	}
+	children, _, err := zk.ListAll(ctx, path)
+	if o.listErr = err; err == nil {
+		o.children = children
+	}
+	if errors.Is(err, client.ErrNoAuth) {
+		return o, nil
+	}
+	return o, err
+}
+
+func (c *aclChange) record(path string, o aclOutcome, err error) (children []string, _ error) {
+	if errors.Is(err, client.ErrNoNode) && path != c.root {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if path == c.root {
+		c.rootStat = o.stat
+	}
+	if o.setErr == nil {
+		c.changed++
+	}
+	switch refusal := cmp.Or(o.setErr, o.listErr); {
+	case refusal == nil:
+	case c.isSystem(path):
+		c.system.Add(path)
+	default:
+		c.refusal = cmp.Or(c.refusal, refusal)
+		if o.setErr != nil {
+			c.refused.Add(path)
+		}
+		if o.listErr != nil {
+			c.unlisted.Add(path)
+		}
+	}
+	for _, name := range o.children {
+		children = append(children, childPath(path, name))
+	}
+	return children, nil
+}
+
+// isSystem reports whether a node is in the real /zookeeper, and is only included because the
+// command has begun above it.
+func (c *aclChange) isSystem(path string) bool {
+	return c.root == "/" && c.sh.cluster.Chroot == "" && within(path, systemPath)
+}

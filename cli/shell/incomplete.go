@@ -1,0 +1,56 @@
+package shell
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+)
+
+// skipUnreadable reports a node that the client may not read. The command goes on, and fails in the end.
+func (sh *shell) skipUnreadable(path string) {
+	sh.unreadable.Add(path)
+	_, _ = fmt.Fprintf(sh.Stderr, "%s: %s\n", wording.Printable(path), client.Describe(client.ErrNoAuth))
+}
+
+func unreadableError(paths *wording.Paths) error {
+	return fmt.Errorf("no permission to read %s, and what is below", paths)
+}
+
+// reportIncomplete prints the result of a command that has skipped unreadable nodes, and what it lacks.
+func (sh *shell) reportIncomplete(label string, res result, hasWritten bool) error {
+	sh.failed = true
+	incomplete := &explainedError{text: "incomplete: " + unreadableError(&sh.unreadable).Error(), partial: hasWritten}
+	// Package cli reports a failed write.
+	if sh.format != console.Text && !sh.bare {
+		_ = sh.format.Write(sh.out, map[string]any{"command": label, "ok": false, "error": incomplete.text, "result": res.value})
+	} else {
+		_ = sh.report(label, res)
+	}
+	_, _ = fmt.Fprintf(sh.Stderr, "%s: %s\n", wording.Printable(label), incomplete.text)
+	return incomplete
+}
+
+// notedError is an error with a line about what the command has done, or has kept. Unlike the
+// error's own text, no explanation replaces that line.
+type notedError struct {
+	error
+	note string
+}
+
+func (e *notedError) Unwrap() error { return e.error }
+
+func withNote(err error, format string, args ...any) error {
+	return &notedError{err, fmt.Sprintf(format, args...)}
+}
+
+// printWarnings skips the empty ones.
+func printWarnings(w io.Writer, warnings ...string) {
+	for _, warning := range warnings {
+		if warning != "" {
+			_, _ = fmt.Fprintln(w, "warning:", wording.Printable(warning))
+		}
+	}
+}

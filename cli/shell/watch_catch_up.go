@@ -1,0 +1,125 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+)
+
+// catchUp reads all nodes and shows how they differ from what has been shown. A node that the client
+// may not read keeps its last state.
+func (w *watcher) catchUp(ctx context.Context) error {
+	var found []*node
+	err := w.sh.retryForever(ctx, func() (err error) {
+		found, err = w.list(ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	exist := make(map[string]bool, len(found))
+	var changed []*node
+	values := &readAhead{sh: w.sh}
+	for _, n := range found {
+		exist[n.path] = true
+		previous, known := w.nodes[n.path]
+		unchanged := known && previous.mzxid == n.stat.Mzxid && previous.czxid == n.stat.Czxid // a restore can set a node back
+		if !unchanged && !n.denied {
+			changed = append(changed, n)
+			values.planned = append(values.planned, n.path)
+		}
+	}
+	var gone []string
+	for path := range w.nodes {
+		if !exist[path] {
+			gone = append(gone, path)
+		}
+	}
+	slices.Sort(gone)
+	for _, path := range slices.Backward(gone) { // children before their parents
+		delete(w.nodes, path)
+		if err := w.show(change{Change: "deleted", Path: path}); err != nil {
+			return err
+		}
+	}
+	for _, n := range changed {
+		if err := w.compare(n, values.next(ctx, n.path)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// list returns the watched nodes, and notes which of them the client may not read.
+func (w *watcher) list(ctx context.Context) (found []*node, _ error) {
+	clear(w.denied)
+	w.sh.unreadable = wording.Paths{}
+	visit := func(n *node) error {
+		found = append(found, n)
+		if n.denied {
+			w.denied[n.path] = true
+		}
+		if !w.recursive {
+			n.children = nil
+		}
+		return nil
+	}
+	walk := func(root string) error {
+		if err := w.sh.walk(ctx, root, visit); !errors.Is(err, client.ErrNoNode) {
+			return err
+		}
+		return nil
+	}
+	if err := walk(w.path); err != nil || len(w.denied) == 0 {
+		return found, err
+	}
+	// The children of an unreadable node cannot be listed, but those that are known can be asked for.
+	for _, path := range slices.Sorted(maps.Keys(w.nodes)) {
+		if path == w.path || !w.denied[parent(path)] {
+			continue
+		}
+		if err := walk(path); err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
+}
+
+// compare shows how a node has changed since it was shown.
+func (w *watcher) compare(n *node, now value) error {
+	previous, known := w.nodes[n.path]
+	deleted := errors.Is(now.err, client.ErrNoNode)
+	switch {
+	case errors.Is(now.err, client.ErrNoAuth):
+		w.denied[n.path] = true
+		w.sh.skipUnreadable(n.path)
+		return nil
+	case deleted:
+		now.stat = n.stat
+	case now.err != nil:
+		return now.err
+	}
+	recreated := known && previous.czxid != now.stat.Czxid
+	if recreated {
+		delete(w.nodes, n.path)
+		if err := w.show(change{Change: "deleted", Path: n.path}); err != nil {
+			return err
+		}
+	}
+	if deleted { // events tell what happened to the node that was found
+		return nil
+	}
+	w.nodes[n.path] = nodeState{now.stat.Czxid, now.stat.Mzxid, now.stat.Version, true}
+	c := change{Change: "changed", Path: n.path, Zxid: zxidText(now.stat.Mzxid), Version: &now.stat.Version}
+	c.Data, c.data = dataValue(now.data), now.data
+	if !known || recreated {
+		c.Change = "created"
+	} else {
+		c.Missed = max(0, now.stat.Version-previous.version-1)
+	}
+	return w.show(c)
+}

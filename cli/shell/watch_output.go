@@ -1,0 +1,72 @@
+package shell
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/zabkeeper/zabkeeper/cli/console"
+)
+
+func zxidText(zxid int64) string {
+	if zxid <= 0 {
+		return ""
+	}
+	return hex(zxid)
+}
+
+func (sh *shell) printChange(c change) error {
+	if sh.format != console.Text {
+		return sh.format.Write(sh.out, c)
+	}
+	text := c.Change + " " + c.Path
+	if c.Missed > 0 {
+		text += fmt.Sprintf(" (missed %s before it)", console.Plural(int(c.Missed), "change"))
+	}
+	if c.Overwritten {
+		text += " (and changed again since)"
+	} else {
+		text += dataSuffix(c.data)
+	}
+	_, err := fmt.Fprintln(sh.out, text)
+	return err
+}
+
+// dataSuffix formats data for a line that begins with the node's path.
+func dataSuffix(data []byte) string {
+	switch lines := strings.TrimSuffix(string(data), "\n"); {
+	case !utf8.ValidString(lines):
+		return fmt.Sprintf(" (%s of binary data)", console.Plural(len(data), "byte"))
+	case strings.Contains(lines, "\n"):
+		return "\n    " + strings.ReplaceAll(lines, "\n", "\n    ")
+	case lines != "":
+		return " " + lines
+	}
+	return ""
+}
+
+// runCommandFor runs a command for a change. If the command fails, watch prints that and goes on.
+func (sh *shell) runCommandFor(ctx context.Context, command []string, c change) error {
+	if c.Overwritten {
+		return nil
+	}
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(c.data), console.Direct(sh.Stdout), sh.Stderr
+	cmd.Env = append(os.Environ(), "ZABKEEPER_CHANGE="+c.Change, "ZABKEEPER_PATH="+c.Path)
+	if c.Version != nil {
+		cmd.Env = append(cmd.Env, fmt.Sprintf("ZABKEEPER_VERSION=%d", *c.Version))
+	}
+	err := cmd.Run()
+	if errors.Is(err, exec.ErrNotFound) {
+		return err
+	}
+	if err != nil && ctx.Err() == nil {
+		_, _ = fmt.Fprintf(sh.Stderr, "%s failed after %s was %s: %v\n", command[0], c.Path, c.Change, err)
+	}
+	return nil
+}

@@ -1,0 +1,80 @@
+package shell
+
+import (
+	"context"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
+)
+
+// value is the result of reading a node.
+type value struct {
+	data []byte
+	stat client.Stat
+	err  error
+}
+
+// readAhead reads the nodes that a watcher will ask for, parallelMax at a time. Otherwise each
+// change would cost a round trip, and a distant watcher would fall behind.
+type readAhead struct {
+	sh *shell
+	// planned are the paths that the watcher has not asked for yet, in order. values has the first ones.
+	planned []string
+	values  map[string]value
+	// deleted nodes need no read, because a later event of the same batch says that they are gone.
+	deleted map[string]bool
+}
+
+// readsFor plans the reads for a batch of events.
+func readsFor(sh *shell, batch []client.Event) *readAhead {
+	r := &readAhead{sh: sh, deleted: map[string]bool{}}
+	for _, e := range batch {
+		if e.Type == client.EventCreated || e.Type == client.EventDataChanged {
+			r.planned = append(r.planned, e.Path)
+			delete(r.deleted, e.Path)
+		}
+		if e.Type == client.EventDeleted {
+			r.deleted[e.Path] = true
+		}
+	}
+	return r
+}
+
+// next returns the value of the next planned node, which is at path.
+func (r *readAhead) next(ctx context.Context, path string) value {
+	defer func() { r.planned = r.planned[1:] }()
+	if r.deleted[path] {
+		return value{err: client.ErrNoNode}
+	}
+	if _, isRead := r.values[path]; !isRead {
+		r.read(ctx)
+	}
+	return r.values[path]
+}
+
+// read replaces values by those of the next planned nodes. It reads each node once, so that a later
+// change never gets an earlier value.
+func (r *readAhead) read(ctx context.Context) {
+	r.values = map[string]value{}
+	var paths []string
+	for _, path := range r.planned {
+		if _, repeated := r.values[path]; !repeated && !r.deleted[path] {
+			r.values[path] = value{}
+			paths = append(paths, path)
+		}
+		if len(paths) == parallelMax {
+			break
+		}
+	}
+	values := make([]value, len(paths))
+	parallel.For(len(paths), parallelMax, func(i int) {
+		v := &values[i]
+		v.err = r.sh.retryForever(ctx, func() (err error) {
+			v.data, v.stat, err = r.sh.client.Get(ctx, paths[i])
+			return err
+		})
+	})
+	for i, path := range paths {
+		r.values[path] = values[i]
+	}
+}

@@ -108,12 +108,19 @@ part_platforms() {
   local program=(. ./embedded ./client/... ./examples/...)
   go build -o bin/tools/typecheck ./tools/typecheck
   GOOS=darwin GOARCH=arm64 bin/tools/typecheck -test $(unit_packages)
-  # Most tests do not compile for Windows, so an overlay hides them from vet.
-  find "$PWD" -path "$PWD/bin" -prune -o -name '*_test.go' -printf '"%p": ""\n' | paste -s -d , | sed 's/.*/{"Replace": {&}}/' >bin/without-tests.json
-  GOOS=windows go vet -overlay bin/without-tests.json '-gcflags=all=-N -l -dwarf=false' $(GOOS=windows go list -deps "${program[@]}" | grep "^$(go list -m)")
+  vet_for_windows "${program[@]}"
   GOOS=freebsd bin/tools/typecheck "${program[@]}"
   # The linter sees only the files for Linux. Nothing runs this code, so it is not optimized.
   if $full; then GOOS=darwin GOARCH=arm64 go vet '-gcflags=all=-N -l -dwarf=false' ./node/...; fi
+}
+
+# vet_for_windows PACKAGE... includes their imports from this module. Most tests do not compile for Windows, so an overlay hides them.
+vet_for_windows() {
+  local overlay=bin/without-tests.json tests packages
+  tests=$(find "$PWD" -path "$PWD/bin" -prune -o -name '*_test.go' -printf '"%p": ""\n' | paste -s -d ,)
+  echo "{\"Replace\": {$tests}}" >$overlay
+  packages=$(GOOS=windows go list -overlay $overlay -deps "$@" | grep "^$(go list -m)")
+  GOOS=windows go vet -overlay $overlay '-gcflags=all=-N -l -dwarf=false' $packages
 }
 
 # The documentation's website, and its links.

@@ -89,6 +89,7 @@ func (m *machine) followReadme(enter string) {
 	require.NotNil(m, lines, "the README has no block that begins with run3.sh")
 	script := "exec 2>&1\n" + enter + "\n" + lines[1]
 	require.NoError(m, os.WriteFile(filepath.Join(m.root, "opt/readme.sh"), []byte(script), 0o644))
+	m.run("echo 127.0.0.1 localhost >/etc/hosts") // a minimal Debian lacks that file
 	out := m.run("useradd --create-home reader; su --login reader -c 'bash -e /opt/readme.sh'")
 	require.Contains(m, out, "hello from an input file")
 	require.Equal(m, 1, strings.Count(out, ": KILL (process"), out)

@@ -50,13 +50,12 @@ check_cluster() {
 }
 
 check_backups() {
-  local second name
+  local name
   start first --data 'D:\first'
   eventually mode 2181
   zabkeeper create /kept yes
-  for second in $(seq 0 120); do # other backups have the names of the next two minutes
-    mkdir -p "taken/$(date -u -d "$second seconds" +%Y-%m-%dT%H-%M-%SZ)/snap"
-  done
+  # Other backups have the names of the next five minutes.
+  seq -f '%g seconds' 0 300 | date -u -f - +taken/%Y-%m-%dT%H-%M-%SZ/snap | xargs mkdir -p
   zabkeeper backup create 'D:\taken' 127.0.0.1:2181
 
   "$wine" zabkeeper.exe backup create --continuous 'D:\backups' 127.0.0.1:2181 >backup.log 2>&1 &
@@ -79,7 +78,7 @@ check_backups() {
   refuses '' zabkeeper backup verify "D:\\backups\\$name"
 }
 
-# has_later BACKUP succeeds once the backup has the znode /later, and has recorded that.
+# has_later BACKUP succeeds once the backup has the znode /later.
 has_later() { [ "$(zabkeeper history "$1" --path /later | grep -c /later)" -gt 0 ]; }
 
 check_admin_snapshot() {

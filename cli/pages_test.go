@@ -32,7 +32,7 @@ func TestFirstPagesCanBePastedIntoZsh(t *testing.T) {
 // blocks.
 func TestPagesMentionCommandsThatExist(t *testing.T) {
 	var pages []string
-	for _, pattern := range []string{"../docs/*.md", "../docs/*/[a-z]*.md"} { // without the numbered decision records
+	for _, pattern := range []string{"../docs/*.md", "../docs/*/*.md"} {
 		found, err := filepath.Glob(pattern)
 		require.NoError(t, err)
 		pages = append(pages, found...)

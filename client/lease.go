@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// lease tracks how long the session is guaranteed not to expire (decision 22). Client.mu guards it.
+// lease tracks how long the session is guaranteed not to expire
+// (design note "The leader confirms that a lock is still held"). Client.mu guards it.
 //
 // The leader expires a session one timeout after it last learned of activity in it. But a follower answers reads and pings
 // by itself, and reports that activity to the leader later. So a request extends the lease only when the leader has

@@ -3,4 +3,13 @@
 //
 // Every reader reports all mistakes at once, as Problems with file, line, value and fix.
 // Something that works but looks wrong is a warning, not a mistake.
+//
+// Early versions read a zoo.cfg by its words, and later ones as ZooKeeper's source does. Three
+// rules choose between the readings (design note "The safer reading of a setting wins"):
+//
+//  1. A line that one version obeyed, and another ignored or refused, is obeyed, with a warning.
+//  2. If the line decides who gets access, the reading that gives less wins.
+//  3. If the versions took different numbers, as for 010 or autopurge.snapRetainCount=1,
+//     ZooKeeper's applies, with a warning. A single server ignores localSessionsEnabled, with which
+//     it would refuse ephemeral znodes.
 package config

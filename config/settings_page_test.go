@@ -53,7 +53,7 @@ ZooKeeper ignores or rejects the following lines. zabkeeper obeys them with a wa
 | ` + "`yes`" + ` for %s | on | off |
 | a number above 2147483647 | obeyed, up to this server's limit | the default, or does not start |
 
-If such a line affects who has access, [the safer reading wins](decisions/0023-the-safer-reading-of-a-setting-wins.md). For the
+If such a line affects who has access, [the safer reading wins](design/migration.md#the-safer-reading-of-a-setting-wins). For the
 following keys, a line with the prefix "zookeeper." is ignored if it would weaken the protection, and takes precedence if it strengthens it: %s.
 
 ## java.env

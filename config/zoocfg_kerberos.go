@@ -17,9 +17,10 @@ const (
 	authToLocalFix  = "write rules like RULE:[1:$1@$0](.*@EXAMPLE.ORG)s/@.*// DEFAULT"
 )
 
-// kerberosNames sets how principals become names. Versions up to 0.7.0 ignored the rules, so a server still starts with
-// unreadable ones, and its clients keep the rights of their unmapped names. An upgraded server applies the rules only once the file
-// has keepUnmappedKey, which no file for those versions has (decision 75).
+// kerberosNames sets how principals become names. Versions up to 0.7.0 ignored the rules, so a
+// server still starts with unreadable ones, and its clients keep the rights of their unmapped
+// names. An upgraded server applies the rules only once the file has keepUnmappedKey, which no file
+// for those versions has (design note "Kerberos principals keep their rights").
 func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 	s := &z.config.SASL
 	if s.Keytab == "" {

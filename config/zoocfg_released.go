@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// Versions 0.1.0 and 0.2.0 interpreted the values in a zoo.cfg by what they say, and 0.3.0 exactly as ZooKeeper does. This
-// file keeps files that were written for either working; see docs/decisions/0023.
+// Versions 0.1.0 and 0.2.0 interpreted the values in a zoo.cfg by what they say, and 0.3.0 exactly
+// as ZooKeeper does. This file keeps files that were written for either working
+// (design note "The safer reading of a setting wins").
 
 // securitySettings are the settings that decide who gets access, each with its safer value; "" stands for no value at all.
 // If the two interpretations of a line differ, the safer one wins.

@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Restoration is an earlier state of a cluster whose clients may still run (decision 21).
+// Restoration is an earlier state of a cluster whose clients may still run
+// (design note "A restore uses ordinary transactions").
 type Restoration struct {
 	Zxid int64     // of the state
 	At   time.Time // of the state; zero if it is not known

@@ -8,7 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
-// What a server does about version 2 of control groups (decision 73).
+// What a server does about version 2 of control groups
+// (design note "Socket buffers are fixed in control groups").
 
 const (
 	// socketShare lets 400 full buffers fit into the tenth of the memory that the collector leaves free.

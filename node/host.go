@@ -17,9 +17,11 @@ type host struct {
 // defaultHeartbeatPeriod is the default period of heartbeats and pings.
 const defaultHeartbeatPeriod = 50 * time.Millisecond
 
-// newHost returns a host whose monotonic clock begins at the last multiple of defaultHeartbeatPeriod on the wall clock. Servers whose
-// wall clocks agree then send their heartbeats at the same moment, and each is still awake when those of the others
-// arrive (decision 46). If the clocks differ, only that saving is lost.
+// newHost returns a host whose monotonic clock begins at the last multiple of
+// defaultHeartbeatPeriod on the wall clock. Servers whose wall clocks agree then send their
+// heartbeats at the same moment, and each is still awake when those of the others arrive
+// (design note "An idle server sleeps between heartbeats"). If the clocks differ, only that saving
+// is lost.
 func newHost(now time.Time) *host {
 	sinceHeartbeat := now.Sub(now.Truncate(defaultHeartbeatPeriod))
 	return &host{started: now.Add(-sinceHeartbeat)} // Truncate alone would drop the monotonic reading

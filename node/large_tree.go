@@ -2,9 +2,10 @@ package node
 
 import "github.com/zabkeeper/zabkeeper/internal/machine"
 
-// raiseLimitForLargeTree raises the default limit of the tree if this server has opened one that an earlier version may have allowed.
-// Versions up to 0.3.0 had no limit, and 0.4.0 had a higher one for small servers. An upgrade must not stop the writes of a cluster
-// that works (decisions 32 and 44).
+// raiseLimitForLargeTree raises the default limit of the tree if this server has opened one that an
+// earlier version may have allowed. Versions up to 0.3.0 had no limit, and 0.4.0 had a higher one
+// for small servers. An upgrade must not stop the writes of a cluster that works
+// (design note "An upgrade keeps the default limits").
 func (n *Node) raiseLimitForLargeTree() {
 	bytes := n.state.Current().Tree.Bytes()
 	limit := limitForLargeTree(bytes, n.opt.TreeBytesMax, sharedMemory(machine.Memory()))

@@ -64,8 +64,9 @@ func (n *Node) limitHistory(bytes *int64, of, setting string, memory machine.Mem
 	}
 }
 
-// setDefaultLimits sets the limits that the operator has not set (decision 44). A follower holds two trees while it installs a snapshot,
-// but then has no clients. A server that is alone installs none.
+// setDefaultLimits sets the limits that the operator has not set
+// (design note "An upgrade keeps the default limits"). A follower holds two trees while it installs
+// a snapshot, but then has no clients. A server that is alone installs none.
 func setDefaultLimits(o *clients.Limits, memory machine.MemoryLimit, alone bool) {
 	shared := sharedMemory(memory)
 	switch {

@@ -8,10 +8,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
-// loop runs the event loop, one step at a time. Normally the loop's own goroutine steps the engine, when
-// it is woken and when a tick is due. But a goroutine that has new input takes the step itself if mu is
-// free and the load is low (decision 6). Only the loop's goroutine waits for the lock, and no goroutine holds it for
-// longer than one step, which never waits.
+// loop runs the event loop, one step at a time. Normally the loop's own goroutine steps the engine,
+// when it is woken and when a tick is due. But a goroutine that has new input takes the step itself
+// if mu is free and the load is low (design note "Under low load, input runs the event loop"). Only
+// the loop's goroutine waits for the lock, and no goroutine holds it for longer than one step,
+// which never waits.
 type loop struct {
 	engine *engine.Engine
 	host   worker.Host

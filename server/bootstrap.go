@@ -12,8 +12,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// The node table lists the pods that existed when the chart was installed. Pods that were added later may have the cluster's
-// data, so a pod with an empty volume founds a cluster only together with all pods (decision 14).
+// The node table lists the pods that existed when the chart was installed. Pods that were added
+// later may have the cluster's data, so a pod with an empty volume founds a cluster only together
+// with all pods (design note "Members follow the replicas of a StatefulSet").
 
 // errScaled makes a server start again, with a row for each pod that there is now.
 var errScaled = errors.New("the number of pods has changed")

@@ -14,8 +14,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// Neither an upgrade nor a replacement of ZooKeeper may change the rights of a Kerberos principal (decision 75). A server records both
-// without Kerberos too, because that may only be missing from this start, as when someone starts it by hand without its variables.
+// Neither an upgrade nor a replacement of ZooKeeper may change the rights of a Kerberos principal
+// (design note "Kerberos principals keep their rights"). A server records both without Kerberos
+// too, because that may only be missing from this start, as when someone starts it by hand without
+// its variables.
 
 var upTo07 = regexp.MustCompile(`^0\.[0-7]\.`)
 

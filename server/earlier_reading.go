@@ -16,9 +16,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// Each release has found more of the options that ZooKeeper's scripts pass to Java. A "reading" is the way in which one
-// release interprets those scripts. A server that has run with an earlier reading keeps it if the current one would stop the
-// server or change its settings. Once it has started with the current reading, it never goes back (decision 23).
+// Each release has found more of the options that ZooKeeper's scripts pass to Java. A "reading" is
+// the way in which one release interprets those scripts. A server that has run with an earlier
+// reading keeps it if the current one would stop the server or change its settings. Once it has
+// started with the current reading, it never goes back
+// (design note "The safer reading of a setting wins").
 
 // The versions whose readings a server can keep.
 const (

@@ -15,8 +15,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// In a zoo.cfg, a server's own line says where it listens, and the others' lines say how they dial it. Behind NAT or mapped ports,
-// the two differ, and the server continues with the others' line; see docs/decisions/0039.
+// In a zoo.cfg, a server's own line says where it listens, and the others' lines say how they dial
+// it. Behind NAT or mapped ports, the two differ, and the server continues with the others' line
+// (design note "A server listens where its own line says").
 
 // ownLineFile exists in the data directory of a server that has learned that its own line in zoo.cfg only says where it
 // listens. It holds that line's addresses.

@@ -14,8 +14,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Kubernetes ends pods without regard for the quorum: a rolling update ignores disruption budgets, and pods that are down. So a
-// server uses its grace period to wait until the cluster can do without it (decision 59).
+// Kubernetes ends pods without regard for the quorum: a rolling update ignores disruption budgets,
+// and pods that are down. So a server uses its grace period to wait until the cluster can do
+// without it (design note "A pod waits until it may stop").
 
 const (
 	// leaveTimeout is how long a pod may wait. The chart's grace period is longer.

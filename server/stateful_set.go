@@ -40,7 +40,8 @@ const (
 	alignTimeout = 20 * time.Second
 )
 
-// statefulSet keeps the members of a cluster equal to the pods that a StatefulSet should have (decision 14).
+// statefulSet keeps the members of a cluster equal to the pods that a StatefulSet should have
+// (design note "Members follow the replicas of a StatefulSet").
 type statefulSet struct {
 	name         string
 	url          string

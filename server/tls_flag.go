@@ -16,7 +16,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
-// --tls names files and turns TLS on, before the settings are validated. The settings decide the rest (decision 58).
+// --tls names files and turns TLS on, before the settings are validated. The settings decide the
+// rest (design note "The TLS flag only names files").
 
 // useTLS completes the settings with the directory or the secret that --tls names. t is nil as long as the node table is unknown;
 // the server's own certificate is then provisional.

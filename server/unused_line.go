@@ -13,8 +13,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/errno"
 )
 
-// A standalone ZooKeeper never listens at the host in its only server line, so many such lines name a host that does not exist. The
-// server then runs as if it had no line; see docs/decisions/0039.
+// A standalone ZooKeeper never listens at the host in its only server line, so many such lines name
+// a host that does not exist. The server then runs as if it had no line
+// (design note "A server listens where its own line says").
 
 // unusedLineFile is in the data directory of a standalone server that has never listened at the host in its server line.
 const unusedLineFile = "unused-line"

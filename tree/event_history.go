@@ -93,8 +93,9 @@ func (c *historyClock) advance(z zxid.Zxid, timeMs int64) {
 	c.epoch = z.Epoch()
 }
 
-// eventHistory has the events of all transactions after its floor, whether or not they were watched (decision 60). Like digestLog, it
-// is not part of the replicated state or of snapshots.
+// eventHistory has the events of all transactions after its floor, whether or not they were watched
+// (design note "Servers remember recent events"). Like digestLog, it is not part of the replicated
+// state or of snapshots.
 type eventHistory struct {
 	bytesMax   int64 // 0 if the tree keeps no events
 	chunkBytes int64

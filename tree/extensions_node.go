@@ -2,8 +2,9 @@ package tree
 
 import "github.com/zabkeeper/zabkeeper/wire"
 
-// extensionsNode answers reads of wire.PathExtensions (decision 4). It is not part of any tree: it has no
-// parent, no total includes it, and it never changes. Everyone may read it.
+// extensionsNode answers reads of wire.PathExtensions
+// (design note "Clients find extensions by a read"). It is not part of any tree: it has no parent,
+// no total includes it, and it never changes. Everyone may read it.
 var extensionsNode = virtualNode(wire.PathExtensions, wire.AppendExtensions(nil))
 
 // virtualNodes has the nodes that are not part of any tree.

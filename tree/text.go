@@ -11,10 +11,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A block keeps the texts of its nodes one after the other in one piece of memory (decision 16). The text of a node is its
-// revision, if it has one, its name and its data. A new text is appended. When the piece is full, the texts in use are copied
-// to a new one. So the bytes of a name never change, and strings may alias them. The bytes of the data change only in
-// replaceData, and no reader keeps a slice of them after releasing the tree's lock.
+// A block keeps the texts of its nodes one after the other in one piece of memory
+// (design note "Znodes store names instead of paths"). The text of a node is its revision, if it
+// has one, its name and its data. A new text is appended. When the piece is full, the texts in use
+// are copied to a new one. So the bytes of a name never change, and strings may alias them. The
+// bytes of the data change only in replaceData, and no reader keeps a slice of them after releasing
+// the tree's lock.
 //
 // A text of more than sharedTextMax bytes has its own piece of memory, so that copying the others takes little time.
 const (

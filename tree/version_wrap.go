@@ -6,8 +6,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// A version has 32 bits. After four billion changes it would be -1, which means "any" in a request, so two conditional writes
-// could both succeed. Apply must count as released versions do. So the leader prevents it before it proposes (decision 28).
+// A version has 32 bits. After four billion changes it would be -1, which means "any" in a request,
+// so two conditional writes could both succeed. Apply must count as released versions do. So the
+// leader prevents it before it proposes (design note "The leader screens writes").
 
 // Wrap says how near a transaction comes to the version -1.
 type Wrap struct {

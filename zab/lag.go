@@ -7,7 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file finds servers that answer, but do not keep up (decision 18).
+// This file finds servers that answer, but do not keep up
+// (design note "A leader with a stuck disk hands over late").
 
 // diskWatch times this server's disk while operations are under way. Timing only completed operations would miss a
 // sync that never returns.

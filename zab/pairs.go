@@ -6,8 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A follower that is a quorum together with its leader counts the two acknowledgements itself, which saves its
-// clients a round trip (rule a-pair-commits, decision 31).
+// A follower that is a quorum together with its leader counts the two acknowledgements itself,
+// which saves its clients a round trip (rule a-pair-commits).
 
 // pairRoundTripMin is the shortest round trip for which that is worth one more message for each sync.
 const pairRoundTripMin clock.Millis = 2

@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file tells a slow server from a dead one (rule slow-is-not-dead, decision 17).
+// This file tells a slow server from a dead one (rule slow-is-not-dead,
+// design note "Timeouts follow the network").
 
 const (
 	// roundTripsExtra is how many round trips a timeout grows by: enough to connect with TLS, or to repeat a lost packet.

@@ -14,7 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 )
 
-// A leader before 0.4.0 computes no margin, so the command itself checks which voters store a new record (decision 30).
+// A leader before 0.4.0 computes no margin, so the command itself checks which voters store a new
+// record (design note "The leader says which servers may stop").
 
 // rollCallPause is the time between two questions about what the followers have stored.
 const rollCallPause = 50 * time.Millisecond

@@ -16,7 +16,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// This file decides with which zoo.cfg and which of Java's options the link zkServer.sh starts a server (decision 23).
+// This file decides with which zoo.cfg and which of Java's options the link zkServer.sh starts a
+// server (design note "The safer reading of a setting wins").
 
 // startup is what ZooKeeper's script would give to Java.
 type startup struct {

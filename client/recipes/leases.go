@@ -10,8 +10,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// infixLease ends like infixLock, so a semaphore's lease is also an entry in the queue of a lock at the same path. The locks of all
-// versions and of kazoo therefore wait for it (decision 57).
+// infixLease ends like infixLock, so a semaphore's lease is also an entry in the queue of a lock at
+// the same path. The locks of all versions and of kazoo therefore wait for it
+// (design note "Locks and semaphores share one queue").
 const infixLease = "-lease" + infixLock
 
 // isLease reports whether a member of a lock's queue is a lease.

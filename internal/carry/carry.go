@@ -1,5 +1,6 @@
-// Package carry is the extension of the client protocol with which a balancer carries a connection to another server, unnoticed by
-// its client (decision 66).
+// Package carry is the extension of the client protocol with which a balancer carries a connection
+// to another server, unnoticed by its client
+// (design note "A sidecar moves connections between servers").
 //
 // Contract.
 //

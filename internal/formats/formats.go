@@ -9,8 +9,9 @@
 //
 //  1. The new version reads everything that earlier versions wrote. What differs is described here, and
 //     the packages that decode it ask this one.
-//  2. The new version increases Newest, and writes the new format only after an operator has turned it on (decision 76).
-//     Until then, any server can go back to an earlier version.
+//  2. The new version increases Newest, and writes the new format only after an operator has turned
+//     it on (design note "Only an operator turns a new format on"). Until then, any server can go
+//     back to an earlier version.
 //  3. Before a server writes the first byte of a new format into its data directory, it records the format's number there
 //     (package datadir). So an earlier program refuses the directory with a clear message, instead of reporting it as
 //     damaged.

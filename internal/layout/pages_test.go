@@ -83,18 +83,18 @@ func checkLinks(t *testing.T, dir, page string) (targets []string) {
 	return targets
 }
 
-// TestLinksOfPages: links between pages lead somewhere, and an index has one to every page.
+// TestLinksOfPages: links between pages lead somewhere, and the index has one to every page.
 func TestLinksOfPages(t *testing.T) {
 	fromIndex := []string{"docs/index.md"}
 	for _, page := range findPages(t, root, "*.md", "docs/*.md", "docs/*/*.md") {
 		targets := checkLinks(t, root, page)
-		if path.Base(page) == "index.md" {
+		if page == "docs/index.md" {
 			fromIndex = append(fromIndex, targets...)
 		}
 	}
 	for _, page := range findPages(t, root, "docs/*.md", "docs/*/*.md") {
 		if !slices.Contains(fromIndex, page) {
-			t.Errorf("no index.md has a link to %s", page)
+			t.Errorf("docs/index.md has no link to %s", page)
 		}
 	}
 }

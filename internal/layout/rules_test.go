@@ -1,13 +1,10 @@
 package layout
 
 import (
-	"fmt"
 	"go/ast"
-	"io/fs"
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -20,8 +17,11 @@ var (
 	// A section of docs/internals/rules.md: the rule's name, one paragraph, and its guards.
 	ruleSection = regexp.MustCompile(`(?m)^### (` + ruleName + `)\n\n(?:.+\n)+\n\*Guard:\* (.+)$`)
 	// One rule, or several with commas or "and" between them.
-	citedRules    = regexp.MustCompile(`\b[Rr]ule (` + ruleName + `)|\b[Rr]ules (` + ruleName + `(?:(?:,| and) ` + ruleName + `)*)`)
-	citedDecision = regexp.MustCompile(`\(decision\s([0-9]+)`)
+	citedRules = regexp.MustCompile(`\b[Rr]ule (` + ruleName + `)|\b[Rr]ules (` + ruleName + `(?:(?:,| and) ` + ruleName + `)*)`)
+	// The words that introduce a citation, and the heading if it follows them.
+	citedNote = regexp.MustCompile(`\bdesign note\b(?: "([^"]+)")?`)
+	// A page of docs/design has one such heading for each note.
+	noteHeading = regexp.MustCompile(`(?m)^## (.+)$`)
 	// A letter and a number, which readers cannot look up.
 	ruleCode = regexp.MustCompile(`\((?:rules? )?[A-Z]{1,2}[0-9]{1,2}[a-z]?\b[^)]*\)|^[A-Z][0-9]{1,2}\b[^:.]{0,20}:`)
 	mutant   = regexp.MustCompile(`^[A-Z][0-9]+[a-z]?$`)
@@ -67,14 +67,31 @@ func TestCommentsCiteDefinedRules(t *testing.T) {
 	}
 }
 
-// TestCommentsCiteDecisions: a comment may leave a long reason to a record, as in "(decision 8)".
-func TestCommentsCiteDecisions(t *testing.T) {
+// designNotes returns the headings of the notes in docs/design.
+func designNotes(t *testing.T) []string {
+	t.Helper()
+	var notes []string
+	for _, page := range findPages(t, root, "docs/design/*.md") {
+		text, _ := readPage(t, page)
+		for _, match := range noteHeading.FindAllStringSubmatch(text, -1) {
+			require.NotContains(t, notes, match[1], "%s repeats the heading of another note", page)
+			notes = append(notes, match[1])
+		}
+	}
+	return notes
+}
+
+// TestCommentsCiteDesignNotes: a comment may leave a long reason to docs/design, as in
+// (design note "Timeouts follow the network").
+func TestCommentsCiteDesignNotes(t *testing.T) {
+	notes := designNotes(t)
 	for _, s := range sources() {
 		for _, comment := range s.file.Comments {
-			for _, cited := range citedDecision.FindAllStringSubmatch(comment.Text(), -1) {
-				number, _ := strconv.Atoi(cited[1])
-				if found, _ := fs.Glob(os.DirFS(root), fmt.Sprintf("docs/decisions/%04d-*.md", number)); len(found) != 1 {
-					t.Errorf("%s: docs/decisions has %d records with the number %d", s.fset.Position(comment.Pos()), len(found), number)
+			text := strings.Join(strings.Fields(comment.Text()), " ")
+			for _, cited := range citedNote.FindAllStringSubmatch(text, -1) {
+				if !slices.Contains(notes, cited[1]) {
+					t.Errorf("%s: %s: cite a heading of docs/design, in quotation marks",
+						s.fset.Position(comment.Pos()), cited[0])
 				}
 			}
 		}

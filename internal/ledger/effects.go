@@ -40,7 +40,9 @@ func (l *Ledger) noteEffects(request []byte, code wire.ErrorCode) {
 		op, body = inner.Op, inner.Body
 	}
 	if !l.terms.NamesState && (code == wire.ErrMarshalling || code == wire.ErrQuotaExceeded) {
-		l.stay(Limit) // such a server may mean to close the connection once it has memory again (decision 32)
+		// Such a server may mean to close the connection once it has memory again
+		// (design note "Refusals suit the client libraries").
+		l.stay(Limit)
 		return
 	}
 	watchesMissingZnode := op == wire.OpExists && code == wire.ErrNoNode

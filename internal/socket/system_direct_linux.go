@@ -13,8 +13,9 @@ import (
 )
 
 // The calls below never wait, because the descriptor is non-blocking. So they bypass Go's
-// scheduler, which would prepare for a blocking call (decision 8). They are the calls for sockets, because read(2) and
-// writev(2) first pass through the kernel's checks for files.
+// scheduler, which would prepare for a blocking call
+// (design note "Sockets and the log bypass the Go scheduler"). They are the calls for sockets,
+// because read(2) and writev(2) first pass through the kernel's checks for files.
 
 // ReadNow calls recv(2) on a non-blocking socket, and repeats it if a signal interrupts it. It
 // returns 0 and no error at the end of the stream, and EAGAIN if there is nothing to read yet.

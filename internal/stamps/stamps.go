@@ -1,4 +1,5 @@
-// Package stamps keeps the files that say to which data directory a linked folder belongs (decision 70).
+// Package stamps keeps the files that say to which data directory a linked folder belongs
+// (design note "Records decide where the log is").
 //
 // Contract. A stamp that is missing or damaged proves nothing, and so causes no error.
 package stamps

@@ -1,5 +1,6 @@
-// Package steering decides which server a balancer moves a connection to, and when it leaves one (decision 74). It uses neither a clock
-// nor sockets, so the simulator runs it.
+// Package steering decides which server a balancer moves a connection to, and when it leaves one
+// (design note "A balancer judges servers by their answers"). It uses neither a clock nor sockets,
+// so the simulator runs it.
 //
 // Contract.
 //

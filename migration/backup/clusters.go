@@ -19,7 +19,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file decides which clusters continue a folder's history, and whether the folder has one newest state (decision 36).
+// This file decides which clusters continue a folder's history, and whether the folder has one
+// newest state (design note "Backups are ordered by their last transaction").
 
 var (
 	// ErrOtherCluster says that a state does not continue the backups in a folder.

@@ -23,9 +23,10 @@ func (f *Folder) Prune(ctx context.Context, keep int) (deleted []Kept, err error
 	return f.PruneAfter(ctx, list[0], keep)
 }
 
-// PruneAfter is called with a backup that was just made. It deletes the oldest backups of the same cluster, until keep are left
-// or the folder refuses one. It returns what it has deleted, also with an error. It never deletes that backup, the newest
-// state, an archive that is being written, or the backups of another cluster (decision 36).
+// PruneAfter is called with a backup that was just made. It deletes the oldest backups of the same
+// cluster, until keep are left or the folder refuses one. It returns what it has deleted, also with
+// an error. It never deletes that backup, the newest state, an archive that is being written, or
+// the backups of another cluster (design note "Backups are ordered by their last transaction").
 func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted []Kept, err error) {
 	list, leftovers, err := f.list(ctx)
 	if err != nil {

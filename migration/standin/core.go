@@ -387,7 +387,8 @@ func (c *Core) follow() {
 	next := c.self.Disk
 	switch {
 	case c.self.Step == Promised && leader.Step >= Accepted:
-		// Logs alone do not show every difference (decision 13).
+		// Logs alone do not show every difference
+		// (design note "A server continues with the files of ZooKeeper").
 		if next.Last != leader.Disk.Last || next.Digest != leader.Disk.Digest {
 			next.Last, next.Digest = leader.Disk.Last, leader.Disk.Digest
 			c.queueWork(Work{Copy: c.self.Leader, Disk: next})

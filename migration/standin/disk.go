@@ -65,8 +65,9 @@ func (d *Disk) newer(o *Disk) bool {
 	return d.Last > o.Last
 }
 
-// A ZooKeeper of an ensemble refuses to start if the first line of its file currentEpoch is not a number, and prints that line
-// (decision 13, rule close-while-founding).
+// A ZooKeeper of an ensemble refuses to start if the first line of its file currentEpoch is not a
+// number, and prints that line (design note "A server continues with the files of ZooKeeper", rule
+// close-while-founding).
 const (
 	closedLine = "zabkeeper has taken the place of this ZooKeeper; the rest of this file says how to go back"
 	closedText = `

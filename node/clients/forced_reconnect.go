@@ -5,8 +5,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 )
 
-// A recipe that has got an error, or whose event was withheld, waits until its client reconnects. So the server closes such a connection
-// once the cause is gone. Its session continues (decision 32).
+// A recipe that has got an error, or whose event was withheld, waits until its client reconnects.
+// So the server closes such a connection once the cause is gone. Its session continues
+// (design note "Refusals suit the client libraries").
 
 // reconnectBelow makes a later sweep close the connection, once the part uses fewer than these bytes. mu is held.
 func (c *Conn) reconnectBelow(part Part, bytes int64) {

@@ -7,8 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
-// forward passes the client on to the cluster that this one copies, or that is taking its place. If there is none, it
-// turns the client away. The copy answers nothing itself (decision 11).
+// forward passes the client on to the cluster that this one copies, or that is taking its place. If
+// there is none, it turns the client away. The copy answers nothing itself
+// (design note "New servers proxy their clients").
 func (c *Conn) forward() worker.State {
 	c.s.state.RLock()
 	m := c.s.state.Current().Tree.Mirror()

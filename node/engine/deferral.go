@@ -6,7 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// While a server syncs a batch, new writes can only join the next one (decision 9). So they do not wake the event loop, but wait
+// While a server syncs a batch, new writes can only join the next one
+// (design note "Waiting writes form the next batch"). So they do not wake the event loop, but wait
 // for its next step. A follower then forwards them in one frame, together with its acknowledgement.
 
 const (

@@ -6,7 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 )
 
-// drain is a server's preparation to stop (rule drain-leaves-no-doubt, decision 25). Its stage is the serving.Shutdown.
+// drain is a server's preparation to stop (rule drain-leaves-no-doubt,
+// design note "A stopping server answers what it has accepted"). Its stage is the serving.Shutdown.
 type drain struct {
 	since time.Duration
 	limit time.Duration // how long it may take

@@ -11,7 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// ownVote says whether the vote of this server's data directory has gone to another one (decision 49).
+// ownVote says whether the vote of this server's data directory has gone to another one
+// (design note "Two machines may run with one number").
 type ownVote struct {
 	asOf atomic.Uint64 // see Engine.VotesAsOf
 

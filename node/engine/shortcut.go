@@ -7,7 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file decides when an empty server or a new backup gets a snapshot although the log has all records (decision 73).
+// This file decides when an empty server or a new backup gets a snapshot although the log has all
+// records (design note "Returning servers get the log").
 
 const (
 	// A log is too long to send if it exceeds both the size of longLogSnapshots snapshots and longLogBytesMin.

@@ -109,8 +109,9 @@ const (
 	quietRecords = 5000
 )
 
-// snapshotIfQuiet starts the snapshot of a large tree early if the server has time to spare. Replaying a record takes about twice as
-// long as restoring a node, so a restart then spends no more time on the log than on the snapshot (decision 47).
+// snapshotIfQuiet starts the snapshot of a large tree early if the server has time to spare.
+// Replaying a record takes about twice as long as restoring a node, so a restart then spends no
+// more time on the log than on the snapshot (design note "Quiet servers take snapshots early").
 func (e *Engine) snapshotIfQuiet() {
 	snapshots := &e.snapshots
 	elapsed := e.lastTick - snapshots.countedAt

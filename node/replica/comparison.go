@@ -11,8 +11,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file lets servers compare their trees (decision 71). The leader asks for the digest after the last record of its log. No follower
-// has applied a later one, because those follow the question on the same link. So servers need not remember past digests.
+// This file lets servers compare their trees (design note "Servers compare their trees"). The
+// leader asks for the digest after the last record of its log. No follower has applied a later one,
+// because those follow the question on the same link. So servers need not remember past digests.
 
 // In these messages, Seq is the record after which the trees are compared. Releases before 0.8.0 ignore them.
 const (

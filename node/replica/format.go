@@ -9,8 +9,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file turns data format 3 on (decision 76). Earlier releases stop at its first record, so the leader's check protects the
-// cluster's availability, and not its data.
+// This file turns data format 3 on (design note "Only an operator turns a new format on"). Earlier
+// releases stop at its first record, so the leader's check protects the cluster's availability, and
+// not its data.
 
 func asksForFormat(reconfig *tree.Transaction) bool {
 	var req wire.ReconfigRequest

@@ -14,7 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file answers "may I stop this server?" (decision 30).
+// This file answers "may I stop this server?"
+// (design note "The leader says which servers may stop").
 
 // tally is what a leader knows about the voters of the configurations in force.
 type tally struct {

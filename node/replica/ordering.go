@@ -9,9 +9,10 @@ import (
 
 // ordering holds the transactions that a leader has not ordered yet.
 //
-// While a batch is being committed, new transactions wait, and then form the next batch (decision 9). If almost nothing
-// is in flight, transactions do not wait. If the followers are so far away that a tick passes before they
-// answer, the leader waits only until a batch is on its own disk, so several batches can be in flight.
+// While a batch is being committed, new transactions wait, and then form the next batch
+// (design note "Waiting writes form the next batch"). If almost nothing is in flight, transactions
+// do not wait. If the followers are so far away that a tick passes before they answer, the leader
+// waits only until a batch is on its own disk, so several batches can be in flight.
 type ordering struct {
 	waiting          []byte    // framed transactions in order of arrival
 	newest           zxid.Zxid // the last record of the newest batch

@@ -2,8 +2,9 @@ package replica
 
 import "github.com/zabkeeper/zabkeeper/tree"
 
-// outbox keeps the transactions of this server's clients until they are applied, so that they outlive the leader, or the link to
-// it (rule resend-behind-a-barrier, decision 24).
+// outbox keeps the transactions of this server's clients until they are applied, so that they
+// outlive the leader, or the link to it (rule resend-behind-a-barrier,
+// design note "Clients wait through a change of leader").
 //
 // An interruption is any time in which this server does not serve. After it, a transaction that was sent may be in some log,
 // in the leader's queue, or nowhere. So the server first sends a barrier. What was not applied before the barrier never will

@@ -7,8 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A full tree may still grow by what keeps applications alive: ephemeral znodes, and small znodes such as their parents. It may also
-// grow by what an operator needs against a leak: quotas and ACLs (decision 32).
+// A full tree may still grow by what keeps applications alive: ephemeral znodes, and small znodes
+// such as their parents. It may also grow by what an operator needs against a leak: quotas and ACLs
+// (design note "Refusals suit the client libraries").
 
 // The reserves end one after the other, so that a leak of one kind leaves space for the next. A unit is a 64th of the limit.
 const (

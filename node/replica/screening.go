@@ -8,8 +8,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// The leader screens each transaction before it proposes it, and makes the checks that Apply must not make: the limit of the
-// tree's size, and versions that would wrap to -1 (decision 28).
+// The leader screens each transaction before it proposes it, and makes the checks that Apply must
+// not make: the limit of the tree's size, and versions that would wrap to -1
+// (design note "The leader screens writes").
 
 // screening accounts for what the leader has proposed, and its tree does not show yet. It keeps only two sums, and needs no
 // memory for each record: once all records of older are applied, newer becomes older. So a record may be counted for a while

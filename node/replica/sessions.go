@@ -116,7 +116,8 @@ func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink S
 		sink.SessionClosed(res)
 	default:
 		if txn.Origin == r.opt.Zab.Self {
-			// These are ordinary transactions, which servers of every version apply alike (decision 21).
+			// These are ordinary transactions, which servers of every version apply alike
+			// (design note "A restore uses ordinary transactions").
 			for _, s := range res.Outdated {
 				r.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCloseSession, Origin: txn.Origin, Session: s}))
 			}

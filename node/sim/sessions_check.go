@@ -76,9 +76,11 @@ type exchange struct{ sent, answered int64 }
 
 // noteExchange checks what an answer tells a client about its session.
 //
-// No answer may come to a request that was sent well after the session had expired. And the answer to a sync must prove what
-// lock holders rely on (decision 22): that the leader has heard of the requests that were answered a quarter of the timeout
-// before the sync was sent. A later leader gives the session a full timeout anyway.
+// No answer may come to a request that was sent well after the session had expired. And the answer
+// to a sync must prove what lock holders rely on
+// (design note "The leader confirms that a lock is still held"): that the leader has heard of the
+// requests that were answered a quarter of the timeout before the sync was sent. A later leader
+// gives the session a full timeout anyway.
 func (c *client) noteExchange(q *call) {
 	ch, quarter := c.w.check, int64(c.timeoutMs)*1000/4
 	if at, expired := ch.expiredAt[uint64(c.session)]; expired && q.sentAt > at+quarter && !c.conn.excusedByStall(q.sentAt) {

@@ -1,4 +1,5 @@
-// Package worker divides the work of a server's goroutines into steps (decision 10).
+// Package worker divides the work of a server's goroutines into steps
+// (design note "A server decides in steps").
 //
 // Contract. A step does one bounded piece of work and waits for nothing but the disk. It takes its locks
 // once, in the order that package node documents, and releases them together. So every possible interleaving

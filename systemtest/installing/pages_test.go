@@ -97,11 +97,11 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// pagesOfManual returns the paths of today's pages, without the numbered decision records.
+// pagesOfManual returns the paths of today's pages.
 func pagesOfManual(t *testing.T) []string {
 	t.Helper()
 	var pages []string
-	for _, pattern := range []string{"../../docs/*.md", "../../docs/*/[a-z]*.md"} {
+	for _, pattern := range []string{"../../docs/*.md", "../../docs/*/*.md"} {
 		found, err := filepath.Glob(pattern)
 		require.NoError(t, err)
 		pages = append(pages, found...)

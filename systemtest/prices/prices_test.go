@@ -53,8 +53,9 @@ var (
 	prices = []price{toReturning, toEmptied, toBackup, diskSpace, memory, restartRead, syncs}
 )
 
-// marginOverSnapshot is the margin of toReturning beside 0.9.0. Only that release sent a snapshot, which erased the server's history
-// (decision 73). With large values, that took 127 to 144 MB, and the log takes 170 MB.
+// marginOverSnapshot is the margin of toReturning beside 0.9.0. Only that release sent a snapshot,
+// which erased the server's history (design note "Returning servers get the log"). With large
+// values, that took 127 to 144 MB, and the log takes 170 MB.
 const marginOverSnapshot = 1.5
 
 // bill has the prices of one program.

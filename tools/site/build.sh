@@ -14,9 +14,9 @@ cp CONTRIBUTING.md CHANGELOG.md "$work/docs"
 cp tools/site/zensical.toml "$work"
 sed -i -E 's#\]\(docs/#](#g; s#\]\(([A-Z]+\.md)\)#](\1)#g' "$work"/docs/{CONTRIBUTING,CHANGELOG}.md
 find "$work/docs" -name '*.md' -exec sed -i -E 's#\]\(\.\./((\.\./)?(CONTRIBUTING|CHANGELOG)\.md)#](\1#g; s#\]\(\.\./\.\./(([a-z]+/|README)[^)]*)\)#](https://github.com/zabkeeper/zabkeeper/blob/main/\1)#g' {} +
-# The search ranks headings first, so decisions and rules would come before the users' pages. It leaves them out.
-sed -i '1i ---\nsearch:\n  exclude: true\n---\n' "$work"/docs/decisions/[0-9]*.md "$work/docs/internals/rules.md"
-# The navigation has the headings of the first page, with the links below them, and those of the index of a folder below that.
+# The search ranks headings first, so design notes and rules would come before the users' pages. It leaves them out.
+sed -i '1i ---\nsearch:\n  exclude: true\n---\n' "$work"/docs/design/*.md "$work/docs/internals/rules.md"
+# The navigation has the headings of the first page, with the links below them.
 "$python" - "$work" <<'END'
 import json, pathlib, re, sys
 work = pathlib.Path(sys.argv[1])
@@ -24,13 +24,8 @@ work = pathlib.Path(sys.argv[1])
 def part(title, pages):
     return "{ %s = [%s] }" % (json.dumps(title), ", ".join(pages))
 
-def pages(text, folder=""):
-    for title, page in re.findall(r"\[([^]]+)\]\(([\w/-]+\.md)\)", text):
-        if page.endswith("/index.md"):
-            below = page.removesuffix("index.md")
-            yield part(title, [json.dumps(page), *pages((work / "docs" / page).read_text(), below)])
-        else:
-            yield json.dumps(folder + page)
+def pages(text):
+    return map(json.dumps, re.findall(r"\]\(([\w/-]+\.md)\)", text))
 
 _, *parts = re.split(r"(?m)^## (.+)$", (work / "docs/index.md").read_text())
 nav = ['"index.md"'] + [part(title, pages(text)) for title, text in zip(parts[::2], parts[1::2])]

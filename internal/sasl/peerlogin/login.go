@@ -1,9 +1,10 @@
 // Package peerlogin lets one server log in to another with DIGEST-MD5, as ZooKeeper does with quorum.auth.
 //
-// A login is a step at the beginning of a connection, and takes two round trips. It does not wrap the connection, and
-// neither signs nor encrypts what follows (decision 80). It reads no byte beyond its own records, and needs a few
-// kilobytes. The connection's owner sets the deadline, and closes the connection after an error. No error contains a
-// password.
+// A login is a step at the beginning of a connection, and takes two round trips. It does not wrap
+// the connection, and neither signs nor encrypts what follows
+// (design note "Servers log in before the hello"). It reads no byte beyond its own records, and
+// needs a few kilobytes. The connection's owner sets the deadline, and closes the connection after
+// an error. No error contains a password.
 package peerlogin
 
 import (

@@ -1,4 +1,5 @@
-// Package realms decides how a server treats Kerberos principals if its zoo.cfg does not say so (decision 75).
+// Package realms decides how a server treats Kerberos principals if its zoo.cfg does not say so
+// (design note "Kerberos principals keep their rights").
 //
 // Releases have read the same file in different ways, so each cluster keeps the Mode with which it began. Its servers store
 // that mode in their data directories, and announce it in their hellos.

@@ -1,8 +1,9 @@
 // Package admission limits the memory of the requests that a server has received from all its clients, and not answered yet: writes in
 // flight, requests that wait in queues, and large requests.
 //
-// Contract. At the first two limits the server stops reading, so further bytes wait in the client, and short requests pass (decision 33).
-// Only the limits of Throttle, which ZooKeeper has too, refuse anything. All methods may be called with any lock held.
+// Contract. At the first two limits the server stops reading, so further bytes wait in the client,
+// and short requests pass (design note "Memory is counted or given back"). Only the limits of
+// Throttle, which ZooKeeper has too, refuse anything. All methods may be called with any lock held.
 package admission
 
 import (

@@ -1,5 +1,5 @@
-// Package budget decides which of many clients may begin costly work: receiving a long request, encoding a long reply, or changing
-// many watches (decision 51).
+// Package budget decides which of many clients may begin costly work: receiving a long request,
+// encoding a long reply, or changing many watches (design note "Small work passes large work").
 //
 // A client claims the bytes that its work needs, and waits without any lock until the claim is granted. A budget limits the granted
 // claims in number, so that processors stay free for the event loop, and in bytes.

@@ -1,8 +1,9 @@
 // Package dialect shapes requests and replies for the library at the other end. ZooKeeper's clients, ClickHouse and zabkeeper's own
 // client differ in how long their messages may be, in the errors that they survive, and in the list of members that they need.
 //
-// Contract. A client that has shown no extension gets only what ZooKeeper would send (decision 32). The caller guards a Client with the
-// lock of its identity.
+// Contract. A client that has shown no extension gets only what ZooKeeper would send
+// (design note "Refusals suit the client libraries"). The caller guards a Client with the lock of
+// its identity.
 package dialect
 
 import (

@@ -1,4 +1,5 @@
-// Package digests finds servers whose trees differ although they have applied the same records (decision 71).
+// Package digests finds servers whose trees differ although they have applied the same records
+// (design note "Servers compare their trees").
 //
 // A leader names a record, and gathers in a Round the digest that each server has after it. If they are not all equal, the result is a
 // Mismatch. It blames a server only if more than half of all voters agree on another digest, because an operator will discard that

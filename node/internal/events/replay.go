@@ -13,9 +13,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A client that renews its watches can get the events that it has missed (decision 60). The renewal puts a cursor on the tree's
-// history into the output, before its reply. Later events queue behind the cursor, so none is lost or repeated where the
-// replay ends and live events begin.
+// A client that renews its watches can get the events that it has missed
+// (design note "Servers remember recent events"). The renewal puts a cursor on the tree's history
+// into the output, before its reply. Later events queue behind the cursor, so none is lost or
+// repeated where the replay ends and live events begin.
 
 // Replay is a renewal of watches for which the client gets missed events.
 type Replay struct {

@@ -9,8 +9,9 @@ import (
 // unauthenticatedBytesMax is the budget for long frames of clients that have not logged in yet. Only a Kerberos ticket needs it.
 const unauthenticatedBytesMax = 256 << 10
 
-// Budgets are the memory for frames that do not fit into an ordinary buffer. A client needs to send only four bytes to make a claim,
-// so those without a session or a required login must not compete with the others (decision 33).
+// Budgets are the memory for frames that do not fit into an ordinary buffer. A client needs to send
+// only four bytes to make a claim, so those without a session or a required login must not compete
+// with the others (design note "Memory is counted or given back").
 type Budgets struct {
 	Admitted, Unauthenticated *budget.Budget
 }

@@ -1,5 +1,6 @@
-// Package roster holds what a server knows about the other servers, and decides which of them it accepts and dials
-// (decision 34). Four rules say who a server is (decision 72).
+// Package roster holds what a server knows about the other servers, and decides which of them it
+// accepts and dials (design note "One roster has all facts about other servers"). Four rules say
+// who a server is (design note "Addresses and settings tell a move from a copy").
 //
 // There is one record for each server number. It has the server's relation to this one, its addresses, the data directories that have
 // used the number, the round trip, and the last problem with its connection. Three methods give a record its life cycle:

@@ -9,8 +9,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A lost machine may start again after another one has got its vote. It still has the members as it knew them, and says so in
-// its hello. That tells it apart from a new data directory that waits for its vote (decision 49).
+// A lost machine may start again after another one has got its vote. It still has the members as it
+// knew them, and says so in its hello. That tells it apart from a new data directory that waits for
+// its vote (design note "Two machines may run with one number").
 
 // ReplacedError refuses a voter whose vote has gone to another data directory.
 type ReplacedError struct {

@@ -1,4 +1,5 @@
-// Package serving holds the one answer to the question whether a server serves clients, and which ones (decision 40).
+// Package serving holds the one answer to the question whether a server serves clients, and which
+// ones (design note "One state says whether clients are served").
 //
 // Contract. A Machine has a State and a Shutdown. Only Become and Advance change them. The event loop decides the
 // state; any goroutine may read both, or advance the shutdown. Reading takes no lock. The package does not touch
@@ -28,8 +29,9 @@ const (
 	Hidden
 	// Mirrored lets clients read such a copy.
 	Mirrored
-	// Holding keeps the clients of ReadWrite connected while there is no leader. They get the answers to accepted
-	// requests as their records are applied, but the server accepts no further request (decision 24).
+	// Holding keeps the clients of ReadWrite connected while there is no leader. They get the
+	// answers to accepted requests as their records are applied, but the server accepts no further
+	// request (design note "Clients wait through a change of leader").
 	Holding
 )
 
@@ -51,9 +53,10 @@ func (s State) Allows(next State) bool { return slices.Contains(transitions[s], 
 // Open reports whether connections may accept requests.
 func (s State) Open() bool { return s != Closed && s != Holding }
 
-// Shutdown says how far a server has come on its way to stop. It only advances, and may skip stages. It is separate
-// from the State, because a server that drains still serves its clients, or holds them through a change of leader
-// (decision 25).
+// Shutdown says how far a server has come on its way to stop. It only advances, and may skip
+// stages. It is separate from the State, because a server that drains still serves its clients, or
+// holds them through a change of leader
+// (design note "A stopping server answers what it has accepted").
 type Shutdown uint32
 
 // The stages of a shutdown, in order.

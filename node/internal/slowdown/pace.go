@@ -35,9 +35,11 @@ type Pace struct {
 	restoring int
 }
 
-// A holder of a lock asks the leader eight times in a session timeout whether it still has it, and gives the lock up if the answers
-// are late (decision 22). So such a confirmation never waits. When the next one is overdue, it is probably behind other requests of
-// the connection, so these pass, too. The times are in 32nds of the timeout.
+// A holder of a lock asks the leader eight times in a session timeout whether it still has it, and
+// gives the lock up if the answers are late
+// (design note "The leader confirms that a lock is still held"). So such a confirmation never
+// waits. When the next one is overdue, it is probably behind other requests of the connection, so
+// these pass, too. The times are in 32nds of the timeout.
 const (
 	confirmationPeriod  = 4
 	confirmationOverdue = 5

@@ -1,5 +1,6 @@
-// Package snapshotrule says how much a server may log before it takes a snapshot: what its settings say, or more if that would
-// not pay for a snapshot of its tree (decision 73).
+// Package snapshotrule says how much a server may log before it takes a snapshot: what its settings
+// say, or more if that would not pay for a snapshot of its tree
+// (design note "Larger trees get fewer snapshots").
 //
 // Contract. The rule is a pure function. Only a setting can make its result exceed RecordsMax or BytesMax.
 package snapshotrule
@@ -93,7 +94,7 @@ func (s *State) worth() Log {
 	records := recordsPerNode * s.Saved.Nodes
 	bytes := records*recordBytes + s.Saved.Bytes/2
 	if s.Quiet {
-		records = min(records, s.Settings.Records+s.Saved.Nodes/4) // decision 47
+		records = min(records, s.Settings.Records+s.Saved.Nodes/4) // design note "Quiet servers take snapshots early"
 	}
 
 	values := s.Current.Bytes - s.Current.Nodes*recordBytes

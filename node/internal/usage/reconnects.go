@@ -2,9 +2,10 @@ package usage
 
 import "sync"
 
-// A recipe that runs in the background, such as Curator's LeaderLatch or kazoo's DataWatch, stops at an error until its client
-// reconnects. So if a connection got an error for a watch or a lock, the server closes it once memory is free again. Its
-// session continues (decision 32).
+// A recipe that runs in the background, such as Curator's LeaderLatch or kazoo's DataWatch, stops
+// at an error until its client reconnects. So if a connection got an error for a watch or a lock,
+// the server closes it once memory is free again. Its session continues
+// (design note "Refusals suit the client libraries").
 
 // Reconnect has a number of bytes for each Part. A connection is closed when the usage of that part falls below it; 0 for never.
 type Reconnect [Parts]int64

@@ -15,8 +15,10 @@ type TLSBuffers struct{ bytes atomic.Int64 }
 // InUse reports whether any connection is encrypted.
 func (t *TLSBuffers) InUse() bool { return t.bytes.Load() > 0 }
 
-// Excess returns how much of the buffers does not fit into the memory that the parts leave free of room, which is 0 for no limit. Only
-// that counts toward the sessions, so a limit admits as many sessions with TLS as without, unless the server runs short (decision 44).
+// Excess returns how much of the buffers does not fit into the memory that the parts leave free of
+// room, which is 0 for no limit. Only that counts toward the sessions, so a limit admits as many
+// sessions with TLS as without, unless the server runs short
+// (design note "An upgrade keeps the default limits").
 func (t *TLSBuffers) Excess(room int64, withoutTLS [Parts]Usage) int64 {
 	if room == 0 {
 		return 0

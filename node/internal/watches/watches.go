@@ -1,8 +1,10 @@
 // Package watches sets and drops the watches of a connection, within the server's limit for their memory.
 //
-// Libraries take an error for a watch as final: a cache or an election that gets one stops until its client reconnects. So at the
-// limit, a server refuses only what has no other bound, ever more watches on znodes that do not exist, and it makes that client
-// reconnect when memory is free again. For all other watches, it disconnects the largest watchers (decision 32).
+// Libraries take an error for a watch as final: a cache or an election that gets one stops until
+// its client reconnects. So at the limit, a server refuses only what has no other bound, ever more
+// watches on znodes that do not exist, and it makes that client reconnect when memory is free
+// again. For all other watches, it disconnects the largest watchers
+// (design note "Refusals suit the client libraries").
 //
 // Contract. The package locks the registry of watches itself. Unless a method says otherwise, the caller has locked the state for
 // reading, and guards the Watcher with the lock of its identity.

@@ -11,7 +11,8 @@ import (
 )
 
 // Linux does a sync in its own threads (io_submit with IOCB_CMD_FDSYNC, 4.18 and later) and reports
-// the end through an eventfd, for which a goroutine waits as for a socket (decision 8). See also writeRing.
+// the end through an eventfd, for which a goroutine waits as for a socket
+// (design note "Sockets and the log bypass the Go scheduler"). See also writeRing.
 
 // From include/uapi/linux/aio_abi.h.
 const (

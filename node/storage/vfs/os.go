@@ -15,8 +15,8 @@ type OS struct{}
 
 var _ FS = OS{}
 
-// osFile writes with Go's normal system calls, because a write can wait, even if it only copies to the page cache
-// (decision 8).
+// osFile writes with Go's normal system calls, because a write can wait, even if it only copies to
+// the page cache (design note "Sockets and the log bypass the Go scheduler").
 type osFile struct {
 	*os.File
 	names *nameCheck

@@ -87,9 +87,10 @@ func leadsTo(name string, f *os.File) (bool, error) {
 	return os.SameFile(own, named), nil
 }
 
-// nameCheck caches the fact that a name refers to an open file, so that the log can check before every write. A real lookup
-// may wait for the disk, so it must be announced to Go's scheduler, and that would add a tenth to the cost of a write
-// (decision 8).
+// nameCheck caches the fact that a name refers to an open file, so that the log can check before
+// every write. A real lookup may wait for the disk, so it must be announced to Go's scheduler, and
+// that would add a tenth to the cost of a write
+// (design note "Sockets and the log bypass the Go scheduler").
 type nameCheck struct {
 	mu sync.Mutex
 	// name led to the file at the time checkedAt, when the kernel's own path for the file was kernelPath.

@@ -57,8 +57,9 @@ type ringResult struct {
 	_      uint32
 }
 
-// writeRing carries out one write at a time and the sync after it, both in a thread of the kernel. So they take one
-// system call, which never waits and need not involve Go's scheduler (decision 8).
+// writeRing carries out one write at a time and the sync after it, both in a thread of the kernel.
+// So they take one system call, which never waits and need not involve Go's scheduler
+// (design note "Sockets and the log bypass the Go scheduler").
 type writeRing struct {
 	file      *os.File
 	fd        uintptr

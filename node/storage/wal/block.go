@@ -9,7 +9,8 @@ import (
 // compressMinBytes is the length above which compression pays off. A disk writes at least one sector anyway.
 const compressMinBytes = sectorBytes
 
-// packer compresses the records of each frame on its own (decision 7), and reuses its buffer.
+// packer compresses the records of each frame on its own
+// (design note "Each log frame is compressed on its own"), and reuses its buffer.
 type packer struct{ buf []byte }
 
 // pack returns the compressed records, valid until the next call, or nil if compression does not

@@ -1,7 +1,8 @@
 // Package places decides where a server's data and its log are.
 //
-// Every reader finds the log at "log" in the data directory, which may be a symbolic link. A copy or a move of the directory keeps that
-// link, so it can contradict the settings, or lead into another server's files. Three rules settle that (decision 70):
+// Every reader finds the log at "log" in the data directory, which may be a symbolic link. A copy
+// or a move of the directory keeps that link, so it can contradict the settings, or lead into
+// another server's files. Three rules settle that (design note "Records decide where the log is"):
 //
 //  1. The server switches to the log in dataLogDir only if that log is proven to have all of the server's records. Without that
 //     proof, the server keeps the linked log, and reports that it does. If the log in dataLogDir has later or different writes,
@@ -12,6 +13,10 @@
 //
 // The evidence is the records themselves, and stamps. A stamp is a small file in a data directory and in each linked folder. It names
 // the data directory that used the folder last, and counts that directory's starts. A run lasts from a server's start to its exit.
+//
+// A copy passes for a move if its original has been renamed since, or has the same path in another
+// container. After a crash, another copy's snapshot passes for the server's own if their epochs and
+// members agree, and no znode's time contradicts the log.
 //
 // Contract: Find only reads, so 'config check' predicts a start, also beside a running server. Open changes only the link and the
 // stamps. Neither moves or deletes a record.

@@ -1,6 +1,7 @@
-// Package nodetable decides what an edited node table asks for, and when the members may follow it (decision 12). This is
-// policy, and no part of the protocol: its result is an ordinary change of members, which the broadcast checks and orders
-// like one that an operator has asked for.
+// Package nodetable decides what an edited node table asks for, and when the members may follow it
+// (design note "Members follow the node table"). This is policy, and no part of the protocol: its
+// result is an ordinary change of members, which the broadcast checks and orders like one that an
+// operator has asked for.
 //
 // Contract. The package is pure and has no state. The caller describes a Situation, and carries out the Step.
 package nodetable

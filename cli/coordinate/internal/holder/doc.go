@@ -1,4 +1,5 @@
-// Package holder keeps the session of a lock out of the reach of job control, so that a suspended job keeps its lock (decision 56).
+// Package holder keeps the session of a lock out of the reach of job control, so that a suspended
+// job keeps its lock (design note "A suspended job keeps its lock").
 //
 // On a terminal there are two processes. The one that the shell has started is the supervisor. It starts this program again as the
 // holder, relays its signals to the holder, and waits. The holder waits for the lock, starts the command in the supervisor's process

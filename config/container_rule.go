@@ -10,7 +10,7 @@ import (
 
 // This file decides whether a container starts, once its image is chosen. The container_unused files
 // only list what the operator has given and the server would not use. They refuse nothing, so that
-// no case falls between two guards.
+// no case falls between two guards (design note "One rule decides whether a container starts").
 
 // contents says whose data the server's directories hold.
 type contents int

@@ -9,7 +9,8 @@ import (
 // A command such as 'backup create' may run where no server can call it. So it also opens the
 // connection on which a server sends to it: the return connection. That has the same TLS, login and
 // hellos as any other, and Options.Greet decides about it. Its messages are those for the caller's
-// number, so it is used only for a peer without places. A peer with an address is always dialled.
+// number, so it is used only for a peer without places. A peer with an address is always dialled
+// (design note "A backup opens its own connections").
 
 // serveBothWays is serve for a peer that waits for a return connection. That belongs to c, because
 // the next hello may come from a release that does not know it.

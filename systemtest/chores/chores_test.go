@@ -58,7 +58,8 @@ func TestChores(t *testing.T) {
 	}
 }
 
-// TestTrialOnACopyOfAMember follows docs/operate/staging.md, with a backup and with a copied directory.
+// TestTrialOnACopyOfAMember makes the staging cluster of docs/operate/backups.md, with a backup and
+// with a copied directory.
 func TestTrialOnACopyOfAMember(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 10)

@@ -299,6 +299,7 @@ func (c *Client) receive(body []byte) error {
 	c.lease.record(req.sent, c.timeout)
 	if req.phase != phaseNew {
 		c.gotReply = true
+		c.lastAnswer = time.Now()
 	}
 	c.finish(req, r.Rest(), h.Err.Err())
 	return c.final

@@ -64,8 +64,8 @@ type Options struct {
 	RetryReads bool
 	// AnswerTimeout limits how long each request waits for a connection and its answer, also
 	// within a call that sends many, such as DeleteAll. The call then fails with
-	// context.DeadlineExceeded. With RetryReads, it replaces the limit of five attempts. 0 is no
-	// limit.
+	// context.DeadlineExceeded. The time starts again whenever an earlier request is answered.
+	// RetryReads makes more than five attempts if they fit into this time. 0 is no limit.
 	AnswerTimeout time.Duration
 	// StepwiseParents makes CreateOptions.Parents work with ZooKeeper, except in a Multi. There the client creates the
 	// missing parents as EnsurePath does: they get DefaultACL instead of the znode's ACL, and stay if a later step

@@ -60,18 +60,18 @@ func (c *Client) do(ctx context.Context, req *request) ([]byte, error) {
 		return nil, fmt.Errorf("%w: it has %d bytes, and the limit is %d", ErrTooLarge, len(req.frame)-wire.FrameHeaderBytes,
 			c.opt.FrameBytesMax)
 	}
-	attemptsMax := readAttemptsMax
+	var retryUntil time.Time
 	if c.opt.AnswerTimeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.opt.AnswerTimeout)
-		defer cancel()
-		attemptsMax = math.MaxInt
+		retryUntil = time.Now().Add(c.opt.AnswerTimeout)
+		var stop func()
+		ctx, stop = c.withAnswerTimeout(ctx)
+		defer stop()
 	}
 	for attempt := 1; ; attempt++ {
 		if err := c.submit(ctx, req); err != nil {
 			return nil, err
 		}
-		if attempt == attemptsMax || !c.shouldRetry(req) {
+		if !c.shouldRetry(req) || attempt >= readAttemptsMax && time.Now().After(retryUntil) {
 			break
 		}
 	}

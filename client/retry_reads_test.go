@@ -2,6 +2,8 @@ package client_test
 
 import (
 	"context"
+	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -86,5 +89,36 @@ func TestAnswerTimeoutAppliesToEachRequest(t *testing.T) {
 		require.ErrorIs(w, err, context.DeadlineExceeded)
 		require.Equal(w, timeout, time.Since(began))
 		w.server.Refuse(false)
+	})
+}
+
+// slowConn receives 1,000 bytes a second.
+type slowConn struct{ net.Conn }
+
+func (c slowConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p[:min(len(p), 100)])
+	time.Sleep(time.Duration(n) * time.Millisecond) // the time is fake
+	return n, err
+}
+
+func TestAnswerTimeoutSparesRequestsBehindLargeAnswers(t *testing.T) {
+	withFixture(t, client.Options{}, func(w *fixture) {
+		w.create("/large", strings.Repeat("x", 1000))
+		c, err := client.Dial(w.Context(), client.Options{
+			Servers:       []string{"distant:2181"},
+			AnswerTimeout: 3 * time.Second,
+			Dialer: func(ctx context.Context, network, address string) (net.Conn, error) {
+				conn, err := w.server.Dial(ctx, network, address)
+				return slowConn{conn}, err
+			},
+		})
+		require.NoError(w, err)
+		defer func() { require.NoError(w, c.Close(w.Context())) }()
+
+		const reads = 10
+		require.NoError(w, parallel.UntilError(reads, reads, func(int) error {
+			_, _, err := c.Get(w.Context(), "/large")
+			return err
+		}))
 	})
 }

@@ -27,6 +27,7 @@ type importer struct {
 	subtree.Import
 	env                    *cluster.Environment
 	created, changed, kept int
+	warnedOfOpening        bool
 }
 
 func newImportCommand(env *cluster.Environment) *cobra.Command {
@@ -98,6 +99,7 @@ func (im *importer) run(ctx context.Context, args []string) error {
 		return console.Exit(console.StatusNoServers, err)
 	}
 	defer cluster.Close(im.Client)
+	im.Opening = im.warnOfOpening
 	err = im.CompareBatches(ctx, textfile.NewStrictReader(nodes), func(changes []*subtree.Change) error {
 		return im.apply(ctx, changes)
 	})
@@ -125,6 +127,16 @@ func (im *importer) run(ctx context.Context, args []string) error {
 }
 
 func (im *importer) warn(err error) { printWarnings(im.env.Stderr, []string{err.Error()}) }
+
+// warnOfOpening speaks in advance, because an import that is killed can say nothing.
+func (im *importer) warnOfOpening(path string) {
+	if im.warnedOfOpening {
+		return
+	}
+	im.warnedOfOpening = true
+	im.warn(fmt.Errorf("without a login, the import gives everyone the permissions cdra on protected parents, such as %s, "+
+		"until it ends; if it is interrupted, run it again to remove them", path))
+}
 
 // extraCounterSteps is what import adds to the default limit of subtree.Counters. That takes about a minute, which is too long for a program's
 // default, but better than a queue out of order.

@@ -27,6 +27,9 @@ type Import struct {
 	// DryRun makes Apply a Rehearsal, and lets Finish change nothing.
 	DryRun   bool
 	Counters Counters
+	// Opening is called before a parent is created with temporary permissions for everyone. They
+	// stay if the program ends before Finish. It may be nil.
+	Opening func(path string)
 
 	parents   map[string]bool // the paths in the input that have children; nil before the survey
 	grants    grants
@@ -201,6 +204,10 @@ func (im *Import) grantParents(ctx context.Context, changes []*Change) error {
 	}
 	for i, c := range creates {
 		c.acl = im.grants.initialACL(parents[i])
+		opens := everyonesPerms(c.acl) != everyonesPerms(parents[i].acl)
+		if opens && im.Opening != nil && !im.DryRun {
+			im.Opening(c.Path)
+		}
 	}
 	return nil
 }

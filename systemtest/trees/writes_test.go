@@ -17,6 +17,7 @@ import (
 func importCopy(t *trial) {
 	o := t.run(t.exportAsOwner(), "import", t.at("/copy"))
 	want := t.before.exported()
+	assert.Equal(t, t.anonymous, strings.Contains(o.stderr, "gives everyone the permissions cdra"))
 	if t.anonymous { // only its owner may create the children of the secret
 		assert.Equal(t, 1, o.status)
 		assert.Contains(t, o.stderr, "permission denied for 1 node (/data/secret/key)")

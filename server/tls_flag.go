@@ -68,7 +68,9 @@ func (f Flags) serverFile(id uint32, t *config.Table) string {
 		return numbered
 	}
 	file := certificates.FileFor(f.TLS, t.Row(id).Host)
-	if f.helper && os.Getenv(kubernetesHostVariable) != "" { // no certificate can name a pod's address; see serverNames.checkDialled
+	// Certificates name neither a pod's address nor one behind NAT. Servers do not dial a command, so
+	// any server's will do. For releases that do dial it, see serverNames.checkDialled.
+	if f.helper {
 		file = cmp.Or(file, certificates.AnyServerFile(f.TLS))
 	}
 	return cmp.Or(file, numbered)

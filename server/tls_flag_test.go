@@ -51,6 +51,29 @@ func TestFlagTLS(t *testing.T) {
 	}
 }
 
+// Behind NAT, a machine's own address is in no certificate, even if a member runs there.
+func TestCommandTakesAnyServersCertificate(t *testing.T) {
+	t.Setenv(kubernetesHostVariable, "")
+	dir := t.TempDir()
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{
+		{File: "server-1.pem", Name: "1", Hosts: []string{"203.0.113.10"}},
+		{File: "server-2.pem", Name: "2", Hosts: []string{"203.0.113.11"}},
+	}))
+	for host, file := range map[string]string{
+		"192.168.5.2":  "server-1.pem",
+		"203.0.113.11": "server-2.pem", // servers of earlier releases check it for that address
+	} {
+		table, err := config.ParseTable("nodes", []byte("1 203.0.113.10 1 2 3\n2000000000 "+host+" 4 5 6\n"))
+		require.NoError(t, err)
+		c := config.Defaults()
+		c.ID = 2000000000
+		f := Flags{TLS: dir, Join: "203.0.113.10:3", helper: true}
+		f.useTLS(c, table)
+		require.NoError(t, f.checkTLS(c, table))
+		require.Equal(t, filepath.Join(dir, file), c.ServerTLS.Certificate)
+	}
+}
+
 func writeFiles(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
 	for name, text := range files {

@@ -43,12 +43,12 @@ func (l link) listen(t testing.TB, target string) string {
 }
 
 func (l link) forward(client net.Conn, target string) {
-	defer client.Close() //nolint:errcheck // the connection is over
+	defer client.Close()
 	server, err := net.Dial("tcp", target)
 	if err != nil {
 		return
 	}
-	defer server.Close() //nolint:errcheck // the connection is over
+	defer server.Close()
 	cut := make(chan struct{})
 	go l.forwardAnswers(client, server, cut)
 	if l.cuts == nil {

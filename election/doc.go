@@ -8,6 +8,10 @@
 // each call it carries out Ready: messages to send, and at most one Suggestion, to lead or to
 // follow. The same inputs give the same outputs; the only randomness is the generator in Options.
 //
+// Beside these five methods, a caller needs LeaderEstablished, LeaderFailed and FollowFailed, with which
+// it reports how a suggestion has turned out. The Example runs an election alone, and examples/broadcast
+// joins it with package zab. The times have the type zab.Millis.
+//
 // # Heartbeats
 //
 // Every server sends heartbeats to all others, whether or not it has a leader (heartbeats.go). A

@@ -13,6 +13,11 @@
 //  2. then takes Ready and carries it out: the Persist operations strictly in
 //     order by one writer, everything else in any order and at once.
 //
+// Core has many methods, but most only report its state. A caller with fixed members and no snapshots
+// needs few: Tick, Lead, Follow, Leave, LinkUp, LinkDown, DialFailed, Step, Persisted, CanPropose,
+// Propose and Ready. For the election, it also asks Role, Leader, Established, Durable, Eligible, Blank
+// and Electorates. The Example runs one server, and examples/broadcast runs three.
+//
 // There is no "send after sync" list. The core produces a message that depends on durable state only
 // after the caller has reported Persisted (rule durable-before-heard), so the caller cannot send it too
 // early. Only persist operations and a leader's proposals may refer to state that is not durable yet.

@@ -98,3 +98,7 @@ type Recovered struct {
 	Committed   *Configuration
 	CommittedAt zxid.Zxid
 }
+
+// Millis is a reading of a monotonic clock in milliseconds, or the time between two readings. Package
+// election takes the same type.
+type Millis = clock.Millis

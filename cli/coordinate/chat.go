@@ -11,6 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/coordinate/room"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 )
@@ -73,5 +74,9 @@ command line, 3 if no server could be reached.`,
 		"how long others still see you after your connection is lost")
 	acl.addTo(cmd)
 	cmd.Flag("name").DefValue = "$USER"
+	flagcheck.Declare(cmd,
+		flagcheck.AddressAt(0),
+		flagcheck.MayBeEmpty("name room"),
+	)
 	return cmd
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
@@ -61,6 +62,10 @@ Exit status: the command's own (128+N if signal N ended it), or
 	f.add(cmd)
 	cmd.Flags().BoolVar(&list, "list", false, "print who leads and who waits, in order")
 	output.AddTo(cmd)
+	flagcheck.Declare(cmd,
+		flagcheck.With("list").Reads("list output session-timeout "+flagcheck.ConnectionFlags),
+		flagcheck.Without("list").Ignores("output"),
+	)
 	return cmd
 }
 

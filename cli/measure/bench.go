@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/measure/load"
 	"github.com/zabkeeper/zabkeeper/internal/collector"
 )
@@ -86,7 +88,23 @@ Exit status: 1 if servers refused or lost something, 3 if none could be reached.
 	format.AddTo(cmd)
 	format.KeepJSON(cmd)
 	env.Cluster.AddTo(cmd)
+	flagcheck.Declare(cmd,
+		flagcheck.AddressAt(0),
+		onWorkloads("set create get list latency watch sessions failover fill").Ignores("reads"),
+		onWorkloads("create watch sessions failover").Ignores("nodes"),
+		onWorkloads("list sessions").Ignores("value equal-values"),
+		onWorkloads("sessions failover fill").Ignores("warmup"),
+		onWorkloads("fill").Ignores("duration"),
+		flagcheck.When("without -o json", func(l *flagcheck.Line) bool { return !l.IsStructured() }).Ignores("timeline"),
+	)
 	return cmd
+}
+
+// onWorkloads begins the form of bench that runs one of these workloads.
+func onWorkloads(names string) flagcheck.Rule {
+	return flagcheck.When("on this workload", func(l *flagcheck.Line) bool {
+		return slices.Contains(strings.Fields(names), l.ValueOrDefault("workload"))
+	})
 }
 
 func runBench(ctx context.Context, env *cluster.Environment, o load.Options, format console.Format) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/internal/serverzero"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/faults"
@@ -59,7 +60,22 @@ Separate several faults with commas. The short form of the delays is
 		},
 	}
 	cmd.Flags().StringVar(&mode, "mode", "", "the faults in short form")
+	flagcheck.Declare(cmd,
+		flagcheck.Address(faultHasAddress),
+		flagcheck.NoLogin(),
+	)
 	return cmd
+}
+
+func faultHasAddress(l *flagcheck.Line) bool {
+	if !l.HasAddress(0) {
+		return false
+	}
+	if _, err := strconv.Atoi(l.Args[0]); err == nil { // a server's number, which the command looks up at --server
+		return false
+	}
+	_, err := faults.Parse(l.Args[0])
+	return err != nil || len(l.Args) == 2
 }
 
 // lowestUserPort is the first port that needs no privileges. Few servers have such a high number.

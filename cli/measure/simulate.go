@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/node/sim"
 )
 
@@ -83,6 +84,10 @@ Modes:
 	c.Flags().IntVar(&s.clients, "clients", 0, "with --seed: number of clients (default: the seed's choice)")
 	c.Flags().Float64Var(&s.seconds, "seconds", 0, "with --seed: simulated time with faults (default: the seed's choice)")
 	c.Flags().IntSliceVar(&s.keep, "keep", nil, "with --seed: numbers of the planned faults to keep (default all)")
+	flagcheck.Declare(c,
+		flagcheck.With("seed").Reads("seed mode shrink clients seconds keep"),
+		flagcheck.Without("seed").Ignores("shrink clients seconds keep"),
+	)
 	return c
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/internal/treesession"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/migration"
@@ -40,6 +41,7 @@ is reported. The exit status is 1 if there are differences, or znodes that you m
 	}
 	d.output.AddTo(c)
 	c.Flags().BoolVar(&d.numbers, "numbers", false, "also compare zxids, times and versions, which 'follow' copies")
+	flagcheck.Declare(c, flagcheck.Address(func(l *flagcheck.Line) bool { return l.HasAddress(0) && l.HasAddress(1) }))
 	return c
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/internal/importkind"
 	"github.com/zabkeeper/zabkeeper/cli/internal/treesession"
 	"github.com/zabkeeper/zabkeeper/client"
@@ -76,7 +77,24 @@ creates go on after the imported znodes. If an import is interrupted, run it aga
 	c.Flags().BoolVar(&im.Replace, "replace", false, "overwrite znodes that have other data")
 	c.Flags().Int64Var(&im.Counters.StepsMax, "counter-steps", 0, "raise the counters of sequential znodes by at most this much in all (default: about 10000000, and 100 for each such znode)")
 	c.Flags().BoolVar(&im.DryRun, "dry-run", false, "check everything and print what would be done, but do nothing")
+	flagcheck.Declare(c,
+		flagcheck.Address(importHasAddress),
+		flagcheck.When("on an import of ZooKeeper's files", imports(importkind.Directory)).Ignores("replace counter-steps"),
+		flagcheck.When("on an import of an export", imports(importkind.Export)).Ignores("logs incomplete"),
+		flagcheck.Zero("counter-steps", "the default applies"),
+	)
 	return c
+}
+
+func imports(kind importkind.Kind) func(*flagcheck.Line) bool {
+	return func(l *flagcheck.Line) bool { return importkind.Of(l.Args, l.Value("logs")) == kind }
+}
+
+func importHasAddress(l *flagcheck.Line) bool {
+	if len(l.Args) == 1 && imports(importkind.Export)(l) && !importkind.IsFile(l.Args[0]) { // from standard input
+		return l.HasAddress(0)
+	}
+	return l.HasAddress(1)
 }
 
 func (im *importer) run(ctx context.Context, args []string) error {

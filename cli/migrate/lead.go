@@ -15,6 +15,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
@@ -97,6 +98,10 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 		"the address where the cluster reaches this machine (default: detect it)")
 	_ = c.MarkFlagRequired("at") // it exists
 	env.Cluster.AddNames(c)
+	flagcheck.Declare(c,
+		flagcheck.AddressAt(1),
+		flagcheck.Inherits(flagcheck.ConnectionFlags),
+	)
 	return c
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/files"
@@ -94,6 +95,12 @@ line, with its path, data, version, time and session.`,
 		"HOST:PORT,... where the ensemble's servers accept followers or observers (default: ask the ensemble)")
 	c.Flags().BoolVar(&hide, "hide", false, "pass the new servers' clients on to the ensemble until the copy takes over")
 	c.Flags().BoolVar(&feed, "json", false, "print the ensemble's changes instead of copying")
+	flagcheck.Declare(c,
+		flagcheck.AddressAt(1),
+		flagcheck.With("json").Ignores("hide server"),
+		flagcheck.When("with --json and --leaders", func(l *flagcheck.Line) bool { return l.Has("json") && l.Has("leaders") }).
+			Ignores(flagcheck.ConnectionFlags),
+	)
 	return c
 }
 
@@ -174,6 +181,10 @@ has not ended the ensemble.`,
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "check everything, read a complete copy, and change nothing")
 	c.Flags().StringVar(&finish, "finish", "",
 		"after the ensemble has ended, complete the switch from this data directory of an old server")
+	flagcheck.Declare(c,
+		flagcheck.Address(func(l *flagcheck.Line) bool { return l.HasAddress(1) || l.Has("finish") && l.HasAddress(len(l.Args)-1) }),
+		flagcheck.With("finish").Reads("finish dry-run "+flagcheck.ConnectionFlags),
+	)
 	return c
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
@@ -116,6 +117,12 @@ other machine can follow it. For a server that does not run, name its data direc
 	c.MarkFlagsMutuallyExclusive("continuous", "data")
 	env.Cluster.AddNames(c)
 	env.Cluster.AddCertificates(c)
+	flagcheck.Declare(c,
+		flagcheck.AddressAt(1),
+		flagcheck.With("data").Reads("data every keep metrics output"),
+		flagcheck.Zero("every", "the default applies"),
+		flagcheck.Inherits(flagcheck.ConnectionFlags),
+	)
 	return c
 }
 

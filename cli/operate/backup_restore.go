@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
@@ -99,7 +101,17 @@ the damage, and says what is lost. It does not change the directory.`,
 	f.DurationVar(&r.wait, "wait", migration.DefaultWait, "keep clients out until sessions with ephemeral znodes have run out, at most this long")
 	addCertificateDirectory(c, env)
 	env.Cluster.AddTo(c)
+	flagcheck.Declare(c,
+		flagcheck.AddressAt(1),
+		flagcheck.With("path").Ignores("replace"),
+		flagcheck.When("with --ca, --cert or their variables", namesCertificates).Ignores("tls-dir"),
+		flagcheck.MayBeEmpty("at path"),
+	)
 	return c
+}
+
+func namesCertificates(l *flagcheck.Line) bool {
+	return l.Has("ca", "cert") || os.Getenv("ZABKEEPER_CA") != "" || os.Getenv("ZABKEEPER_CERT") != ""
 }
 
 // checkClusterName keeps --replace from deleting the default cluster because the name of another one is empty.

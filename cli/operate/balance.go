@@ -15,6 +15,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/operate/balancer"
 	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/client"
@@ -93,6 +94,10 @@ also has metrics for Prometheus, and drains servers:
 	cmd.MarkFlagsMutuallyExclusive("nodes", "server")
 	cmd.MarkFlagsMutuallyExclusive("nodes", "cluster")
 	cmd.MarkFlagsMutuallyExclusive("encrypt", "proxy-protocol")
+	flagcheck.Declare(cmd,
+		flagcheck.NoLogin(),
+		flagcheck.With("nodes").Ignores("server"),
+	)
 	return cmd
 }
 

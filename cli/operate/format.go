@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/formats"
@@ -52,6 +53,7 @@ They, joined servers and all that make backups must have a version that reads it
 		},
 	}
 	cmd.Flags().BoolVarP(&confirmed, "yes", "y", false, "do not ask on a terminal")
+	flagcheck.Declare(cmd, flagcheck.When("without a number", func(l *flagcheck.Line) bool { return len(l.Args) == 0 }).Ignores("yes timeout auth"))
 	return cmd
 }
 

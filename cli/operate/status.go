@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
@@ -106,6 +107,13 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 	cmd.MarkFlagsMutuallyExclusive("local", "nodes")
 	cmd.MarkFlagsMutuallyExclusive("local", "may-stop")
 	cmd.MarkFlagsMutuallyExclusive("watch", "may-stop")
+	flagcheck.Declare(cmd,
+		flagcheck.AddressAt(0),
+		flagcheck.With("nodes").Ignores("server"),
+		flagcheck.With("local").Reads("local timeout output "+flagcheck.ConnectionFlags),
+		flagcheck.When("with --local", func(l *flagcheck.Line) bool { return l.Has("local") && l.IsStructured() }).Ignores("output"),
+		flagcheck.Without("watch").Ignores("interval"),
+	)
 	return cmd
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/operate/internal/topscreen"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/top"
@@ -114,7 +115,16 @@ func newTopCommand(env *cluster.Environment) *cobra.Command {
 	console.Complete(c, "sort", top.Columns[:]...)
 	t.addFlags(c)
 	c.AddCommand(newOwnerCommand(env), newEndCommand(env), newSlowCommand(env), newReleaseCommand(env))
+	flagcheck.Declare(c,
+		flagcheck.AddressAt(0),
+		flagcheck.With("page-token").Reads("page-token once timeout output "+flagcheck.ConnectionFlags),
+		flagcheck.When("without --watch", printsOnce).Ignores("interval"),
+	)
 	return c
+}
+
+func printsOnce(l *flagcheck.Line) bool {
+	return !l.Has("watch") && (l.Has("once") || !l.OnTerminal || l.IsStructured())
 }
 
 // screenRows is how many rows of each table the screen asks for without --limit.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
@@ -41,6 +42,7 @@ func (t *topCommand) configure(c *cobra.Command, text func(*top.Answer) string) 
 		return console.Failed(err)
 	}
 	t.addFlags(c)
+	flagcheck.Declare(c, flagcheck.AddressAt(1))
 	return c
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
@@ -19,7 +20,7 @@ import (
 var Words = []string{"conf", "cons", "crst", "dirs", "dump", "envi", "gtmk", "hash", "isro", "mntr", "ruok", "srst", "srvr", "stat", "wchc", "wchp", "wchs"}
 
 func newWordCommand(env *cluster.Environment) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:   "word WORD [HOST:PORT[,HOST:PORT...]]",
 		Short: "Send one of ZooKeeper's four-letter words, such as mntr",
 		Long: `Send a four-letter word to each of the servers, and print their answers:
@@ -59,6 +60,8 @@ setting four_letter_words, or 4lw.commands.whitelist in a zoo.cfg, does not allo
 			return console.Exit(console.StatusNoServers, errors.Join(failed...))
 		},
 	}
+	flagcheck.Declare(cmd, flagcheck.AddressAt(1))
+	return cmd
 }
 
 // refusal is what a server answers if its settings do not allow a word.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/server"
 	"github.com/zabkeeper/zabkeeper/server/remote"
@@ -96,8 +97,17 @@ its session, 2 if not.
 		"with --zoocfg: confirm that clients which this server rejects can connect to the other servers")
 	output.AddTo(check)
 	c.AddCommand(check)
+	flagcheck.Declare(check,
+		flagcheck.Without("zoocfg").Ignores("one-by-one clients-know-all-servers"),
+		flagcheck.Without("server").Ignores("cluster ca cert key"),
+		flagcheck.When("on a node table alone; add --id", checksOnlyTable).Ignores("tls zoocfg all-addresses"),
+		flagcheck.WarnsOfEmpty("server"),
+		flagcheck.Inherits("cluster tls ca cert key"),
+	)
 	return c
 }
+
+func checksOnlyTable(l *flagcheck.Line) bool { return l.Has("nodes") && !l.Has("id", "config", "data") }
 
 // askRunning asks the server of --server. It uses the certificates in the environment only if the port needs them, because they may be
 // meant for another cluster.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/server"
@@ -118,6 +119,11 @@ func newServeCommand(env *cluster.Environment) *cobra.Command {
 	for _, other := range []string{"nodes", "data", "config", "zoocfg", "join", "tls", "all-addresses"} {
 		c.MarkFlagsMutuallyExclusive("ephemeral", other)
 	}
+	flagcheck.Declare(c,
+		flagcheck.With("ephemeral").Reads("ephemeral client-address"),
+		flagcheck.With("zoocfg").Ignores("host ports priority"),
+		flagcheck.Without("zoocfg").Ignores("one-by-one"),
+	)
 	return c
 }
 

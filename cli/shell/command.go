@@ -33,6 +33,7 @@ type command struct {
 	noTimeout        bool // --timeout limits only each answer, and not also the whole command
 	topLevel         bool // also a command of zabkeeper itself
 	flags            func(*pflag.FlagSet)
+	flagRules        []flagcheck.Rule
 	singleDash       []string // long flags that ZooKeeper's shell writes with one dash
 	run              func(ctx context.Context, sh *shell, in *input) (result, error)
 }
@@ -152,7 +153,7 @@ func (c *command) checkFlags(warnings io.Writer, in *input, words []string) erro
 	if in.flags.NFlag() == 0 {
 		return nil
 	}
-	return flagcheck.ShellCommand(warnings, c.name, in.flags, protectNumbers(c.withDoubleDashes(words)))
+	return flagcheck.ShellCommand(warnings, c.name, c.flagRules, in.flags, protectNumbers(c.withDoubleDashes(words)))
 }
 
 // newInput checks the arguments that are left after parsing the flags.

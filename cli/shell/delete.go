@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
@@ -15,7 +16,8 @@ import (
 func deleteAllCommand() *command {
 	return &command{name: "deleteall", args: "PATH", short: "Delete a znode and everything below it",
 		minArgs: 1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runDeleteAll,
-		long: "On zabkeeper's servers this is one transaction, unless there are more than 50,000 znodes.",
+		long:      "On zabkeeper's servers this is one transaction, unless there are more than 50,000 znodes.",
+		flagRules: []flagcheck.Rule{flagcheck.Zero("limit", "the whole subtree is deleted")},
 		flags: func(f *pflag.FlagSet) {
 			f.IntP("batch", "b", 0, "delete this many znodes per transaction")
 			f.Int("limit", 0, "delete nothing if there are more znodes than this")

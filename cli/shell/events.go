@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
@@ -20,6 +21,12 @@ func watchCommands() []*command {
 			}},
 		{name: "removewatches", args: "PATH", short: "Remove the watches on a znode",
 			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, run: runRemoveWatches,
+			flagRules: []flagcheck.Rule{
+				flagcheck.With("any").Ignores("children data persistent recursive recursively"),
+				flagcheck.With("recursive").Ignores("children data persistent"),
+				flagcheck.With("persistent").Ignores("children data"),
+				flagcheck.With("data").Ignores("children"),
+			},
 			flags: func(f *pflag.FlagSet) {
 				f.BoolP("children", "c", false, "only watches on its children")
 				f.BoolP("data", "d", false, "only watches on its data")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/internal/treesession"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
@@ -37,6 +38,7 @@ copy a tree from one cluster to another:
 		RunE: func(c *cobra.Command, args []string) error { return runExport(env, c, args, quiet) },
 	}
 	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print only errors on standard error, as for a nightly job")
+	flagcheck.Declare(cmd, flagcheck.AddressAt(0))
 	return cmd
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
@@ -18,6 +19,13 @@ import (
 func listCommand() *command {
 	return &command{name: "ls", args: "[PATH]", short: "List a znode's children",
 		maxArgs: 1, paths: 1, topLevel: true, run: runList, noTimeout: true,
+		flagRules: []flagcheck.Rule{
+			flagcheck.With("recursive").Ignores("stat"),
+			flagcheck.With("values").Ignores("stat"),
+			flagcheck.Zero("limit", "all children are listed"),
+			flagcheck.Zero("page", "the default applies"),
+			flagcheck.MayBeEmpty("after prefix"), // a loop over pages begins like that
+		},
 		flags: func(f *pflag.FlagSet) {
 			readFlags(f)
 			recursiveFlag(f, "R", "list the znode and everything below it, one path per line")

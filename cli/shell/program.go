@@ -124,6 +124,7 @@ command line, 3 if no server could be reached.`,
 	f.BoolVarP(&sh.readOnly, "read-only", "r", false, "also accept a server without a leader, for reads")
 	f.Func("sasl", "USER:PASSWORD to log in with", func(user string) error { return f.Set("auth", "sasl:"+user) })
 	_ = f.MarkHidden("sasl") // the flag exists; --auth has replaced it
+	flagcheck.Declare(cmd, flagcheck.AddressAt(0), flagcheck.ReplacedBy("auth", "sasl"), flagcheck.ReplacedBy("sasl", "auth"))
 	sh.link.addFlags(f)
 	sh.addTimeout(cmd)
 	sh.format.AddTo(cmd)
@@ -207,6 +208,7 @@ func topLevelCommand(sh *shell, c *command) *cobra.Command {
 	if c.flags != nil {
 		c.flags(cmd.Flags())
 	}
+	flagcheck.Declare(cmd, c.flagRules...)
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return c.flagMistake(err, cmd.Flags()) })
 	sh.addTimeout(cmd)
 	sh.format.AddTo(cmd)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
@@ -20,7 +21,9 @@ func readCommands() []*command {
 	return []*command{
 		{name: "get", args: "PATH", short: "Print a znode's data",
 			minArgs: 1, maxArgs: 1, paths: 1, topLevel: true, run: runGet,
-			long: "A newline follows the data. 'read' prints the data as it is.", flags: func(f *pflag.FlagSet) {
+			long:      "A newline follows the data. 'read' prints the data as it is.",
+			flagRules: []flagcheck.Rule{flagcheck.When("with JSON or YAML", (*flagcheck.Line).IsStructured).Ignores("base64")},
+			flags: func(f *pflag.FlagSet) {
 				readFlags(f)
 				f.BoolP("base64", "b", false, "print the data in base64")
 			}},

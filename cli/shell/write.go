@@ -15,6 +15,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
@@ -27,7 +28,8 @@ func writeCommands() []*command {
 	return []*command{
 		{name: "create", args: "PATH [DATA] [ACL]", short: "Create a znode",
 			minArgs: 1, maxArgs: 3, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runCreate,
-			long: dataHelp + "\nACL is SCHEME:ID:PERMS[,...], such as world:anyone:r.",
+			long:      dataHelp + "\nACL is SCHEME:ID:PERMS[,...], such as world:anyone:r.",
+			flagRules: []flagcheck.Rule{flagcheck.Zero("ttl", "the znode does not expire")},
 			flags: func(f *pflag.FlagSet) {
 				f.BoolP("sequential", "s", false, "append the next sequence number to the name")
 				f.BoolP("ephemeral", "e", false, "delete the znode when this session ends")

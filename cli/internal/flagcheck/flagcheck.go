@@ -3,7 +3,7 @@
 //
 // Contract. Released command lines keep their effect, so the checks change no flag, and only print warnings. The
 // exception is an unread --dry-run, which they refuse. No warning quotes a flag's value, which may be a password.
-// A command that reads a flag only in some of its forms needs a row in table.go.
+// A command that reads a flag only in some of its forms says so with Declare, beside those flags.
 package flagcheck
 
 import (
@@ -31,8 +31,8 @@ func Command(warnings io.Writer, c *cobra.Command, words []string, isShellComman
 	if onlyExplains || isRefused || c.Annotations[skipAnnotation] != "" {
 		return nil
 	}
-	l := &line{command: strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" "), flags: c.Flags()}
-	_, l.onTerminal = console.Terminal(c.OutOrStdout())
+	l := &Line{command: strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" "), rules: rulesOf(c), flags: c.Flags()}
+	_, l.OnTerminal = console.Terminal(c.OutOrStdout())
 	words = l.readParents(c, words)
 	if !c.DisableFlagParsing {
 		l.read(words)
@@ -44,8 +44,8 @@ func Command(warnings io.Writer, c *cobra.Command, words []string, isShellComman
 }
 
 // ShellCommand checks a command of the shell, after flags has parsed words.
-func ShellCommand(warnings io.Writer, name string, flags *pflag.FlagSet, words []string) error {
-	l := &line{command: name, flags: flags}
+func ShellCommand(warnings io.Writer, name string, rules []Rule, flags *pflag.FlagSet, words []string) error {
+	l := &Line{command: name, rules: rules, flags: flags}
 	l.read(words)
 	return l.report(warnings)
 }
@@ -66,7 +66,7 @@ func warn(w io.Writer, format string, args ...any) {
 	_, _ = fmt.Fprintf(w, "warning: "+format+"\n", args...)
 }
 
-func (l *line) report(warnings io.Writer) error {
+func (l *Line) report(warnings io.Writer) error {
 	if err := l.checkDryRun(); err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func (l *line) report(warnings io.Writer) error {
 	return nil
 }
 
-func (l *line) checkDryRun() error {
+func (l *Line) checkDryRun() error {
 	dryRun := l.flags.Lookup("dry-run")
 	if dryRun == nil {
 		return nil
@@ -102,20 +102,20 @@ func (l *line) checkDryRun() error {
 				u.flag.Name)
 		}
 	}
-	if f := l.formThatIgnores("dry-run"); f != nil && l.has("dry-run") {
+	if f := l.formThatIgnores("dry-run"); f != nil && l.Has("dry-run") {
 		return fmt.Errorf("--dry-run is not available %s; nothing was changed", f.name)
 	}
 	return nil
 }
 
 // problemOf returns the rest of a sentence that begins with the flag, or "" if the command obeys the flag.
-func (l *line) problemOf(u use) string {
+func (l *Line) problemOf(u use) string {
 	name := u.flag.Name
 	if other := flagNamedBy(u.value, l.flags); other != nil && strings.HasPrefix(u.value, "--") {
 		return fmt.Sprintf("takes --%s as its value; is a variable not set?", other.Name)
 	}
 	switch {
-	case u.value == "" && mayBeEmpty(l.command, name), u.isSwitchedOff():
+	case u.value == "" && l.mayBeEmpty(name), u.isSwitchedOff():
 		return ""
 	case u.value == "" && u.flag.DefValue == "":
 		return "is empty, and has no effect; is a variable not set?"

@@ -1,6 +1,7 @@
 package flagcheck
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strconv"
@@ -10,14 +11,16 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// line is a command line as the user has typed it. pflag itself only keeps the last value of each flag.
-type line struct {
-	command    string // such as "backup create"
-	flags      *pflag.FlagSet
-	args       []string
-	uses       []use // in their order
-	misplaced  []use // those before the command's name that do not reach it
-	onTerminal bool
+// Line is a command line as the user has typed it. pflag itself only keeps the last value of each flag.
+type Line struct {
+	Args       []string
+	OnTerminal bool // standard output is one
+
+	command   string // such as "backup create"
+	rules     []Rule
+	flags     *pflag.FlagSet
+	uses      []use // in their order
+	misplaced []use // those before the command's name that do not reach it
 }
 
 // use is one occurrence of a flag.
@@ -53,14 +56,14 @@ func parse(flags pflag.FlagSet, words []string) (uses []use, args []string) {
 }
 
 // read adds the words that follow the command's name.
-func (l *line) read(words []string) {
+func (l *Line) read(words []string) {
 	uses, args := parse(*l.flags, words)
 	l.uses = append(l.uses, uses...)
-	l.args = args
+	l.Args = args
 }
 
 // readParents adds the flags that come before the name of c, and returns the words after that name.
-func (l *line) readParents(c *cobra.Command, words []string) []string {
+func (l *Line) readParents(c *cobra.Command, words []string) []string {
 	if !c.HasParent() {
 		return words
 	}
@@ -69,7 +72,7 @@ func (l *line) readParents(c *cobra.Command, words []string) []string {
 	uses, rest := parse(flags, l.readParents(c.Parent(), words))
 	for _, u := range uses {
 		own := l.flags.Lookup(u.flag.Name)
-		if own != nil && u.hasSameVariable(use{flag: own}) || inherits(l.command, u.flag.Name) {
+		if own != nil && u.hasSameVariable(use{flag: own}) || l.declares(inheritsFlags, u.flag.Name) {
 			l.uses = append(l.uses, u)
 		} else {
 			l.misplaced = append(l.misplaced, u)
@@ -79,20 +82,20 @@ func (l *line) readParents(c *cobra.Command, words []string) []string {
 }
 
 // readAfterAddress adds the flags of 'cli ADDRESS FLAGS COMMAND', and leaves only the address in the arguments.
-func (l *line) readAfterAddress(isShellCommand func(string) bool) {
-	args := l.args
+func (l *Line) readAfterAddress(isShellCommand func(string) bool) {
+	args := l.Args
 	end := slices.IndexFunc(args, func(arg string) bool {
 		first, _, _ := strings.Cut(strings.TrimSpace(arg), " ") // a whole command may be one argument
 		return strings.HasPrefix(arg, "-") || isShellCommand(first)
 	})
 	if end >= 0 {
 		l.read(args[end:])
-		l.args = args[:end]
+		l.Args = args[:end]
 	}
 }
 
-// value returns the last value that the line gives a flag. It is "" if there is none, or if a switch is off.
-func (l *line) value(name string) string {
+// Value returns the last value that the line gives a flag. It is "" if there is none, or if a switch is off.
+func (l *Line) Value(name string) string {
 	own := l.flags.Lookup(name)
 	for _, u := range slices.Backward(l.uses) {
 		if u.flag.Name == name || own != nil && u.hasSameVariable(use{flag: own}) {
@@ -105,22 +108,32 @@ func (l *line) value(name string) string {
 	return ""
 }
 
-// has reports whether the line has any of these flags.
-func (l *line) has(names ...string) bool {
-	return slices.ContainsFunc(names, func(name string) bool { return l.value(name) != "" })
+// Has reports whether the line has any of these flags.
+func (l *Line) Has(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return l.Value(name) != "" })
 }
 
 // follows reports whether the line has both flags, and the last of them is the one called later.
-func (l *line) follows(later, earlier string) bool {
+func (l *Line) follows(later, earlier string) bool {
 	for _, u := range slices.Backward(l.uses) {
 		if u.flag.Name == later || u.flag.Name == earlier {
-			return u.flag.Name == later && l.has(later) && l.has(earlier)
+			return u.flag.Name == later && l.Has(later) && l.Has(earlier)
 		}
 	}
 	return false
 }
 
-// hasAddress reports whether an argument names servers. One with only a path leaves them to the flags.
-func (l *line) hasAddress(index int) bool {
-	return index >= 0 && index < len(l.args) && l.args[index] != "" && !strings.HasPrefix(l.args[index], "/")
+// HasAddress reports whether an argument names servers. One with only a path leaves them to the flags.
+func (l *Line) HasAddress(index int) bool {
+	return index >= 0 && index < len(l.Args) && l.Args[index] != "" && !strings.HasPrefix(l.Args[index], "/")
+}
+
+// IsStructured reports whether the line asks for JSON or YAML.
+func (l *Line) IsStructured() bool {
+	return l.Has("json") || l.Has("output") && l.Value("output") != "text"
+}
+
+// ValueOrDefault is Value, but returns the flag's default instead of "".
+func (l *Line) ValueOrDefault(name string) string {
+	return cmp.Or(l.Value(name), l.flags.Lookup(name).DefValue)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -91,6 +92,9 @@ func Command(survey Survey) *cobra.Command {
 				return nil
 			},
 		})
+	}
+	for _, c := range command.Commands() {
+		flagcheck.Declare(c, flagcheck.Inherits("cluster tls ca cert key"))
 	}
 	return command
 }

@@ -13,7 +13,8 @@ func TestUnreadDryRunIsRefused(t *testing.T) {
 	flags := pflag.NewFlagSet("serve", pflag.ContinueOnError)
 	flags.Bool("ephemeral", false, "")
 	flags.Bool("dry-run", false, "")
-	check := func(words ...string) error { return ShellCommand(io.Discard, "serve", flags, words) }
+	rules := []Rule{With("ephemeral").Reads("ephemeral")}
+	check := func(words ...string) error { return ShellCommand(io.Discard, "serve", rules, flags, words) }
 
 	require.ErrorContains(t, check("--ephemeral", "--dry-run"), "--dry-run is not available with --ephemeral")
 	require.NoError(t, check("--ephemeral", "--dry-run=false"))

@@ -1,0 +1,152 @@
+package flagcheck
+
+import (
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"weak"
+
+	"github.com/spf13/cobra"
+)
+
+// Rule is something that a command says about its flags. Most rules are forms: ways to use the
+// command in which it does not read all of them. Several forms can apply to one line. A command needs
+// no rule for a combination that it refuses itself.
+type Rule struct {
+	kind    ruleKind
+	flags   []string
+	name    string // of a form; it completes "--flag has no effect"
+	applies func(*Line) bool
+}
+
+type ruleKind int
+
+const (
+	ignoresFlags ruleKind = iota
+	readsOnlyFlags
+	allowsEmpty
+	warnsOfEmpty
+	inheritsFlags
+)
+
+// ConnectionFlags are those of every command that connects to a cluster, for lists of flags.
+const ConnectionFlags = "server cluster auth tls ca cert key"
+
+// declared has the []Rule of each weak.Pointer[cobra.Command], because cobra's annotations can only
+// hold text.
+var declared sync.Map
+
+// Declare gives a command its rules. Call it where the command defines its flags.
+func Declare(c *cobra.Command, rules ...Rule) {
+	key := weak.Make(c)
+	declared.Store(key, rules)
+	runtime.AddCleanup(c, declared.Delete, any(key))
+}
+
+func rulesOf(c *cobra.Command) []Rule {
+	stored, _ := declared.Load(weak.Make(c))
+	rules, _ := stored.([]Rule)
+	return rules
+}
+
+// When begins a form. Reads or Ignores completes it.
+func When(name string, applies func(*Line) bool) Rule { return Rule{name: name, applies: applies} }
+
+// With begins the form that a flag selects.
+func With(flag string) Rule { return When("with --"+flag, func(l *Line) bool { return l.Has(flag) }) }
+
+// Without begins the form that lacks a flag.
+func Without(flag string) Rule {
+	return When("without --"+flag, func(l *Line) bool { return !l.Has(flag) })
+}
+
+// Reads lists all flags that a form reads, so a flag that the command gets later is reported until it is added.
+func (r Rule) Reads(flags string) Rule {
+	r.kind = readsOnlyFlags
+	r.flags = strings.Fields(flags)
+	return r
+}
+
+// Ignores lists the flags that a form does not read.
+func (r Rule) Ignores(flags string) Rule {
+	r.kind = ignoresFlags
+	r.flags = strings.Fields(flags)
+	return r
+}
+
+// NoLogin is for a command that reaches servers without a session.
+func NoLogin() Rule {
+	return When("here, because this command opens no session", func(*Line) bool { return true }).Ignores("auth")
+}
+
+// Zero is for a number that the command takes as "not given" if it is 0.
+func Zero(flag, outcome string) Rule {
+	return When("if it is 0: "+outcome, func(l *Line) bool {
+		value := l.flags.Lookup(flag).Value.String()
+		return value == "0" || value == "0s"
+	}).Ignores(flag)
+}
+
+// ReplacedBy is for two flags that set the same thing.
+func ReplacedBy(later, earlier string) Rule {
+	return When("before --"+later, func(l *Line) bool { return l.follows(later, earlier) }).Ignores(earlier)
+}
+
+// Address is for a command whose arguments can name the servers. --cluster then still provides a login and TLS.
+func Address(applies func(*Line) bool) Rule {
+	return When("with an address among the arguments", applies).Ignores("server")
+}
+
+// AddressAt is Address for a command that takes the servers at one index of its arguments.
+func AddressAt(index int) Rule { return Address(func(l *Line) bool { return l.HasAddress(index) }) }
+
+// MayBeEmpty lists flags whose empty value needs no warning, because it has a meaning or is refused.
+func MayBeEmpty(flags string) Rule { return Rule{kind: allowsEmpty, flags: strings.Fields(flags)} }
+
+// WarnsOfEmpty is for a command whose --server or --cluster package emptyname does not check.
+func WarnsOfEmpty(flags string) Rule { return Rule{kind: warnsOfEmpty, flags: strings.Fields(flags)} }
+
+// Inherits lists the connection flags that a command reads before its name, although it has no such flags itself.
+func Inherits(flags string) Rule { return Rule{kind: inheritsFlags, flags: strings.Fields(flags)} }
+
+// commonForms apply to each command that has the flags.
+var commonForms = []Rule{
+	When("without --cert", lacksCertificate).Ignores("key"),
+	When("with --server", namesTwoAddresses).Ignores("cluster"),
+	Without("quorum-cert").Ignores("quorum-key"),
+	ReplacedBy("json", "output"),
+	ReplacedBy("output", "json"),
+}
+
+func lacksCertificate(l *Line) bool {
+	return !l.Has("cert", "cluster") && os.Getenv("ZABKEEPER_CERT") == ""
+}
+
+func namesTwoAddresses(l *Line) bool {
+	return l.Has("server") && strings.Contains(l.Value("cluster"), ":")
+}
+
+// formThatIgnores returns nil if the command reads the flag.
+func (l *Line) formThatIgnores(flag string) *Rule {
+	for _, r := range slices.Concat(l.rules, commonForms) {
+		listed := slices.Contains(r.flags, flag)
+		unread := r.kind == ignoresFlags && listed || r.kind == readsOnlyFlags && !listed
+		if unread && r.applies(l) {
+			return &r
+		}
+	}
+	return nil
+}
+
+// declares reports whether the command has a rule of this kind for a flag.
+func (l *Line) declares(kind ruleKind, flag string) bool {
+	return slices.ContainsFunc(l.rules, func(r Rule) bool { return r.kind == kind && slices.Contains(r.flags, flag) })
+}
+
+// mayBeEmpty reports whether an empty value needs no warning from this package.
+func (l *Line) mayBeEmpty(flag string) bool {
+	checkedElsewhere := flag == "server" || flag == "cluster" // see package emptyname
+	return l.declares(allowsEmpty, flag) || checkedElsewhere && !l.declares(warnsOfEmpty, flag)
+}

@@ -19,7 +19,9 @@ import (
 )
 
 // NewLogQueue returns a writer that passes log lines to out in the background. If too many lines wait, it drops the
-// oldest. It can hold a line back until the next one, so it remains only for programs that rely on its type.
+// oldest.
+//
+// Deprecated: It can hold a line back until the next one. Write to out directly.
 func NewLogQueue(out io.Writer) diode.Writer {
 	report := func(missed int) { logqueue.ReportDropped(out, missed) }
 	return diode.NewWriter(struct{ io.Writer }{out}, logqueue.LinesMax, 0, report)

@@ -22,9 +22,13 @@ const TokenVariable = server.TokenVariable
 // Functions that 0.3.0 had in this package.
 var (
 	LoadRunning  = server.LoadRunning
-	NewLogQueue  = server.NewLogQueue
 	AwaitOwnName = server.AwaitOwnName
 )
+
+// NewLogQueue is server.NewLogQueue.
+//
+// Deprecated: It can hold a line back until the next one. Write to its argument directly.
+var NewLogQueue = server.NewLogQueue //nolint:staticcheck // released programs use it
 
 // Invite creates a token, and its invitation in the cluster.
 func Invite(ctx context.Context, c *cluster.Cluster, valid time.Duration) (server.Token, error) {

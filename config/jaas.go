@@ -64,7 +64,13 @@ func readJAAS(name, section string, text []byte, properties javaProperties) (*ja
 			continue
 		}
 		if _, nameless := m.options[userOption]; nameless {
-			return nil, Problems{{name, m.line, userOption, "the user's name is missing", `write user_NAME="PASSWORD"`}}
+			return nil, Problems{{
+				File:  name,
+				Line:  m.line,
+				Value: userOption,
+				What:  "the user's name is missing",
+				Fix:   `write user_NAME="PASSWORD"`,
+			}}
 		}
 		for key, password := range m.options {
 			if user, isUser := strings.CutPrefix(key, userOption); isUser {
@@ -84,7 +90,12 @@ func readJAAS(name, section string, text []byte, properties javaProperties) (*ja
 		}
 	}
 	if len(login.users) == 0 && login.keytab == "" {
-		empty := Problems{{name, 0, section, "this section has no users", `write user_NAME="PASSWORD" after ` + digestLoginModule + " required"}}
+		empty := Problems{{
+			File:  name,
+			Value: section,
+			What:  "this section has no users",
+			Fix:   `write user_NAME="PASSWORD" after ` + digestLoginModule + " required",
+		}}
 		if login.principal != "" { // ZooKeeper takes the key from Java's default keytab or a ticket cache
 			empty[0].What = "this section has no keyTab"
 			empty[0].Fix = `write keyTab="FILE"`

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"errors"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -118,7 +119,18 @@ func explainEvalError(evalErr *shellscript.Error) Problems {
 	} else if evalErr.Line == 0 {
 		fix = "make it readable for the server's user"
 	}
-	return Problems{{evalErr.File, evalErr.Line, shownCommand(evalErr.Text), evalErr.Why, fix}}
+	return evalProblem(evalErr, fix)
+}
+
+func evalProblem(evalErr *shellscript.Error, fix string) Problems {
+	return Problems{{
+		File:   evalErr.File,
+		Line:   evalErr.Line,
+		Value:  shownCommand(evalErr.Text),
+		What:   evalErr.Why,
+		Fix:    fix,
+		denied: errors.Is(evalErr.Cause, fs.ErrPermission),
+	}}
 }
 
 // requiresLogin reports whether an option makes logins mandatory.
@@ -297,7 +309,7 @@ func (e *javaEnvironment) options(o *shellscript.Outcome) (all []property, evalE
 // optionsOf returns the options in a variable, and in the files that they name.
 func (e *javaEnvironment) optionsOf(o *shellscript.Outcome, name string) (all []property, evalErr *shellscript.Error) {
 	variableError := func(err error) *shellscript.Error {
-		return &shellscript.Error{Place: shellscript.Place{File: "$" + name}, Why: err.Error()}
+		return &shellscript.Error{Place: shellscript.Place{File: "$" + name}, Why: err.Error(), Cause: err}
 	}
 	words := strings.Fields(o.Value(name))
 	if isJVMVariable(name) {

@@ -1,7 +1,10 @@
 package config
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"slices"
 	"strings"
 )
 
@@ -12,6 +15,8 @@ type Problem struct {
 	Value string `json:"value,omitempty"` // as it was written
 	What  string `json:"what"`
 	Fix   string `json:"fix,omitempty"`
+
+	denied bool // this user may not read a file
 }
 
 // String returns the problem on one line.
@@ -46,6 +51,11 @@ func (p Problems) Error() string {
 	return strings.Join(lines, "\n")
 }
 
+// Is matches fs.ErrPermission if one of the problems is a file that this user may not read.
+func (p Problems) Is(target error) bool {
+	return target == fs.ErrPermission && slices.ContainsFunc(p, func(problem Problem) bool { return problem.denied })
+}
+
 // orNil returns p as an error, or nil if it is empty.
 func (p Problems) orNil() error {
 	if len(p) == 0 {
@@ -55,5 +65,11 @@ func (p Problems) orNil() error {
 }
 
 func (p *Problems) add(file string, line int, value, what, fix string) {
-	*p = append(*p, Problem{file, line, value, what, fix})
+	*p = append(*p, Problem{File: file, Line: line, Value: value, What: what, Fix: fix})
+}
+
+// addUnreadable is add for a file that could not be read because of err.
+func (p *Problems) addUnreadable(file string, line int, value string, err error, fix string) {
+	p.add(file, line, value, err.Error(), fix)
+	(*p)[len(*p)-1].denied = errors.Is(err, fs.ErrPermission)
 }

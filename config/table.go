@@ -333,8 +333,11 @@ func (t *Table) checkVotes(voters []*Row, problems *Problems) {
 		}
 	}
 	if n := len(voters); equalVotes && n%2 == 0 {
-		t.Warnings = append(t.Warnings, Problem{t.Name, 0, "",
-			"an even number of voters adds no safety", fmt.Sprintf("use %d or %d instead of %d", n-1, n+1, n)})
+		t.Warnings = append(t.Warnings, Problem{
+			File: t.Name,
+			What: "an even number of voters adds no safety",
+			Fix:  fmt.Sprintf("use %d or %d instead of %d", n-1, n+1, n),
+		})
 	}
 }
 

@@ -31,7 +31,7 @@ func (z *zooCfg) identity(read func(string) ([]byte, error)) {
 	case errno.NotADirectory(err):
 		z.problems.add(z.file, z.values["dataDir"].line, z.config.Data, "not a directory", "correct dataDir")
 	case !errors.Is(err, fs.ErrNotExist):
-		z.problems.add(path, 0, "", err.Error(), "make it readable for the server's user")
+		z.problems.addUnreadable(path, 0, "", err, "make it readable for the server's user")
 	case len(z.table.Rows) == 1:
 		z.config.ID = z.table.Rows[0].ID
 	case len(z.table.Rows) > 1:

@@ -58,7 +58,7 @@ func loadZooClient(dir, file string, withoutStores bool) (*ZooClient, error) {
 			return text, err
 		}
 		// It is usually the server's file. ZooKeeper's shell goes on without it, too.
-		if !strings.Contains(c.Warnings.Error(), name) {
+		if !slices.ContainsFunc(c.Warnings, func(p Problem) bool { return p.File == name }) {
 			c.Warnings.add(name, 0, "", "this user cannot read the file, so its settings have no effect", "")
 		}
 		return nil, fs.ErrNotExist
@@ -73,7 +73,7 @@ func loadZooClient(dir, file string, withoutStores bool) (*ZooClient, error) {
 		options, _, evalErr = e.evaluate(true)
 	}
 	if evalErr != nil {
-		return nil, Problems{{evalErr.File, evalErr.Line, shownCommand(evalErr.Text), evalErr.Why, "or use 'zabkeeper cli', which does not read this"}}
+		return nil, evalProblem(evalErr, "or use 'zabkeeper cli', which does not read this")
 	}
 	settings := systemProperties(options)
 	if file != "" {
@@ -117,7 +117,12 @@ func (c *ZooClient) readLogin(settings javaProperties) error {
 	}
 	for _, m := range modules {
 		if m.class == kerberosLoginModule {
-			return Problems{{file, m.line, "", "Kerberos is not supported", "use ZooKeeper's own shell, or log in as another user with --auth"}}
+			return Problems{{
+				File: file,
+				Line: m.line,
+				What: "Kerberos is not supported",
+				Fix:  "use ZooKeeper's own shell, or log in as another user with --auth",
+			}}
 		}
 		if user := m.options["username"]; user != "" {
 			c.User = user
@@ -125,7 +130,7 @@ func (c *ZooClient) readLogin(settings javaProperties) error {
 			return nil
 		}
 	}
-	return Problems{{file, 0, "", "the section for clients has no username", "add it, or log in with --auth"}}
+	return Problems{{File: file, What: "the section for clients has no username", Fix: "add it, or log in with --auth"}}
 }
 
 func (c *ZooClient) readTLS(settings javaProperties) error {

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -58,12 +59,15 @@ type ACL struct {
 // String writes the entry as scheme:id:perms.
 func (a ACL) String() string { return a.ID.Scheme + ":" + a.ID.ID + ":" + a.Perms.String() }
 
+// ErrACLSyntax means that a text does not have the three parts of an entry.
+var ErrACLSyntax = errors.New("is not SCHEME:ID:PERMS, such as world:anyone:r")
+
 // ParseACL parses the result of String. An id may contain any character.
 func ParseACL(text string) (ACL, error) {
 	scheme, rest, _ := strings.Cut(text, ":")
 	last := strings.LastIndexByte(rest, ':')
 	if scheme == "" || last < 0 {
-		return ACL{}, fmt.Errorf("%q is not SCHEME:ID:PERMS, such as world:anyone:r", text)
+		return ACL{}, fmt.Errorf("%q %w", text, ErrACLSyntax)
 	}
 	perms, unknown := ParsePerms(rest[last+1:])
 	if unknown != 0 {

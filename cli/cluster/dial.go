@@ -90,23 +90,27 @@ func (c *Cluster) At(servers []string) *Cluster {
 
 // UnreachableError tells why no server could be reached.
 type UnreachableError struct {
-	servers      []string
-	reasons      map[string]string // by server
-	autodetected bool
+	servers []string
+	reasons map[string]string // by server
+	// ownIsDown is set if the user has named no server, and this machine refuses the connection.
+	ownIsDown bool
 }
 
 // Error names the servers and the reason for each.
-func (e *UnreachableError) Error() string {
+func (e *UnreachableError) Error() string { return e.describe("reach") }
+
+// describe begins with "cannot" and the verb.
+func (e *UnreachableError) describe(verb string) string {
 	var text string
 	if same := slices.Compact(slices.Sorted(maps.Values(e.reasons))); len(same) == 1 {
-		text = fmt.Sprintf("cannot reach %s: %s", strings.Join(e.servers, ", "), same[0])
+		text = fmt.Sprintf("cannot %s %s: %s", verb, strings.Join(e.servers, ", "), same[0])
 	} else {
-		text = "cannot reach any server"
+		text = fmt.Sprintf("cannot %s any server", verb)
 		for _, s := range e.servers {
 			text += fmt.Sprintf("; %s: %s", s, e.reasons[s])
 		}
 	}
-	if e.autodetected && strings.HasSuffix(text, syscall.ECONNREFUSED.Error()) {
+	if e.ownIsDown {
 		text += e.adviceForOwnServer()
 	}
 	return text
@@ -150,7 +154,7 @@ func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, e
 		user, _, _ := strings.Cut(c.credentials, ":")
 		return nil, console.Exit(console.StatusFailed, fmt.Errorf("the servers refused the login of %q; check user and password", user))
 	case err != nil && dialing.Err() != nil && !errors.Is(ctx.Err(), context.Canceled):
-		return nil, &UnreachableError{o.Servers, attempts.reasons(context.WithoutCancel(ctx), o.Servers), c.autodetected}
+		return nil, attempts.failure(context.WithoutCancel(ctx))
 	case err != nil:
 		return nil, err
 	}
@@ -212,22 +216,29 @@ func (c *Cluster) ignoresWords(ctx context.Context, server string) bool {
 	return Mute(err) && ctx.Err() == nil
 }
 
-func (a *connectAttempts) reasons(ctx context.Context, servers []string) map[string]string {
+func (a *connectAttempts) failure(ctx context.Context) *UnreachableError {
+	c := a.cluster
 	a.mu.Lock()
 	last := maps.Clone(a.last)
 	a.mu.Unlock()
 	reasons := map[string]string{}
-	for _, server := range servers {
+	for _, server := range c.Servers {
 		switch err := last[server]; {
 		case err == nil:
 			reasons[server] = "no answer"
 		case errors.Is(err, client.ErrNotServing), errors.Is(err, errOtherPort):
-			reasons[server] = a.cluster.Reason(ctx, server, err)
+			reasons[server] = c.Reason(ctx, server, err)
 		default:
 			reasons[server] = Reason(err)
 		}
 	}
-	return reasons
+	return c.unreachable(reasons, last)
+}
+
+// unreachable returns the error for servers that have failed with these causes.
+func (c *Cluster) unreachable(reasons map[string]string, causes map[string]error) *UnreachableError {
+	refused := len(c.Servers) > 0 && errno.Is(causes[c.Servers[len(c.Servers)-1]], syscall.ECONNREFUSED)
+	return &UnreachableError{servers: c.Servers, reasons: reasons, ownIsDown: c.autodetected && refused}
 }
 
 // isHopeless reports whether no server listens for clients at an address, or TLS with it is impossible.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
@@ -92,6 +91,7 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 	check := top.Request{Op: top.OpCheck, Login: r.Login, Quiet: true}
 	results := c.checkInTurn(ctx, check, max(AskTime, r.Timeout()))
 	reasons, refusing, unsupported := map[string]string{}, "", false
+	causes := map[string]error{}
 	for range c.Servers {
 		got := <-results
 		if got.err == nil {
@@ -106,8 +106,9 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 			reason = c.Reason(ctx, got.server, got.err)
 		}
 		reasons[got.server] = wording.PrintableLine(reason)
+		causes[got.server] = got.err
 	}
-	unreachable := &UnreachableError{c.Servers, reasons, c.autodetected}
+	unreachable := c.unreachable(reasons, causes)
 	switch {
 	case refusing != "":
 		if check.Quiet = r.Quiet; !r.Quiet {
@@ -119,7 +120,7 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 		}
 		return "", console.Failed(err)
 	case unsupported:
-		return "", console.Failed(errors.New(strings.Replace(unreachable.Error(), "cannot reach", "cannot ask", 1)))
+		return "", console.Failed(errors.New(unreachable.describe("ask")))
 	}
 	return "", console.Exit(console.StatusNoServers, unreachable)
 }

@@ -76,7 +76,7 @@ func runServerScript(ctx context.Context, inv *invocation, env *cluster.Environm
 	if err == nil && inv.dir == "" && inv.starts() {
 		err = checkWorkingDirectory(s.zoocfg, inv.file)
 	}
-	if inv.command == "status" && isDenied(err) { // ZooKeeper's script goes on without a private java.env, too
+	if inv.command == "status" && errors.Is(err, fs.ErrPermission) { // ZooKeeper's script goes on without a private java.env, too
 		err = nil
 	}
 	if err != nil && inv.command != "stop" && inv.command != "version" {

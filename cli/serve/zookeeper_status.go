@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"strings"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
@@ -31,7 +31,7 @@ func (s *serverScript) status(ctx context.Context) error {
 	if address == "" {
 		return console.Exit(console.StatusFailed, err)
 	}
-	if !isDenied(err) {
+	if !errors.Is(err, fs.ErrPermission) {
 		_, _ = fmt.Fprintln(s.env.Stderr, "warning:", err)
 	}
 	own := cluster.Cluster{Servers: []string{address}}
@@ -70,9 +70,4 @@ func (s *serverScript) clientTLS() (*tls.Config, error) {
 	settings := own.Client("localhost")
 	settings.VerifyConnection = nil
 	return settings, nil
-}
-
-// isDenied reports whether this user may not read a file. config.Problems keeps only the texts of its causes.
-func isDenied(err error) bool {
-	return err != nil && strings.Contains(err.Error(), fs.ErrPermission.Error())
 }

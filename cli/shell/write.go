@@ -148,7 +148,7 @@ func (sh *shell) createOptions(in *input) (o client.CreateOptions, err error) {
 	}
 	if text, ok := in.arg(aclIndex); ok {
 		if o.ACL, err = client.ParseACL(text); err != nil {
-			if excerpt := wording.Excerpt(text); excerpt != text && strings.HasPrefix(err.Error(), `"`) {
+			if excerpt := wording.Excerpt(text); excerpt != text && errors.Is(err, wire.ErrACLSyntax) {
 				err = fmt.Errorf("%q is not SCHEME:ID:PERMS[,...]", excerpt)
 			}
 			return o, &usageError{fmt.Sprintf("%v; if it is part of DATA, put DATA in quotes", err)}

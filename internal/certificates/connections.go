@@ -72,7 +72,7 @@ func explain(address string, err error) error {
 	case errors.Is(err, context.DeadlineExceeded): // a timeout says nothing about the server's settings
 		return fmt.Errorf("%s does not answer: %w", address, err)
 	case isWeaklySigned(err):
-		return fmt.Errorf("TLS with %s: the server's certificate is refused: %w", address, errWeakSignature)
+		return &HandshakeError{address, fmt.Errorf("the server's certificate is refused: %w", errWeakSignature)}
 	case errors.As(err, &authority):
 		advice = "all programs must trust the authority that signed it; the ca.pem of 'zabkeeper cert' names that one"
 		err = unknownAuthorityError{err}
@@ -81,8 +81,19 @@ func explain(address string, err error) error {
 	case errors.As(err, &header):
 		advice = "the server does not use TLS on this port"
 	}
-	return fmt.Errorf("TLS with %s: %w; %s", address, err, advice)
+	return &HandshakeError{address, fmt.Errorf("%w; %s", err, advice)}
 }
+
+// HandshakeError is a failure to set up TLS on a connection to a server.
+type HandshakeError struct {
+	Address string
+	Err     error
+}
+
+func (e *HandshakeError) Error() string { return fmt.Sprintf("TLS with %s: %v", e.Address, e.Err) }
+
+// Unwrap returns the cause.
+func (e *HandshakeError) Unwrap() error { return e.Err }
 
 // Listener returns l with TLS on every connection. If plain is set, clients may also connect without TLS. The
 // first Read makes the handshake.

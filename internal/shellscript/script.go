@@ -9,6 +9,7 @@
 package shellscript
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -36,7 +37,8 @@ type Place struct {
 // Error says why a script cannot be evaluated.
 type Error struct {
 	Place
-	Why string
+	Why   string
+	Cause error // if a file could not be read
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("%s:%d: %s", e.File, e.Line, e.Why) }
@@ -104,7 +106,7 @@ func Evaluate(m *Machine, files ...string) ([]*Outcome, error) {
 		case len(plan) == 0:
 			return all, nil
 		case runs == outcomesMax:
-			return nil, &Error{plan[0].Place, "too many conditions depend on commands"}
+			return nil, &Error{Place: plan[0].Place, Why: "too many conditions depend on commands"}
 		}
 		plan[len(plan)-1].holds = false
 	}
@@ -141,7 +143,7 @@ func (r *run) locate(n syntax.Node) Place {
 
 func (r *run) fail(at Place, why string) {
 	if r.err == nil {
-		r.err = &Error{at, why}
+		r.err = &Error{Place: at, Why: why}
 	}
 }
 
@@ -169,7 +171,7 @@ func (r *run) source(file string, at Place) status {
 	case errors.Is(err, fs.ErrNotExist):
 		return status{}
 	case err != nil:
-		r.fail(at, err.Error())
+		r.err = cmp.Or[error](r.err, &Error{Place: at, Why: err.Error(), Cause: err})
 		return status{}
 	case r.depth == depthMax:
 		r.fail(at, "the files include each other")

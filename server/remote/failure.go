@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/errno"
 )
@@ -113,7 +114,7 @@ func failureOf(err error) diagnosis.Finding {
 			silent.Next = "The port accepts connections. Check that it is the server's client_port, and that the process is not frozen."
 		}
 		return silent
-	case hungUp(err) && strings.HasPrefix(err.Error(), "TLS with"):
+	case hungUp(err) && errors.As(err, new(*certificates.HandshakeError)):
 		return diagnosis.Find(diagnosis.NoAnswer, "it closes the connection during the TLS handshake, as a port without TLS does, "+
 			"and a server at its limit of connections")
 	case hungUp(err):

@@ -184,7 +184,9 @@ func (w *watcher) event(ctx context.Context, e client.Event, values *readAhead) 
 		if known && (created && e.Zxid <= previous.czxid || !created && e.Zxid > 0 && e.Zxid <= previous.mzxid) {
 			return nil
 		}
-		if !known && !created && !w.isHidden(e.Path) { // deleted before catchUp could read it
+		// Servers send no events for an unreadable node, so its creation may have been missed.
+		stillExists := now.err == nil && (e.Zxid <= 0 || now.stat.Czxid <= e.Zxid)
+		if !known && !created && !stillExists && !w.isHidden(e.Path) { // deleted before catchUp could read it
 			return nil
 		}
 		return w.showWrite(e, now)

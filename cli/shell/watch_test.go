@@ -272,3 +272,31 @@ func replay(t *testing.T, shown *bufio.Reader, nodes map[string]state, lastZxids
 		}
 	}
 }
+
+// TestWatchShowsANodeThatBecomesReadable: the watcher has got no event for the node's creation.
+func TestWatchShowsANodeThatBecomesReadable(t *testing.T) {
+	for name, test := range map[string]struct {
+		eventZxid int64
+		now       value
+		want      []string
+	}{
+		"it exists":             {7, value{stat: client.Stat{Czxid: 5, Mzxid: 7}}, []string{"changed", "deleted"}},
+		"events have no zxid":   {-1, value{stat: client.Stat{Czxid: 5, Mzxid: 7}}, []string{"changed", "deleted"}},
+		"it was deleted":        {7, value{err: client.ErrNoNode}, nil},
+		"another has its place": {7, value{stat: client.Stat{Czxid: 9, Mzxid: 9}}, nil},
+	} {
+		var shown []string
+		w := &watcher{nodes: map[string]nodeState{}, report: func(c change) error {
+			shown = append(shown, c.Change)
+			return nil
+		}}
+		values := &readAhead{planned: []string{"/a"}, values: map[string]value{"/a": test.now}}
+		for _, e := range []client.Event{
+			{Type: client.EventDataChanged, Path: "/a", Zxid: test.eventZxid},
+			{Type: client.EventDeleted, Path: "/a", Zxid: 8},
+		} {
+			require.NoError(t, w.event(t.Context(), e, values), name)
+		}
+		assert.Equal(t, test.want, shown, name)
+	}
+}

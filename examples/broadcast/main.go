@@ -47,18 +47,18 @@ func tell(out io.Writer) {
 	c.run(2 * tick)
 	c.crash(first.id)
 
-	t.section("The other two elect a new leader, which begins a new epoch.")
+	t.section("The other two lose their connections, and elect a leader for a new epoch.")
 	c.run(second)
 
 	t.section("The new leader broadcasts the write \"milk\".")
 	c.leader().propose("milk")
 	c.run(second)
 
-	t.section("The old leader restarts, with \"cake\" at the end of its log.")
+	t.section("The old leader restarts with \"cake\" in its log. Heartbeats tell it who leads.")
 	c.start(first.id)
 	c.run(second)
 
-	t.section("All servers have delivered the same writes.")
+	t.section("All have applied the same writes. \"cake\" was never committed, so it may go.")
 	for _, m := range c.machines {
 		_, _ = fmt.Fprintf(out, "  server %d: %v\n", m.server.id, m.server.list)
 	}

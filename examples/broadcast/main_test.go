@@ -25,7 +25,7 @@ func TestStory(t *testing.T) {
 		"3 -> 1,2 (1,1) transaction_proposal",
 		"1,2 -> 3   (1,1) transaction_acknowledge",
 		"3 -> 1,2 (1,1) transaction_commit",
-		`store "cake" (lost)`,
+		`store "cake" (never arrives)`,
 		"2 -> 1   (2,0) new_epoch",
 		"3 -> 2   (1,2) follower_info",
 		"2 -> 3   (1,1) sync_trunc",

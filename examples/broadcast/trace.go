@@ -70,18 +70,18 @@ func merge(lines []line, next line) []line {
 
 var electionMeanings = map[election.Kind]string{
 	election.Election:    "vote for me; my log ends here",
-	election.LowerID:     "I rank lower, and support you",
+	election.LowerID:     "I rank lower; you may try to lead",
 	election.HigherID:    "I rank higher, so give up",
 	election.Coordinator: "a majority supports me",
 }
 
 var zabMeanings = map[zab.Kind]string{
 	zab.FollowerInfo: "I follow you; my log ends here",
-	zab.NewEpoch:     "promise this epoch to me",
+	zab.NewEpoch:     "promise to obey no earlier epoch",
 	zab.AckEpoch:     "promised, on disk",
-	zab.Truncate:     "drop all after this record",
+	zab.Truncate:     "we agree up to here; drop the rest",
 	zab.Acknowledge:  "on my disk, up to here",
-	zab.Commit:       "a majority has it; deliver",
+	zab.Commit:       "a majority has it; apply it",
 }
 
 // describe returns a message without a meaning for a packet that is not worth a line.
@@ -102,10 +102,13 @@ func describe(p packet) message {
 		}
 	case zab.Proposal:
 		m.zxid, m.meaning = describeRecords(p.zab.Runs)
+		if m.meaning != "" && p.zab.Commit >= m.zxid {
+			m.meaning += "; committed"
+		}
 	default:
 	}
 	if p.lost && m.meaning != "" {
-		m.meaning += " (lost)"
+		m.meaning += " (never arrives)"
 	}
 	return m
 }
@@ -120,7 +123,7 @@ func describeRecords(runs [][]byte) (last zxid.Zxid, meaning string) {
 		case record.Transaction:
 			names = append(names, fmt.Sprintf("%q", r.Body()))
 		case record.Epoch:
-			names = append(names, "the epoch's start")
+			names = append(names, "epoch start")
 		case record.Config:
 			names = append(names, "the members")
 		}
@@ -128,5 +131,5 @@ func describeRecords(runs [][]byte) (last zxid.Zxid, meaning string) {
 	if names == nil {
 		return 0, ""
 	}
-	return last, "store " + strings.Join(names, ", ")
+	return last, "store " + strings.Join(names, " and ")
 }

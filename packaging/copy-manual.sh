@@ -14,9 +14,14 @@ cp -R README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md docs "$copy"
 cp config/sample.toml "$copy/config"
 cp -R packaging/container packaging/kubernetes packaging/monitoring packaging/sidecar "$copy/packaging"
 
+# Leave other files in the directory alone: the README's scripts put their servers' data there.
+cd "$copy"
+set -- README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md docs config packaging
+
 source='cli|client|election|embedded|examples|internal|migration|node|server|systemtest|test_scripts|tools|tree|wire|zab'
-find "$copy" -name '*.md' | while IFS= read -r page; do
+find "$@" -name '*.md' | while IFS= read -r page; do
   sed -E "s#\]\((\.\./)*(($source)/[^)]*)\)#](https://github.com/zabkeeper/zabkeeper/blob/main/\2)#g" "$page" >"$page.new"
   mv "$page.new" "$page"
 done
-chmod -R u=rwX,go=rX "$copy"
+chmod u=rwX,go=rX .
+chmod -R u=rwX,go=rX "$@"

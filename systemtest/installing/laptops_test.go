@@ -38,3 +38,15 @@ func TestCheckoutByGitForWindows(t *testing.T) {
 		require.NotContains(t, text, "\r", file)
 	}
 }
+
+// The README's scripts put their data beside it, where 'make install' later updates the manual.
+func TestUpdateOfTheManualKeepsDataPrivate(t *testing.T) {
+	manual := t.TempDir()
+	data := filepath.Join(manual, "run")
+	require.NoError(t, os.Mkdir(data, 0o700))
+	processes.Must(t, "../../packaging/copy-manual.sh", manual)
+
+	info, err := os.Stat(data)
+	require.NoError(t, err)
+	require.Equal(t, os.FileMode(0o700), info.Mode().Perm())
+}

@@ -27,12 +27,21 @@ var prerequisites = map[protection][]string{
 	protectsServerTLS:    {"ssl.quorum.keyStore.location=FILE", "ssl.quorum.trustStore.location=FILE"},
 }
 
+// prerequisitesOf returns the settings that a line needs, which turns a protection on.
+func prerequisitesOf(p property) []string {
+	needs := prerequisites[protectionOf(p)]
+	if p.key == "enforce.auth.enabled" {
+		return append([]string{"enforce.auth.schemes=SCHEMES"}, needs...)
+	}
+	return needs
+}
+
 // adviceToSet says how a layout gets the lines that turn protections on, and what they need.
 func (l *layout) adviceToSet(lines []property) string {
 	var settings, needs []string
 	for _, p := range lines {
 		settings = append(settings, l.spelling(p))
-		for _, line := range prerequisites[protectionOf(p)] {
+		for _, line := range prerequisitesOf(p) {
 			key, value, _ := strings.Cut(line, "=")
 			if need := l.spelling(property{key: key, value: value}); !slices.Contains(needs, need) {
 				needs = append(needs, need)

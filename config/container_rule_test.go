@@ -168,6 +168,17 @@ func TestOneEditKeepsAnUnreadLogin(t *testing.T) {
 	}
 }
 
+func TestOneEditKeepsAnEnforcedScheme(t *testing.T) {
+	const variable = "ZOOKEEPER_CLIENT_PORT=2181"
+	const template = confluentTemplate + ":enforce.auth.enabled=true\nenforce.auth.schemes=sasl"
+	files := inImage(confluentImage.data, append(treeIn(confluentImage.data), template)...)
+	_, refusal := ChooseContainer([]string{variable}, files)
+	use, _ := editsOf(t, refusal)
+	c, err := ChooseContainer(append(use, variable), files)
+	require.NoError(t, err)
+	require.Contains(t, c.Text, "enforce.auth.enabled=true\nenforce.auth.schemes=SCHEMES\n")
+}
+
 func TestVolumeAtTwoPathsIsNoCopy(t *testing.T) {
 	files := inImage("/again", treeIn("/data")...)
 	root := t.TempDir()

@@ -55,7 +55,10 @@ type Client struct {
 	watches     registry
 	xid         int32     // of the last request that was sent
 	batchSent   time.Time // when the writer took the last batch
-	lastAnswer  time.Time // when a server last answered a caller's request
+
+	lastAnswer time.Time   // when a server last answered a caller's request
+	expiry     *time.Timer // for Options.AnswerTimeout; nil before its first use
+	expiryDue  time.Time   // when that timer fires; zero if it is not set
 
 	gotReply        bool // the server has answered a caller's request on this connection; only run's goroutine uses it
 	hasReplyLimit   bool // Options.ReplyBytesMax is set, so callers' requests wait until the server knows the limit

@@ -20,7 +20,9 @@ type request struct {
 	xid      int32
 	frame    []byte // length, header and body; send fills in the xid
 	phase    phase
-	session  int // the Client.sessionNumber of the only session in which it may be sent; 0 for any
+	session  int       // the Client.sessionNumber of the only session in which it may be sent; 0 for any
+	began    time.Time // when it was first queued, if Options.AnswerTimeout is set
+	timedOut bool      // it was sent, and that timeout has ended the wait for it
 	sent     time.Time
 	watch    *watchIntent                 // the reader registers it before it reads the next frame
 	needs    wire.Extensions              // the server must have these
@@ -60,18 +62,11 @@ func (c *Client) do(ctx context.Context, req *request) ([]byte, error) {
 		return nil, fmt.Errorf("%w: it has %d bytes, and the limit is %d", ErrTooLarge, len(req.frame)-wire.FrameHeaderBytes,
 			c.opt.FrameBytesMax)
 	}
-	var retryUntil time.Time
-	if c.opt.AnswerTimeout > 0 {
-		retryUntil = time.Now().Add(c.opt.AnswerTimeout)
-		var stop func()
-		ctx, stop = c.withAnswerTimeout(ctx)
-		defer stop()
-	}
 	for attempt := 1; ; attempt++ {
 		if err := c.submit(ctx, req); err != nil {
 			return nil, err
 		}
-		if !c.shouldRetry(req) || attempt >= readAttemptsMax && time.Now().After(retryUntil) {
+		if !c.shouldRetry(req) || !c.mayRetry(req, attempt) {
 			break
 		}
 	}
@@ -122,6 +117,9 @@ func (c *Client) submit(ctx context.Context, req *request) error {
 			<-req.done
 		}
 	}
+	if req.timedOut {
+		return context.DeadlineExceeded
+	}
 	return nil
 }
 
@@ -138,6 +136,7 @@ func (c *Client) enqueue(req *request) error {
 	}
 	req.phase = phaseQueued
 	c.queue = append(c.queue, req)
+	c.startAnswerTimer(req)
 	c.wakeWriter()
 	return nil
 }
@@ -171,7 +170,7 @@ func (c *Client) abandon(req *request) phase {
 		<-c.slots
 	case phaseSent:
 		req.phase = phaseAbandoned
-	default: // finished
+	default: // finished, or timed out
 	}
 	return was
 }

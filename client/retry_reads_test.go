@@ -88,6 +88,7 @@ func TestAnswerTimeoutAppliesToEachRequest(t *testing.T) {
 		_, _, err = w.client.Get(w.Context(), "/")
 		require.ErrorIs(w, err, context.DeadlineExceeded)
 		require.Equal(w, timeout, time.Since(began))
+		require.ErrorIs(w, err, client.ErrNotSent)
 		w.server.Refuse(false)
 	})
 }
@@ -120,5 +121,22 @@ func TestAnswerTimeoutSparesRequestsBehindLargeAnswers(t *testing.T) {
 			_, _, err := c.Get(w.Context(), "/large")
 			return err
 		}))
+	})
+}
+
+func TestAnswerTimeoutEndsTheWaitForASentRequest(t *testing.T) {
+	const timeout = time.Second
+	withFixture(t, client.Options{AnswerTimeout: timeout}, func(w *fixture) {
+		w.create("/a", "")
+		w.server.Decide(func(clienttest.Request) clienttest.Action { return clienttest.Ignore })
+		for range 2 {
+			began := time.Now() // the time is fake
+			_, err := w.client.Set(w.Context(), "/a", nil, client.AnyVersion)
+			require.ErrorIs(w, err, context.DeadlineExceeded)
+			require.NotErrorIs(w, err, client.ErrNotSent)
+			require.Equal(w, timeout, time.Since(began))
+		}
+		w.server.Decide(func(clienttest.Request) clienttest.Action { return clienttest.Answer })
+		w.server.Drop()
 	})
 }

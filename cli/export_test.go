@@ -150,3 +150,23 @@ func TestDryRunRefusesTheSame(t *testing.T) {
 		}
 	}
 }
+
+// TestImportFindsASecretAtTheEndOfALongInput: the refusal comes before any change.
+func TestImportFindsASecretAtTheEndOfALongInput(t *testing.T) {
+	addr := embedded.Start(t)
+	run("create /password open\n", "cli", addr)
+	var input strings.Builder
+	for i := range 5000 {
+		fmt.Fprintf(&input, `{"path":"/n%d","text":"%0100d"}`+"\n", i, i)
+	}
+	const secret = `{"path":"/password","text":"hunter2","acl":["sasl:admin:cdrwa"]}`
+	status, _, stderr := run(input.String()+secret, "import", "--replace", addr)
+	require.Equal(t, 1, status)
+	require.Contains(t, stderr, "nothing was changed")
+	_, tree, _ := run("", "ls", "--values", "--server", addr, "/")
+	require.Equal(t, "/password open\n/zookeeper\n", tree)
+
+	status, _, stderr = run(input.String(), "import", "--replace", addr)
+	require.Zero(t, status)
+	require.Equal(t, "5000 created, 0 changed, 0 different and kept\n", stderr)
+}

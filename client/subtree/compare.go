@@ -85,22 +85,25 @@ func newCreate(root string, n *input) (*Change, error) {
 }
 
 func compare(ctx context.Context, zk *client.Client, root string, n *input) (*Change, error) {
-	c := &Change{Path: join(root, n.Path), node: n}
-	before, stat, err := zk.Get(ctx, c.Path)
-	if errors.Is(err, client.ErrNoNode) {
+	before, stat, err := zk.Get(ctx, join(root, n.Path))
+	return compareData(root, n, &client.Result{Data: before, Stat: stat, Err: err})
+}
+
+// compareData returns the change for a node of which a read has this result, or nil for none.
+func compareData(root string, n *input, read *client.Result) (*Change, error) {
+	if errors.Is(read.Err, client.ErrNoNode) {
 		return newCreate(root, n)
 	}
-	c.After = n.data()
+	before, after := read.Data, n.data()
 	switch {
-	case err != nil || sameData(before, c.After):
-		return nil, err
-	case before == nil && len(c.After) == 0: // exports of versions up to 0.4.0 have empty data in place of none
+	case read.Err != nil || sameData(before, after):
+		return nil, read.Err
+	case before == nil && len(after) == 0: // exports of versions up to 0.4.0 have empty data in place of none
 		return nil, nil
-	case n.Path == "/" && len(before) == 0 && len(c.After) == 0: // the top znode is often the root, or was only created to receive the import
+	case n.Path == "/" && len(before) == 0 && len(after) == 0: // the top znode is often the root, or was only created to receive the import
 		return nil, nil
 	}
-	c.Before, c.Version = before, stat.Version
-	return c, nil
+	return &Change{Path: join(root, n.Path), Before: before, After: after, Version: read.Stat.Version, node: n}, nil
 }
 
 // sameData compares data. Unlike bytes.Equal, it distinguishes nil from empty data.

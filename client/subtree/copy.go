@@ -20,8 +20,9 @@ const (
 const (
 	// copyStepsMax limits the steps that Copy takes to keep queues in order. They take about a minute.
 	copyStepsMax = 10_000_000
-	// exactStepsMax limits the further steps that make counters exact, which locks and queues do not need.
-	exactStepsMax = 100_000
+	// exactStepsMax limits the further steps that make counters exact. Locks and queues do not need
+	// that, and each step sends two events to every recursive watch.
+	exactStepsMax = 5000
 	// cleanupTime is how long Copy goes on after its context has ended.
 	cleanupTime = 30 * time.Second
 )

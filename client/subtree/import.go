@@ -31,6 +31,10 @@ type Import struct {
 	// stay if the program ends before Finish. It may be nil.
 	Opening func(path string)
 
+	pool *parallel.Pool
+	// hasMultiRead is only known of zabkeeper. ZooKeeper before 3.6 hangs up on that request.
+	hasMultiRead bool
+
 	parents   map[string]bool // the paths in the input that have children; nil before the survey
 	grants    grants
 	rehearsal Rehearsal
@@ -47,6 +51,13 @@ type Import struct {
 func (im *Import) CompareBatches(ctx context.Context, in io.Reader, fn func([]*Change) error) error {
 	r := newReader(in)
 	defer r.close()
+	im.pool = parallel.NewPool(batchNodesMax)
+	defer im.pool.Close()
+	extensions, err := im.Client.Extensions(ctx)
+	if err != nil {
+		return err
+	}
+	im.hasMultiRead = extensions != 0
 	return forEachBatch(r, fn, func(batch []*input) ([]*Change, error) {
 		// A plain export streams through, so that both ends of a pipe work at the same time.
 		if im.parents == nil && (im.Replace || slices.ContainsFunc(batch, (*input).hasACL)) {
@@ -88,7 +99,7 @@ func (im *Import) survey(ctx context.Context, first []*input, r *reader) error {
 	if err := inspect(first); err != nil {
 		return err
 	}
-	if err := r.lookAhead(inspect); err != nil || exposed.Len() == 0 {
+	if err := r.lookAhead(!slices.ContainsFunc(first, (*input).hasACL), inspect); err != nil || exposed.Len() == 0 {
 		return err
 	}
 	return fmt.Errorf("nothing was changed, because %w", exposureError(&exposed))
@@ -112,29 +123,9 @@ func exposureError(paths *wording.Paths) error {
 		`first protect them with setAcl, or delete them, or remove "acl" from their lines`, ErrExposure, paths)
 }
 
-// comparison is how the tree differs from one node of the input.
-type comparison struct {
-	change *Change      // nil if the data is the same
-	acl    []client.ACL // of the existing node; nil if it is missing
-	err    error
-}
-
-func (im *Import) compareNode(ctx context.Context, n *input) (c comparison) {
-	c.change, c.err = compare(ctx, im.Client, im.Root, n)
-	if c.err != nil || c.change != nil && c.change.Create {
-		return c
-	}
-	c.acl, _, c.err = readACL(ctx, im.Client, join(im.Root, n.Path))
-	if errors.Is(c.err, client.ErrNoNode) {
-		c.change, c.err = newCreate(im.Root, n)
-	}
-	return c
-}
-
 // compareBatch returns the changes up to the first error.
 func (im *Import) compareBatch(ctx context.Context, batch []*input) (changes []*Change, stopErr error) {
-	found := make([]comparison, len(batch))
-	parallel.For(len(batch), batchNodesMax, func(i int) { found[i] = im.compareNode(ctx, batch[i]) })
+	found := im.compareNodes(ctx, batch)
 	for i, n := range batch {
 		c := found[i]
 		if errors.Is(c.err, client.ErrNoAuth) {

@@ -1,6 +1,7 @@
 package subtree
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -126,16 +127,17 @@ func (r *reader) batch() ([]*input, error) {
 }
 
 // lookAhead calls fn for the remaining batches, up to an error in the input. The method batch then
-// returns them again.
-func (r *reader) lookAhead(fn func([]*input) error) error {
+// returns them again. With onlyForACLs, it spares the time for decoding them if none has an ACL.
+func (r *reader) lookAhead(onlyForACLs bool, fn func([]*input) error) error {
 	if r.failed {
 		return nil
 	}
 	r.spool = spool.New(io.MultiReader(r.json.Buffered(), r.in.Reader))
-	ahead := newReader(r.spool)
+	needed := !onlyForACLs || r.next != nil || mentionsACL(r.spool)
+	ahead := newReader(r.spool.Again())
 	ahead.next = r.next
-	for !ahead.failed {
-		batch, _ := ahead.batch() // the second reading reports an error in its place
+	for needed && !ahead.failed {
+		batch, _ := ahead.batch() // the last reading reports an error in its place
 		if len(batch) == 0 {
 			break
 		}
@@ -146,6 +148,22 @@ func (r *reader) lookAhead(fn func([]*input) error) error {
 	again := newReader(r.spool.Again())
 	r.in, r.json = again.in, again.json
 	return nil
+}
+
+// mentionsACL reads until it finds the key of an ACL, in any case.
+func mentionsACL(in io.Reader) bool {
+	key := []byte(`"acl"`)
+	window := make([]byte, len(key)+batchBytesMax) // it begins with the end of the last read
+	for {
+		n, err := in.Read(window[len(key):])
+		if bytes.Contains(bytes.ToLower(window[:len(key)+n]), key) {
+			return true
+		}
+		if err != nil {
+			return false
+		}
+		copy(window, window[n:n+len(key)])
+	}
 }
 
 func (r *reader) close() {

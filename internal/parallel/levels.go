@@ -11,11 +11,13 @@ func Levels[T any](
 	read func(path string) (T, error),
 	visit func(path string, node T, err error) (children []string, _ error),
 ) error {
+	pool := NewPool(limit)
+	defer pool.Close()
 	nodes, errs := make([]T, limit), make([]error, limit)
 	for level := roots; len(level) > 0; {
 		var next []string
 		for batch := range slices.Chunk(level, limit) {
-			For(len(batch), limit, func(i int) { nodes[i], errs[i] = read(batch[i]) })
+			pool.For(len(batch), func(i int) { nodes[i], errs[i] = read(batch[i]) })
 			for i, path := range batch {
 				children, err := visit(path, nodes[i], errs[i])
 				if err != nil {

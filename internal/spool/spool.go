@@ -1,4 +1,4 @@
-// Package spool lets a program read a stream twice.
+// Package spool lets a program read a stream more than once.
 //
 // Contract. A Spool keeps little in memory, and the rest in a temporary file that only its user can
 // read, and that has no name on systems that allow this. If no such file can be created, as in a
@@ -29,19 +29,15 @@ type Spool struct {
 // New returns a Spool that reads source.
 func New(source io.Reader) *Spool { return &Spool{source: source} }
 
-func (s *Spool) Read(p []byte) (int, error) {
-	n, err := s.readSource(p)
-	if keepErr := s.keep(p[:n]); keepErr != nil {
-		s.err = fmt.Errorf("keep the input in a temporary file: %w; set $TMPDIR to a folder with more room", keepErr)
+// Read repeats an error, so that each reading ends like the first.
+func (s *Spool) Read(p []byte) (n int, _ error) {
+	if s.err != nil {
 		return 0, s.err
 	}
-	return n, err
-}
-
-// readSource repeats an error, so that the second reading ends like the first.
-func (s *Spool) readSource(p []byte) (n int, _ error) {
-	if s.err == nil {
-		n, s.err = s.source.Read(p)
+	n, s.err = s.source.Read(p)
+	if err := s.keep(p[:n]); err != nil {
+		s.err = fmt.Errorf("keep the input in a temporary file: %w; set $TMPDIR to a folder with more room", err)
+		return 0, s.err
 	}
 	return n, s.err
 }
@@ -63,19 +59,15 @@ func (s *Spool) keep(p []byte) error {
 	return err
 }
 
-// Again returns the whole stream from its start, including what has not been read yet. The Spool
-// itself must not be read afterwards.
+// Again returns the whole stream from its start, including what has not been read yet. Earlier
+// readers must not be used afterwards.
 func (s *Spool) Again() io.Reader {
+	start := bytes.NewReader(s.memory.Bytes())
 	if s.file == nil {
-		return io.MultiReader(&s.memory, remainder{s})
+		return io.MultiReader(start, s)
 	}
-	return io.MultiReader(&s.memory, io.NewSectionReader(s.file, 0, s.fileBytes), remainder{s})
+	return io.MultiReader(start, io.NewSectionReader(s.file, 0, s.fileBytes), s)
 }
-
-// remainder reads what the first reading has left.
-type remainder struct{ spool *Spool }
-
-func (r remainder) Read(p []byte) (int, error) { return r.spool.readSource(p) }
 
 // Close removes the temporary file.
 func (s *Spool) Close() {

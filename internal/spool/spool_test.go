@@ -26,9 +26,11 @@ func TestSecondReadingEqualsTheStream(t *testing.T) {
 			if folder == temporary {
 				require.LessOrEqual(t, s.memory.Len(), memoryBytesMax)
 			}
-			again, err := io.ReadAll(s.Again())
-			require.ErrorIs(t, err, broken)
-			require.True(t, bytes.Equal(stream, again), "after %d bytes", first)
+			for range 2 {
+				again, err := io.ReadAll(s.Again())
+				require.ErrorIs(t, err, broken)
+				require.True(t, bytes.Equal(stream, again), "after %d bytes", first)
+			}
 			s.Close()
 		}
 	}

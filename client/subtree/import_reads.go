@@ -1,0 +1,72 @@
+package subtree
+
+import (
+	"context"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
+)
+
+// comparison is how the tree differs from one node of the input.
+type comparison struct {
+	change *Change      // nil if the data is the same
+	acl    []client.ACL // of the existing node; nil if it is missing
+	err    error
+}
+
+// compareNodes reads the ACLs first. They come with the length of the data, so that one request can
+// then read the data of all small nodes, and an existing node costs little more than one read.
+func (im *Import) compareNodes(ctx context.Context, batch []*input) []comparison {
+	found, reads := make([]comparison, len(batch)), make([]client.Result, len(batch))
+	im.pool.For(len(batch), func(i int) {
+		read := &reads[i]
+		read.Path = join(im.Root, batch[i].Path)
+		found[i].acl, read.Stat, read.Err = readACL(ctx, im.Client, read.Path)
+	})
+	var small, others []*client.Result
+	for i := range reads {
+		switch read := &reads[i]; {
+		case read.Err != nil:
+		case im.hasMultiRead && read.Stat.DataLength <= smallBytesMax:
+			small = append(small, read)
+		default:
+			others = append(others, read)
+		}
+	}
+	if !im.readTogether(ctx, small) {
+		others = append(others, small...)
+	}
+	parallel.For(len(others), concurrencyMax, func(i int) { // fewer at a time, because they may be large
+		read := others[i]
+		read.Data, read.Stat, read.Err = im.Client.Get(ctx, read.Path)
+	})
+	for i, n := range batch {
+		c := &found[i]
+		if c.change, c.err = compareData(im.Root, n, &reads[i]); reads[i].Err != nil {
+			c.acl = nil
+		}
+	}
+	return found
+}
+
+// smallBytesMax keeps the data of a whole batch within one reply.
+const smallBytesMax = 2 << 10
+
+// readTogether fills in the results for these paths, and reports whether it has succeeded.
+func (im *Import) readTogether(ctx context.Context, reads []*client.Result) bool {
+	if len(reads) == 0 {
+		return true
+	}
+	var request client.Reads
+	for _, read := range reads {
+		request.Get(read.Path)
+	}
+	results, err := im.Client.MultiRead(ctx, &request)
+	if err != nil {
+		return false
+	}
+	for i, result := range results {
+		reads[i].Data, reads[i].Stat, reads[i].Err = result.Data, result.Stat, result.Err
+	}
+	return true
+}

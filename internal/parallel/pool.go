@@ -1,0 +1,38 @@
+package parallel
+
+import "sync"
+
+// Pool is For with goroutines that outlast a loop. A new goroutine must grow its stack, which costs
+// more than a request to a server. Create it with NewPool, use it from one goroutine, and close it.
+type Pool struct {
+	limit, workers int
+	iterations     chan int
+	do             func(i int)
+	running        sync.WaitGroup
+}
+
+// NewPool returns a Pool that runs at most limit iterations at a time. limit must be positive.
+func NewPool(limit int) *Pool { return &Pool{limit: limit, iterations: make(chan int, limit)} }
+
+// For calls do for 0 to n-1.
+func (p *Pool) For(n int, do func(i int)) {
+	for ; p.workers < min(n, p.limit); p.workers++ {
+		go p.work()
+	}
+	p.do = do
+	p.running.Add(n)
+	for i := range n {
+		p.iterations <- i
+	}
+	p.running.Wait()
+}
+
+func (p *Pool) work() {
+	for i := range p.iterations {
+		p.do(i)
+		p.running.Done()
+	}
+}
+
+// Close ends the goroutines.
+func (p *Pool) Close() { close(p.iterations) }

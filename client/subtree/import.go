@@ -51,7 +51,7 @@ type Import struct {
 func (im *Import) CompareBatches(ctx context.Context, in io.Reader, fn func([]*Change) error) error {
 	r := newReader(in)
 	defer r.close()
-	im.pool = parallel.NewPool(batchNodesMax)
+	im.pool = parallel.NewPool(concurrencyMax)
 	defer im.pool.Close()
 	extensions, err := im.Client.Extensions(ctx)
 	if err != nil {

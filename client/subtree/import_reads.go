@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
 // comparison is how the tree differs from one node of the input.
@@ -36,7 +35,7 @@ func (im *Import) compareNodes(ctx context.Context, batch []*input) []comparison
 	if !im.readTogether(ctx, small) {
 		others = append(others, small...)
 	}
-	parallel.For(len(others), concurrencyMax, func(i int) { // fewer at a time, because they may be large
+	im.pool.For(len(others), func(i int) {
 		read := others[i]
 		read.Data, read.Stat, read.Err = im.Client.Get(ctx, read.Path)
 	})

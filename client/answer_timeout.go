@@ -29,6 +29,14 @@ func (c *Client) answerDue(req *request) time.Time {
 	return req.began.Add(c.opt.AnswerTimeout)
 }
 
+// noteAnswerPart restarts the time of all requests. On a slow link, one large value can take longer
+// than the timeout, and would do so again in each further attempt.
+func (c *Client) noteAnswerPart() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lastAnswer = time.Now()
+}
+
 // expireBy makes sure that expireRequests runs no later than due. The caller holds c.mu.
 func (c *Client) expireBy(due time.Time) {
 	if !c.expiryDue.IsZero() && !due.Before(c.expiryDue) {

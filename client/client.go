@@ -56,7 +56,7 @@ type Client struct {
 	xid         int32     // of the last request that was sent
 	batchSent   time.Time // when the writer took the last batch
 
-	lastAnswer time.Time   // when a server last answered a caller's request
+	lastAnswer time.Time   // when a server last answered a caller's request, or sent a part of a long answer
 	expiry     *time.Timer // for Options.AnswerTimeout; nil before its first use
 	expiryDue  time.Time   // when that timer fires; zero if it is not set
 

@@ -20,6 +20,9 @@ import (
 // larger than any request.
 const replyBytesMax = 64 << 20
 
+// framePartBytes is how much of a frame is read at a time.
+const framePartBytes = 64 << 10
+
 type connection struct {
 	nc           net.Conn
 	in           *bufio.Reader
@@ -218,7 +221,7 @@ func (c *Client) write(conn *connection, broken <-chan struct{}) {
 
 func (c *Client) read(conn *connection) error {
 	for {
-		body, err := readFrame(conn.in, c.opt.ReplyBytesMax)
+		body, err := readFrameInParts(conn.in, c.opt.ReplyBytesMax, c.noteAnswerPart)
 		if err != nil {
 			return err
 		}
@@ -231,6 +234,11 @@ func (c *Client) read(conn *connection) error {
 // readFrame returns the payload of the next frame in newly allocated memory. It
 // never allocates much more than has arrived, whatever length the header claims.
 func readFrame(in *bufio.Reader, limit int) ([]byte, error) {
+	return readFrameInParts(in, limit, func() {})
+}
+
+// readFrameInParts is readFrame, and calls arrived after each part of a long frame.
+func readFrameInParts(in *bufio.Reader, limit int, arrived func()) ([]byte, error) {
 	var head [wire.FrameHeaderBytes]byte
 	if _, err := io.ReadFull(in, head[:]); err != nil {
 		return nil, err
@@ -239,14 +247,17 @@ func readFrame(in *bufio.Reader, limit int) ([]byte, error) {
 	if !ok {
 		return nil, fmt.Errorf("%w: frame length %#x, the limit is %d", ErrProtocol, head, limit)
 	}
-	if n <= 64<<10 {
+	if n <= framePartBytes {
 		body := make([]byte, n)
 		_, err := io.ReadFull(in, body)
 		return body, err
 	}
 	var grown bytes.Buffer
-	if _, err := io.CopyN(&grown, in, int64(n)); err != nil {
-		return nil, err
+	for grown.Len() < n {
+		if _, err := io.CopyN(&grown, in, int64(min(n-grown.Len(), framePartBytes))); err != nil {
+			return nil, err
+		}
+		arrived()
 	}
 	return grown.Bytes(), nil
 }

@@ -64,7 +64,8 @@ type Options struct {
 	RetryReads bool
 	// AnswerTimeout limits how long each request waits for a connection and its answer, also
 	// within a call that sends many, such as DeleteAll. The call then fails with
-	// context.DeadlineExceeded. The time starts again whenever an earlier request is answered.
+	// context.DeadlineExceeded. The time starts again whenever an earlier request is answered,
+	// and with each 64 KiB of a long answer.
 	// RetryReads makes more than five attempts if they fit into this time. 0 is no limit.
 	AnswerTimeout time.Duration
 	// StepwiseParents makes CreateOptions.Parents work with ZooKeeper, except in a Multi. There the client creates the

@@ -102,18 +102,36 @@ func (c slowConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
+func (w *fixture) dialSlowly(answerTimeout time.Duration) *client.Client {
+	c, err := client.Dial(w.Context(), client.Options{
+		Servers:       []string{"distant:2181"},
+		AnswerTimeout: answerTimeout,
+		Dialer: func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := w.server.Dial(ctx, network, address)
+			return slowConn{conn}, err
+		},
+	})
+	require.NoError(w, err)
+	return c
+}
+
+func TestAnswerTimeoutSparesAnAnswerThatIsArriving(t *testing.T) {
+	withFixture(t, client.Options{}, func(w *fixture) {
+		value := strings.Repeat("x", 200_000)
+		w.create("/large", value)
+		c := w.dialSlowly(100 * time.Second)
+		defer func() { require.NoError(w, c.Close(w.Context())) }()
+
+		data, _, err := c.Get(w.Context(), "/large")
+		require.NoError(w, err)
+		require.Equal(w, value, string(data))
+	})
+}
+
 func TestAnswerTimeoutSparesRequestsBehindLargeAnswers(t *testing.T) {
 	withFixture(t, client.Options{}, func(w *fixture) {
 		w.create("/large", strings.Repeat("x", 1000))
-		c, err := client.Dial(w.Context(), client.Options{
-			Servers:       []string{"distant:2181"},
-			AnswerTimeout: 3 * time.Second,
-			Dialer: func(ctx context.Context, network, address string) (net.Conn, error) {
-				conn, err := w.server.Dial(ctx, network, address)
-				return slowConn{conn}, err
-			},
-		})
-		require.NoError(w, err)
+		c := w.dialSlowly(3 * time.Second)
 		defer func() { require.NoError(w, c.Close(w.Context())) }()
 
 		const reads = 10

@@ -28,7 +28,6 @@ type importer struct {
 	subtree.Import
 	env                    *cluster.Environment
 	created, changed, kept int
-	warnedOfOpening        bool
 }
 
 func newImportCommand(env *cluster.Environment) *cobra.Command {
@@ -146,12 +145,7 @@ func (im *importer) run(ctx context.Context, args []string) error {
 
 func (im *importer) warn(err error) { printWarnings(im.env.Stderr, []string{err.Error()}) }
 
-// warnOfOpening speaks in advance, because an import that is killed can say nothing.
 func (im *importer) warnOfOpening(path string) {
-	if im.warnedOfOpening {
-		return
-	}
-	im.warnedOfOpening = true
 	im.warn(fmt.Errorf("without a login, the import gives everyone the permissions cdra on protected parents, such as %s, "+
 		"until it ends; if it is interrupted, run it again to remove them", path))
 }

@@ -62,7 +62,7 @@ func runCopy(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	done, err := subtree.Copy(ctx, sh.client, paths, to, sh.skipUnreadable)
+	done, err := subtree.Copy(ctx, sh.client, paths, to, sh.skipUnreadable, sh.warnOfOpening)
 	printWarnings(sh.Stderr, done.Warnings...)
 	err = explainTransfer(err, from)
 	if err != nil && done.Nodes > 0 {
@@ -76,6 +76,11 @@ func runCopy(ctx context.Context, sh *shell, in *input) (result, error) {
 		sh.warnOfQuotasLeft(ctx, from)
 	}
 	return sh.transferred("Copied", done.Nodes, to), nil
+}
+
+func (sh *shell) warnOfOpening(path string) {
+	printWarnings(sh.Stderr, fmt.Sprintf("without a login, cp gives everyone the permissions cdra on protected parents, such as %s, "+
+		"until it ends; if it is killed, delete the copy", path))
 }
 
 func runMove(ctx context.Context, sh *shell, in *input) (result, error) {

@@ -42,8 +42,8 @@ type Copied struct {
 // the client may not read. It changes nothing if the servers hide digests.
 //
 // A large copy takes several transactions. Copy still gives the parents their final ACLs after ctx
-// has ended.
-func Copy(ctx context.Context, zk *client.Client, paths []string, to string, denied func(path string)) (Copied, error) {
+// has ended. It calls opening as an import calls [Import.Opening].
+func Copy(ctx context.Context, zk *client.Client, paths []string, to string, denied, opening func(path string)) (Copied, error) {
 	if err := checkMissing(ctx, zk, to); err != nil {
 		return Copied{}, err
 	}
@@ -59,7 +59,7 @@ func Copy(ctx context.Context, zk *client.Client, paths []string, to string, den
 			"nothing was changed; use 'zabkeeper export', and 'zabkeeper import' with --counter-steps", steps, costliest.from, copyStepsMax)
 	}
 	p.planExactCounters(exactStepsMax, func(*copiedNode) int64 { return 1 })
-	var g grants
+	g := grants{opening: opening}
 	created, err := p.create(ctx, zk, &g)
 	if err == nil {
 		err = p.raiseCounters(ctx, zk)

@@ -22,6 +22,10 @@ const grantPerms = client.PermCreate | client.PermDelete | client.PermRead | cli
 type grants struct {
 	byACL   map[string][]client.ACL // the entry to add, or none, by the text of an ACL
 	pending []parent
+	// opening is called before the first parent gets an entry for everyone, because a program that
+	// is killed can say nothing afterwards. It may be nil.
+	opening func(path string)
+	opened  bool
 }
 
 // parent is a znode that gets children, with its final ACL.
@@ -66,6 +70,10 @@ func (g *grants) initialACL(p parent) []client.ACL {
 	entry := g.byACL[fmt.Sprint(p.acl)]
 	if entry != nil {
 		g.pending = append(g.pending, p)
+	}
+	if everyonesPerms(entry) != 0 && !g.opened && g.opening != nil {
+		g.opened = true
+		g.opening(p.path)
 	}
 	return slices.Concat(p.acl, entry)
 }

@@ -27,7 +27,7 @@ type Import struct {
 	// DryRun makes Apply a Rehearsal, and lets Finish change nothing.
 	DryRun   bool
 	Counters Counters
-	// Opening is called before a parent is created with temporary permissions for everyone. They
+	// Opening is called before the first parent is created with temporary permissions for everyone. They
 	// stay if the program ends before Finish. It may be nil.
 	Opening func(path string)
 
@@ -193,12 +193,11 @@ func (im *Import) grantParents(ctx context.Context, changes []*Change) error {
 	if err := im.grants.prepare(ctx, im.Client, parents); err != nil {
 		return err
 	}
+	if !im.DryRun {
+		im.grants.opening = im.Opening
+	}
 	for i, c := range creates {
 		c.acl = im.grants.initialACL(parents[i])
-		opens := everyonesPerms(c.acl) != everyonesPerms(parents[i].acl)
-		if opens && im.Opening != nil && !im.DryRun {
-			im.Opening(c.Path)
-		}
 	}
 	return nil
 }

@@ -87,7 +87,9 @@ func copyAll(t *trial) {
 func copyReadable(t *trial) {
 	require.NoError(t, t.owner.Delete(t.Context(), t.root+"/app/data/public", client.AnyVersion))
 	t.before = t.look("/app")
-	t.wantSecretNamed(t.shell("cp", "-r", t.path("/app"), t.path("/copy")))
+	o := t.shell("cp", "-r", t.path("/app"), t.path("/copy"))
+	t.wantSecretNamed(o)
+	assert.Equal(t, t.anonymous, strings.Contains(o.stderr, "gives everyone the permissions cdra"))
 	assert.Equal(t, t.readable(), t.look("/copy"))
 }
 

@@ -97,11 +97,23 @@ func (c *Client) pageFromFullList(ctx context.Context, path string, o PageOption
 		}
 		page.Children = append(page.Children, Child{Name: name})
 	}
-	if !o.Stats {
+	if !o.Stats || len(page.Children) == 0 {
 		return page, nil
 	}
-	err = parallel.UntilError(len(page.Children), requestsAtOnce, func(i int) (err error) {
-		child := &page.Children[i]
+	o.After = page.Children[len(page.Children)-1].Name
+	if page.Children, err = c.withStats(ctx, path, page.Children); err != nil {
+		return Page{}, err
+	}
+	if page.More && len(page.Children) == 0 { // the caller needs a name after which to go on
+		return c.pageFromFullList(ctx, path, o)
+	}
+	return page, nil
+}
+
+// withStats reads the Stat of each child, and returns those that still exist.
+func (c *Client) withStats(ctx context.Context, path string, children []Child) ([]Child, error) {
+	err := parallel.UntilError(len(children), requestsAtOnce, func(i int) (err error) {
+		child := &children[i]
 		child.Stat, child.HasStat, err = c.Exists(ctx, strings.TrimSuffix(path, "/")+"/"+child.Name)
 		if errors.Is(err, ErrNoAuth) {
 			return nil
@@ -111,11 +123,7 @@ func (c *Client) pageFromFullList(ctx context.Context, path string, o PageOption
 		}
 		return err
 	})
-	if err != nil {
-		return Page{}, err
-	}
-	page.Children = slices.DeleteFunc(page.Children, func(child Child) bool { return child.Name == "" })
-	return page, nil
+	return slices.DeleteFunc(children, func(child Child) bool { return child.Name == "" }), err
 }
 
 // AllChildren iterates over a znode's children. It fetches a page of Limit children

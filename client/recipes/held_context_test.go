@@ -95,6 +95,19 @@ func TestContextThatOutlivesAReleaseServesTheNextSession(t *testing.T) {
 	})
 }
 
+func TestOwnPinOutlivesARelease(t *testing.T) {
+	withEachHeld(t, func(w *fixture, c *client.Client, held *recipes.Held) {
+		working, end := held.Context(w.Context())
+		defer end()
+		pinned, _ := c.PinSession(working)
+		require.NoError(w, held.Release(working))
+		w.server.Expire()
+		synctest.Wait()
+		_, err := c.Create(pinned, "/state", nil, client.CreateOptions{})
+		require.ErrorIs(w, err, client.ErrSessionExpired)
+	})
+}
+
 func TestReleaseOfALostLockDoesNotLetItsContextWrite(t *testing.T) {
 	withEachHeld(t, func(w *fixture, _ *client.Client, held *recipes.Held) {
 		working, end := held.Context(w.Context())

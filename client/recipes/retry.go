@@ -59,8 +59,11 @@ const (
 	overloadPause = 250 * time.Millisecond
 )
 
+// overloaded reports whether the servers were too busy or too slow for a request. With
+// client.Options.AnswerTimeout, a request times out although its context has not ended.
 func overloaded(err error) bool {
-	return errors.Is(err, client.ErrThrottledOp) || errors.Is(err, client.ErrOperationTimeout)
+	return errors.Is(err, client.ErrThrottledOp) || errors.Is(err, client.ErrOperationTimeout) ||
+		errors.Is(err, context.DeadlineExceeded)
 }
 
 // cleanup removes znodes in the background, until that succeeds, is refused for good, or the session ends. No deadline would be

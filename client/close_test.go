@@ -48,3 +48,17 @@ func TestSecondCloseAlsoReportsAnOpenSession(t *testing.T) {
 		require.Equal(w, 2, w.server.Sessions())
 	})
 }
+
+func TestCloseSparesAnotherWatchOnThePath(t *testing.T) {
+	withFixture(t, client.Options{}, func(w *fixture) {
+		closed, err := w.client.AddWatch(w.Context(), "/job", client.Recursive)
+		require.NoError(w, err)
+		kept, err := w.client.AddWatch(w.Context(), "/job", client.Recursive)
+		require.NoError(w, err)
+		removals := w.loseAnswers(wire.OpRemoveWatches, 0)
+		require.NoError(w, closed.Close(w.Context()))
+		require.Zero(w, removals.Load())
+		w.create("/job", "")
+		require.Equal(w, client.EventCreated, (<-kept.Events()).Type)
+	})
+}

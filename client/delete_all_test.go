@@ -1,7 +1,9 @@
 package client_test
 
 import (
+	"bytes"
 	"fmt"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -33,5 +35,23 @@ func TestDeleteAllGivesUpIfEveryConnectionBreaks(t *testing.T) {
 		_, err := w.client.DeleteAll(w.Context(), "/a", 3)
 		require.ErrorIs(w, err, client.ErrConnectionLoss)
 		require.EqualValues(w, 5, attempts.Load())
+	})
+}
+
+func TestDeleteAllDeletesAZnodeThatIsCreatedMeanwhile(t *testing.T) {
+	withFixture(t, client.Options{}, func(w *fixture) {
+		w.create("/a", "")
+		w.create("/a/early", "")
+		var once sync.Once
+		c := w.dialIntercepted(func(frame []byte) {
+			if bytes.Contains(frame, []byte("/a/early")) { // the client has listed the children
+				once.Do(func() { w.create("/a/late", "") })
+			}
+		})
+		defer func() { require.NoError(w, c.Close(w.Context())) }()
+
+		done, err := c.DeleteAll(w.Context(), "/a", 10)
+		require.NoError(w, err)
+		require.Equal(w, 3, done.Nodes)
 	})
 }

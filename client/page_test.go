@@ -12,6 +12,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
+// dialIntercepted opens a second session, on an interceptedConn.
+func (w *fixture) dialIntercepted(beforeWrite func(frame []byte)) *client.Client {
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := w.server.Dial(ctx, network, address)
+		return interceptedConn{conn, beforeWrite}, err
+	}
+	return w.dial(client.Options{Servers: []string{"a:1"}, Dialer: dial})
+}
+
 func TestPageWhoseChildrenVanishGivesWayToTheNext(t *testing.T) {
 	withFixture(t, client.Options{}, func(w *fixture) {
 		for _, path := range []string{"/q", "/q/a", "/q/b", "/q/c"} {
@@ -22,11 +31,7 @@ func TestPageWhoseChildrenVanishGivesWayToTheNext(t *testing.T) {
 				assert.NoError(w, w.client.Delete(w.Context(), "/q/a", client.AnyVersion))
 			}
 		}
-		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
-			conn, err := w.server.Dial(ctx, network, address)
-			return interceptedConn{conn, deleteFirst}, err
-		}
-		c := w.dial(client.Options{Servers: []string{"a:1"}, Dialer: dial})
+		c := w.dialIntercepted(deleteFirst)
 		defer func() { require.NoError(w, c.Close(w.Context())) }()
 
 		page, err := c.ListPage(w.Context(), "/q", client.PageOptions{Limit: 1, Stats: true})

@@ -156,3 +156,33 @@ func TestEarlierReleaseGetsNoReturnConnection(t *testing.T) {
 		require.NoError(t, raw.Close())
 	}
 }
+
+// A router with NAT may forget a connection without telling the server.
+func TestNewerReturnConnectionReplacesAnOpenOne(t *testing.T) {
+	member, _ := memberAndCommand(t)
+	member.start(t)
+	for range 2 {
+		conn := callPort(t, member.opt.ServerListener)
+		require.NoError(t, conn.writeHello(&Hello{Version: protocolVersion, Server: 2, CallsOnly: true, port: portReturn}))
+		_, err := conn.readHello()
+		require.NoError(t, err)
+		require.NoError(t, awaitFrame(member, conn))
+	}
+}
+
+// awaitFrame is awaitHeartbeat for a bare connection of server 2.
+func awaitFrame(from *server, conn *connection) error {
+	arrived := make(chan error)
+	go func() {
+		_, err := conn.frames.next()
+		arrived <- err
+	}()
+	for again := time.Tick(10 * time.Millisecond); ; {
+		select {
+		case <-again:
+			from.SendElection(2, &election.Message{Kind: election.Heartbeat, From: from.opt.Self})
+		case err := <-arrived:
+			return err
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"math/rand/v2"
 	"path"
 	"slices"
 	"strings"
@@ -136,4 +137,20 @@ func TestRebaseLeavesSegmentsInUse(t *testing.T) {
 	require.NoError(t, l.TrimThrough(l.Last()))
 	require.Equal(t, []string{base.name}, l.files.list(t, segmentPrefix))
 	l.requireRestart(t)
+}
+
+func TestTruncationWithASpareInUseSurvivesAPowerCut(t *testing.T) {
+	l := newHeldLog(t)
+	last, kept := l.Last(), content(t, l.Log)
+	mustAppend(t, l.Log, l.history.run(1, 10))
+	require.NoError(t, l.prepare())
+	l.files.names = l.files.list(t, sparePrefix)
+	require.NoError(t, l.TruncateAfter(last))
+
+	memory, ok := l.files.FS.(*vfs.Memory)
+	require.True(t, ok)
+	for seed := range uint64(10) {
+		restarted, _ := mustOpen(t, memory.Crash(rand.New(rand.NewPCG(seed, 1))), smallSegments())
+		require.Equal(t, kept, content(t, restarted))
+	}
 }

@@ -79,8 +79,11 @@ func (g *grants) initialACL(p parent) []client.ACL {
 }
 
 // chooseGrant returns the entry to add to a parent's ACL. It returns none if none is needed, and
-// also if none helps, so that the server refuses the children with its own reason.
+// also if none helps or is safe, so that the server refuses the children with its own reason.
 func chooseGrant(ctx context.Context, zk *client.Client, p parent) ([]client.ACL, error) {
+	if hidesDigests(p.acl) { // not even its owner could ever delete the children
+		return nil, nil
+	}
 	place, err := highestMissing(ctx, zk, p.path)
 	if err != nil {
 		return nil, err

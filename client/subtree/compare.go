@@ -118,6 +118,12 @@ func (c *Change) AddTo(o *client.Ops) {
 	}
 }
 
+// createdUnreadable reports whether a failed read shows that a create whose answer was lost has
+// taken effect: only a node that exists can be unreadable.
+func (c *Change) createdUnreadable(readErr error) bool {
+	return c.Create && errors.Is(readErr, client.ErrNoAuth)
+}
+
 // Apply makes the changes of a batch in one transaction. If that fails, perhaps because the server accepts only shorter
 // requests and hangs up, Apply makes one change after another. So all changes before the first one that fails are made. It
 // returns how many it has made.
@@ -137,7 +143,7 @@ func Apply(ctx context.Context, zk *client.Client, changes []*Change) (int, erro
 	for i, c := range changes {
 		_, err = Apply(ctx, zk, changes[i:i+1])
 		if connectionLost && (errors.Is(err, client.ErrNodeExists) || errors.Is(err, client.ErrBadVersion)) {
-			if data, _, e := zk.Get(ctx, c.Path); e == nil && sameData(data, c.After) {
+			if data, _, e := zk.Get(ctx, c.Path); e == nil && sameData(data, c.After) || c.createdUnreadable(e) {
 				err = nil // the transaction was carried out, and only its answer was lost
 			}
 		}

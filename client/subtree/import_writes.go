@@ -52,6 +52,9 @@ func (im *Import) settle(ctx context.Context, c *Change, err error, made func(*C
 		}
 		now, compareErr := compare(ctx, im.Client, im.Root, c.node)
 		switch {
+		case lost && c.createdUnreadable(compareErr):
+			made(c)
+			return nil
 		case compareErr != nil:
 			return err
 		case now == nil && lost: // only the answer was lost

@@ -100,7 +100,7 @@ func (n *copiedNode) addCreate(ops *client.Ops, acl []client.ACL) {
 	ops.Create(n.to, n.Data, o)
 }
 
-// size estimates how many bytes it takes to create and delete the znode.
+// size is a generous estimate of the bytes that it takes to create the znode.
 func (n *copiedNode) size() int {
 	return len(n.Data) + 2*len(n.from) + len(n.to) + 100*len(n.ACL) + 100
 }

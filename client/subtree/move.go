@@ -55,7 +55,7 @@ func (p *copyPlan) planMove(zk *client.Client, canCheck bool) (guarded bool, err
 	steps, costliest := p.planNeededCounters()
 	room, checks := int64(TransactionBytesMax), int64(0)
 	for _, n := range p.nodes {
-		room -= int64(n.size()) + n.steps()*stepBytes(n)
+		room -= int64(n.moveBytes(zk.Chroot())) + n.steps()*stepBytes(n)
 		checks += int64(bytesOfCheck + len(zk.Chroot()+n.from))
 	}
 	if room < 0 && steps > 0 {
@@ -68,6 +68,17 @@ func (p *copyPlan) planMove(zk *client.Client, canCheck bool) (guarded bool, err
 	}
 	p.planExactCounters(room, stepBytes)
 	return guarded, nil
+}
+
+// moveBytes returns what the znode adds to the request of a move, or to its answer. It is closer
+// than size, because a move that seems too large is refused.
+func (n *copiedNode) moveBytes(chroot string) int {
+	const bytesOfPair, bytesOfEntry = 70, 12 // without the texts
+	total := bytesOfPair + len(n.Data) + 2*len(chroot) + len(n.from) + len(n.to)
+	for _, entry := range n.ACL {
+		total += bytesOfEntry + len(entry.ID.Scheme) + len(entry.ID.ID)
+	}
+	return total
 }
 
 func (p *copyPlan) moveOps(guarded bool) *client.Ops {

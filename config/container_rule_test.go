@@ -192,6 +192,12 @@ func TestVolumeAtTwoPathsIsNoCopy(t *testing.T) {
 	require.NoError(t, err)
 }
 
+func TestSnapshotsOfAVolumeAreNoCopy(t *testing.T) {
+	files := inImage("", slices.Concat(treeIn("/data"), treeIn("/data/.snapshot/hourly.0"))...)
+	_, err := ChooseContainer(nil, files)
+	require.NoError(t, err)
+}
+
 func TestVariablesThatAgreeWithAZooCfg(t *testing.T) {
 	const settings = "/zk/conf/zoo.cfg:dataDir=/zk/data\ntickTime=500"
 	for _, variables := range []string{

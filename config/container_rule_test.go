@@ -56,6 +56,11 @@ func TestRuleForAStart(t *testing.T) {
 		},
 
 		// Protections in files
+		{
+			subject: "do NOT apply",
+			files:   []string{confluentTemplate + ":sessionRequireClientSASLAuth={{ env['REQUIRE_LOGIN'] }}"},
+			want:    [3]string{refuse, warn, warn},
+		},
 		{subject: confluentTemplate, files: []string{confluentTemplate + ":" + requiredLogin}, want: [3]string{refuse, warn, warn}},
 		{subject: "zoo.cfg", files: []string{"/zookeeper/conf/zoo.cfg:sslQuorum=true"}, want: [3]string{refuse, warn, warn}},
 		{subject: "zkEnv.sh", files: []string{"/zk/zkEnv.sh:JVMFLAGS=" + loginOption}, want: [3]string{refuse, warn, warn}},

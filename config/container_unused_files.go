@@ -165,7 +165,13 @@ func (ch *containerChoice) unreadZkEnvs(l *layout, inForce settingsInForce) (lis
 // settingsInFile returns the lines of a file of properties, and what its options for Java stand for.
 // A script's quotes and line breaks would mislead parseProperties.
 func settingsInFile(text []byte) []property {
-	return append(parseProperties(text), asSettings(apparentOptions("", text))...)
+	lines := parseProperties(text)
+	for i, p := range lines {
+		if strings.HasPrefix(p.value, "{{") && protectionOf(p) == "" { // a template's switch may be on
+			lines[i].value = "true"
+		}
+	}
+	return append(lines, asSettings(apparentOptions("", text))...)
 }
 
 // asSettings returns options for Java with their keys as in zoo.cfg.

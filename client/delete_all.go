@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -33,7 +34,8 @@ type Deleted struct {
 //
 // From the leaves up, it also deletes the znodes that other clients create in the meantime, and
 // goes on after a lost connection. If it may not delete some znodes, it deletes the others, and
-// then returns ErrNoAuth.
+// then returns ErrNoAuth. If it cannot go on after a lost answer, the error is both
+// ErrConnectionLoss and ErrNotSent.
 func (c *Client) DeleteAll(ctx context.Context, path string, batch int) (Deleted, error) {
 	if path == "/" || batch < 0 {
 		return Deleted{}, &OpError{"deleteAll", path, ErrBadArguments}
@@ -45,7 +47,12 @@ func (c *Client) DeleteAll(ctx context.Context, path string, batch int) (Deleted
 		}
 		batch = 1000
 	}
+	return c.deleteInRounds(ctx, path, batch)
+}
+
+func (c *Client) deleteInRounds(ctx context.Context, path string, batch int) (Deleted, error) {
 	var done Deleted
+	lost := false // an answer of the last round
 	for round, fruitless := 1, 0; ; round++ {
 		d := deletionRound{c: c, batch: batch, unreadable: map[string]error{}}
 		err := d.run(ctx, path)
@@ -53,7 +60,10 @@ func (c *Client) DeleteAll(ctx context.Context, path string, batch int) (Deleted
 		if errors.Is(err, ErrNoNode) && round > 1 {
 			return done, nil
 		}
-		lost := errors.Is(err, ErrConnectionLoss)
+		if lost && errors.Is(err, ErrNotSent) {
+			return done, fmt.Errorf("%w; then: %w", ErrConnectionLoss, err)
+		}
+		lost = errors.Is(err, ErrConnectionLoss)
 		if lost && d.deleted == 0 { // a server hangs up on every transaction that is too long for it
 			fruitless++
 		}

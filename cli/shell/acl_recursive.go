@@ -73,12 +73,7 @@ func (c *aclChange) changeNode(ctx context.Context, path string) (o aclOutcome, 
 	if o.listErr != nil && !errors.Is(o.listErr, client.ErrNoAuth) {
 		return o, o.listErr
 	}
-	for range aclAttemptsMax { // setting an ACL twice does no harm
-		o.stat, o.setErr = zk.SetACL(ctx, path, c.acl, c.version)
-		if !errors.Is(o.setErr, client.ErrConnectionLoss) {
-			break
-		}
-	}
+	o.stat, o.setErr = c.set(ctx, path)
 	switch {
 	case errors.Is(o.setErr, client.ErrNoAuth), errors.Is(o.setErr, client.ErrBadVersion):
 		return o, nil
@@ -97,6 +92,20 @@ func (c *aclChange) changeNode(ctx context.Context, path string) (o aclOutcome, 
 		return o, nil
 	}
 	return o, err
+}
+
+// set repeats a change whose answer was lost, because setting an ACL twice does no harm.
+func (c *aclChange) set(ctx context.Context, path string) (stat client.Stat, err error) {
+	for attempt := range aclAttemptsMax {
+		stat, err = c.sh.client.SetACL(ctx, path, c.acl, c.version)
+		if attempt > 0 && errors.Is(err, client.ErrNotSent) {
+			return stat, fmt.Errorf("%w; then: %w", client.ErrConnectionLoss, err)
+		}
+		if !errors.Is(err, client.ErrConnectionLoss) {
+			break
+		}
+	}
+	return stat, err
 }
 
 func (c *aclChange) record(path string, o aclOutcome, err error) (children []string, _ error) {

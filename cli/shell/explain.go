@@ -32,7 +32,10 @@ const unknownOutcome = "the outcome is unknown"
 
 // isUnanswered reports whether a request was sent, and got no answer.
 func isUnanswered(err error) bool {
-	for _, cause := range []error{context.Canceled, context.DeadlineExceeded, client.ErrConnectionLoss, errAppendUnknown} {
+	if errors.Is(err, client.ErrConnectionLoss) { // even if the next attempt was not sent
+		return true
+	}
+	for _, cause := range []error{context.Canceled, context.DeadlineExceeded, errAppendUnknown} {
 		if errors.Is(err, cause) {
 			return !errors.Is(err, client.ErrNotSent)
 		}
@@ -89,7 +92,7 @@ func describe(c *command, in *input, err error, timeout time.Duration) string {
 	switch {
 	case errors.Is(err, errInterrupted):
 		return err.Error()
-	case errors.Is(err, client.ErrNotSent):
+	case errors.Is(err, client.ErrNotSent) && !isUnanswered(err):
 		return client.ErrNotSent.Error()
 	case errors.Is(err, context.DeadlineExceeded) && c.mutates:
 		return fmt.Sprintf("no answer within %v; %s", timeout, unknownOutcome)

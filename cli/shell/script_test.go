@@ -1,8 +1,11 @@
 package shell
 
 import (
+	"context"
 	"io"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -53,4 +56,39 @@ func TestALostAnswerHasAnUnknownEffect(t *testing.T) {
 	require.Equal(t, noEffect, effect("set", client.ErrNotSent))
 	require.Equal(t, noEffect, effect("get", client.ErrConnectionLoss))
 	require.Equal(t, partialEffect, effect("deleteall", client.ErrNotSent))
+}
+
+func TestAWriteThatCannotBeRepeatedHasAnUnknownOutcome(t *testing.T) {
+	for _, line := range []string{"cp /a /b", "deleteall -b 10 /a", "setAcl -R /a world:anyone:r"} {
+		t.Run(line, func(t *testing.T) {
+			ctx, giveUp := context.WithCancel(t.Context())
+			defer giveUp()
+			s, addr := newServer(t)
+			var down atomic.Bool
+			s.Decide(func(r clienttest.Request) clienttest.Action {
+				if r.Op != wire.OpMulti && r.Op != wire.OpSetACL {
+					return clienttest.Answer
+				}
+				down.Store(true)
+				return clienttest.DropAfter
+			})
+			dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+				if down.Load() {
+					giveUp()
+					return nil, net.ErrClosed
+				}
+				return s.Dial(ctx, network, address)
+			}
+			sh, _ := newInteractive(t, addr)
+			var err error
+			sh.client, err = client.Dial(ctx, client.Options{Servers: []string{addr}, Dialer: dial})
+			require.NoError(t, err)
+			t.Cleanup(func() { _ = sh.client.Close(ctx) }) // no server confirms it
+
+			require.NoError(t, sh.execute(ctx, "create /a"))
+			err = sh.execute(ctx, line)
+			require.ErrorContains(t, err, unknownOutcome)
+			require.ErrorIs(t, err, client.ErrNotSent, "an input file stops because of it")
+		})
+	}
 }

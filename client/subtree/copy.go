@@ -124,15 +124,19 @@ func (p *copyPlan) create(ctx context.Context, zk *client.Client, g *grants) (cr
 
 // createBatch repeats a transaction of creates whose answer was lost.
 func createBatch(ctx context.Context, zk *client.Client, ops *client.Ops) error {
-	repeated := false
-	return retryOnConnectionLoss(func() error {
+	attempts := 0
+	err := retryOnConnectionLoss(func() error {
+		attempts++
 		results, err := zk.Multi(ctx, ops)
-		if repeated && results != nil && errors.Is(results[0].Err, client.ErrNodeExists) {
+		if attempts > 1 && results != nil && errors.Is(results[0].Err, client.ErrNodeExists) {
 			return nil
 		}
-		repeated = true
 		return err
 	})
+	if attempts > 1 && errors.Is(err, client.ErrNotSent) {
+		return fmt.Errorf("%w; then: %w", client.ErrConnectionLoss, err)
+	}
+	return err
 }
 
 // raiseCounters fails if a queue would be out of order. If only an exact counter cannot be reached,

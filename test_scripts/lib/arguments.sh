@@ -7,7 +7,8 @@ usage: run3.sh [NODE_TABLE [DATA_DIR]] [--id NUMBER[,NUMBER...]]
 
 Runs this machine's servers of the node table, and prints their status. In a
 clone, it builds the program first. If the table has several machines, run this
-on each of them. The znodes stay if the table changes. kill.sh stops the servers.
+on each of them. The znodes stay if the table changes. kill.sh stops the
+servers.
 
 NODE_TABLE is test_scripts/nodes3.txt or nodes5.txt by default. Each row is:
   number IP server_port leader_port client_port

@@ -20,6 +20,10 @@ const operationBytes = 32
 // znodes as fast as it deletes them.
 const deletionRoundsMax = 1000
 
+// wholeRoundsMax is how often DeleteAll tries to delete a small subtree in one transaction. A busy
+// lock can prevent that every time.
+const wholeRoundsMax = 5
+
 // Deleted says what DeleteAll did.
 type Deleted struct {
 	Nodes  int  // znodes deleted by this call, not by other clients
@@ -36,6 +40,9 @@ type Deleted struct {
 // goes on after a lost connection. If it may not delete some znodes, it deletes the others, and
 // then returns ErrNoAuth. If it cannot go on after a lost answer, the error is both
 // ErrConnectionLoss and ErrNotSent.
+//
+// A refusal deletes nothing of a subtree that fits into one transaction, unless other clients
+// prevent that transaction five times.
 func (c *Client) DeleteAll(ctx context.Context, path string, batch int) (Deleted, error) {
 	if path == "/" || batch < 0 {
 		return Deleted{}, &OpError{"deleteAll", path, ErrBadArguments}
@@ -54,7 +61,12 @@ func (c *Client) deleteInRounds(ctx context.Context, path string, batch int) (De
 	var done Deleted
 	lost := false // an answer of the last round
 	for round, fruitless := 1, 0; ; round++ {
-		d := deletionRound{c: c, batch: batch, unreadable: map[string]error{}}
+		d := deletionRound{
+			c:          c,
+			batch:      batch,
+			triesWhole: round <= wholeRoundsMax && done.Nodes == 0,
+			unreadable: map[string]error{},
+		}
 		err := d.run(ctx, path)
 		done.Nodes += d.deleted
 		if errors.Is(err, ErrNoNode) && round > 1 {
@@ -76,8 +88,9 @@ func (c *Client) deleteInRounds(ctx context.Context, path string, batch int) (De
 
 // deletionRound lists a subtree once, and deletes what it has found.
 type deletionRound struct {
-	c     *Client
-	batch int
+	c          *Client
+	batch      int
+	triesWhole bool // a subtree that fits into one transaction is deleted as a whole, or not at all
 
 	unreadable map[string]error // the refusals to list children, by path
 	deleted    int
@@ -92,6 +105,9 @@ func (d *deletionRound) run(ctx context.Context, root string) error {
 		return err
 	}
 	slices.Reverse(paths)
+	if d.triesWhole && d.batchLength(paths) == len(paths) {
+		return d.deleteWhole(ctx, root, paths)
+	}
 	for len(paths) > 0 {
 		n := d.batchLength(paths)
 		if err := d.deleteBatch(ctx, paths[:n]); err != nil {
@@ -114,18 +130,36 @@ func (d *deletionRound) batchLength(paths []string) int {
 	return len(paths)
 }
 
-// deleteBatch deletes znodes in one transaction. If one of them prevents that, each gets a
-// request of its own, so that a busy lock does not hold up the others.
-func (d *deletionRound) deleteBatch(ctx context.Context, paths []string) error {
+// commit deletes znodes in one transaction.
+func (d *deletionRound) commit(ctx context.Context, paths []string) error {
 	var ops Ops
 	for _, path := range paths {
 		ops.Delete(path, AnyVersion)
 	}
-	_, err := d.c.Multi(ctx, &ops)
-	if err == nil {
-		d.deleted += len(paths)
-		return nil
+	if _, err := d.c.Multi(ctx, &ops); err != nil {
+		return err
 	}
+	d.deleted += len(paths)
+	return nil
+}
+
+// deleteWhole deletes a subtree or nothing, as DeleteRecursive does. A client that has forgotten to
+// log in then does not empty a subtree whose top is protected.
+func (d *deletionRound) deleteWhole(ctx context.Context, root string, paths []string) error {
+	err := d.commit(ctx, paths)
+	if errors.Is(err, ErrNoNode) { // another client has deleted one of them
+		return &OpError{"deleteAll", root, ErrNotEmpty}
+	}
+	if op, ok := errors.AsType[*OpError](err); ok && errors.Is(err, ErrNotEmpty) {
+		return cmp.Or(d.unreadable[op.Path], err)
+	}
+	return err
+}
+
+// deleteBatch deletes znodes in one transaction. If one of them prevents that, each gets a
+// request of its own, so that a busy lock does not hold up the others.
+func (d *deletionRound) deleteBatch(ctx context.Context, paths []string) error {
+	err := d.commit(ctx, paths)
 	if !errors.Is(err, ErrNoNode) && !errors.Is(err, ErrNotEmpty) && !errors.Is(err, ErrNoAuth) {
 		return err
 	}

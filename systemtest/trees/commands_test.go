@@ -40,6 +40,7 @@ var uses = []use{
 	{name: "mv of what takes no children", run: moveFrozen},
 	{name: "setAcl", run: protectAll, writesInSteps: true},
 	{name: "deleteall", run: deleteAtOnce, readsNothing: true},
+	{name: "deleteall in one batch", run: deleteQuietPart, writesInSteps: true},
 	{name: "deleteall in batches", run: deleteInBatches, writesInSteps: true},
 	{name: "edit", run: editReplaced},
 	{name: "setquota", run: nestQuotas, noChroot: true},

@@ -137,17 +137,27 @@ func protectAll(t *trial) {
 }
 
 func deleteAtOnce(t *trial) {
-	if t.server.isZooKeeper {
-		t.wantDeletedAsFarAsAllowed(t.shell("deleteall", t.path("/app")))
-		return
-	}
 	o := t.shell("deleteall", t.path("/app"))
-	if t.anonymous {
+	tookSteps := t.server.isZooKeeper && strings.Contains(o.stderr, "incomplete") // because of the busy lock
+	if t.anonymous && !tookSteps {
 		assert.Equal(t, 1, o.status)
 		t.wantUnchanged()
 		return
 	}
 	t.wantDeletedAsFarAsAllowed(o)
+}
+
+// deleteQuietPart leaves out the busy lock, so that ZooKeeper too needs only one transaction.
+func deleteQuietPart(t *trial) {
+	o := t.shell("deleteall", "-b", "1000", t.path("/app/data"))
+	if t.anonymous {
+		assert.Equal(t, 1, o.status)
+		assert.Contains(t, o.stderr, "permission denied")
+		t.wantUnchanged()
+		return
+	}
+	assert.Zero(t, o.status)
+	assert.Equal(t, t.before.without("/data"), t.look("/app"))
 }
 
 func deleteInBatches(t *trial) {

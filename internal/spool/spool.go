@@ -2,12 +2,12 @@
 //
 // Contract. A Spool keeps little in memory, and the rest in a temporary file that only its user can
 // read, and that has no name on systems that allow this. If no such file can be created, as in a
-// read-only container, it keeps everything in memory.
+// read-only container, it keeps everything in memory. If the disk fills up, the rest stays in
+// memory.
 package spool
 
 import (
 	"bytes"
-	"fmt"
 	"io"
 	"os"
 )
@@ -24,6 +24,7 @@ type Spool struct {
 	triedFile bool
 	file      *os.File // has what follows memory; nil for none
 	fileBytes int64
+	overflow  bytes.Buffer // has what follows file, once a write to that has failed
 }
 
 // New returns a Spool that reads source.
@@ -35,14 +36,11 @@ func (s *Spool) Read(p []byte) (n int, _ error) {
 		return 0, s.err
 	}
 	n, s.err = s.source.Read(p)
-	if err := s.keep(p[:n]); err != nil {
-		s.err = fmt.Errorf("keep the input in a temporary file: %w; set $TMPDIR to a folder with more room", err)
-		return 0, s.err
-	}
+	s.keep(p[:n])
 	return n, s.err
 }
 
-func (s *Spool) keep(p []byte) error {
+func (s *Spool) keep(p []byte) {
 	if !s.triedFile && s.memory.Len()+len(p) > memoryBytesMax {
 		s.triedFile = true
 		if file, err := os.CreateTemp("", "zabkeeper-input-"); err == nil {
@@ -52,11 +50,14 @@ func (s *Spool) keep(p []byte) error {
 	}
 	if s.file == nil {
 		s.memory.Write(p)
-		return nil
+		return
 	}
-	n, err := s.file.Write(p)
-	s.fileBytes += int64(n)
-	return err
+	if s.overflow.Len() == 0 {
+		n, _ := s.file.Write(p) // overflow takes the rest
+		s.fileBytes += int64(n)
+		p = p[n:]
+	}
+	s.overflow.Write(p)
 }
 
 // Again returns the whole stream from its start, including what has not been read yet. Earlier
@@ -66,7 +67,7 @@ func (s *Spool) Again() io.Reader {
 	if s.file == nil {
 		return io.MultiReader(start, s)
 	}
-	return io.MultiReader(start, io.NewSectionReader(s.file, 0, s.fileBytes), s)
+	return io.MultiReader(start, io.NewSectionReader(s.file, 0, s.fileBytes), bytes.NewReader(s.overflow.Bytes()), s)
 }
 
 // Close removes the temporary file.

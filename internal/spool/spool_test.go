@@ -38,3 +38,27 @@ func TestSecondReadingEqualsTheStream(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, left)
 }
+
+func TestFullDiskDoesNotEndTheStream(t *testing.T) {
+	stream := make([]byte, 3*memoryBytesMax)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(stream)
+	s := New(bytes.NewReader(stream))
+	defer s.Close()
+	_, err := io.CopyN(io.Discard, s, 2*memoryBytesMax)
+	require.NoError(t, err)
+
+	// A read-only copy of the file refuses further writes, as a full disk does.
+	kept, err := io.ReadAll(io.NewSectionReader(s.file, 0, s.fileBytes))
+	require.NoError(t, err)
+	name := filepath.Join(t.TempDir(), "full")
+	require.NoError(t, os.WriteFile(name, kept, 0o600))
+	s.Close()
+	s.file, err = os.Open(name)
+	require.NoError(t, err)
+
+	for range 2 {
+		again, err := io.ReadAll(s.Again())
+		require.NoError(t, err)
+		require.True(t, bytes.Equal(stream, again))
+	}
+}

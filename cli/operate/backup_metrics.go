@@ -8,8 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/spf13/cobra"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
@@ -78,14 +76,15 @@ func (m *backupMetrics) answer(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the backups cannot be listed; see the messages of 'backup create'", http.StatusServiceUnavailable)
 		return
 	}
-	registry := prometheus.NewRegistry()
-	gauge := func(name, help string, value float64) {
-		registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return value }))
-	}
-	gauge("backup_current_timestamp_seconds", "The time up to which a backup in the folder has every write; 0 for none.",
-		float64(max(0, current.Unix())))
-	gauge("backup_interval_seconds", "The time between two backups; 0 for a continuous one.", m.every.Round(time.Second).Seconds())
-	promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+	// Prometheus's library would write 1.798841726e+09, with which a shell script cannot calculate.
+	w.Header().Set("Content-Type", "text/plain; version=0.0.4")
+	_, _ = fmt.Fprintf(w, `# HELP backup_current_timestamp_seconds The time up to which a backup in the folder has every write; 0 for none.
+# TYPE backup_current_timestamp_seconds gauge
+backup_current_timestamp_seconds %d
+# HELP backup_interval_seconds The time between two backups; 0 for a continuous one.
+# TYPE backup_interval_seconds gauge
+backup_interval_seconds %.0f
+`, max(0, current.Unix()), m.every.Seconds())
 }
 
 // currentUntil returns the time up to which the folder has every write.

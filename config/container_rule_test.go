@@ -203,6 +203,19 @@ func TestSnapshotsOfAVolumeAreNoCopy(t *testing.T) {
 	require.NoError(t, err)
 }
 
+func TestIgnoredFolderCoversItsCopies(t *testing.T) {
+	variables := []string{ignoreData + "=/data/old"}
+	copies := slices.Concat(treeIn("/data"), treeIn("/data/old/monday"), treeIn("/data/old/tuesday"))
+	_, err := ChooseContainer(variables, inImage("", copies...))
+	require.NoError(t, err)
+
+	_, err = ChooseContainer(variables, inImage("", slices.Concat(copies, treeIn("/data/older"))...))
+	require.ErrorContains(t, err, "is also in /data/older,")
+
+	_, err = ChooseContainer(variables, inImage("", slices.Concat(copies, treeIn("/data/old"))...))
+	require.ErrorContains(t, err, "is also in /data/old/monday", "an ignored dataDir hides nothing below it")
+}
+
 func TestVariablesThatAgreeWithAZooCfg(t *testing.T) {
 	const settings = "/zk/conf/zoo.cfg:dataDir=/zk/data\ntickTime=500"
 	for _, variables := range []string{

@@ -27,7 +27,7 @@ func (ch *containerChoice) unusedData(l *layout) (list unusedList) {
 	found := findZooKeeperFiles(ch.files.Root, imageDirs...)
 	inUse := l.zooKeeperFilesInUse(ch.files.Root)
 	others := slices.DeleteFunc(slices.Clone(found), func(f zooKeeperFiles) bool {
-		return slices.ContainsFunc(inUse, f.isSame) || ch.ignores(f.dir)
+		return slices.ContainsFunc(inUse, f.isSame) || ch.ignores(f.dir) || ch.ignoresCopy(f.dir, found)
 	})
 	if len(others) > 0 {
 		list.add(unusedData, "", l.describeUnused(inUse, others), ch.adviceForData(l, inUse, others))
@@ -41,6 +41,14 @@ func (ch *containerChoice) unusedData(l *layout) (list unusedList) {
 		list = append(list, ch.hiddenVolumes()...)
 	}
 	return list
+}
+
+// ignoresCopy reports whether dir is below an ignored folder of copies, such as backups that get a
+// new name every night. An ignored dataDir is no such folder: the live files may be below it.
+func (ch *containerChoice) ignoresCopy(dir string, found []zooKeeperFiles) bool {
+	return slices.ContainsFunc(ch.ignoredPaths(), func(folder string) bool {
+		return isWithin(dir, folder) && !slices.Contains(directoriesOf(found), folder)
+	})
 }
 
 // imageDirectories returns the directories that any of the images would use with these variables.

@@ -47,9 +47,19 @@ func answersOnlyAt(ctx context.Context, named, listed *wire.EnsembleServer) bool
 	portsOf := func(s *wire.EnsembleServer) engine.Member {
 		return engine.Member{ServerAddress: s.ElectionAddress(), LeaderAddress: s.QuorumAddress()}
 	}
-	briefly, cancel := context.WithTimeout(ctx, detourTimeout)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return reach(briefly, portsOf(named)) == nil && reach(ctx, portsOf(listed)) != nil
+	briefly, endDetour := context.WithTimeout(ctx, detourTimeout)
+	defer endDetour()
+	listedFails := make(chan bool, 1)
+	go func() {
+		err := reach(ctx, portsOf(listed))
+		if err == nil { // a Service or a firewall at the named host may never answer
+			endDetour()
+		}
+		listedFails <- err != nil
+	}()
+	return reach(briefly, portsOf(named)) == nil && <-listedFails
 }
 
 // reachTimeout is how long a follower waits for a leader before it checks the ports for servers.

@@ -159,10 +159,10 @@ check_reader_of_old_files() {
   zabkeeper create /large
   write_megabytes 8
   eventually has 'data/log/spare.*'
-  oldest=$(compgen -G 'data/log/log.*' | sort | head -n 1)
   "$wine" reader.exe 'D:\data\log\log.*' 'D:\data\log\spare.*' >reader.log 2>&1 &
   pids[reader]=$!
   eventually grep -q holding reader.log
+  oldest=$(compgen -G 'data/log/log.*' | sort | head -n 1) # until now, a snapshot could retire it
   write_megabytes 10
   eventually grep 'when the program that reads it has closed it' server.log
   zabkeeper set /large last

@@ -23,7 +23,8 @@ func main() {
 			if hold(name, syscall.FILE_SHARE_READ) == nil {
 				continue
 			}
-			if err := hold(name, syscall.FILE_SHARE_READ|syscall.FILE_SHARE_WRITE); err != nil {
+			err := hold(name, syscall.FILE_SHARE_READ|syscall.FILE_SHARE_WRITE)
+			if err != nil && !os.IsNotExist(err) { // the server may just have retired it
 				log.Fatalf("%s: %v", name, err)
 			}
 		}

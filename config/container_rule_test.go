@@ -214,6 +214,23 @@ func TestIgnoredFolderCoversItsCopies(t *testing.T) {
 
 	_, err = ChooseContainer(variables, inImage("", slices.Concat(copies, treeIn("/data/old"))...))
 	require.ErrorContains(t, err, "is also in /data/old/monday", "an ignored dataDir hides nothing below it")
+
+	_, err = ChooseContainer(variables, inImage("", treeIn("/data/old/monday")...))
+	require.ErrorContains(t, err, "would start with an empty tree")
+}
+
+func TestTemplateHasTheValuesOfItsVariables(t *testing.T) {
+	for _, template := range []string{
+		"sessionRequireClientSASLAuth={{ env['REQUIRE_LOGIN'] | default('false') }}",
+		"{% set other_props = {\n 'REQUIRE_LOGIN' : 'sessionRequireClientSASLAuth'\n} -%}",
+	} {
+		files := inImage("", append(treeIn(confluentImage.data), confluentTemplate+":"+template)...)
+		_, err := ChooseContainer([]string{"ZOOKEEPER_CLIENT_PORT=2181", "REQUIRE_LOGIN=true"}, files)
+		require.ErrorContains(t, err, "do NOT apply", template)
+
+		_, err = ChooseContainer([]string{"ZOOKEEPER_CLIENT_PORT=2181", "REQUIRE_LOGIN=false"}, files)
+		require.NoError(t, err, template)
+	}
 }
 
 func TestVariablesThatAgreeWithAZooCfg(t *testing.T) {

@@ -27,7 +27,8 @@ func (ch *containerChoice) unusedData(l *layout) (list unusedList) {
 	found := findZooKeeperFiles(ch.files.Root, imageDirs...)
 	inUse := l.zooKeeperFilesInUse(ch.files.Root)
 	others := slices.DeleteFunc(slices.Clone(found), func(f zooKeeperFiles) bool {
-		return slices.ContainsFunc(inUse, f.isSame) || ch.ignores(f.dir) || ch.ignoresCopy(f.dir, found)
+		isCopy := l.hasAnyData && ch.ignoresCopy(f.dir, found) // otherwise it may be the only tree
+		return slices.ContainsFunc(inUse, f.isSame) || ch.ignores(f.dir) || isCopy
 	})
 	if len(others) > 0 {
 		list.add(unusedData, "", l.describeUnused(inUse, others), ch.adviceForData(l, inUse, others))

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -89,7 +90,7 @@ func (ch *containerChoice) unreadZooCfgs(l *layout, inForce settingsInForce) (li
 		if bytes.HasPrefix(text, []byte(generatedNote)) || bytes.Equal(text, l.settings) {
 			continue
 		}
-		if lost := inForce.lacking(settingsInFile(text)); len(lost) > 0 {
+		if lost := inForce.lacking(ch.settingsInFile(text)); len(lost) > 0 {
 			list = append(list, ch.unreadProtection(file, cmp.Or(l.adviceToRead(file), l.adviceToSet(lost))))
 		} else {
 			list.add(unusedSetting, file, fileIsUnread, "to use it, "+cmp.Or(l.adviceToRead(file), moveToVariables))
@@ -129,7 +130,7 @@ func (ch *containerChoice) unreadProtections(l *layout, inForce settingsInForce)
 				continue
 			}
 			text, _ := ch.files.Read(file) // nothing is known of one that cannot be read
-			lost := inForce.lacking(settingsInFile(text))
+			lost := inForce.lacking(ch.settingsInFile(text))
 			if len(lost) > 0 && !bytes.HasPrefix(text, []byte(generatedNote)) {
 				list = append(list, ch.unreadProtection(file, l.adviceToSet(lost)))
 			}
@@ -164,14 +165,32 @@ func (ch *containerChoice) unreadZkEnvs(l *layout, inForce settingsInForce) (lis
 
 // settingsInFile returns the lines of a file of properties, and what its options for Java stand for.
 // A script's quotes and line breaks would mislead parseProperties.
-func settingsInFile(text []byte) []property {
+func (ch *containerChoice) settingsInFile(text []byte) []property {
+	return append(ch.withVariables(text), asSettings(apparentOptions("", text))...)
+}
+
+// Confluent's template takes a value from a variable as in key={{ env['NAME'] }}, or by a table
+// with entries such as 'NAME' : 'key'.
+var (
+	templateValue = regexp.MustCompile(`^\{\{(?:\s*env\[['"](\w+))?`)
+	templateEntry = regexp.MustCompile(`['"](\w+)['"]\s*:\s*['"]([\w.]+)['"]`)
+)
+
+// withVariables returns the lines of a file of properties that may be a template. A switch whose
+// value is unknown counts as on.
+func (ch *containerChoice) withVariables(text []byte) []property {
 	lines := parseProperties(text)
 	for i, p := range lines {
-		if strings.HasPrefix(p.value, "{{") && protectionOf(p) == "" { // a template's switch may be on
-			lines[i].value = "true"
+		if match := templateValue.FindStringSubmatch(p.value); match != nil && protectionOf(p) == "" {
+			lines[i].value = cmp.Or(ch.values[match[1]], "true")
 		}
 	}
-	return append(lines, asSettings(apparentOptions("", text))...)
+	for _, match := range templateEntry.FindAllStringSubmatch(string(text), -1) {
+		if value := ch.values[match[1]]; value != "" {
+			lines = append(lines, property{key: match[2], value: value})
+		}
+	}
+	return lines
 }
 
 // asSettings returns options for Java with their keys as in zoo.cfg.

@@ -54,6 +54,11 @@ func newCluster(t *testing.T, size int, change ...func(*Options)) *cluster {
 	return c
 }
 
+// patientMs is a timeout for clients that outlasts a starved test, also if they send no pings.
+const patientMs = 300_000
+
+func allowPatientSessions(o *Options) { o.Limits.MaxSessionMs = patientMs }
+
 // useLongTimeouts keeps a starved test from causing elections. A leader that stops is still replaced at once, because its connections close.
 func useLongTimeouts(o *Options) {
 	o.Timing = zab.DefaultTiming()

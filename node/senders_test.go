@@ -2,6 +2,7 @@ package node
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,13 +15,14 @@ import (
 func TestSendersKeepTheOrder(t *testing.T) {
 	t.Parallel()
 	const clients, requests = 40, 60
-	c := newCluster(t, 1)
+	c := newCluster(t, 1, allowPatientSessions)
 	c.awaitServing()
 	root := []byte("/")
 	var conns []*rawClient
 	for range clients {
 		conn := dialRaw(t, c.opts[0].ClientAddress)
-		_, ok := conn.connect(wire.ConnectRequest{TimeoutMs: 30000})
+		require.NoError(t, conn.nc.SetDeadline(time.Now().Add(patientMs*time.Millisecond)))
+		_, ok := conn.connect(wire.ConnectRequest{TimeoutMs: patientMs})
 		require.True(t, ok)
 		_, err := conn.nc.Write(frames.AppendRequest(nil, 1, wire.OpAddWatch, &wire.PathModeRequest{Path: root}))
 		require.NoError(t, err)

@@ -29,7 +29,7 @@ func TestPipelinedReadsWithTLS(t *testing.T) {
 		reads       = 300 // enough for several turns
 	)
 	certs := newCertManager(t, nil)
-	c := newCluster(t, 1, func(o *Options) {
+	c := newCluster(t, 1, allowPatientSessions, func(o *Options) {
 		o.FS, o.DataDir = vfs.NewMemory(), "/data"
 		o.TLS = TLS{Config: certs.Server(), Address: "127.0.0.1:0"}
 	})
@@ -69,9 +69,9 @@ func TestPipelinedReadsWithTLS(t *testing.T) {
 func startRawSession(t *testing.T, nc net.Conn) *frames.Conn {
 	t.Helper()
 	t.Cleanup(func() { _ = nc.Close() })
-	_ = nc.SetDeadline(time.Now().Add(time.Minute))
+	_ = nc.SetDeadline(time.Now().Add(patientMs * time.Millisecond))
 	session := frames.New(nc, frames.BufferMin)
-	_, err := session.Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)})
+	_, err := session.Connect(&wire.ConnectRequest{TimeoutMs: patientMs, Password: make([]byte, wire.PasswordBytes)})
 	require.NoError(t, err)
 	return session
 }

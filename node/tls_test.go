@@ -54,13 +54,13 @@ func newCertManagerFor(t *testing.T, host string, change func(*certificates.Opti
 func TestEverythingEncrypted(t *testing.T) {
 	t.Parallel()
 	certs := newCertManager(t, nil)
-	c := newCluster(t, 3, func(o *Options) {
+	c := newCluster(t, 3, allowPatientSessions, func(o *Options) {
 		o.Auth = auth.Options{X509: true}
 		o.TLS = TLS{Config: certs.Server(), Address: "127.0.0.1:0", Unified: true}
 		o.DialPeer, o.PeerListener = certs.Dial, func(l net.Listener) net.Listener { return certs.Listener(l, false) }
 	})
 	c.awaitServing()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), patientMs*time.Millisecond)
 	defer cancel()
 	n := c.nodes[1]
 	for name, route := range map[string]struct {
@@ -72,7 +72,11 @@ func TestEverythingEncrypted(t *testing.T) {
 		"encrypted, shared port": {n.ClientAddr(), certs.Dial, []string{"ip", "x509"}},
 		"plain, shared port":     {n.ClientAddr(), nil, []string{"ip"}},
 	} {
-		session, err := client.Dial(ctx, client.Options{Servers: []string{route.at.String()}, Dialer: route.dial})
+		session, err := client.Dial(ctx, client.Options{
+			Servers:        []string{route.at.String()},
+			Dialer:         route.dial,
+			SessionTimeout: patientMs * time.Millisecond,
+		})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}

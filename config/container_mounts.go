@@ -20,10 +20,6 @@ const (
 // zooKeeperFolder is the subdirectory of dataDir and of dataLogDir in which ZooKeeper keeps its files.
 const zooKeeperFolder = "version-2"
 
-// volumeSnapshots is where NFS servers show earlier states of a volume. They get new names every
-// hour, so an operator could not list them in order to ignore them.
-const volumeSnapshots = ".snapshot"
-
 // zooKeeperFiles says which of ZooKeeper's files a dataDir or dataLogDir has.
 type zooKeeperFiles struct {
 	dir             string
@@ -122,7 +118,7 @@ func upperDirectories(root fs.FS, point string) []string {
 		}
 		entries, _ := firstEntries(root, all[i]) // many volumes have a closed lost+found
 		for _, entry := range entries {
-			if entry.IsDir() && entry.Name() != volumeSnapshots && len(all) < searchDirectories {
+			if entry.IsDir() && len(all) < searchDirectories {
 				all = append(all, path.Join(all[i], entry.Name()))
 			}
 		}

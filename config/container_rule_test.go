@@ -197,10 +197,13 @@ func TestVolumeAtTwoPathsIsNoCopy(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestSnapshotsOfAVolumeAreNoCopy(t *testing.T) {
+func TestSnapshotsOfAVolumeCountOnlyIfItIsEmpty(t *testing.T) {
 	files := inImage("", slices.Concat(treeIn("/data"), treeIn("/data/.snapshot/hourly.0"))...)
 	_, err := ChooseContainer(nil, files)
 	require.NoError(t, err)
+
+	_, err = ChooseContainer(nil, inImage("", treeIn("/data/.snapshot/hourly.0")...))
+	require.ErrorContains(t, err, "is in /data/.snapshot/hourly.0, but this server would start with an empty tree")
 }
 
 func TestIgnoredFolderCoversItsCopies(t *testing.T) {

@@ -44,9 +44,16 @@ func (ch *containerChoice) unusedData(l *layout) (list unusedList) {
 	return list
 }
 
-// ignoresCopy reports whether dir is below an ignored folder of copies, such as backups that get a
-// new name every night. An ignored dataDir is no such folder: the live files may be below it.
+// volumeSnapshots is where NFS servers show earlier states of a volume.
+const volumeSnapshots = "/.snapshot/"
+
+// ignoresCopy reports whether dir is in a volume's snapshots, or below an ignored folder of copies,
+// such as backups that get a new name every night. An ignored dataDir is no such folder: the live
+// files may be below it.
 func (ch *containerChoice) ignoresCopy(dir string, found []zooKeeperFiles) bool {
+	if strings.Contains(dir, volumeSnapshots) {
+		return true
+	}
 	return slices.ContainsFunc(ch.ignoredPaths(), func(folder string) bool {
 		return isWithin(dir, folder) && !slices.Contains(directoriesOf(found), folder)
 	})

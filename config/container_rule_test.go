@@ -236,6 +236,18 @@ func TestTemplateHasTheValuesOfItsVariables(t *testing.T) {
 	}
 }
 
+func TestTemplateWithoutItsVariableHasTheDefault(t *testing.T) {
+	start := func(expression string) error {
+		template := confluentTemplate + ":sessionRequireClientSASLAuth=" + expression
+		files := inImage("", append(treeIn(confluentImage.data), template)...)
+		_, err := ChooseContainer([]string{"ZOOKEEPER_CLIENT_PORT=2181"}, files)
+		return err
+	}
+	require.NoError(t, start("{{ env['LOGIN'] | default('false') }}"))
+	require.ErrorContains(t, start("{{ env['LOGIN'] | default('true') }}"), "do NOT apply")
+	require.ErrorContains(t, start("{{ env['OPEN'] | default('false') == 'false' }}"), "do NOT apply")
+}
+
 func TestVariablesThatAgreeWithAZooCfg(t *testing.T) {
 	const settings = "/zk/conf/zoo.cfg:dataDir=/zk/data\ntickTime=500"
 	for _, variables := range []string{

@@ -169,11 +169,12 @@ func (ch *containerChoice) settingsInFile(text []byte) []property {
 	return append(ch.withVariables(text), asSettings(apparentOptions("", text))...)
 }
 
-// Confluent's template takes a value from a variable as in key={{ env['NAME'] }}, or by a table
-// with entries such as 'NAME' : 'key'.
+// Confluent's template takes a value from a variable as in key={{ env['NAME'] | default('x') }},
+// or by a table with entries such as 'NAME' : 'key'.
 var (
-	templateValue = regexp.MustCompile(`^\{\{(?:\s*env\[['"](\w+))?`)
-	templateEntry = regexp.MustCompile(`['"](\w+)['"]\s*:\s*['"]([\w.]+)['"]`)
+	templateValue   = regexp.MustCompile(`^\{\{(?:\s*env\[['"](\w+))?`)
+	templateDefault = regexp.MustCompile(`^\{\{\s*env\[['"]\w+['"]\]\s*\|\s*default\(['"](\w+)['"]\)\s*\}\}\s*$`)
+	templateEntry   = regexp.MustCompile(`['"](\w+)['"]\s*:\s*['"]([\w.]+)['"]`)
 )
 
 // withVariables returns the lines of a file of properties that may be a template. A switch whose
@@ -182,7 +183,7 @@ func (ch *containerChoice) withVariables(text []byte) []property {
 	lines := parseProperties(text)
 	for i, p := range lines {
 		if match := templateValue.FindStringSubmatch(p.value); match != nil && protectionOf(p) == "" {
-			lines[i].value = cmp.Or(ch.values[match[1]], "true")
+			lines[i].value = cmp.Or(ch.values[match[1]], defaultInTemplate(p.value), "true")
 		}
 	}
 	for _, match := range templateEntry.FindAllStringSubmatch(string(text), -1) {
@@ -191,6 +192,14 @@ func (ch *containerChoice) withVariables(text []byte) []property {
 		}
 	}
 	return lines
+}
+
+// defaultInTemplate returns what an expression yields without its variable; "" if that is unknown.
+func defaultInTemplate(expression string) string {
+	if match := templateDefault.FindStringSubmatch(expression); match != nil {
+		return match[1]
+	}
+	return ""
 }
 
 // asSettings returns options for Java with their keys as in zoo.cfg.

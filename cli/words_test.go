@@ -117,6 +117,23 @@ func TestUnreadableNodesAreNamed(t *testing.T) {
 	}
 }
 
+func TestStrictGoesOnAfterAPartialListingButNotAfterAPartialCopy(t *testing.T) {
+	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
+	run("create /a\ncreate /a/private x digest:a:b:cdrwa\ncreate /last reached\n", "cli")
+	for line, goesOn := range map[string]bool{
+		"ls -R /a":    true,
+		"tree /a":     true,
+		"du /a":       true,
+		"find /a":     true,
+		"cp -r /a /b": false,
+	} {
+		status, stdout, stderr := run(line+"\nget /last\n", "cli", "--strict")
+		if status != 1 || strings.Contains(stdout, "reached") != goesOn || !strings.Contains(stderr, "incomplete") {
+			t.Errorf("%s: got %d, %q, %q", line, status, stdout, stderr)
+		}
+	}
+}
+
 // TestEdit: the editor's final newline is not stored, and data that another client writes in the
 // meantime stays.
 func TestEdit(t *testing.T) {

@@ -20,17 +20,21 @@ func unreadableError(paths *wording.Paths) error {
 }
 
 // reportIncomplete prints the result of a command that has skipped unreadable nodes, and what it lacks.
+// It returns an error only for a change: under --strict, released scripts go on after a partial listing.
 func (sh *shell) reportIncomplete(label string, res result, hasWritten bool) error {
 	sh.failed = true
-	incomplete := &explainedError{text: "incomplete: " + unreadableError(&sh.unreadable).Error(), partial: hasWritten}
+	text := "incomplete: " + unreadableError(&sh.unreadable).Error()
 	// Package cli reports a failed write.
 	if sh.format != console.Text && !sh.bare {
-		_ = sh.format.Write(sh.out, map[string]any{"command": label, "ok": false, "error": incomplete.text, "result": res.value})
+		_ = sh.format.Write(sh.out, map[string]any{"command": label, "ok": false, "error": text, "result": res.value})
 	} else {
 		_ = sh.report(label, res)
 	}
-	_, _ = fmt.Fprintf(sh.Stderr, "%s: %s\n", wording.Printable(label), incomplete.text)
-	return incomplete
+	_, _ = fmt.Fprintf(sh.Stderr, "%s: %s\n", wording.Printable(label), text)
+	if !hasWritten {
+		return nil
+	}
+	return &explainedError{text: text, partial: true}
 }
 
 // notedError is an error with a line about what the command has done, or has kept. Unlike the

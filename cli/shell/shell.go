@@ -236,7 +236,7 @@ func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) e
 		return sh.fail(label, sh.explain(ctx, c, in, err))
 	}
 	if sh.unreadable.Len() > 0 {
-		return sh.reportIncomplete(label, res, c.takesSeveralSteps(in))
+		return sh.reportIncomplete(label, res, c.mutates)
 	}
 	err = sh.report(label, res)
 	if err == nil {

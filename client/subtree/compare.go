@@ -124,6 +124,15 @@ func (c *Change) createdUnreadable(readErr error) bool {
 	return c.Create && errors.Is(readErr, client.ErrNoAuth)
 }
 
+// tookEffect reports whether the tree shows a change whose answer was lost.
+func (c *Change) tookEffect(ctx context.Context, zk *client.Client) bool {
+	data, _, err := zk.Get(ctx, c.Path)
+	if err != nil {
+		return c.createdUnreadable(err)
+	}
+	return sameData(data, c.After)
+}
+
 // Apply makes the changes of a batch in one transaction. If that fails, perhaps because the server accepts only shorter
 // requests and hangs up, Apply makes one change after another. So all changes before the first one that fails are made. It
 // returns how many it has made.
@@ -142,10 +151,9 @@ func Apply(ctx context.Context, zk *client.Client, changes []*Change) (int, erro
 	connectionLost := errors.Is(err, client.ErrConnectionLoss)
 	for i, c := range changes {
 		_, err = Apply(ctx, zk, changes[i:i+1])
-		if connectionLost && (errors.Is(err, client.ErrNodeExists) || errors.Is(err, client.ErrBadVersion)) {
-			if data, _, e := zk.Get(ctx, c.Path); e == nil && sameData(data, c.After) || c.createdUnreadable(e) {
-				err = nil // the transaction was carried out, and only its answer was lost
-			}
+		conflicts := errors.Is(err, client.ErrNodeExists) || errors.Is(err, client.ErrBadVersion)
+		if connectionLost && conflicts && c.tookEffect(ctx, zk) {
+			continue
 		}
 		if err != nil {
 			return i, err

@@ -233,7 +233,7 @@ func (im *Import) Warnings() (all []string) {
 	}
 	warn("the ACL of %s differs from that in the input, and stays as it is; setAcl changes it", &im.otherACLs)
 	warn("the input has an x instead of the digests in the ACL of %s, which locks their users out; "+
-		"delete them, and export again with a login that has the permission ADMIN", &im.hidden)
+		"export the originals again with a login that has the permission ADMIN, delete the imported copies, and import again", &im.hidden)
 	warn("the input puts %s into /zookeeper, which belongs to the servers, and which exports leave out", &im.system)
 	return all
 }

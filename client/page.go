@@ -83,7 +83,25 @@ func (c *Client) pageFromFullList(ctx context.Context, path string, o PageOption
 	if err != nil {
 		return Page{}, err
 	}
-	page := Page{Stat: stat}
+	for {
+		page := cutPage(names, o)
+		page.Stat = stat
+		if !o.Stats || len(page.Children) == 0 {
+			return page, nil
+		}
+		o.After = page.Children[len(page.Children)-1].Name
+		if page.Children, err = c.withStats(ctx, path, page.Children); err != nil {
+			return Page{}, err
+		}
+		// If all of them have vanished, the caller would lack a name after which to go on.
+		if len(page.Children) > 0 || !page.More {
+			return page, nil
+		}
+	}
+}
+
+// cutPage returns the page that o selects from a sorted list, without any Stat.
+func cutPage(names []string, o PageOptions) (page Page) {
 	first, found := slices.BinarySearch(names, o.After)
 	if found {
 		first++
@@ -97,17 +115,7 @@ func (c *Client) pageFromFullList(ctx context.Context, path string, o PageOption
 		}
 		page.Children = append(page.Children, Child{Name: name})
 	}
-	if !o.Stats || len(page.Children) == 0 {
-		return page, nil
-	}
-	o.After = page.Children[len(page.Children)-1].Name
-	if page.Children, err = c.withStats(ctx, path, page.Children); err != nil {
-		return Page{}, err
-	}
-	if page.More && len(page.Children) == 0 { // the caller needs a name after which to go on
-		return c.pageFromFullList(ctx, path, o)
-	}
-	return page, nil
+	return page
 }
 
 // withStats reads the Stat of each child, and returns those that still exist.

@@ -181,6 +181,8 @@ func (r *reader) node() (*input, error) {
 	switch err := r.json.Decode(&n.Node); {
 	case errors.Is(err, io.EOF):
 		return nil, nil
+	case errors.Is(err, spool.ErrNoRoom):
+		return nil, n.wrapError(err)
 	case errors.As(err, &kind):
 		return nil, n.wrapError(fmt.Errorf("%w: it has a JSON %s where 'zabkeeper export' writes something else", ErrInput, kind.Value))
 	case err != nil:

@@ -3,17 +3,31 @@
 // Contract. A Spool keeps little in memory, and the rest in a temporary file that only its user can
 // read, and that has no name on systems that allow this. If no such file can be created, as in a
 // read-only container, it keeps everything in memory. If the disk fills up, the rest stays in
-// memory.
+// memory. If that runs short too, the stream ends with ErrNoRoom.
 package spool
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"io"
 	"os"
+
+	"github.com/zabkeeper/zabkeeper/internal/machine"
 )
 
 // memoryBytesMax is how much a Spool keeps before it creates its file.
 const memoryBytesMax = 256 << 10
+
+// Without room on disk, a Spool keeps up to a share of the machine's memory. A buffer briefly needs
+// three times its size when it grows.
+const (
+	memoryShare        = 3
+	assumedMemoryBytes = 8 << 30 // if the system does not tell
+)
+
+// ErrNoRoom ends a stream that cannot be kept.
+var ErrNoRoom = errors.New("the input fits neither into a temporary file nor into memory; set TMPDIR to a folder with more room")
 
 // Spool is a reader that keeps what it has read. Create it with New, and close it.
 type Spool struct {
@@ -25,10 +39,13 @@ type Spool struct {
 	file      *os.File // has what follows memory; nil for none
 	fileBytes int64
 	overflow  bytes.Buffer // has what follows file, once a write to that has failed
+	bytesMax  int64        // of memory and overflow together
 }
 
 // New returns a Spool that reads source.
-func New(source io.Reader) *Spool { return &Spool{source: source} }
+func New(source io.Reader) *Spool {
+	return &Spool{source: source, bytesMax: cmp.Or(machine.Memory().Bytes, assumedMemoryBytes) / memoryShare}
+}
 
 // Read repeats an error, so that each reading ends like the first.
 func (s *Spool) Read(p []byte) (n int, _ error) {
@@ -37,6 +54,9 @@ func (s *Spool) Read(p []byte) (n int, _ error) {
 	}
 	n, s.err = s.source.Read(p)
 	s.keep(p[:n])
+	if s.err == nil && int64(s.memory.Len()+s.overflow.Len()) > s.bytesMax {
+		s.err = ErrNoRoom
+	}
 	return n, s.err
 }
 

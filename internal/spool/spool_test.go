@@ -62,3 +62,17 @@ func TestFullDiskDoesNotEndTheStream(t *testing.T) {
 		require.True(t, bytes.Equal(stream, again))
 	}
 }
+
+func TestOnlyMemoryHasALimit(t *testing.T) {
+	read := func(folder string) error {
+		t.Setenv("TMPDIR", folder)
+		s := New(bytes.NewReader(make([]byte, 4*memoryBytesMax)))
+		defer s.Close()
+		s.bytesMax = 2 * memoryBytesMax
+		_, err := io.Copy(io.Discard, s)
+		return err
+	}
+	temporary := t.TempDir()
+	require.NoError(t, read(temporary))
+	require.ErrorIs(t, read(filepath.Join(temporary, "missing")), ErrNoRoom)
+}

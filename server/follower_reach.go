@@ -33,7 +33,7 @@ func (f Flags) membersOf(ctx context.Context, contact *remote.Self) []wire.Ensem
 	named.Host, _, _ = net.SplitHostPort(contact.Address)
 	// With another client port, that host is a relay, and its ports for servers may be anybody's.
 	isDirect := contact.Address == addressAt(named.Host, int(named.ClientPort))
-	if isWildcard(listed.Host) || isDirect && named.Host != listed.Host && answersOnlyAt(ctx, &named, &listed) {
+	if isWildcard(listed.Host) || isDirect && named.Host != listed.Host && answersOnlyAt(ctx, reach, &named, &listed) {
 		members[i] = named
 	}
 	return members
@@ -43,7 +43,7 @@ func (f Flags) membersOf(ctx context.Context, contact *remote.Self) []wire.Ensem
 const detourTimeout = time.Second
 
 // answersOnlyAt reports whether a member accepts connections at the named host, and not at the listed one.
-func answersOnlyAt(ctx context.Context, named, listed *wire.EnsembleServer) bool {
+func answersOnlyAt(ctx context.Context, reach func(context.Context, engine.Member) error, named, listed *wire.EnsembleServer) bool {
 	portsOf := func(s *wire.EnsembleServer) engine.Member {
 		return engine.Member{ServerAddress: s.ElectionAddress(), LeaderAddress: s.QuorumAddress()}
 	}

@@ -1,12 +1,16 @@
 package server
 
 import (
+	"context"
 	"net"
 	"net/netip"
+	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -19,8 +23,26 @@ func TestDetourIsOnlyForAMemberThatNeedsIt(t *testing.T) {
 	open := &wire.EnsembleServer{Host: "127.0.0.1", QuorumPort: port, ElectionPort: port}
 	closed := &wire.EnsembleServer{Host: "127.0.0.1"} // nothing listens on port 0
 
-	require.True(t, answersOnlyAt(t.Context(), open, closed))
-	require.False(t, answersOnlyAt(t.Context(), open, open))
-	require.False(t, answersOnlyAt(t.Context(), closed, open))
-	require.False(t, answersOnlyAt(t.Context(), closed, closed))
+	require.True(t, answersOnlyAt(t.Context(), reach, open, closed))
+	require.False(t, answersOnlyAt(t.Context(), reach, open, open))
+	require.False(t, answersOnlyAt(t.Context(), reach, closed, open))
+	require.False(t, answersOnlyAt(t.Context(), reach, closed, closed))
+}
+
+func TestNeedlessDetourDoesNotRunOutOfTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var detour error
+		dropAtService := func(ctx context.Context, m engine.Member) error {
+			if !strings.HasPrefix(m.ServerAddress, "service:") {
+				return nil
+			}
+			<-ctx.Done()
+			detour = ctx.Err()
+			return detour
+		}
+		named := &wire.EnsembleServer{Host: "service"}
+		listed := &wire.EnsembleServer{Host: "pod"}
+		require.False(t, answersOnlyAt(t.Context(), dropAtService, named, listed))
+		require.ErrorIs(t, detour, context.Canceled)
+	})
 }

@@ -151,6 +151,7 @@ func deleteAtOnce(t *trial) {
 func deleteQuietPart(t *trial) {
 	o := t.shell("deleteall", "-b", "1000", t.path("/app/data"))
 	if t.anonymous {
+		assert.Equal(t, 1, t.shell("deleteall", t.path("/app/data")).status, "without -b")
 		assert.Equal(t, 1, o.status)
 		assert.Contains(t, o.stderr, "permission denied")
 		t.wantUnchanged()

@@ -197,12 +197,19 @@ func TestVolumeAtTwoPathsIsNoCopy(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestSnapshotsOfAVolumeCountOnlyIfItIsEmpty(t *testing.T) {
+func TestSnapshotsOfAVolumeCountOnlyIfDataIsMissing(t *testing.T) {
 	files := inImage("", slices.Concat(treeIn("/data"), treeIn("/data/.snapshot/hourly.0"))...)
 	_, err := ChooseContainer(nil, files)
 	require.NoError(t, err)
 
-	_, err = ChooseContainer(nil, inImage("", treeIn("/data/.snapshot/hourly.0")...))
+	earlier := treeIn("/data/.snapshot/hourly.0")
+	_, err = ChooseContainer(nil, inImage("", slices.Concat(earlier, treeIn("/data")[:1])...))
+	require.ErrorContains(t, err, "/data/.snapshot/hourly.0", "one half is missing")
+
+	_, err = ChooseContainer([]string{ignoreData + "=/data/.snapshot"}, inImage("", earlier...))
+	require.NoError(t, err)
+
+	_, err = ChooseContainer(nil, inImage("", earlier...))
 	require.ErrorContains(t, err, "is in /data/.snapshot/hourly.0, but this server would start with an empty tree")
 }
 
@@ -236,13 +243,15 @@ func TestTemplateHasTheValuesOfItsVariables(t *testing.T) {
 	}
 }
 
-func TestTemplateWithoutItsVariableHasTheDefault(t *testing.T) {
+func TestExpressionsInATemplate(t *testing.T) {
 	start := func(expression string) error {
 		template := confluentTemplate + ":sessionRequireClientSASLAuth=" + expression
 		files := inImage("", append(treeIn(confluentImage.data), template)...)
-		_, err := ChooseContainer([]string{"ZOOKEEPER_CLIENT_PORT=2181"}, files)
+		_, err := ChooseContainer([]string{"ZOOKEEPER_CLIENT_PORT=2181", "OPEN=false"}, files)
 		return err
 	}
+	require.NoError(t, start("{{ env['LOGIN'] | default(false) }}"))
+	require.NoError(t, start("{{ env.get('LOGIN', 'false') }}"))
 	require.NoError(t, start("{{ env['LOGIN'] | default('false') }}"))
 	require.ErrorContains(t, start("{{ env['LOGIN'] | default('true') }}"), "do NOT apply")
 	require.ErrorContains(t, start("{{ env['OPEN'] | default('false') == 'false' }}"), "do NOT apply")

@@ -28,7 +28,7 @@ func (ch *containerChoice) unusedData(l *layout) (list unusedList) {
 	inUse := l.zooKeeperFilesInUse(ch.files.Root)
 	others := slices.DeleteFunc(slices.Clone(found), func(f zooKeeperFiles) bool {
 		isCopy := l.hasAnyData && ch.ignoresCopy(f.dir, found) // otherwise it may be the only tree
-		return slices.ContainsFunc(inUse, f.isSame) || ch.ignores(f.dir) || isCopy
+		return slices.ContainsFunc(inUse, f.isSame) || ch.ignores(f.dir) || isCopy || ch.ignoresVolumeSnapshot(f.dir, inUse)
 	})
 	if len(others) > 0 {
 		list.add(unusedData, "", l.describeUnused(inUse, others), ch.adviceForData(l, inUse, others))
@@ -44,16 +44,21 @@ func (ch *containerChoice) unusedData(l *layout) (list unusedList) {
 	return list
 }
 
-// volumeSnapshots is where NFS servers show earlier states of a volume.
-const volumeSnapshots = "/.snapshot/"
+// volumeSnapshots is where NFS servers show earlier states of a volume, under new names every hour.
+const volumeSnapshots = "/.snapshot"
 
-// ignoresCopy reports whether dir is in a volume's snapshots, or below an ignored folder of copies,
-// such as backups that get a new name every night. An ignored dataDir is no such folder: the live
-// files may be below it.
+// ignoresVolumeSnapshot reports whether dir is such a state, and nobody needs it: the data in use is
+// complete, or the operator says so.
+func (ch *containerChoice) ignoresVolumeSnapshot(dir string, inUse []zooKeeperFiles) bool {
+	volume, _, isSnapshot := strings.Cut(dir, volumeSnapshots+"/")
+	snapshots, logs := halvesOf(inUse)
+	isComplete := len(snapshots) > 0 && len(logs) > 0
+	return isSnapshot && (isComplete || ch.ignores(volume+volumeSnapshots))
+}
+
+// ignoresCopy reports whether dir is below an ignored folder of copies, such as backups that get a
+// new name every night. An ignored dataDir is no such folder: the live files may be below it.
 func (ch *containerChoice) ignoresCopy(dir string, found []zooKeeperFiles) bool {
-	if strings.Contains(dir, volumeSnapshots) {
-		return true
-	}
 	return slices.ContainsFunc(ch.ignoredPaths(), func(folder string) bool {
 		return isWithin(dir, folder) && !slices.Contains(directoriesOf(found), folder)
 	})

@@ -172,9 +172,11 @@ func (ch *containerChoice) settingsInFile(text []byte) []property {
 // Confluent's template takes a value from a variable as in key={{ env['NAME'] | default('x') }},
 // or by a table with entries such as 'NAME' : 'key'.
 var (
-	templateValue   = regexp.MustCompile(`^\{\{(?:\s*env\[['"](\w+))?`)
-	templateDefault = regexp.MustCompile(`^\{\{\s*env\[['"]\w+['"]\]\s*\|\s*default\(['"](\w+)['"]\)\s*\}\}\s*$`)
-	templateEntry   = regexp.MustCompile(`['"](\w+)['"]\s*:\s*['"]([\w.]+)['"]`)
+	templateValues = []*regexp.Regexp{ // without spaces and quotes
+		regexp.MustCompile(`^\{\{env\[(\w+)\](?:\|default\((\w+)\))?\}\}$`),
+		regexp.MustCompile(`^\{\{env\.get\((\w+)(?:,(\w+))?\)\}\}$`),
+	}
+	templateEntry = regexp.MustCompile(`['"](\w+)['"]\s*:\s*['"]([\w.]+)['"]`)
 )
 
 // withVariables returns the lines of a file of properties that may be a template. A switch whose
@@ -182,8 +184,8 @@ var (
 func (ch *containerChoice) withVariables(text []byte) []property {
 	lines := parseProperties(text)
 	for i, p := range lines {
-		if match := templateValue.FindStringSubmatch(p.value); match != nil && protectionOf(p) == "" {
-			lines[i].value = cmp.Or(ch.values[match[1]], defaultInTemplate(p.value), "true")
+		if strings.HasPrefix(p.value, "{{") && protectionOf(p) == "" {
+			lines[i].value = cmp.Or(ch.evaluate(p.value), "true")
 		}
 	}
 	for _, match := range templateEntry.FindAllStringSubmatch(string(text), -1) {
@@ -194,10 +196,13 @@ func (ch *containerChoice) withVariables(text []byte) []property {
 	return lines
 }
 
-// defaultInTemplate returns what an expression yields without its variable; "" if that is unknown.
-func defaultInTemplate(expression string) string {
-	if match := templateDefault.FindStringSubmatch(expression); match != nil {
-		return match[1]
+// evaluate returns the value of a template's expression; "" if that is unknown.
+func (ch *containerChoice) evaluate(expression string) string {
+	expression = strings.NewReplacer(" ", "", "'", "", `"`, "").Replace(expression)
+	for _, form := range templateValues {
+		if match := form.FindStringSubmatch(expression); match != nil {
+			return cmp.Or(ch.values[match[1]], match[2])
+		}
 	}
 	return ""
 }

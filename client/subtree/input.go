@@ -145,6 +145,9 @@ func (r *reader) lookAhead(onlyForACLs bool, fn func([]*input) error) error {
 			return err
 		}
 	}
+	if err := r.spool.Err(); errors.Is(err, spool.ErrNoRoom) { // a part of the input would leave protected parents without children
+		return err
+	}
 	again := newReader(r.spool.Again())
 	r.in, r.json = again.in, again.json
 	return nil
@@ -181,8 +184,6 @@ func (r *reader) node() (*input, error) {
 	switch err := r.json.Decode(&n.Node); {
 	case errors.Is(err, io.EOF):
 		return nil, nil
-	case errors.Is(err, spool.ErrNoRoom):
-		return nil, n.wrapError(err)
 	case errors.As(err, &kind):
 		return nil, n.wrapError(fmt.Errorf("%w: it has a JSON %s where 'zabkeeper export' writes something else", ErrInput, kind.Value))
 	case err != nil:

@@ -19,8 +19,8 @@ import (
 // memoryBytesMax is how much a Spool keeps before it creates its file.
 const memoryBytesMax = 256 << 10
 
-// Without room on disk, a Spool keeps up to a share of the machine's memory. A buffer briefly needs
-// three times its size when it grows.
+// Without room on disk, a Spool keeps up to a share of the machine's memory. The collector lets the
+// heap grow to twice that.
 const (
 	memoryShare        = 3
 	assumedMemoryBytes = 8 << 30 // if the system does not tell
@@ -38,13 +38,13 @@ type Spool struct {
 	triedFile bool
 	file      *os.File // has what follows memory; nil for none
 	fileBytes int64
-	overflow  bytes.Buffer // has what follows file, once a write to that has failed
-	bytesMax  int64        // of memory and overflow together
+	overflow  [][]byte // has the rest, once the file has failed; one buffer would be copied as it grows
+	room      int64    // how many more bytes overflow may take
 }
 
 // New returns a Spool that reads source.
 func New(source io.Reader) *Spool {
-	return &Spool{source: source, bytesMax: cmp.Or(machine.Memory().Bytes, assumedMemoryBytes) / memoryShare}
+	return &Spool{source: source, room: cmp.Or(machine.Memory().Bytes, assumedMemoryBytes) / memoryShare}
 }
 
 // Read repeats an error, so that each reading ends like the first.
@@ -54,7 +54,7 @@ func (s *Spool) Read(p []byte) (n int, _ error) {
 	}
 	n, s.err = s.source.Read(p)
 	s.keep(p[:n])
-	if s.err == nil && int64(s.memory.Len()+s.overflow.Len()) > s.bytesMax {
+	if s.err == nil && s.room < 0 {
 		s.err = ErrNoRoom
 	}
 	return n, s.err
@@ -68,26 +68,35 @@ func (s *Spool) keep(p []byte) {
 			_ = os.Remove(file.Name()) // on Windows, Close does it
 		}
 	}
-	if s.file == nil {
+	if !s.triedFile {
 		s.memory.Write(p)
 		return
 	}
-	if s.overflow.Len() == 0 {
+	if s.file != nil && len(s.overflow) == 0 {
 		n, _ := s.file.Write(p) // overflow takes the rest
 		s.fileBytes += int64(n)
 		p = p[n:]
 	}
-	s.overflow.Write(p)
+	if len(p) > 0 {
+		s.overflow = append(s.overflow, bytes.Clone(p))
+		s.room -= int64(len(p))
+	}
 }
+
+// Err returns what has ended the stream; nil before its end.
+func (s *Spool) Err() error { return s.err }
 
 // Again returns the whole stream from its start, including what has not been read yet. Earlier
 // readers must not be used afterwards.
 func (s *Spool) Again() io.Reader {
-	start := bytes.NewReader(s.memory.Bytes())
-	if s.file == nil {
-		return io.MultiReader(start, s)
+	parts := []io.Reader{bytes.NewReader(s.memory.Bytes())}
+	if s.file != nil {
+		parts = append(parts, io.NewSectionReader(s.file, 0, s.fileBytes))
 	}
-	return io.MultiReader(start, io.NewSectionReader(s.file, 0, s.fileBytes), bytes.NewReader(s.overflow.Bytes()), s)
+	for _, chunk := range s.overflow {
+		parts = append(parts, bytes.NewReader(chunk))
+	}
+	return io.MultiReader(append(parts, s)...)
 }
 
 // Close removes the temporary file.

@@ -25,6 +25,7 @@ func TestSecondReadingEqualsTheStream(t *testing.T) {
 			_, _ = io.CopyN(io.Discard, s, first)
 			if folder == temporary {
 				require.LessOrEqual(t, s.memory.Len(), memoryBytesMax)
+				require.Empty(t, s.overflow)
 			}
 			for range 2 {
 				again, err := io.ReadAll(s.Again())
@@ -68,11 +69,11 @@ func TestOnlyMemoryHasALimit(t *testing.T) {
 		t.Setenv("TMPDIR", folder)
 		s := New(bytes.NewReader(make([]byte, 4*memoryBytesMax)))
 		defer s.Close()
-		s.bytesMax = 2 * memoryBytesMax
-		_, err := io.Copy(io.Discard, s)
-		return err
+		s.room = memoryBytesMax
+		_, _ = io.Copy(io.Discard, s)
+		return s.Err()
 	}
 	temporary := t.TempDir()
-	require.NoError(t, read(temporary))
+	require.ErrorIs(t, read(temporary), io.EOF)
 	require.ErrorIs(t, read(filepath.Join(temporary, "missing")), ErrNoRoom)
 }

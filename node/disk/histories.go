@@ -127,8 +127,8 @@ func (d *Disk) whyNotReceived(s *replica.State) string {
 	return "" // the log is an earlier copy than the snapshot, which has the zxids of all its committed records
 }
 
-// timesDisagree reports whether a snapshot has a write that follows the log but is dated before the log's end, or a write that is dated
-// later than the log's record with the same zxid. That is no proof of two histories, because a clock can be set back. So callers only
+// timesDisagree reports whether a snapshot has a write that follows the log but is dated before the log's end, or a write with another
+// time than the log's record with the same zxid. That is no proof of two histories, because a clock can be set back. So callers only
 // refuse or set aside such a snapshot, and never remove a file for this reason.
 func (d *Disk) timesDisagree(s *replica.State) bool {
 	last, lastMs, _ := findWrite(d.opt.FS, d.logDir, d.log.Last())
@@ -137,11 +137,11 @@ func (d *Disk) timesDisagree(s *replica.State) bool {
 			return true
 		}
 	}
-	return d.hasLaterWrite(s, last)
+	return d.hasOtherWrite(s, last)
 }
 
-// hasLaterWrite reports whether a snapshot's newest change of a znode up to z was made later than the log's record with the same zxid.
-func (d *Disk) hasLaterWrite(s *replica.State, z zxid.Zxid) bool {
+// hasOtherWrite reports whether a snapshot's newest change of a znode up to z has another time than the log's record with the same zxid.
+func (d *Disk) hasOtherWrite(s *replica.State, z zxid.Zxid) bool {
 	var shared zxid.Zxid
 	var sharedMs, loggedMs int64
 	for n := range d.treeOf(s).MirrorNodes {
@@ -153,7 +153,13 @@ func (d *Disk) hasLaterWrite(s *replica.State, z zxid.Zxid) bool {
 	if err != nil || logged.Zxid != shared || loggedMs == 0 {
 		return false // the log has no time to compare with
 	}
-	return sharedMs > loggedMs // an earlier time shows nothing, because an imported znode keeps its original time
+	// An imported znode keeps its original zxid and time. A cluster takes charge of it only in a later epoch
+	// (rule outrank-the-original).
+	mayBeImported := shared.Epoch() < s.Zxid.Epoch() || !d.treeOf(s).Mirror().InCharge()
+	if mayBeImported {
+		return sharedMs > loggedMs
+	}
+	return sharedMs != loggedMs
 }
 
 // treeOf returns the tree of a snapshot, of which load may have read only the header; an empty one if it is unreadable.
@@ -180,7 +186,7 @@ func (d *Disk) whyNotCovered(s *replica.State) string {
 			return "lacks writes of " + damage.File
 		}
 		beforeGap, beforeGapMs, _ := findWrite(d.opt.FS, d.logDir, min(damage.After, d.logFrom-1))
-		if d.hasLaterWrite(s, beforeGap) {
+		if d.hasOtherWrite(s, beforeGap) {
 			// In one history, a zxid has only one time.
 			return "has other writes than " + damage.File
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -16,6 +17,12 @@ func TestDrainedLeaderReportsItsState(t *testing.T) {
 	c := newCluster(t, 3)
 	c.awaitServing()
 	n := c.nodes[max(0, slices.IndexFunc(c.nodes, (*Node).Leads))]
+	// The loser of a split election stands back for a while (rule failed-leader-waits).
+	processes.Eventually(t, "the others could lead", func() bool {
+		could := make(chan bool, 1)
+		n.engine.Do(func(r *replica.Replica) { could <- r.Election().RoomElsewhere() })
+		return <-could
+	})
 	n.Drain()
 	n.Drain()
 	ready := httptest.NewRecorder()

@@ -10,7 +10,7 @@ waiting_parts=(race system migration installing compatibility clients clusters u
 # These parts only compute, so they run at the lowest priority.
 computing_parts=(lint simulator cost exports platforms)
 
-if $full; then waiting_parts+=(prices long site); fi
+if $full; then waiting_parts+=(prices mutants long site); fi
 
 # system_packages are those that have a part. Part 'system' runs all others, so a new package cannot be forgotten.
 system_packages='migration|installing|compatibility|clients|upgrades|faults|elections|leaks|members|operating|recipes|released|prices'
@@ -90,7 +90,7 @@ part_long() {
   go_test -gcflags=-d=checkptr -run "^$pointer_tests\$" ./tree
 }
 
-# TestSeeds has seeds 1 to 6 in each mode, and 'make test' has 7 and 8. The full tier adds more, and a few mutants that they must catch.
+# TestSeeds has seeds 1 to 6 in each mode, and 'make test' has 7 and 8. The full tier adds more.
 part_simulator() {
   export GOGC=off GOMEMLIMIT=1500MiB # nearly all of its heap is garbage
   if ! $full; then
@@ -99,7 +99,10 @@ part_simulator() {
   fi
   go_test -count=1 -timeout 0 -run "^$long_tests\$" ./node/sim
   "$ZABKEEPER_TEST_PROGRAM" simulate --from 9 --seeds 42 # 'simulate --minutes 5' tries new ones
-  unset GOGC GOMEMLIMIT # the mutants mostly compile
+}
+
+# A few mutants that the simulator must catch. They only compute, but at the lowest priority they would exceed their time limits.
+part_mutants() {
   go_test -count=1 -timeout 0 -run 'TestMutants$/^M(5|16|22|27|47)$' ./node/sim -simulator-first -mutant-seeds 15
 }
 

@@ -184,8 +184,9 @@ func TestOneServerWithoutTLS(t *testing.T) {
 
 // TestHostileHandshakes opens thousands of connections to every port with TLS: cut off at any byte, with
 // random data, or silent. When the leader is lost, the others must still elect a new one and serve clients.
+//
+// It runs alone, because on a busy machine its handshakes would starve the servers of other tests in this process.
 func TestHostileHandshakes(t *testing.T) {
-	t.Parallel()
 	certs := newCertManager(t, nil)
 	c := newCluster(t, 3, func(o *Options) {
 		o.Log = zerolog.Nop()

@@ -49,7 +49,7 @@ var monitoringRows = []row{
 			}
 		}
 	}},
-	{"cons, dump, conf, envi, dirs", "", func(t *testing.T, server *Server) {
+	{"cons, dump, conf, envi, dirs, crst", "", func(t *testing.T, server *Server) {
 		u := connect(t, server)
 		path := createRowRoot(t, u)
 		u.mustCreate(path+"/e", "", wire.FlagEphemeral)
@@ -67,6 +67,8 @@ var monitoringRows = []row{
 		wantLines(t, server, "cons", ` /127\.0\.0\.1:\d+\[\d+\]\(queued=\d+,recved=\d+,sent=\d+,`+
 			`sid=0x[0-9a-f]+,lop=[A-Z0-9]+,est=\d+,to=\d+,lcxid=0x[0-9a-f]+,`+
 			`lzxid=0x[0-9a-f]+,lresp=\d+,llat=\d+,minlat=\d+,avglat=\d+,maxlat=\d+\)`)
+		// Rows run in parallel, so in another row, this could erase what cons is to show.
+		equal(t, "crst", server.Word("crst"), "Connection stats reset.\n")
 	}},
 	{"wchs, wchc, wchp", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
@@ -76,8 +78,7 @@ var monitoringRows = []row{
 		wantLines(t, s, "wchc", `0x[0-9a-f]+`, `\t`+regexp.QuoteMeta(path))
 		wantLines(t, s, "wchp", regexp.QuoteMeta(path), `\t0x[0-9a-f]+`)
 	}},
-	{"crst, srst", "", func(t *testing.T, s *Server) {
-		equal(t, "crst", s.Word("crst"), "Connection stats reset.\n")
+	{"srst", "", func(t *testing.T, s *Server) {
 		equal(t, "srst", s.Word("srst"), "Server stats reset.\n")
 	}},
 	{"isro", "", func(t *testing.T, s *Server) { equal(t, "isro", s.Word("isro"), "rw") }},

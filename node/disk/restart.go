@@ -57,6 +57,8 @@ type Found struct {
 	SetAside string
 	// Unused lists the new names of files that the server does not need, but which may be those of another history.
 	Unused string
+	// AheadOfLog is the snapshot for which the log's records were removed; "" for none.
+	AheadOfLog string
 }
 
 // Disk is an open data directory. See the package comment for who may call what.
@@ -85,6 +87,7 @@ type loading struct {
 	logFrom      zxid.Zxid           // the base of the first segment after these
 	hasLeftovers bool                // there are segments before the log's base: skipped ones, or those of an interrupted installation
 	unused       []string            // the snapshots that stateOfLog has passed over
+	diverges     bool                // see divergesFromLog
 }
 
 // Open recovers the state from the newest good snapshot and the log after it. It fails if records are missing
@@ -217,6 +220,11 @@ func (d *Disk) load(found *Found) (state *replica.State, err error) {
 		return nil, err
 	}
 	d.hasLeftovers = len(bases) > 0 && bases[0] < base
+	if !d.stopIsKnown && d.wouldDropRecords(state.Zxid) {
+		if d.diverges, err = d.divergesFromLog(state, list); err != nil {
+			return nil, err
+		}
+	}
 	if err := d.checkHistory(state, list); err != nil {
 		return nil, err
 	}
@@ -373,6 +381,12 @@ func (d *Disk) supersedesLog(z zxid.Zxid) bool {
 	return !d.log.Continues(z) && last.Epoch() < d.dir.Meta().Accepted
 }
 
+// wouldDropRecords reports whether a start from the snapshot as of z would empty a log that has records.
+func (d *Disk) wouldDropRecords(z zxid.Zxid) bool {
+	base, _ := d.log.Base()
+	return z != 0 && d.log.Last() > base && d.supersedesLog(z)
+}
+
 // repairLog removes what a crash has left in the log, and makes the log continue the snapshot. It empties the log only for a snapshot
 // in which checkHistory has found the zxids of all its committed records, and no sign of another history.
 func (d *Disk) repairLog(state *replica.State, found *Found) error {
@@ -382,6 +396,9 @@ func (d *Disk) repairLog(state *replica.State, found *Found) error {
 	}
 	if found.Torn = repaired.Torn; found.Torn != nil {
 		d.tornRecords = found.Torn.Records
+	}
+	if d.wouldDropRecords(state.Zxid) {
+		found.AheadOfLog = path.Join(d.dir.SnapDir(), snapshot.Name(state.Zxid))
 	}
 	if d.supersedesLog(state.Zxid) {
 		if err := d.emptyLog(state); err != nil {

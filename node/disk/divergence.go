@@ -18,13 +18,27 @@ import (
 // three stamps: when it was created, when its data last changed, and when its children did. In one history, all stamps that date
 // from the log's records are also in the tree that the log gives.
 
-// divergesFromLog reports whether a snapshot that is ahead of the log has a stamp that the log should have made, but has not. A restore
-// over existing znodes has the same effect, so this is no proof of two histories.
+// needsComparison reports whether load must ask divergesFromLog, which takes about as long as a start.
+func (d *Disk) needsComparison(s *replica.State) bool {
+	switch {
+	case d.stopIsKnown || !d.wouldDropRecords(s.Zxid):
+		return false
+	case s.Zxid.Epoch() != d.log.Last().Epoch():
+		// Another leader may have dropped the end of the log, or a restore begun the epoch. whyNotReceived checks the epochs.
+		return false
+	case d.headersOnly:
+		return d.isOnlyVoter(s) // the caller only asks whether a start would fail
+	}
+	return true
+}
+
+// divergesFromLog reports whether a snapshot that is ahead of the log has a stamp that the log should have made, but has not. Restoring
+// a backup of an earlier epoch over existing znodes has the same effect, so this is no proof of two histories.
 //
 // It drops the snapshot's tree and reads it again, because the server may just have run out of memory with both trees.
 func (d *Disk) divergesFromLog(s *replica.State, all []snapshot.Info) (bool, error) {
 	s.Tree = nil
-	logged, through := d.stampsOfLog(d.lastSharedWith(s), all)
+	logged := d.stampsOfLog(all)
 	whole, err := ReadState(d.opt.FS, d.dir.SnapDir(), snapshot.Name(s.Zxid), d.opt.Together)
 	if err != nil {
 		if d.headersOnly {
@@ -36,7 +50,7 @@ func (d *Disk) divergesFromLog(s *replica.State, all []snapshot.Info) (bool, err
 	if len(logged) == 0 || !s.Tree.Mirror().InCharge() {
 		return false, nil
 	}
-	for stamp := range stamps(s.Tree, through) {
+	for stamp := range stamps(s.Tree, d.log.Last()) {
 		if _, found := slices.BinarySearch(logged, stamp); !found {
 			return true, nil
 		}
@@ -44,40 +58,32 @@ func (d *Disk) divergesFromLog(s *replica.State, all []snapshot.Info) (bool, err
 	return false, nil
 }
 
-// lastSharedWith returns the last record of the log that a snapshot claims to include. The log need not know that it is committed.
-func (d *Disk) lastSharedWith(s *replica.State) zxid.Zxid {
-	shared := d.committedInLog()
-	for _, logged := range d.log.Spans() {
-		for _, claimed := range s.Spans {
-			if claimed.Epoch == logged.Epoch {
-				shared = max(shared, zxid.New(logged.Epoch, min(logged.Last, claimed.Last)))
-			}
-		}
-	}
-	return shared
-}
-
-// stampsOfLog replays the log up to z, and returns the sorted stamps of that tree and its zxid. It returns none if the files do not give a
+// stampsOfLog replays the log, and returns the sorted stamps of its tree. It returns none if the files do not give a
 // complete tree, or if the tree is open to an import, which brings the stamps of another cluster.
-func (d *Disk) stampsOfLog(z zxid.Zxid, all []snapshot.Info) (sorted []uint32, through zxid.Zxid) {
-	c := Content{State: d.stateBeforeLog(all)}
-	if c.State == nil || d.advance(&c, c.Zxid, z) != nil {
-		return nil, 0
+func (d *Disk) stampsOfLog(all []snapshot.Info) []uint32 {
+	c := Content{State: d.stateThatLogContinues(all)}
+	if c.State == nil || d.advance(&c, c.Zxid, d.log.Last()) != nil {
+		return nil
 	}
-	if !c.Tree.Mirror().InCharge() {
-		return nil, 0
+	if !c.Tree.Mirror().InCharge() || isUnused(c.Tree) {
+		return nil
 	}
-	sorted = make([]uint32, 0, stampsPerZnode*c.Tree.NodeCount())
+	sorted := make([]uint32, 0, stampsPerZnode*c.Tree.NodeCount())
 	sorted = slices.AppendSeq(sorted, stamps(c.Tree, c.Zxid))
-	if hasOnlyRoot := len(sorted) <= stampsPerZnode; hasOnlyRoot {
-		return nil, 0
-	}
 	slices.Sort(sorted)
-	return sorted, c.Zxid
+	return sorted
 }
 
-// stateBeforeLog returns the newest state that the log continues; nil if there is none.
-func (d *Disk) stateBeforeLog(all []snapshot.Info) *replica.State {
+// isUnused reports whether no client has ever changed the root or its list of children.
+func isUnused(t *tree.Tree) bool {
+	for root := range t.MirrorNodes {
+		return root.Mzxid == 0 && root.Pzxid == 0
+	}
+	return true
+}
+
+// stateThatLogContinues returns the newest state that the log continues; nil if there is none.
+func (d *Disk) stateThatLogContinues(all []snapshot.Info) *replica.State {
 	base, _ := d.log.Base()
 	for _, info := range all {
 		if info.Zxid < base || !d.log.Continues(info.Zxid) {

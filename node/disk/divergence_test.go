@@ -103,32 +103,76 @@ func TestImportIsNoOtherHistory(t *testing.T) {
 		Pzxid: original,
 		Mtime: 1000,
 	}
-	unrelated := deletion("/missing")
-	unrelated.TimeMs = 2000
-	for _, isFinished := range []bool{false, true} {
-		model, fsys := emptyServer(t)
-		require.NoError(t, model.write(1))
-		model.records = continued(model.records, unrelated)
-		require.NoError(t, model.appendRecord(model.records[1]))
-		require.NoError(t, model.persistPromise(2))
-		begun := original + 1
-		model.records = continued(model.records,
-			importStep(wire.MirrorRequest{Step: wire.MirrorBegin}),
+	imported := func(history []record.Record) []record.Record {
+		begun := int64(history[len(history)-1].Zxid + 1)
+		return continued(history,
+			importStep(wire.MirrorRequest{Step: wire.MirrorBegin, Replace: true}),
 			importStep(wire.MirrorRequest{Step: wire.MirrorNodes, Copy: begun, Entries: znode.Append(nil)}),
 			importStep(wire.MirrorRequest{Step: wire.MirrorFollow, Copy: begun, Zxid: original}))
-		if isFinished {
-			last := model.records[len(model.records)-1]
-			model.records = append(model.records, record.View(record.Append(nil, last.Chain, zxid.New(2, 0), record.Epoch, nil)))
-			model.records = continued(model.records, importStep(wire.MirrorRequest{Step: wire.MirrorFinish, Zxid: original}))
-		}
-		model.apply()
-		require.Equal(t, isFinished, model.state.Tree.Mirror().InCharge())
-		_, err := WriteState(fsys, "/data/snap", model.state)
-		require.NoError(t, err)
-
-		content, err := Read(fsys, "/data", false)
-		require.NoError(t, err)
-		_, exists := content.Tree.Subtree("/imported")
-		require.True(t, exists)
 	}
+	finish := importStep(wire.MirrorRequest{Step: wire.MirrorFinish, Zxid: original})
+	unused := continued(founded(), at(2000, deletion("/missing")))
+	used := continued(founded(), at(2000, creation("/a")))
+	for _, test := range []struct {
+		history     []record.Record
+		shortestLog int
+	}{
+		{continued(imported(elected(unused)), finish), 1},
+		{continued(elected(imported(used)), finish), 1},
+		{continued(imported(elected(used)), finish), 4}, // with a shorter log, this looks like another history
+	} {
+		for logEnd := test.shortestLog; logEnd < len(test.history); logEnd++ {
+			for snapshotEnd := logEnd + 1; snapshotEnd <= len(test.history); snapshotEnd++ {
+				content := readMixed(t, test.history[:logEnd], test.history[:snapshotEnd])
+				require.NotEmpty(t, content.AheadOfLog, "%d records in the log, and %d in the snapshot", logEnd, snapshotEnd)
+			}
+		}
+	}
+}
+
+func TestSnapshotWithTheLastDeletedZnodeIsDoubtful(t *testing.T) {
+	shared := continued(founded(), creation("/a"))
+	content := readMixed(t, continued(shared, deletion("/a")), continued(shared, creation("/a"), creation("/a")))
+	require.NotEmpty(t, content.Doubtful)
+}
+
+func TestSameWriteAtAnotherTimeIsDoubtful(t *testing.T) {
+	logged := elected(continued(founded(), at(2000, creation("/a"))))
+	rehearsed := elected(continued(founded(), at(1000, creation("/a"))))
+	require.NotEmpty(t, readMixed(t, logged, continued(rehearsed, creation("/a"))).Doubtful)
+}
+
+func TestDroppedTailIsNoOtherHistory(t *testing.T) {
+	shared := continued(founded(), creation("/a"))
+	require.NotEmpty(t, readMixed(t, continued(shared, deletion("/a")), elected(shared)).AheadOfLog)
+}
+
+func founded() []record.Record { return []record.Record{new(diskModel).next()} }
+
+// elected returns a copy of a history that goes on with epoch 2.
+func elected(history []record.Record) []record.Record {
+	raw := record.Append(nil, history[len(history)-1].Chain, zxid.New(2, 0), record.Epoch, nil)
+	return append(slices.Clone(history), record.View(raw))
+}
+
+func at(ms int64, txn tree.Transaction) tree.Transaction {
+	txn.TimeMs = ms
+	return txn
+}
+
+// readMixed reads a directory whose log and snapshot have the given records.
+func readMixed(t *testing.T, logged, inSnapshot []record.Record) Content {
+	t.Helper()
+	model, fsys := emptyServer(t)
+	require.NoError(t, model.persistPromise(2))
+	for _, r := range logged {
+		require.NoError(t, model.appendRecord(r))
+	}
+	model.records = inSnapshot
+	model.apply()
+	_, err := WriteState(fsys, "/data/snap", model.state)
+	require.NoError(t, err)
+	content, err := Read(fsys, "/data", false)
+	require.NoError(t, err)
+	return content
 }

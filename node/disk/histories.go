@@ -124,7 +124,7 @@ func (d *Disk) whyNotReceived(s *replica.State) string {
 		// The only voter stamps all writes with its own clock, so its own snapshot would fit the times in its log.
 		return "has writes whose times do not fit the log"
 	case d.diverges:
-		return "has other writes than the log"
+		return "has znodes that do not fit the log"
 	}
 	return "" // the log is an earlier copy than the snapshot, which has the zxids of all its committed records
 }

@@ -220,7 +220,7 @@ func (d *Disk) load(found *Found) (state *replica.State, err error) {
 		return nil, err
 	}
 	d.hasLeftovers = len(bases) > 0 && bases[0] < base
-	if !d.stopIsKnown && d.wouldDropRecords(state.Zxid) {
+	if d.needsComparison(state) {
 		if d.diverges, err = d.divergesFromLog(state, list); err != nil {
 			return nil, err
 		}
@@ -387,6 +387,14 @@ func (d *Disk) wouldDropRecords(z zxid.Zxid) bool {
 	return z != 0 && d.log.Last() > base && d.supersedesLog(z)
 }
 
+// aheadOfLog returns the path of the snapshot as of z if it takes the place of the log's records; otherwise "".
+func (d *Disk) aheadOfLog(z zxid.Zxid) string {
+	if !d.wouldDropRecords(z) {
+		return ""
+	}
+	return path.Join(d.dir.SnapDir(), snapshot.Name(z))
+}
+
 // repairLog removes what a crash has left in the log, and makes the log continue the snapshot. It empties the log only for a snapshot
 // in which checkHistory has found the zxids of all its committed records, and no sign of another history.
 func (d *Disk) repairLog(state *replica.State, found *Found) error {
@@ -397,9 +405,7 @@ func (d *Disk) repairLog(state *replica.State, found *Found) error {
 	if found.Torn = repaired.Torn; found.Torn != nil {
 		d.tornRecords = found.Torn.Records
 	}
-	if d.wouldDropRecords(state.Zxid) {
-		found.AheadOfLog = path.Join(d.dir.SnapDir(), snapshot.Name(state.Zxid))
-	}
+	found.AheadOfLog = d.aheadOfLog(state.Zxid)
 	if d.supersedesLog(state.Zxid) {
 		if err := d.emptyLog(state); err != nil {
 			return err

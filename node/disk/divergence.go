@@ -1,22 +1,13 @@
 package disk
 
 import (
-	"bytes"
-	"encoding/binary"
-	"hash/crc32"
-	"iter"
-	"slices"
-
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
 	"github.com/zabkeeper/zabkeeper/tree"
-	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A snapshot that is ahead of the log has no chain hash in common with it. So this file compares their trees instead. Every znode has
-// three stamps: when it was created, when its data last changed, and when its children did. In one history, all stamps that date
-// from the log's records are also in the tree that the log gives.
+// A snapshot that is ahead of the log has no chain hash in common with it. So this file compares their trees instead.
 
 // needsComparison reports whether load must ask divergesFromLog, which takes about as long as a start.
 func (d *Disk) needsComparison(s *replica.State) bool {
@@ -32,13 +23,13 @@ func (d *Disk) needsComparison(s *replica.State) bool {
 	return true
 }
 
-// divergesFromLog reports whether a snapshot that is ahead of the log has a stamp that the log should have made, but has not. Restoring
+// divergesFromLog reports whether a snapshot that is ahead of the log cannot have come from the log's tree. Restoring
 // a backup of an earlier epoch over existing znodes has the same effect, so this is no proof of two histories.
 //
 // It drops the snapshot's tree and reads it again, because the server may just have run out of memory with both trees.
 func (d *Disk) divergesFromLog(s *replica.State, all []snapshot.Info) (bool, error) {
 	s.Tree = nil
-	logged := d.stampsOfLog(all)
+	logged := d.outlineOfLog(all)
 	whole, err := ReadState(d.opt.FS, d.dir.SnapDir(), snapshot.Name(s.Zxid), d.opt.Together)
 	if err != nil {
 		if d.headersOnly {
@@ -47,20 +38,12 @@ func (d *Disk) divergesFromLog(s *replica.State, all []snapshot.Info) (bool, err
 		return false, err
 	}
 	s.Tree = whole.Tree
-	if len(logged) == 0 || !s.Tree.Mirror().InCharge() {
-		return false, nil
-	}
-	for stamp := range stamps(s.Tree, d.log.Last()) {
-		if _, found := slices.BinarySearch(logged, stamp); !found {
-			return true, nil
-		}
-	}
-	return false, nil
+	return logged != nil && s.Tree.Mirror().InCharge() && !logged.canLeadTo(s.Tree), nil
 }
 
-// stampsOfLog replays the log, and returns the sorted stamps of its tree. It returns none if the files do not give a
-// complete tree, or if the tree is open to an import, which brings the stamps of another cluster.
-func (d *Disk) stampsOfLog(all []snapshot.Info) []uint32 {
+// outlineOfLog replays the log, and returns the outline of its tree. It returns nil if the files do not give a complete tree, or if the
+// tree is open to an import, which brings the stamps of another cluster.
+func (d *Disk) outlineOfLog(all []snapshot.Info) *outline {
 	c := Content{State: d.stateThatLogContinues(all)}
 	if c.State == nil || d.advance(&c, c.Zxid, d.log.Last()) != nil {
 		return nil
@@ -68,10 +51,7 @@ func (d *Disk) stampsOfLog(all []snapshot.Info) []uint32 {
 	if !c.Tree.Mirror().InCharge() || isUnused(c.Tree) {
 		return nil
 	}
-	sorted := make([]uint32, 0, stampsPerZnode*c.Tree.NodeCount())
-	sorted = slices.AppendSeq(sorted, stamps(c.Tree, c.Zxid))
-	slices.Sort(sorted)
-	return sorted
+	return newOutline(c.Tree, c.Zxid)
 }
 
 // isUnused reports whether no client has ever changed the root or its list of children.
@@ -101,35 +81,4 @@ func (d *Disk) stateThatLogContinues(all []snapshot.Info) *replica.State {
 		return replica.NewState()
 	}
 	return nil
-}
-
-const stampsPerZnode = 3
-
-// stamps yields a hash of each stamp up to z, except for the server's own znodes. A collision can hide a difference, but not invent one.
-func stamps(t *tree.Tree, z zxid.Zxid) iter.Seq[uint32] {
-	return func(yield func(uint32) bool) {
-		var encoded []byte
-		for n := range t.MirrorNodes {
-			if string(n.Path) == "/zookeeper" || bytes.HasPrefix(n.Path, []byte("/zookeeper/")) {
-				continue
-			}
-			all := [stampsPerZnode]struct{ zxid, detail int64 }{
-				{n.Czxid, n.Ctime},
-				{n.Mzxid, n.Mtime},
-				{n.Pzxid, n.Created},
-			}
-			for kind, stamp := range all {
-				if zxid.Zxid(stamp.zxid) > z {
-					continue
-				}
-				encoded = append(encoded[:0], byte(kind))
-				encoded = binary.AppendVarint(encoded, stamp.zxid)
-				encoded = binary.AppendVarint(encoded, stamp.detail)
-				encoded = append(encoded, n.Path...)
-				if !yield(crc32.ChecksumIEEE(encoded)) {
-					return
-				}
-			}
-		}
-	}
 }

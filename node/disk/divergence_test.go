@@ -23,6 +23,11 @@ func overwrite(path string) tree.Transaction {
 	return tree.Transaction{Op: tree.OpSetData, Body: request.Append(nil)}
 }
 
+func aclChange(path string) tree.Transaction {
+	request := wire.SetACLRequest{Path: []byte(path), ACL: wire.NewACLs(wire.WorldAnyone(30)), Version: -1}
+	return tree.Transaction{Op: tree.OpSetACL, Body: request.Append(nil)}
+}
+
 func deletion(path string) tree.Transaction {
 	return tree.Transaction{Op: tree.OpDelete, Body: wire.AppendInt(wire.AppendBuffer(nil, []byte(path)), -1)}
 }
@@ -65,6 +70,9 @@ func TestSnapshotReplacesLogOnlyWithItsWrites(t *testing.T) {
 		{"lacks a deletion", deletion(old), noChange, noChange, false},
 		{"has another znode", creation("/a"), creation("/b"), creation("/c"), false},
 		{"has a deleted znode", deletion(old), noChange, creation("/c"), false},
+		{"lacks a new ACL", aclChange(old), noChange, noChange, false},
+		{"keeps the new ACL", aclChange(old), aclChange(old), noChange, true},
+		{"changes the ACL again", aclChange(old), aclChange(old), aclChange(old), true},
 		{"updates again", overwrite(old), overwrite(old), overwrite(old), true},
 		{"deletes later", creation("/a"), creation("/a"), deletion("/a"), true},
 		{"creates again", deletion(old), deletion(old), creation(old), true},
@@ -145,6 +153,11 @@ func TestSameWriteAtAnotherTimeIsDoubtful(t *testing.T) {
 func TestDroppedTailIsNoOtherHistory(t *testing.T) {
 	shared := continued(founded(), creation("/a"))
 	require.NotEmpty(t, readMixed(t, continued(shared, deletion("/a")), elected(shared)).AheadOfLog)
+}
+
+func TestRecreatedZnodeBeginsWithANewACL(t *testing.T) {
+	logged := continued(founded(), creation("/a"), aclChange("/a"))
+	require.NotEmpty(t, readMixed(t, logged, continued(logged, deletion("/a"), creation("/a"))).AheadOfLog)
 }
 
 func founded() []record.Record { return []record.Record{new(diskModel).next()} }

@@ -16,7 +16,8 @@
 //
 // A copy passes for a move if its original has been renamed since, or has the same path in another
 // container. After a crash, another copy's snapshot passes for the server's own if their epochs and
-// members agree, and no znode's zxids or times contradict the log. The server then logs a warning.
+// members agree, and no znode's stat contradicts the log. Across epochs, only times count. The server
+// warns if such a snapshot replaces records of its log.
 //
 // Contract: Find only reads, so 'config check' predicts a start, also beside a running server. Open changes only the link and the
 // stamps. Neither moves or deletes a record.

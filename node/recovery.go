@@ -48,10 +48,6 @@ func (n *Node) recover() (zab.Recovered, error) {
 		n.log.Warn().Str("files", found.Unused).Msg("set aside files that do not fit the log; " +
 			"keep them until you know that no write is missing; if a directory was copied over this one, copy it again, into empty folders")
 	}
-	if found.AheadOfLog != "" {
-		n.log.Warn().Str("file", found.AheadOfLog).Msg("a snapshot is ahead of the log, and replaces it; that is normal after a crash, " +
-			"or in a backup of a running server; if a directory was copied over this one, copy it again, into empty folders")
-	}
 	if found.Damaged != nil {
 		n.log.Error().Err(found.Damaged).Str("instead", found.Instead).
 			Msg("a snapshot is damaged; using an older one and the log")

@@ -87,8 +87,6 @@ type Loaded struct {
 	harmlessDamage error
 	// doubtful is disk.Content.Doubtful.
 	doubtful string
-	// aheadOfLog is disk.Content.AheadOfLog.
-	aheadOfLog string
 	// reachedLogEnd is set if the log has no transaction after the time that was asked for.
 	reachedLogEnd bool
 }
@@ -142,13 +140,7 @@ func loadDirectory(dir string, onlyCommitted bool) (Loaded, error) {
 }
 
 func loaded(dir string, c disk.Content) Loaded {
-	l := Loaded{
-		State:          c.State,
-		At:             time.UnixMilli(c.TimeMs),
-		harmlessDamage: c.Spared,
-		doubtful:       c.Doubtful,
-		aheadOfLog:     c.AheadOfLog,
-	}
+	l := Loaded{State: c.State, At: time.UnixMilli(c.TimeMs), harmlessDamage: c.Spared, doubtful: c.Doubtful}
 	if c.TimeMs != 0 {
 		return l
 	}

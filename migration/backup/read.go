@@ -66,11 +66,7 @@ func read(ctx context.Context, address string, until moment, report func(string)
 			report(fmt.Sprintf("warning: %s has damaged files, but does not need them (lost: nothing): %v", address, state.harmlessDamage))
 		}
 		if state.doubtful != "" {
-			report("warning: " + state.doubtful + " is not used, because its znodes do not fit the log; keep it, as it may have later writes")
-		}
-		if state.aheadOfLog != "" {
-			report("warning: " + state.aheadOfLog + " is ahead of the log, which is not used; that is normal after a crash, " +
-				"or in a backup of a running server; if a directory was copied over this one, copy it again, into empty folders")
+			report("warning: " + state.doubtful + " is not used, because its times do not fit the log; keep it, as it may have later writes")
 		}
 		return state, err
 	}

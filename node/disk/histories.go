@@ -123,8 +123,6 @@ func (d *Disk) whyNotReceived(s *replica.State) string {
 	case !d.stopIsKnown && d.timesDisagree(s):
 		// The only voter stamps all writes with its own clock, so its own snapshot would fit the times in its log.
 		return "has writes whose times do not fit the log"
-	case d.diverges:
-		return "has znodes that do not fit the log"
 	}
 	return "" // the log is an earlier copy than the snapshot, which has the zxids of all its committed records
 }
@@ -236,7 +234,7 @@ func (d *Disk) isOnlyVoter(s *replica.State) bool {
 func (d *Disk) endsAtStop() bool { return d.stopIsKnown && d.log.Last() == d.stoppedAt }
 
 // stateOfLog returns the state to start from. That is newest, unless newest would replace the log and is doubtful: it is ahead of a clean
-// stop, or its znodes do not fit the log. Then stateOfLog returns the older state that the log continues, and clearAway renames the snapshot.
+// stop, or its times do not fit the log. Then stateOfLog returns the older state that the log continues, and clearAway renames the snapshot.
 //
 // A doubtful snapshot has either arrived just before the server ended, or it belongs to another copy of the directory. Using the log is safe
 // in both cases, because a server acknowledges a snapshot only after it has emptied its log for it.
@@ -244,7 +242,7 @@ func (d *Disk) stateOfLog(newest *replica.State, all []snapshot.Info, found *Fou
 	if newest.Zxid == 0 || !d.supersedesLog(newest.Zxid) {
 		return newest, nil // the log stays in use
 	}
-	if isDoubtful := d.endsAtStop() || d.diverges || !d.stopIsKnown && d.timesDisagree(newest); !isDoubtful {
+	if isDoubtful := d.endsAtStop() || !d.stopIsKnown && d.timesDisagree(newest); !isDoubtful {
 		return newest, nil // a crash or a backup explains the snapshot, and checkHistory has found nothing against it
 	}
 	if d.installationHasBegun() {

@@ -16,7 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// The functions here judge a log before a server starts. They change nothing, and build no tree unless a snapshot and the log do not meet.
+// The functions here judge a log before a server starts. They change nothing, and build no tree unless they suspect a contradiction.
 
 // LogEnd is what a start would make of a log.
 type LogEnd struct {

@@ -19,11 +19,9 @@ type Content struct {
 	TimeMs int64
 	// Spared reports damage to files that were not needed to recover the state. A server would start in spite of it.
 	Spared error
-	// Doubtful names a snapshot that was not used, because its znodes do not fit the log. In a copy of a running server, it may
+	// Doubtful names a snapshot that was not used, because its times do not fit the log. In a copy of a running server, it may
 	// have later writes.
 	Doubtful string
-	// AheadOfLog names a snapshot that was used in place of the log's records, without a proof that it includes them.
-	AheadOfLog string
 }
 
 // Read returns what a server would recover from its directory, using the same code as a server's start (rule one-reader). It
@@ -75,7 +73,6 @@ func readOnce(fsys vfs.FS, dir string, onlyCommitted bool) (c Content, err error
 	if len(d.unused) > 0 && !d.endsAtStop() {
 		c.Doubtful = d.unused[0]
 	}
-	c.AheadOfLog = d.aheadOfLog(c.Zxid)
 	if d.supersedesLog(c.Zxid) {
 		return c, nil
 	}

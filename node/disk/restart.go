@@ -57,8 +57,6 @@ type Found struct {
 	SetAside string
 	// Unused lists the new names of files that the server does not need, but which may be those of another history.
 	Unused string
-	// AheadOfLog is the snapshot for which the log's records were removed; "" for none.
-	AheadOfLog string
 }
 
 // Disk is an open data directory. See the package comment for who may call what.
@@ -87,7 +85,6 @@ type loading struct {
 	logFrom      zxid.Zxid           // the base of the first segment after these
 	hasLeftovers bool                // there are segments before the log's base: skipped ones, or those of an interrupted installation
 	unused       []string            // the snapshots that stateOfLog has passed over
-	diverges     bool                // see divergesFromLog
 }
 
 // Open recovers the state from the newest good snapshot and the log after it. It fails if records are missing
@@ -220,11 +217,6 @@ func (d *Disk) load(found *Found) (state *replica.State, err error) {
 		return nil, err
 	}
 	d.hasLeftovers = len(bases) > 0 && bases[0] < base
-	if d.needsComparison(state) {
-		if d.diverges, err = d.divergesFromLog(state, list); err != nil {
-			return nil, err
-		}
-	}
 	if err := d.checkHistory(state, list); err != nil {
 		return nil, err
 	}
@@ -381,20 +373,6 @@ func (d *Disk) supersedesLog(z zxid.Zxid) bool {
 	return !d.log.Continues(z) && last.Epoch() < d.dir.Meta().Accepted
 }
 
-// wouldDropRecords reports whether a start from the snapshot as of z would empty a log that has records.
-func (d *Disk) wouldDropRecords(z zxid.Zxid) bool {
-	base, _ := d.log.Base()
-	return z != 0 && d.log.Last() > base && d.supersedesLog(z)
-}
-
-// aheadOfLog returns the path of the snapshot as of z if it takes the place of the log's records; otherwise "".
-func (d *Disk) aheadOfLog(z zxid.Zxid) string {
-	if !d.wouldDropRecords(z) {
-		return ""
-	}
-	return path.Join(d.dir.SnapDir(), snapshot.Name(z))
-}
-
 // repairLog removes what a crash has left in the log, and makes the log continue the snapshot. It empties the log only for a snapshot
 // in which checkHistory has found the zxids of all its committed records, and no sign of another history.
 func (d *Disk) repairLog(state *replica.State, found *Found) error {
@@ -405,7 +383,6 @@ func (d *Disk) repairLog(state *replica.State, found *Found) error {
 	if found.Torn = repaired.Torn; found.Torn != nil {
 		d.tornRecords = found.Torn.Records
 	}
-	found.AheadOfLog = d.aheadOfLog(state.Zxid)
 	if d.supersedesLog(state.Zxid) {
 		if err := d.emptyLog(state); err != nil {
 			return err

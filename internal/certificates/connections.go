@@ -163,6 +163,18 @@ func (c *sniffingConn) Encrypted() *tls.Conn {
 
 func (c *sniffingConn) Write(b []byte) (int, error) { return c.inner.Write(b) }
 
+// CloseWrite closes the sending side. After Close, a write of the other end would reset the connection, and that end could lose
+// the last messages.
+func (c *sniffingConn) CloseWrite() error {
+	if encrypted := c.Encrypted(); encrypted != nil {
+		return encrypted.CloseWrite()
+	}
+	if plain, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+		return plain.CloseWrite()
+	}
+	return errors.ErrUnsupported
+}
+
 // prefixedConn returns bytes that were already read before further ones.
 type prefixedConn struct {
 	net.Conn

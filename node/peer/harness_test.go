@@ -3,8 +3,10 @@ package peer
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
+	"path/filepath"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -14,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -117,6 +120,21 @@ func listenLoopback(t testing.TB) net.Listener {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	return l
+}
+
+// newCertificates returns a certificate that all servers of a test can share.
+func newCertificates(t *testing.T) *certificates.Manager {
+	t.Helper()
+	dir := t.TempDir()
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}))
+	certs, err := certificates.New(certificates.Options{
+		Certificate: filepath.Join(dir, "own.pem"),
+		Trusted:     filepath.Join(dir, certificates.AuthorityFile),
+		ClientAuth:  tls.RequireAndVerifyClientCert,
+		AnyHost:     true,
+	})
+	require.NoError(t, err)
+	return certs
 }
 
 // server is a transport and the events that it reported.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/election"
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/sasl/peerlogin"
 )
 
@@ -85,20 +83,12 @@ func TestReturnConnectionNeedsTheLogin(t *testing.T) {
 }
 
 func TestReturnConnectionNeedsACertificate(t *testing.T) {
-	dir := t.TempDir()
-	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own"}}))
-	certs, err := certificates.New(certificates.Options{
-		Certificate: filepath.Join(dir, "own.pem"),
-		Trusted:     filepath.Join(dir, certificates.AuthorityFile),
-		ClientAuth:  tls.RequireAndVerifyClientCert,
-		AnyHost:     true,
-	})
-	require.NoError(t, err)
+	certs := newCertificates(t)
 	member, command := memberAndCommand(t)
 	member.opt.ServerListener = certs.Listener(member.opt.ServerListener, false)
 	member.start(t)
 
-	_, err = askForMessages(callPort(t, member.opt.ServerListener).Conn)
+	_, err := askForMessages(callPort(t, member.opt.ServerListener).Conn)
 	require.Error(t, err, "without TLS")
 	anonymous := &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the server's check is under test
 	_, err = askForMessages(tls.Client(callPort(t, member.opt.ServerListener).Conn, anonymous))

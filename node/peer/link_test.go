@@ -24,7 +24,7 @@ func TestHandOverReachesABusyFollower(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			follower, leader, toLeader, toFollower := linked(t, func(follower, leader *Options) {
-				leader.closeTimeout = time.Minute
+				leader.closeTimeout = time.Hour // only the follower may end the link
 				if c.encrypted || c.unified {
 					leader.LeaderListener = certs.Listener(leader.LeaderListener, c.unified)
 				}

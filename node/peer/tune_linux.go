@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"crypto/tls"
 	"net"
 	"syscall"
 	"time"
@@ -13,6 +14,9 @@ const tcpUserTimeout = 18
 // Without it, a connection that survived a network partition continues only with the next retransmission,
 // many seconds later.
 func limitUnacknowledged(c net.Conn, d time.Duration) {
+	if encrypted, ok := c.(*tls.Conn); ok {
+		c = encrypted.NetConn()
+	}
 	s, ok := c.(syscall.Conn)
 	if !ok {
 		return

@@ -331,14 +331,21 @@ func (c *trackingReceiver) Transaction(zxid int64, entry []byte) error {
 // Discard is a Receiver that ignores everything. It is used to verify a file.
 type Discard = zookeeper.Discard
 
-// read passes the content of a file to a function.
-func (d *Directory) read(path string, use func(*bufio.Reader) error) error {
+// read passes an open file to a function.
+func (d *Directory) read(path string, use func(io.ReaderAt) error) error {
 	f, err := d.fs.Open(path)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = f.Close() }()
-	return use(bufio.NewReaderSize(io.NewSectionReader(f, 0, math.MaxInt64), 1<<18))
+	return use(f)
+}
+
+const readBufferBytes = 1 << 18
+
+// readerFrom returns a buffered reader that begins at an offset of a file.
+func readerFrom(f io.ReaderAt, offset int64) *bufio.Reader {
+	return bufio.NewReaderSize(io.NewSectionReader(f, offset, math.MaxInt64-offset), readBufferBytes)
 }
 
 // remove durably removes files, in their order.

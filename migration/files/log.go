@@ -20,8 +20,8 @@ const (
 
 // readLog calls each for every transaction of a log. torn describes the last transaction if a crash cut it off.
 func (d *Directory) readLog(path string, each func(l *logReader, zxid int64, entry []byte) error) (torn string, err error) {
-	err = d.read(path, func(r *bufio.Reader) error {
-		l := &logReader{r: r}
+	err = d.read(path, func(f io.ReaderAt) error {
+		l := &logReader{file: f, r: readerFrom(f, 0)}
 		err := l.run(func(zxid int64, entry []byte) error { return each(l, zxid, entry) })
 		if errors.As(err, new(*tornError)) {
 			torn = fmt.Sprintf("%s: the last transaction, at byte %d, which a crash cut off", path, l.at)
@@ -34,6 +34,7 @@ func (d *Directory) readLog(path string, each func(l *logReader, zxid int64, ent
 }
 
 type logReader struct {
+	file  io.ReaderAt // what r reads; nil for a stream
 	r     *bufio.Reader
 	at    int64 // position of the current entry
 	entry []byte
@@ -59,7 +60,7 @@ func (l *logReader) run(each func(zxid int64, entry []byte) error) error {
 		return err
 	}
 	for l.at = headerBytes; ; {
-		more, err := l.next()
+		more, err := l.nextWithRetries()
 		if err != nil || !more {
 			return err
 		}
@@ -71,6 +72,19 @@ func (l *logReader) run(each func(zxid int64, entry []byte) error) error {
 			return err
 		}
 		l.at += entryHeaderBytes + int64(len(l.entry)) + 1
+	}
+}
+
+// nextWithRetries reads an entry again if it seems damaged. A running ZooKeeper may have written it, and later ones, since the
+// buffer was filled with the zeros in its place.
+func (l *logReader) nextWithRetries() (more bool, err error) {
+	const attemptsMax = 3 // the entry may be missing at the first, and incomplete at the second
+	for attempt := 1; ; attempt++ {
+		more, err = l.next()
+		if !errors.Is(err, ErrDamaged) || l.file == nil || attempt == attemptsMax {
+			return more, err
+		}
+		l.r = readerFrom(l.file, l.at)
 	}
 }
 

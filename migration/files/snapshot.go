@@ -51,7 +51,8 @@ func (s *checksumReader) Read(p []byte) (int, error) {
 
 // readSnapshot passes the content of a snapshot to a Receiver.
 func (d *Directory) readSnapshot(path string, to zookeeper.Receiver) error {
-	return d.read(path, func(packed *bufio.Reader) error {
+	return d.read(path, func(f io.ReaderAt) error {
+		packed := readerFrom(f, 0)
 		r, err := decompressed(path, packed)
 		s := &checksumReader{r: r, sum: adler32.New()}
 		if err == nil {

@@ -19,6 +19,7 @@ const (
 	DataDamaged        Code = "data_damaged"
 	TwoClusters        Code = "two_clusters"
 	TreesDiffer        Code = "trees_differ"
+	TreeIncomplete     Code = "tree_incomplete"
 	ServerDown         Code = "server_down"
 	NoAnswer           Code = "no_answer"
 	TLSFailed          Code = "tls_failed"
@@ -32,6 +33,7 @@ const (
 	CertificateExpires Code = "certificate_expires"
 	MembersDiffer      Code = "members_differ"
 	RulesDiffer        Code = "rules_differ"
+	RequirementsDiffer Code = "requirements_differ"
 	LoginsDiffer       Code = "logins_differ"
 	ClockDiffers       Code = "clock_differs"
 	ReplacedRuns       Code = "replaced_runs"
@@ -89,6 +91,8 @@ var Catalogue = []Entry{
 		"Check the node table and the data directory with which each server was started. Stop the one that does not belong."},
 	{TreesDiffer, Critical, "the-trees-differ", "The servers have different trees, so their clients get different answers.",
 		"If 'zabkeeper status' names a majority, stop the server that differs, move its data away once the others have a leader, and start it. Otherwise stop no server."},
+	{TreeIncomplete, Critical, "a-server-does-not-serve-clients", "The tree is incomplete, so clients cannot use it.",
+		"Wait for the import, restore or copy that is replacing the tree. If it was interrupted, run it again."},
 
 	{FaultsInjected, Warning, "requests-are-slow", "A server is slowed down or cut off on purpose.",
 		"When the test is over, run 'zabkeeper fault ADDRESS none'."},
@@ -120,6 +124,8 @@ var Catalogue = []Entry{
 		"Replace the file, for example with 'zabkeeper cert'. The server uses the new one without a restart."},
 	{RulesDiffer, Warning, "the-access-rules-differ", "The servers have different access rules, so clients may get around them.",
 		"Give all servers the same access_file, and reload them. Upgrade those that are too old for it."},
+	{RequirementsDiffer, Warning, "the-access-rules-differ", "Some servers admit clients that others refuse.",
+		"Give all servers the same enforce_auth, tls.required and tls.clients, and restart them one at a time."},
 	{LoginsDiffer, Warning, "the-access-rules-differ", "The servers may give a Kerberos principal different rights.",
 		"Finish any upgrade. If this remains, write the same kerberos.keepUnmappedNames on all servers. " +
 			"Both values admit every trusted realm, and true is what a cluster founded by 0.8.0 did."},

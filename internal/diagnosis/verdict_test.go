@@ -43,6 +43,7 @@ func TestDiagnose(t *testing.T) {
 	}{
 		{"healthy", func([]Server) {}, "ok:"},
 		{"a notice is no alarm", func(s []Server) { observe(&s[1], Pauses) }, "ok: pauses@2"},
+		{"an incomplete tree", func(s []Server) { observe(&s[2], Waiting); observe(&s[2], TreeIncomplete) }, "critical: tree_incomplete@3"},
 		{"the leader's doubt", markThirdOutOfSync, "warning: not_in_sync@3 no_spare@0"},
 		{"the cause replaces the doubt", func(s []Server) { markThirdOutOfSync(s); observe(&s[2], DiskFull) }, "critical: disk_full@3 no_spare@0"},
 		{"silence has no cause", func(s []Server) { markThirdOutOfSync(s); makeSilent(&s[2]) }, "warning: no_answer@3 no_spare@0"},

@@ -81,12 +81,24 @@ func (m *Monitor) observeService(found *observations) {
 		found.add(diagnosis.NoService, "it has no leader, and serves only read-only clients")
 	case state.Hidden, state.Mirrored:
 		found.add(diagnosis.Waiting, "%s", m.mirrorWaits())
+		if m.treeIsIncomplete() {
+			found.add(diagnosis.TreeIncomplete, "%s", m.mirrorWaits())
+		}
 	default:
 		found.add(diagnosis.NoService, "%s", cmp.Or(status.Role.Why, "it has no leader, or is still catching up"))
 	}
 	if status.membersDiffer {
 		found.add(diagnosis.MembersDiffer, "%s", status.Waiting)
 	}
+}
+
+// treeIsIncomplete reports whether a command has replaced only a part of the tree so far.
+func (m *Monitor) treeIsIncomplete() bool {
+	m.state.RLock()
+	defer m.state.RUnlock()
+	mirror := m.state.Current().Tree.Mirror()
+	last, copies := mirror.Original()
+	return copies && last == 0 && mirror.TakeBack() == nil
 }
 
 func (m *Monitor) observeMemory(found *observations, now counts) {

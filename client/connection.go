@@ -40,7 +40,7 @@ type connection struct {
 func (conn *connection) close() {
 	conn.detach()
 	conn.stopVouching()
-	_ = conn.nc.Close()
+	hangUp(conn.nc)
 }
 
 // Read reads from the socket, and fails if no byte arrives within ioTimeout.
@@ -114,7 +114,7 @@ func (c *Client) open(server string, connectRequest *wire.ConnectRequest, timeou
 		return nil, nil, err
 	}
 	conn := &connection{nc: nc, server: server, opened: time.Now(), ioTimeout: timeout,
-		detach: context.AfterFunc(c.ctx, func() { _ = nc.Close() }), stopVouching: vouch.For(nc)}
+		detach: context.AfterFunc(c.ctx, func() { hangUp(nc) }), stopVouching: vouch.For(nc)}
 	conn.in = bufio.NewReaderSize(conn, 64<<10)
 	answer, err := c.handshake(conn, connectRequest)
 	if err != nil {
@@ -212,7 +212,7 @@ func (c *Client) write(conn *connection, broken <-chan struct{}) {
 			}
 		}
 		if conn.send(out) != nil {
-			_ = conn.nc.Close() // the reader notices
+			hangUp(conn.nc) // the reader notices
 			return
 		}
 		ping.Reset(idle)

@@ -130,7 +130,7 @@ func (c *Client) leaveIfSilent() (stop func()) {
 	timer = time.AfterFunc(limit, func() {
 		left := limit - conn.silence()
 		if left <= 0 {
-			_ = conn.nc.Close() // the reader notices
+			hangUp(conn.nc) // the reader notices
 			return
 		}
 		c.mu.Lock()

@@ -27,7 +27,7 @@ func (c *Client) findWritableServer(conn *connection, broken <-chan struct{}) {
 				c.mu.Lock()
 				c.writableServer = server
 				c.mu.Unlock()
-				_ = conn.nc.Close()
+				hangUp(conn.nc)
 				return
 			}
 		}

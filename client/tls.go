@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"time"
 )
 
 // withTLS returns a Dialer that encrypts the connections of another one.
@@ -24,4 +25,17 @@ func withTLS(dial Dialer, config *tls.Config) Dialer {
 		}
 		return conn, nil
 	}
+}
+
+// closingAlertTimeout replaces the five seconds for which crypto/tls waits for a full socket.
+const closingAlertTimeout = 50 * time.Millisecond
+
+// hangUp closes a connection without delaying the move to another server. The servers use
+// socket.Abort, but that package does not compile on all systems for which this library does.
+func hangUp(nc net.Conn) {
+	if encrypted, ok := nc.(*tls.Conn); ok {
+		interrupt := time.AfterFunc(closingAlertTimeout, func() { _ = encrypted.NetConn().Close() })
+		defer interrupt.Stop()
+	}
+	_ = nc.Close()
 }

@@ -67,7 +67,7 @@ func (s *tlsServer) dial(t *testing.T) *tlsClient {
 	t.Cleanup(func() { nc.Close() })
 	nc.SetDeadline(time.Now().Add(time.Minute))
 	c := &tlsClient{t: t, tls: nc.(*tls.Conn), serverEnd: <-s.accepted}
-	c.tcp = c.tls.NetConn().(*net.TCPConn)
+	c.tcp = c.tls.NetConn().(interface{ NetConn() net.Conn }).NetConn().(*net.TCPConn)
 	return c
 }
 

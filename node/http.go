@@ -14,7 +14,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 )
 
 // HTTPS has the TLS options of an HTTP server.
@@ -57,7 +57,7 @@ func ServeHTTP(l net.Listener, h http.Handler, log zerolog.Logger, ended <-chan 
 	withTLS := func(w http.ResponseWriter, r *http.Request) {
 		// net/http does not recognize TLS on a port that also accepts plain connections.
 		if c, ok := r.Context().Value(connectionKey{}).(net.Conn); ok && r.TLS == nil {
-			r.TLS = certificates.ClientState(c)
+			r.TLS = socket.TLSState(c)
 		}
 		h.ServeHTTP(w, r)
 	}

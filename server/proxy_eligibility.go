@@ -16,6 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -122,7 +123,7 @@ func certificateAt(ctx context.Context, address, ownAddress string) (presented *
 	defer conn.Close() //nolint:errcheck // nothing was sent
 	ctx, cancel := context.WithTimeout(ctx, 3*forwardTimeout)
 	defer cancel()
-	err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true, //nolint:gosec // clients verify it themselves
+	err = socket.ClientTLS(conn, &tls.Config{InsecureSkipVerify: true, //nolint:gosec // clients verify it themselves
 		VerifyConnection: func(s tls.ConnectionState) error {
 			presented = s.PeerCertificates[0]
 			return errors.ErrUnsupported

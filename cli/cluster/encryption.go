@@ -2,12 +2,12 @@ package cluster
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"net"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -23,7 +23,7 @@ func (c *Cluster) sessionDialer(o client.Options) client.Dialer {
 	}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		nc, err := o.Dialer(ctx, network, address)
-		if _, encrypted := nc.(*tls.Conn); err == nil && !encrypted {
+		if err == nil && socket.TLSState(nc) == nil {
 			_ = nc.Close() // nothing was written
 			return nil, errPlainLogin
 		}

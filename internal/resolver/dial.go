@@ -12,7 +12,12 @@ const headStart = 250 * time.Millisecond
 
 // Dial is net.Dialer.DialContext with the addresses of Lookup.
 func Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	return defaultResolver.dial(ctx, new(net.Dialer).DialContext, network, address)
+	return DialWith(ctx, new(net.Dialer), network, address)
+}
+
+// DialWith is Dial with the options of d.
+func DialWith(ctx context.Context, d *net.Dialer, network, address string) (net.Conn, error) {
+	return defaultResolver.dial(ctx, d.DialContext, network, address)
 }
 
 // DialWithin is Dial over TCP with a timeout.

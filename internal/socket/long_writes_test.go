@@ -13,7 +13,7 @@ func TestConcurrentLongWritesAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		limit := NewLongWrites(1)
 		server, client := net.Pipe()
-		slow, other := &corked{Conn: server}, &corked{}
+		slow, other := &newTransport(server).out, &recordWriter{}
 		slow.beginLong(limit)
 		began := make(chan bool, 1)
 		go func() {
@@ -25,8 +25,7 @@ func TestConcurrentLongWritesAreLimited(t *testing.T) {
 			t.Error("two writes have the only permit")
 		}
 		go func() {
-			_, err := slow.Write([]byte("hello"))
-			assert.NoError(t, err)
+			assert.NoError(t, slow.write([]byte("hello")))
 			slow.endLong()
 			_ = server.Close()
 		}()

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"math"
 	"net"
-	"sync"
 )
 
 // Framed is the server's side of a TLS connection that carries frames with a length of four bytes in front. A TLS record
@@ -14,16 +13,19 @@ import (
 // next ping. The records of one Write still share system calls.
 type Framed struct {
 	*tls.Conn
-	transport      *corked
+	transport      *transport
 	limit          *LongWrites
 	frameRemaining int // bytes still to come of the frame that the last Write left incomplete
 }
 
-// ServeTLS returns the server's side of a TLS connection over nc.
-func ServeTLS(nc net.Conn, config *tls.Config, limit *LongWrites) *Framed {
-	transport := &corked{Conn: nc}
-	return &Framed{Conn: tls.Server(transport, config), transport: transport, limit: limit}
+// NewFramed returns the server's side of a TLS connection over nc.
+func NewFramed(nc net.Conn, config *tls.Config, limit *LongWrites) *Framed {
+	encrypted := ServerTLS(nc, config)
+	return &Framed{Conn: encrypted, transport: transportOf(encrypted), limit: limit}
 }
+
+// NetConn returns the TLS connection, which knows no frames.
+func (f *Framed) NetConn() net.Conn { return f.Conn }
 
 // HandshakeWithin performs the handshake, subject to the limit on concurrent handshakes. Nothing else may use f until it returns.
 func (f *Framed) HandshakeWithin(ctx context.Context, limit *Handshakes) error {
@@ -39,14 +41,14 @@ func (f *Framed) HandshakeWithin(ctx context.Context, limit *Handshakes) error {
 // sent as it is. Only one goroutine at a time may call it.
 func (f *Framed) Write(p []byte) (n int, err error) {
 	if len(p) >= longWriteBytes {
-		f.transport.beginLong(f.limit)
-		defer f.transport.endLong()
+		f.transport.out.beginLong(f.limit)
+		defer f.transport.out.endLong()
 	}
 	part := f.takePart(p)
 	if part == len(p) {
 		return f.Conn.Write(p)
 	}
-	f.transport.cork()
+	f.transport.out.cork()
 	for {
 		var sent int
 		sent, err = f.Conn.Write(p[n : n+part])
@@ -56,7 +58,7 @@ func (f *Framed) Write(p []byte) (n int, err error) {
 		}
 		part = f.takePart(p[n:])
 	}
-	if e := f.transport.uncork(); e != nil {
+	if e := f.transport.out.uncork(); e != nil {
 		return 0, e
 	}
 	return n, err
@@ -74,91 +76,3 @@ func (f *Framed) takePart(p []byte) int {
 	f.frameRemaining -= part
 	return part
 }
-
-// corked is the connection below TLS. It can hold back small writes, to send them together.
-type corked struct {
-	net.Conn
-	handshake *handshake // nil except during HandshakeWithin
-	unread    []byte     // bytes that the handshake has received, and TLS has not read yet
-
-	mu        sync.Mutex
-	buffering bool // set between cork and uncork
-	buffered  []byte
-	long      *longWrite // nil except during a write that holds a permit of LongWrites
-}
-
-const corkedBytesMax = 64 << 10
-
-func (c *corked) Read(p []byte) (n int, err error) {
-	if len(c.unread) == 0 {
-		if c.handshake == nil {
-			return c.Conn.Read(p)
-		}
-		c.unread, err = c.handshake.receive(c.Conn)
-	}
-	n = copy(p, c.unread)
-	c.unread = c.unread[n:]
-	if len(c.unread) == 0 {
-		c.unread = nil
-	}
-	return n, err
-}
-
-func (c *corked) Write(p []byte) (int, error) {
-	if c.handshake != nil {
-		c.handshake.beforeWrite()
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.buffering {
-		return c.send(p)
-	}
-	if c.buffered = append(c.buffered, p...); len(c.buffered) < corkedBytesMax {
-		return len(p), nil
-	}
-	_, err := c.send(c.buffered)
-	c.buffered = c.buffered[:0]
-	return len(p), err
-}
-
-// send writes to the socket. mu is held.
-func (c *corked) send(p []byte) (int, error) {
-	if c.long != nil {
-		return c.long.send(p)
-	}
-	return c.Conn.Write(p)
-}
-
-// beginLong waits for a permit. It takes mu first, because TLS also writes while it reads, and that write may be waiting for the
-// client.
-func (c *corked) beginLong(limit *LongWrites) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.long = limit.begin(c.Conn)
-}
-
-func (c *corked) endLong() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.long.end()
-	c.long = nil
-}
-
-func (c *corked) cork() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.buffering = true
-}
-
-func (c *corked) uncork() (err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(c.buffered) > 0 {
-		_, err = c.send(c.buffered)
-	}
-	c.buffering, c.buffered = false, nil
-	return err
-}
-
-// NetConn returns the connection below c.
-func (c *corked) NetConn() net.Conn { return c.Conn }

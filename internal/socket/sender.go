@@ -1,8 +1,3 @@
-// Package socket accepts connections and reads and writes them. It avoids waiting where possible,
-// and does not involve Go's scheduler in calls that cannot wait.
-//
-// Use a Sender or a Receiver from one goroutine at a time. They do not close the connection. If it is not
-// a plain socket, because it is encrypted or belongs to a test, they use the connection's own methods.
 package socket
 
 import (
@@ -18,6 +13,9 @@ type Sender struct {
 	raw       syscall.RawConn       // nil if nc is not a plain socket
 	writeFunc func(fd uintptr) bool // writeOnce, bound in advance to save an allocation for each call
 
+	records   *recordWriter // nil without TLS
+	encrypted int           // how many of the bytes that Try has left to its caller are in records already
+
 	// State of the current call of try.
 	pieces net.Buffers
 	gather gather
@@ -25,8 +23,14 @@ type Sender struct {
 	single [1][]byte // lets Try pass one piece without an allocation
 }
 
-// NewSender returns a sender for nc.
+// NewSender returns a sender for nc. If that uses TLS, its handshake must be complete.
 func NewSender(nc net.Conn) *Sender {
+	if u, ok := nc.(*unified); ok {
+		nc = u.NetConn()
+	}
+	if t := transportOf(nc); t != nil {
+		return &Sender{nc: nc, records: &t.out}
+	}
 	s := &Sender{nc: nc, raw: Raw(nc)}
 	s.writeFunc = s.writeOnce
 	return s
@@ -34,8 +38,14 @@ func NewSender(nc net.Conn) *Sender {
 
 // Raw returns access to nc's descriptor, or nil if nc is not a plain socket.
 func Raw(nc net.Conn) syscall.RawConn {
-	c, ok := nc.(syscall.Conn)
-	if !ok || !rawCalls {
+	var c syscall.Conn
+	switch nc := nc.(type) { // a wrapper can embed a socket, and still expect its own methods to be called
+	case *net.TCPConn:
+		c = nc
+	case *accepted:
+		c = nc
+	}
+	if c == nil || !rawCalls {
 		return nil
 	}
 	raw, err := c.SyscallConn()
@@ -45,9 +55,12 @@ func Raw(nc net.Conn) syscall.RawConn {
 	return raw
 }
 
-// Try sends as much of b as possible without waiting, and returns how much. It sends nothing if the
-// connection is not a plain socket.
+// Try sends as much of b as possible without waiting, and returns how much, which may be nothing.
+// The caller must pass the rest to Send or Wait, before any other bytes.
 func (s *Sender) Try(b []byte) (int, error) {
+	if s.records != nil {
+		return s.tryEncrypted(b)
+	}
 	s.single[0] = b
 	left, err := s.try(s.single[:])
 	n := len(b)
@@ -61,6 +74,9 @@ func (s *Sender) Try(b []byte) (int, error) {
 // Send sends all pieces, and waits for the socket if necessary. It modifies the slice
 // pieces, but not the bytes.
 func (s *Sender) Send(pieces net.Buffers) error {
+	if s.records != nil {
+		return s.sendEncrypted(pieces)
+	}
 	left, err := s.try(pieces)
 	if err == nil && len(left) > 0 {
 		_, err = left.WriteTo(s.nc)
@@ -114,9 +130,18 @@ func (s *Sender) Wait(b []byte, timeout time.Duration) error {
 	if err := s.nc.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
-	if _, err := s.nc.Write(b); err != nil {
+	if err := s.write(b); err != nil {
 		return err
 	}
 	// Remove the deadline: once it has passed, it would also fail the next Try.
 	return s.nc.SetWriteDeadline(time.Time{})
+}
+
+// write sends all of b to a socket that is probably full.
+func (s *Sender) write(b []byte) error {
+	if s.records != nil {
+		return s.sendEncrypted(net.Buffers{b})
+	}
+	_, err := s.nc.Write(b)
+	return err
 }

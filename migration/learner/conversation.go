@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -128,7 +129,10 @@ func (c *Conversation) ReceiveTree(to zookeeper.Receiver, file io.Writer) error 
 func (c *Conversation) SetSilence(max time.Duration) { c.readTimeout = max }
 
 // Close ends the connection.
-func (c *Conversation) Close() error { return c.conn.Close() }
+func (c *Conversation) Close() error {
+	socket.Abort(c.conn)
+	return nil
+}
 
 // SendTree sends a tree that has all transactions up to last. It has the format of zookeeper.WriteTree.
 func (c *Conversation) SendTree(last int64, write func(io.Writer) error) error {

@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
@@ -29,11 +30,11 @@ func (s *server) acceptBorrower(conn net.Conn) {
 	s.background.Go(func() {
 		defer s.borrowerCount.Add(-1)
 		if s.borrowerCount.Add(1) > borrowersMax {
-			_ = conn.Close()
+			socket.Abort(conn)
 			return
 		}
-		defer context.AfterFunc(s.ctx, func() { _ = conn.Close() })()
-		defer func() { _ = conn.Close() }()
+		defer context.AfterFunc(s.ctx, func() { socket.Abort(conn) })()
+		defer func() { socket.Abort(conn) }()
 		if conn.SetDeadline(time.Time{}) != nil {
 			return
 		}

@@ -188,7 +188,17 @@ func (c *Conn) Received(n int, err error) {
 	if n > 0 {
 		c.in.Stamp(c.s.host.Now())
 	}
-	c.tls.NoteRead(&c.s.tlsBuffers, n)
+	if c.tls.Bytes() > 0 {
+		c.tls.NoteRecord(&c.s.tlsBuffers, c.longestRecord(n))
+	}
+}
+
+// longestRecord returns how long a TLS record can have been in a read of n bytes.
+func (c *Conn) longestRecord(n int) int {
+	if records, ok := c.socket.(usage.RecordReader); ok {
+		return min(n, records.LongestRecord())
+	}
+	return n
 }
 
 // Step handles the input received so far.

@@ -188,18 +188,18 @@ func (s *electionSender) noteIncoming(incoming zab.Incarnation) {
 // serve sends queued messages until the connection fails. The peer sends nothing on it, so a read returns
 // only when the connection has ended.
 func (s *electionSender) serve(c *connection) {
-	defer context.AfterFunc(s.ctx, func() { _ = c.Close() })()
+	defer context.AfterFunc(s.ctx, func() { socket.Abort(c) })()
 	timeout := electionTimeout + s.t.dialTimeouts.Allowance(s.peer.ID)
-	limitUnacknowledged(c.Conn, timeout)
+	socket.LimitUnacknowledged(c, timeout)
 	ended := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		defer close(ended)
 		_, _ = c.Read(make([]byte, 1))
-		_ = c.Close()
+		socket.Abort(c)
 	})
 	defer wg.Wait()
-	defer func() { _ = c.Close() }()
+	defer func() { socket.Abort(c) }()
 	var batch []election.Message
 	var payload, frame []byte
 	out := socket.NewSender(c.Conn)
@@ -234,7 +234,7 @@ func (s *electionSender) serve(c *connection) {
 func (t *Transport) receiveElection(c *connection, h Hello) {
 	defer closeWith(t.ctx, c)()
 	if !t.replaceElectionConn(h, c) {
-		_ = c.Close()
+		socket.Abort(c)
 		return
 	}
 	t.noteIfUnreadable(h.Server, portServer, t.receiveElectionLoop(c, h))
@@ -243,7 +243,7 @@ func (t *Transport) receiveElection(c *connection, h Hello) {
 		delete(t.electionConns, h.Server)
 	}
 	t.mu.Unlock()
-	_ = c.Close()
+	socket.Abort(c)
 }
 
 func (t *Transport) replaceElectionConn(h Hello, c *connection) bool {
@@ -260,7 +260,7 @@ func (t *Transport) replaceElectionConn(h Hello, c *connection) bool {
 		signal(s.peerIsBack)
 	}
 	if old != nil {
-		_ = old.Close()
+		socket.Abort(old)
 	}
 	return true
 }

@@ -4,6 +4,8 @@ import (
 	"net"
 	"slices"
 	"sync"
+
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 )
 
 // handshakes holds the accepted connections without a hello, oldest first. If there are too many, one is
@@ -19,7 +21,7 @@ func (h *handshakes) begin(c net.Conn) {
 	defer h.mu.Unlock()
 	if len(h.open) >= handshakesMax {
 		i := h.mostCommon()
-		_ = h.open[i].Close()
+		socket.Abort(h.open[i])
 		h.open = slices.Delete(h.open, i, i+1)
 	}
 	h.open = append(h.open, c)

@@ -63,7 +63,7 @@ func (t *Transport) runLink(l *link, accepted bool) {
 	t.mu.Lock()
 	if t.closed {
 		t.mu.Unlock()
-		_ = l.conn.Close()
+		socket.Abort(l.conn)
 		return
 	}
 	t.links[l.id] = l
@@ -71,7 +71,7 @@ func (t *Transport) runLink(l *link, accepted bool) {
 	if accepted {
 		if old = t.accepted[l.peer]; old != nil && !l.conn.replaces(old.incarnation) {
 			t.mu.Unlock()
-			_ = l.conn.Close()
+			socket.Abort(l.conn)
 			return
 		}
 		t.accepted[l.peer] = l
@@ -113,7 +113,7 @@ func (l *link) fail(why error) {
 		l.drainTimer.Stop()
 	}
 	close(l.ended)
-	_ = l.conn.Close()
+	socket.Abort(l.conn)
 }
 
 // drain closes the link once the queue is empty, and at the latest after closeTimeout and two round trips.

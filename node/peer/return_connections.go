@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 )
 
 // A command such as 'backup create' may run where no server can call it. So it also opens the
@@ -48,7 +50,7 @@ func (t *Transport) serveServerPort(c *connection, h Hello) {
 	}
 	// The caller tries again if SetPeers has not named it yet.
 	if s := t.roster.Load().senders[h.Server]; s == nil || !s.adopt(c) {
-		_ = c.Close()
+		socket.Abort(c)
 	}
 }
 

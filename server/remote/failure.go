@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/errno"
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 )
 
 var (
@@ -56,7 +57,7 @@ func (a Asker) AcceptsOnlyTLS(ctx context.Context, address string) bool {
 	if err != nil {
 		return false
 	}
-	if _, encrypted := nc.(*tls.Conn); encrypted {
+	if socket.TLSState(nc) != nil {
 		_ = nc.Close() // nothing was written
 		return false
 	}
@@ -76,7 +77,7 @@ func (a Asker) AcceptsOnlyTLS(ctx context.Context, address string) bool {
 // SpeaksTLS reports whether the other end of a connection answers a TLS handshake. It returns an error if the other end does
 // not react at all, because then that is unknown.
 func SpeaksTLS(ctx context.Context, nc net.Conn) (bool, error) {
-	err := tls.Client(nc, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx) //nolint:gosec // nothing is sent
+	err := socket.ClientTLS(nc, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx) //nolint:gosec // nothing is sent
 	if err == nil || isAlert(err) {
 		return true, nil
 	}

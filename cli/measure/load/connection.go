@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -55,7 +56,7 @@ func dial(ctx context.Context, address string, o *Options, resume *connection) (
 	if o.Workload == Sessions {
 		buffer = readBufferIdle
 	}
-	c := &connection{Conn: frames.New(nc, buffer), address: address, replyTimeout: o.RequestTimeout}
+	c := &connection{Conn: frames.New(socket.NewConn(nc), buffer), address: address, replyTimeout: o.RequestTimeout}
 	hello := wire.ConnectRequest{TimeoutMs: int32(o.SessionTimeout / time.Millisecond), HasReadOnly: true}
 	if resume != nil {
 		c.session, c.password, c.zxid = resume.session, resume.password, resume.zxid
@@ -77,11 +78,7 @@ func dial(ctx context.Context, address string, o *Options, resume *connection) (
 
 func dialPlain(ctx context.Context, network, address string) (net.Conn, error) {
 	d := net.Dialer{KeepAlive: -1} // the sessions ping by themselves
-	nc, err := d.DialContext(ctx, network, address)
-	if err != nil {
-		return nil, err
-	}
-	return socket.NewConn(nc), nil
+	return resolver.DialWith(ctx, &d, network, address)
 }
 
 func (c *connection) handshake(hello *wire.ConnectRequest) error {

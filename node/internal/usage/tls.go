@@ -43,9 +43,15 @@ func (s *TLSShare) Set(all *TLSBuffers, bytes int64) {
 	}
 }
 
-// NoteRead notes that one read has returned n bytes.
-func (s *TLSShare) NoteRead(all *TLSBuffers, n int) {
+// NoteRecord notes that a record of n bytes was read.
+func (s *TLSShare) NoteRecord(all *TLSBuffers, n int) {
 	if n > tlsShortRecordBytes && s.Bytes() > 0 {
 		s.Set(all, TLSIdleBytes+TLSRecordBytes)
 	}
+}
+
+// RecordReader is a socket of which one read can return many TLS records.
+type RecordReader interface {
+	// LongestRecord returns the length of the longest record so far.
+	LongestRecord() int
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/coordinate"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/cli/internal/service"
 	"github.com/zabkeeper/zabkeeper/cli/internal/usershell"
 	"github.com/zabkeeper/zabkeeper/cli/measure"
 	"github.com/zabkeeper/zabkeeper/cli/migrate"
@@ -57,7 +58,7 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	}
 	root.SetArgs(words)
 	ran, err := root.ExecuteContextC(context.Background())
-	if writeErr := output.Lost(); writeErr != nil {
+	if writeErr := output.Lost(); writeErr != nil && !service.OutlivedReader(&env.Streams, writeErr) {
 		err = withLostOutput(err, writeErr)
 	}
 	if err == nil && (!ran.Runnable() || ran.HasSubCommands() && ran.ValidateArgs(ran.Flags().Args()) != nil) { // cobra does not check the arguments if --help or --version is given
@@ -82,11 +83,11 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		if odd := textfile.Oddity(strings.Join(args, " ")); odd != "" {
 			err = fmt.Errorf("%w; the command line has %s", err, odd)
 		}
-		_, _ = fmt.Fprintf(stderr, "zabkeeper: %s\nTry '%s --help'.\n",
+		_, _ = fmt.Fprintf(env.Stderr, "zabkeeper: %s\nTry '%s --help'.\n",
 			errorText(console.UsageMistake(ran, err)), ran.CommandPath())
 		return console.StatusUsage
 	case failed.Cause != nil:
-		_, _ = fmt.Fprintf(stderr, "zabkeeper: %s\n", errorText(failed.Cause))
+		_, _ = fmt.Fprintf(env.Stderr, "zabkeeper: %s\n", errorText(failed.Cause))
 	}
 	return failed.Status
 }

@@ -37,7 +37,7 @@ For a store other than Amazon's, set AWS_ENDPOINT_URL.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.AddCommand(withMetrics(env, newBackupCreateCommand(env)))
+	c.AddCommand(asService(env, withMetrics(env, newBackupCreateCommand(env))))
 	c.AddCommand(newBackupListCommand(env), newBackupVerifyCommand(env), newBackupShowCommand(env), newBackupRestoreCommand(env), newBackupZooKeeperCommand(env))
 	return c
 }

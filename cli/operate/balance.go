@@ -16,6 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/cli/internal/service"
 	"github.com/zabkeeper/zabkeeper/cli/operate/balancer"
 	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/client"
@@ -103,6 +104,7 @@ also has metrics for Prometheus, and drains servers:
 
 // balance runs until a signal ends it.
 func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) error {
+	defer service.Begin(&env.Streams)()
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	listen, err := net.ResolveTCPAddr("tcp", f.listen)

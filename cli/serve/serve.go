@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os/signal"
 	"syscall"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/cli/internal/service"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/server"
@@ -79,7 +79,7 @@ func newServeCommand(env *cluster.Environment) *cobra.Command {
 			if err := receiveLaunch(&f); err != nil {
 				return err
 			}
-			return serve(c.Context(), f, env.Stdout)
+			return serve(c.Context(), f, env)
 		},
 	}
 	c.Flags().Uint32Var(&f.ID, "id", 0,
@@ -150,9 +150,10 @@ func (f Flags) mayJoin() bool {
 }
 
 // serve runs a server until it ends.
-func serve(ctx context.Context, f Flags, stdout io.Writer) error {
-	_, terminal := console.Terminal(stdout)
-	err := server.Serve(ctx, f.complete(), stdout, terminal)
+func serve(ctx context.Context, f Flags, env *cluster.Environment) error {
+	defer service.Begin(&env.Streams)()
+	_, terminal := console.Terminal(env.Stdout)
+	err := server.Serve(ctx, f.complete(), env.Stdout, terminal)
 	stopped, ok := errors.AsType[*server.Error](err)
 	if !ok {
 		return console.Failed(err)

@@ -100,7 +100,7 @@ func (s *serverScript) run(ctx context.Context, command string) error {
 		if err := s.checkDataExists(); err != nil {
 			return err
 		}
-		return serve(ctx, s.flags(), s.env.Stdout)
+		return serve(ctx, s.flags(), s.env)
 	case "status":
 		return s.status(ctx)
 	case "version":

@@ -1,7 +1,7 @@
 // Package logqueue writes log lines in the background, because an event loop must not wait for a disk or a terminal.
 //
 // Contract: Write never waits for the output, and a line never waits for a later one. If too many lines are queued, the
-// older half is dropped, and a line in its place says so.
+// older half is dropped, and a line in its place says so. Close waits only for a limited time.
 //
 // zerolog's diode cannot do this job. Its reader can miss a wake-up, so a quiet server would hold back its last line.
 package logqueue
@@ -11,14 +11,18 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 )
 
 // LinesMax is how many lines may wait for a slow output.
 const LinesMax = 4096
 
+// CloseTimeout is how long a stalled reader of a log may delay the end of a process.
+const CloseTimeout = 2 * time.Second
+
 // Queue is a writer for which each Write is one line. It is safe for concurrent use.
 type Queue struct {
-	writer sync.WaitGroup
+	written chan struct{} // closed after the last line
 
 	mu      sync.Mutex
 	changed sync.Cond
@@ -29,9 +33,9 @@ type Queue struct {
 
 // New returns a queue that writes to out until it is closed.
 func New(out io.Writer) *Queue {
-	q := new(Queue)
+	q := &Queue{written: make(chan struct{})}
 	q.changed.L = &q.mu
-	q.writer.Go(func() { q.writeTo(out) })
+	go q.writeTo(out)
 	return q
 }
 
@@ -51,16 +55,20 @@ func (q *Queue) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// Close returns when all queued lines are written. It leaves the output open.
+// Close returns when all queued lines are written, or after CloseTimeout. It leaves the output open.
 func (q *Queue) Close() {
 	q.mu.Lock()
 	q.closed = true
 	q.changed.Signal()
 	q.mu.Unlock()
-	q.writer.Wait()
+	select {
+	case <-q.written:
+	case <-time.After(CloseTimeout):
+	}
 }
 
 func (q *Queue) writeTo(out io.Writer) {
+	defer close(q.written)
 	for {
 		line, dropped, ok := q.next()
 		if !ok {

@@ -73,3 +73,14 @@ func TestCloseWritesWhatIsQueued(t *testing.T) {
 	q.Close()
 	require.Equal(t, "01234", out.String())
 }
+
+// If Close waits for the output, synctest reports a deadlock.
+func TestCloseGivesUpOnAStalledOutput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		out := make(output)
+		q := New(out)
+		writeNumbers(t, q, 1)
+		q.Close()
+		require.Equal(t, "0", <-out)
+	})
+}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/logqueue"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 )
 
@@ -29,7 +30,7 @@ type Log struct {
 	wake    chan struct{}
 	done    chan struct{}
 
-	file *os.File
+	file *os.File // only run replaces it, with mu held
 }
 
 // Open opens the file at path, or creates it, and appends entries to it. report is called with errors of
@@ -69,6 +70,8 @@ func (l *Log) notify() {
 func (l *Log) Close() error {
 	l.mu.Lock()
 	l.closed = true
+	// The file may be a pipe with a stalled reader. A file on a disk has no deadline.
+	_ = l.file.SetWriteDeadline(time.Now().Add(logqueue.CloseTimeout))
 	l.mu.Unlock()
 	l.notify()
 	<-l.done
@@ -137,6 +140,8 @@ func (l *Log) reopen() error {
 	if l.file != nil {
 		_ = l.file.Close() // it was flushed
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.file = f
 	return nil
 }

@@ -1,0 +1,54 @@
+// Package service makes a command that runs for months independent of the reader of its log.
+//
+// Contract: after Begin, a broken pipe no longer ends the process, and a stalled reader of the
+// standard error delays only the command's end, for a limited time. Child processes inherit nothing
+// of that. The command itself must put a logqueue.Queue before its standard output.
+package service
+
+import (
+	"io"
+	"os"
+	"os/signal"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/internal/errno"
+	"github.com/zabkeeper/zabkeeper/internal/logqueue"
+)
+
+// brokenPipes is never read. The signal is caught, because children would inherit an ignored one.
+var brokenPipes = make(chan os.Signal, 1)
+
+// Begin replaces the standard error of s. The command must call end before it returns.
+func Begin(s *console.Streams) (end func()) {
+	signal.Notify(brokenPipes, syscall.SIGPIPE)
+	w := &errorStream{out: s.Stderr, queue: logqueue.New(s.Stderr)}
+	s.Stderr = w
+	return func() {
+		w.queue.Close()
+		w.ended.Store(true)
+	}
+}
+
+// OutlivedReader reports whether a failed write only means that a service has lost its log's reader.
+func OutlivedReader(s *console.Streams, writeErr error) bool {
+	_, isService := s.Stderr.(*errorStream)
+	return isService && errno.Is(writeErr, syscall.EPIPE)
+}
+
+type errorStream struct {
+	out   io.Writer
+	queue *logqueue.Queue
+	ended atomic.Bool
+}
+
+func (w *errorStream) Write(line []byte) (int, error) {
+	if !w.ended.Load() {
+		return w.queue.Write(line)
+	}
+	// This is the command's error, after which the process exits.
+	last := logqueue.New(w.out)
+	defer last.Close()
+	return last.Write(line)
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 
 	"github.com/rs/zerolog"
 
@@ -32,6 +33,7 @@ func (p *Plan) rehearseTLS(ctx context.Context) (mistakes, warnings config.Probl
 		if err != nil {
 			continue
 		}
+		warnings = withUnusableAuthorities(warnings, certs)
 		if err := certs.RehearseWithClient(ctx); err != nil {
 			mistakes = append(mistakes, config.Problem{Value: "TLS for clients", What: err.Error()})
 		}
@@ -44,6 +46,7 @@ func (p *Plan) rehearseTLS(ctx context.Context) (mistakes, warnings config.Probl
 	if err != nil {
 		return mistakes, warnings
 	}
+	warnings = withUnusableAuthorities(warnings, certs)
 	if err = certs.Rehearse(ctx, p.dialledAs()); err == nil {
 		return mistakes, warnings
 	}
@@ -57,6 +60,16 @@ func (p *Plan) rehearseTLS(ctx context.Context) (mistakes, warnings config.Probl
 		return append(mistakes, problem), warnings
 	}
 	return mistakes, append(warnings, problem)
+}
+
+// withUnusableAuthorities adds each warning once, although several ports may share a trust store.
+func withUnusableAuthorities(warnings config.Problems, certs *certificates.Manager) config.Problems {
+	for _, what := range certs.UnusableAuthorities() {
+		if !slices.ContainsFunc(warnings, func(w config.Problem) bool { return w.What == what }) {
+			warnings = append(warnings, config.Problem{What: what, Fix: "replace it, or remove it if no client needs it"})
+		}
+	}
+	return warnings
 }
 
 // dialledAs returns the host in this server's row, or "" if only the other servers know it.

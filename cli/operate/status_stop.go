@@ -64,6 +64,10 @@ func (check *stopCheck) answer(ctx context.Context, output console.Format) error
 	}
 	number := serverzero.Shown(verdict.Number, hasZero(check.servers))
 	why := serverzero.Reword(wording.PrintableLine(verdict.Why), hasZero(check.servers))
+	if evidence := check.rejectedRenewal(verdict.Number); evidence != "" {
+		_, _ = fmt.Fprintf(check.env.Stderr, "Warning: server %d would not come back after a restart, so correct its files first; %s\n",
+			number, wording.PrintableLine(evidence))
+	}
 	if output != console.Text {
 		err = output.Write(check.env.Stdout, verdict)
 	} else if verdict.MayStop {
@@ -73,6 +77,16 @@ func (check *stopCheck) answer(ctx context.Context, output console.Format) error
 		err = console.Exit(console.StatusFailed, fmt.Errorf("do not stop server %d: %s", number, why))
 	}
 	return err
+}
+
+// rejectedRenewal returns why a server does not use the certificate in its files, or "".
+func (check *stopCheck) rejectedRenewal(number uint32) string {
+	for _, f := range diagnosis.Diagnose(check.servers).Findings {
+		if f.Code == diagnosis.RenewalRejected && f.Server == number {
+			return f.Evidence
+		}
+	}
+	return ""
 }
 
 func (check *stopCheck) ask(ctx context.Context) (*wire.StopVerdict, error) {

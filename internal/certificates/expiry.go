@@ -1,6 +1,7 @@
 package certificates
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"slices"
@@ -16,6 +17,8 @@ type Expiry struct {
 	File string
 	At   time.Time // when the certificate or an authority above it expires, whichever is first
 	Due  bool      // it is time to renew it
+	// Rejected says why a Manager that rehearses renewals does not use its changed files; otherwise "".
+	Rejected string
 
 	trustStore string // the file that has the expiring authority; "" if that is File
 }
@@ -37,19 +40,15 @@ func (e Expiry) String() string {
 // Expiry returns until when the program's own certificate is valid. It returns false if there is none, or if it comes from
 // a secret.
 func (m *Manager) Expiry() (Expiry, bool) {
-	m.mu.Lock()
 	m.refresh()
+	m.mu.Lock()
+	rejected := m.whyRejected()
 	own, roots, trusted := m.own, m.roots, m.trusted
 	m.mu.Unlock() // handshakes need not wait for the verification
 	if own == nil || m.sharedHost != "" {
 		return Expiry{}, false
 	}
-	sent := []*x509.Certificate{own.Leaf}
-	for _, der := range own.Certificate[1:] {
-		if c, err := x509.ParseCertificate(der); err == nil {
-			sent = append(sent, c)
-		}
-	}
+	sent := parseChain(own)
 	var firstToExpire []*x509.Certificate // of each chain
 	for _, chain := range chainsOf(sent, roots, trusted, time.Now()) {
 		firstToExpire = append(firstToExpire, slices.MinFunc(chain, byExpiry))
@@ -57,10 +56,22 @@ func (m *Manager) Expiry() (Expiry, bool) {
 	limit := slices.MaxFunc(firstToExpire, byExpiry) // one valid chain is enough
 	renewalWindow := min(renewalWindowMax, limit.NotAfter.Sub(limit.NotBefore)/4)
 	e := Expiry{File: m.options.Certificate, At: limit.NotAfter, Due: time.Until(limit.NotAfter) < renewalWindow}
+	e.Rejected = rejected
 	if !slices.ContainsFunc(sent, limit.Equal) {
 		e.trustStore = m.options.Trusted
 	}
 	return e, true
+}
+
+// parseChain returns the readable certificates that a program sends, its own first.
+func parseChain(own *tls.Certificate) []*x509.Certificate {
+	sent := []*x509.Certificate{own.Leaf}
+	for _, der := range own.Certificate[1:] {
+		if c, err := x509.ParseCertificate(der); err == nil {
+			sent = append(sent, c)
+		}
+	}
+	return sent
 }
 
 func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }

@@ -2,6 +2,7 @@ package certificates
 
 import (
 	"cmp"
+	"context"
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
@@ -37,6 +38,11 @@ type Options struct {
 	VersionMin uint16   // 0 for TLS 1.2
 	Ciphers    []uint16 // for TLS 1.2; nil for Go's defaults
 
+	// RehearseRenewals keeps the certificate in use if it passes Rehearse for the host DialledAs, and
+	// a renewed one does not.
+	RehearseRenewals bool
+	DialledAs        string
+
 	// Expired is called if the program's own certificate has expired when New reads it; nil to return an error.
 	Expired func(err error)
 	// Skipped is called for each certificate of the trust store that cannot be read or is only in a key's chain, and so is not trusted.
@@ -59,6 +65,10 @@ type Manager struct {
 	own          *tls.Certificate // this program's certificate and key; nil for none
 	roots        *x509.CertPool   // nil for the system's
 	trusted      []*x509.Certificate
+
+	trustedAsOf string          // the fileVersions with which the trust store was read
+	rehearsal   context.Context // of a renewal; ends when handshakes stop waiting for it; nil if none runs
+	rejection   *rejection      // nil unless the certificate in the files has failed its rehearsal
 }
 
 // checkEvery is how often the files are checked for changes, at most.
@@ -70,14 +80,32 @@ func New(o Options) (*Manager, error) {
 	return m, m.load()
 }
 
-// load reads the files and starts using them.
+// load reads the files and starts using them, or starts the rehearsal of a renewed certificate.
+// Trusted authorities take effect whatever becomes of that, because they shut out a leaked key.
 func (m *Manager) load() error {
 	if m.sharedHost != "" {
 		return m.loadSecrets()
 	}
 	own, err := m.readOwn()
+	trustErr := m.loadTrusted()
 	if err != nil {
 		return fmt.Errorf("certificate: %w", err)
+	}
+	if trustErr != nil {
+		return trustErr
+	}
+	if m.options.RehearseRenewals && m.own != nil && !sameChain(own, m.own) {
+		m.startRehearsal(own)
+	} else {
+		m.use(own)
+	}
+	return nil
+}
+
+// loadTrusted starts using the trust store, unless it was read since the last change of the files.
+func (m *Manager) loadTrusted() error {
+	if m.server != nil && m.trustedAsOf == m.fileVersions {
+		return nil
 	}
 	var roots *x509.CertPool
 	var trusted []*x509.Certificate
@@ -103,13 +131,20 @@ func (m *Manager) load() error {
 			m.options.Skipped(fmt.Errorf("%s: %w", m.options.Trusted, err))
 		}
 	}
+	m.roots, m.trusted = roots, trusted
+	m.trustedAsOf = m.fileVersions
+	m.use(m.own)
+	return nil
+}
+
+// use makes further handshakes use a certificate, which may be nil, and the current authorities.
+func (m *Manager) use(own *tls.Certificate) {
 	server := &tls.Config{MinVersion: max(m.options.VersionMin, tls.VersionTLS12), CipherSuites: m.options.Ciphers,
-		ClientAuth: m.options.ClientAuth, ClientCAs: roots}
+		ClientAuth: m.options.ClientAuth, ClientCAs: m.roots}
 	if own != nil {
 		server.Certificates = []tls.Certificate{*own}
 	}
-	m.own, m.roots, m.trusted, m.server = own, roots, trusted, server
-	return nil
+	m.own, m.server = own, server
 }
 
 func (m *Manager) readOwn() (*tls.Certificate, error) {
@@ -182,24 +217,37 @@ func (o *Options) fileVersions() string {
 	return b.String()
 }
 
-// refresh reads changed files. After a failure it tries again, because permissions or the clock may have been corrected. mu is held.
+// refresh reads changed files, and gives the rehearsal of a renewal a moment. mu is not held.
 func (m *Manager) refresh() {
+	m.mu.Lock()
+	m.reload()
+	rehearsal := m.rehearsal
+	m.mu.Unlock()
+	if rehearsal != nil {
+		<-rehearsal.Done()
+	}
+}
+
+// reload reads changed files. After a failure it tries again, because permissions or the clock may have been corrected. mu is held.
+func (m *Manager) reload() {
 	if time.Since(m.lastCheck) < checkEvery {
 		return
 	}
 	m.lastCheck = time.Now()
 	versions := m.options.fileVersions()
-	if versions == m.fileVersions && m.failure == "" {
+	unchanged := versions == m.fileVersions
+	if unchanged && m.failure == "" && !m.rejection.isOutdated() {
 		return
 	}
-	err := m.load()
-	isRepeated := err != nil && err.Error() == m.failure && versions == m.fileVersions
 	m.fileVersions = versions
+	m.rehearsal, m.rejection = nil, nil
+	err := m.load()
+	isRepeated := err != nil && err.Error() == m.failure && unchanged
 	m.failure = ""
 	if err != nil {
 		m.failure = err.Error()
 	}
-	if m.options.Changed != nil && !isRepeated {
+	if m.options.Changed != nil && !isRepeated && m.rehearsal == nil {
 		m.options.Changed(err)
 	}
 }
@@ -208,9 +256,9 @@ func (m *Manager) refresh() {
 func (m *Manager) Server() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12,
 		GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
+			m.refresh()
 			m.mu.Lock()
 			defer m.mu.Unlock()
-			m.refresh()
 			if m.options.CheckClient == nil {
 				return m.server, nil
 			}
@@ -234,9 +282,9 @@ func (m *Manager) Client(host string) *tls.Config {
 
 // clientFor is Client with another check of the names in the server's certificate.
 func (m *Manager) clientFor(host string, checkNames func(*x509.Certificate) error) *tls.Config {
+	m.refresh()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.refresh()
 	roots, anyHost := m.roots, m.options.AnyHost
 	c := &tls.Config{MinVersion: m.server.MinVersion, CipherSuites: m.options.Ciphers, ServerName: host,
 		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies the certificate

@@ -30,6 +30,7 @@ const (
 	MemoryLow          Code = "memory_low"
 	DiskLow            Code = "disk_low"
 	FilesLow           Code = "files_low"
+	RenewalRejected    Code = "renewal_rejected"
 	CertificateExpires Code = "certificate_expires"
 	MembersDiffer      Code = "members_differ"
 	RulesDiffer        Code = "rules_differ"
@@ -120,6 +121,8 @@ var Catalogue = []Entry{
 		"Enlarge the disk, or remove other programs' files from it. Writes wait when most servers have a full disk."},
 	{FilesLow, Warning, "file-descriptors-run-out", "File descriptors are running out.",
 		"Find the clients with the most connections with 'zabkeeper top --sort sessions', or raise LimitNOFILE."},
+	{RenewalRejected, Warning, "a-certificate-expires", "A server cannot use its new certificate, and would not rejoin after a restart.",
+		"Correct the files before you stop that server. 'zabkeeper config check' tests them."},
 	{CertificateExpires, Warning, "a-certificate-expires", "A certificate must be renewed.",
 		"Replace the file, for example with 'zabkeeper cert'. The server uses the new one without a restart."},
 	{RulesDiffer, Warning, "the-access-rules-differ", "The servers have different access rules, so clients may get around them.",

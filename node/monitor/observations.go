@@ -41,6 +41,9 @@ func (m *Monitor) observe(asker *clients.Conn) observations {
 	m.observeSpace(&found)
 	m.observeFiles(&found)
 	for _, c := range m.certificates() {
+		if c.Rejected != "" {
+			found.add(diagnosis.RenewalRejected, "it keeps its old certificate between servers: %s", c.Rejected)
+		}
 		if c.Due {
 			fact, _, _ := strings.Cut(c.String(), "; ") // the rest is advice
 			found.add(diagnosis.CertificateExpires, "%s", fact)

@@ -432,6 +432,9 @@ func (z *zooCfg) collectFlags(flags []property) {
 		switch {
 		case strings.HasPrefix(p.key, "-javaagent:"), strings.HasPrefix(name, "com.sun.management.jmxremote.port"):
 			z.warn(p, "there is no Java here, and no JMX", "get metrics from /metrics or mntr; see docs/operate/monitoring.md")
+		case name == "java.net.preferIPv6Addresses" && (strings.EqualFold(p.value, "true") || strings.EqualFold(p.value, "system")):
+			z.warn(p, "no effect: if this server's name has both kinds of address, it listens at the one for IPv4",
+				"if the servers need IPv6, set quorumListenOnAllIPs=true; then remove the option")
 		case !defined || !prefixed && key == nil:
 			// It is for Java itself.
 		case key == nil:

@@ -177,6 +177,8 @@ func TestUnneededOptionsDoNotPreventAStart(t *testing.T) {
 		{script: "JVMFLAGS=-Djavax.net.ssl.trustStore=missing", lines: encrypted, warning: "does not exist"},
 		{script: "KAFKA_OPTS=-Dzookeeper.enforce.auth.enabled=true", lines: logins, warning: "has no effect"},
 		{script: "JVMFLAGS=-javaagent:/jolokia.jar=user=a,password=SECRET", warning: "jolokia.jar"},
+		{script: "JVMFLAGS=-Djava.net.preferIPv6Addresses=true", warning: "quorumListenOnAllIPs"},
+		{script: "JVMFLAGS=-Djava.net.preferIPv6Addresses=false"},
 	} {
 		dir := t.TempDir()
 		t.Setenv("ZOOCFGDIR", dir)

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -88,6 +89,7 @@ type credential struct {
 // Whenever no server can be reached for two seconds, now or later, the client logs the reason; see Options.Logger.
 func Dial(ctx context.Context, o Options) (*Client, error) {
 	hasReplyLimit, hasOnState := o.ReplyBytesMax > 0, o.OnState != nil
+	hasDialer := o.Dialer != nil // which may not use the name service at all
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
@@ -107,6 +109,9 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	c.watches.init(o.WatchEventsMax)
 	rand.Shuffle(len(c.servers), func(i, j int) { c.servers[i], c.servers[j] = c.servers[j], c.servers[i] })
 	c.ctx, c.stop = context.WithCancel(context.Background())
+	if !hasDialer {
+		resolver.Prefetch(o.Servers...) // a failover must not wait for a first lookup
+	}
 	go c.run()
 	select {
 	case <-c.connected:

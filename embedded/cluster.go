@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -93,7 +94,7 @@ func (c *Cluster) Stop(server int) {
 func (c *Cluster) holdPorts(server int) {
 	o := &c.options[server]
 	for _, address := range []string{o.ClientAddress, o.Members[server].ServerAddress, o.Members[server].LeaderAddress} {
-		l, err := net.Listen("tcp", address)
+		l, err := resolver.Listen(address)
 		if err != nil {
 			continue // Start reports it, if the port stays taken
 		}

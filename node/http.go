@@ -14,6 +14,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 )
 
@@ -30,7 +31,7 @@ func ListenHTTP(plain string, s HTTPS) (listeners []net.Listener, err error) {
 		if address == "" {
 			continue
 		}
-		l, err := net.Listen("tcp", address)
+		l, err := resolver.Listen(address)
 		if err != nil {
 			for _, l := range listeners {
 				err = errors.Join(err, l.Close())

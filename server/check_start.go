@@ -77,7 +77,7 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 	}
 	own := o.Own()
 	if host := listensOn(own); host != "" {
-		if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil {
+		if _, err := resolver.LookupHost(ctx, host); err != nil {
 			add(&warnings, host, err, "the server waits until its own name has an address")
 			own = engine.Member{}
 		}
@@ -100,7 +100,7 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 
 // portIsFree returns an error if this process cannot listen at an address.
 func portIsFree(ctx context.Context, address string) error {
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	l, err := resolver.ListenContext(ctx, address)
 	if err != nil {
 		return err
 	}

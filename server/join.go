@@ -441,7 +441,7 @@ func (f Flags) listenHost(own *config.Row) string {
 // offer the same free port twice. If keep is not nil, it gets the open server_port, and must close it.
 func choosePorts(own *config.Row, host string, wanted []int, required bool, keep func(net.Listener)) error {
 	for i, chosen := range []*uint16{&own.ServerPort, &own.LeaderPort, &own.ClientPort} {
-		l, err := listenPreferring(listenTCP, host, wanted[i], required)
+		l, err := listenPreferring(resolver.Listen, host, wanted[i], required)
 		if err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -98,7 +99,7 @@ func TestJoiningServerKeepsItsPorts(t *testing.T) {
 	p, err := resolveToStart(t.Context(), f)
 	require.NoError(t, err)
 	for _, address := range []string{p.own().ServerAddress(), p.own().LeaderAddress(), p.clientAddress()} {
-		_, err := listenTCP(address)
+		_, err := resolver.Listen(address)
 		require.Error(t, err, "another program can take %s", address)
 	}
 	early, err := net.Dial("tcp", p.clientAddress())

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/node"
 )
@@ -20,7 +21,7 @@ type heldPorts struct {
 func (h *heldPorts) hold(own *config.Row, host string, required bool) error {
 	h.peers = map[string]net.Listener{}
 	for _, port := range []*uint16{&own.ServerPort, &own.LeaderPort} {
-		l, err := listenPreferring(listenTCP, host, int(*port), required)
+		l, err := listenPreferring(resolver.Listen, host, int(*port), required)
 		if err != nil {
 			return err
 		}
@@ -43,7 +44,7 @@ func (h *heldPorts) claim(own *config.Row, host string) bool {
 		return true
 	}
 	address := addressAt(host, int(own.ServerPort))
-	l, err := listenTCP(address)
+	l, err := resolver.Listen(address)
 	if err != nil {
 		return false
 	}
@@ -78,8 +79,6 @@ func (h *heldPorts) release() {
 	}
 	*h = heldPorts{}
 }
-
-func listenTCP(address string) (net.Listener, error) { return net.Listen("tcp", address) }
 
 func addressAt(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 

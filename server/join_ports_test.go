@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
@@ -27,7 +28,7 @@ func TestKeptPortCannotBeTaken(t *testing.T) {
 	var kept net.Listener
 	require.NoError(t, choosePorts(&own, own.Host, []int{0, 0, 0}, false, func(l net.Listener) { kept = l }))
 	defer kept.Close()
-	_, err := listenPreferring(listenTCP, own.Host, int(own.ServerPort), true)
+	_, err := listenPreferring(resolver.Listen, own.Host, int(own.ServerPort), true)
 	require.Error(t, err)
 }
 

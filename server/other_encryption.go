@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"time"
 
@@ -70,7 +69,7 @@ const (
 func speaksTLS(ctx context.Context, address string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, remote.AskTime)
 	defer cancel()
-	nc, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	nc, err := resolver.Dial(ctx, "tcp", address)
 	if err != nil {
 		return false, err
 	}

@@ -3,19 +3,19 @@ package server
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/pprof"
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
 // servePprof serves profiles of this process at an address until ctx ends. It is off by default,
 // because a client that reaches it can read memory and slow the server down.
 func servePprof(ctx context.Context, address string, log zerolog.Logger) error {
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", address)
+	l, err := resolver.ListenContext(ctx, address)
 	if err != nil {
 		return fmt.Errorf("--pprof: %w", err)
 	}

@@ -82,7 +82,7 @@ func dialOther(ctx context.Context, address, ownAddress string) (net.Conn, error
 	if err != nil {
 		return nil, err
 	}
-	own, err := net.ResolveTCPAddr("tcp", ownAddress)
+	own, err := resolver.ListenAddress(ctx, ownAddress)
 	remoteAddr, _ := conn.RemoteAddr().(*net.TCPAddr)
 	local := addressOf(conn.RemoteAddr()).IsLoopback() || addressOf(conn.RemoteAddr()) == addressOf(conn.LocalAddr())
 	if err == nil && remoteAddr != nil && remoteAddr.Port == own.Port &&

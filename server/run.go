@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -165,7 +164,7 @@ func start(ctx context.Context, resolved *Plan, log zerolog.Logger) error {
 		Int("servers", len(o.Members)).Msg("starting")
 	collector.Limit(machine.Memory().Bytes)
 	collector.Tighten()
-	AwaitOwnName(ctx, listensOn(o.Own()), net.DefaultResolver.LookupHost, log)
+	AwaitOwnName(ctx, listensOn(o.Own()), resolver.LookupHost, log)
 	if host := listensOn(o.Own()); host != "" && os.Getenv(kubernetesHostVariable) != "" {
 		awaitPodAddress(ctx, host, isElsewhere, log)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/durable"
 	"github.com/zabkeeper/zabkeeper/internal/errno"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 )
 
 // A standalone ZooKeeper never listens at the host in its only server line, so many such lines name
@@ -45,7 +46,7 @@ func (p *Plan) skipUnusableLine(ctx context.Context) *config.Problem {
 
 // isElsewhere reports whether a host has no address, or one that this machine does not have.
 func isElsewhere(ctx context.Context, host string) bool {
-	if _, err := net.DefaultResolver.LookupHost(ctx, host); err != nil {
+	if _, err := resolver.LookupHost(ctx, host); err != nil {
 		return ctx.Err() == nil
 	}
 	return errno.Is(portIsFree(ctx, net.JoinHostPort(host, "0")), syscall.EADDRNOTAVAIL)

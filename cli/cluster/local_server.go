@@ -11,6 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/server"
@@ -63,7 +64,7 @@ func acceptsSoon(address string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), refusalGrace)
 	defer cancel()
 	for {
-		nc, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		nc, err := resolver.Dial(ctx, "tcp", address)
 		if err == nil {
 			_ = nc.Close() // nothing was written
 			return true

@@ -18,6 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
@@ -210,7 +211,7 @@ func lead(ctx context.Context, env *cluster.Environment, join serve.Flags, from 
 	for _, address := range addresses {
 		var listener net.Listener
 		if err == nil {
-			listener, err = new(net.ListenConfig).Listen(ctx, "tcp", address)
+			listener, err = resolver.ListenContext(ctx, address)
 		}
 		if err != nil {
 			stop()

@@ -3,7 +3,6 @@ package operate
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"sync"
 	"time"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 )
 
@@ -59,7 +59,7 @@ func withMetrics(env *cluster.Environment, create *cobra.Command) *cobra.Command
 
 // serve answers at /metrics until stop is called.
 func (m *backupMetrics) serve(ctx context.Context, address string) (stop func(), err error) {
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	listener, err := resolver.ListenContext(ctx, address)
 	if err != nil {
 		return nil, fmt.Errorf("--metrics: %w", err)
 	}

@@ -107,7 +107,7 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	defer service.Begin(&env.Streams)()
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	listen, err := net.ResolveTCPAddr("tcp", f.listen)
+	listen, err := resolver.ListenAddress(ctx, f.listen)
 	if err != nil { // the port opens only when the servers are up
 		return fmt.Errorf("--listen %s: give HOST:PORT or :PORT: %w", f.listen, err)
 	}
@@ -164,7 +164,7 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	defer b.Close()
 	failed := make(chan error, 2)
 	if f.status != "" {
-		l, err := net.Listen("tcp", f.status)
+		l, err := resolver.Listen(f.status)
 		if err != nil {
 			return console.Exit(console.StatusFailed, err)
 		}
@@ -177,7 +177,7 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	if err := b.AwaitExpected(ctx); err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
-	l, err := net.Listen("tcp", f.listen)
+	l, err := resolver.Listen(f.listen)
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 )
 
 // rehearsalTimeout bounds a handshake in this process, which may look up names.
@@ -38,7 +40,7 @@ func (m *Manager) validAs(ctx context.Context, c *x509.Certificate, host string)
 	if err == nil || !m.options.ByAddress {
 		return err
 	}
-	addresses, _ := net.DefaultResolver.LookupHost(ctx, host) // without any, only the name counts
+	addresses, _ := resolver.LookupHost(ctx, host) // without any, only the name counts
 	for _, address := range addresses {
 		if ValidAt(ctx, c, address) {
 			return nil

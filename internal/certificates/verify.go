@@ -5,10 +5,9 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
-	"slices"
-	"strings"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 )
 
 // verifyChain verifies that a trusted authority has signed a server's certificate. roots is nil for the
@@ -35,17 +34,7 @@ func ValidAt(ctx context.Context, c *x509.Certificate, address string) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reverseLookupTimeout)
 	defer cancel()
-	names, _ := net.DefaultResolver.LookupAddr(ctx, address) // without any, only the address counts
-	for _, name := range names {
-		if ValidFor(c, strings.TrimSuffix(name, ".")) != nil {
-			continue
-		}
-		// The owner of an address can give it any name.
-		if addresses, _ := net.DefaultResolver.LookupHost(ctx, name); slices.Contains(addresses, address) {
-			return true
-		}
-	}
-	return false
+	return resolver.HasName(ctx, address, func(name string) bool { return ValidFor(c, name) == nil })
 }
 
 // FileIsValidFor reports whether a server's own certificate can be read from a file, and names a host.

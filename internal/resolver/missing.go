@@ -7,11 +7,11 @@ import (
 	"os"
 )
 
-// BlameMissingNames wraps a dialer for other servers; nil stands for a plain net.Dialer. If it cannot connect to a host whose name does
+// BlameMissingNames wraps a dialer for other servers; nil stands for Dial. If it cannot connect to a host whose name does
 // not exist, the error is a *net.DNSError with advice, even if it has tried the last good addresses.
 func BlameMissingNames(dial dialer) func(ctx context.Context, network, address string) (net.Conn, error) {
 	if dial == nil {
-		dial = new(net.Dialer).DialContext
+		dial = Dial
 	}
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 )
 
 // Listener accepts connections with TCP_NODELAY and without keep-alive probes.
@@ -35,7 +37,7 @@ func Listen(address string) (*Listener, error) {
 	// system calls per connection. No client uses Multipath TCP, which would slow down accepting connections.
 	config := net.ListenConfig{KeepAlive: -1}
 	config.SetMultipathTCP(false)
-	l, err := config.Listen(context.Background(), "tcp", address)
+	l, err := resolver.ListenWith(context.Background(), &config, address)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/errno"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
@@ -119,12 +120,12 @@ func awaitPort(ctx context.Context, address string) error {
 }
 
 func accepts(ctx context.Context, address string) bool {
-	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", address)
+	conn, err := resolver.DialWithin(ctx, time.Second, address)
 	return err == nil && conn.Close() == nil
 }
 
 func tryListening(ctx context.Context, address string) error {
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	listener, err := resolver.ListenContext(ctx, address)
 	if err != nil {
 		return err
 	}

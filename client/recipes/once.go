@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
@@ -77,10 +78,7 @@ func (o *once) resolveOutcome(ctx context.Context, cause error) error {
 	defer o.removeMarker(ctx)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), o.c.SessionTimeout()/2)
 	defer cancel()
-	err := syncPath(ctx, o.c, o.dir)
-	if err == nil {
-		_, _, err = read(ctx, o.c, o.marker)
-	}
+	err := o.findMarker(ctx)
 	switch {
 	case err == nil:
 		return nil
@@ -88,6 +86,25 @@ func (o *once) resolveOutcome(ctx context.Context, cause error) error {
 		return cause
 	}
 	return fmt.Errorf("%w: %w", ErrUnknown, cause)
+}
+
+// findMarker returns ErrNoNode if the marker does not exist. It asks until ctx ends, because the
+// stall that has made the write time out can do the same to these reads.
+func (o *once) findMarker(ctx context.Context) error {
+	for {
+		err := syncPath(ctx, o.c, o.dir)
+		if err == nil {
+			_, _, err = read(ctx, o.c, o.marker)
+		}
+		if !overloaded(err) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(overloadPause):
+		}
+	}
 }
 
 // removeMarker deletes the marker. No earlier attempt can be carried out after that, because servers refuse requests from a

@@ -1,9 +1,12 @@
 package subtree
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
+	"sync"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -41,10 +44,23 @@ type Reader struct {
 // keeperContainer is the owner that ClickHouse Keeper shows for a container.
 const keeperContainer = math.MinInt64
 
-// Read returns a znode. It fails with ErrNoNode if the znode is deleted meanwhile, even if another
-// one takes its place: the data of one must not get the ACL of the other. After an error, the
-// result has what was read before it.
-func (r Reader) Read(ctx context.Context, path string) (z Znode, err error) {
+var errReplaced = errors.New("other clients replace it faster than it can be read")
+
+// Read returns a znode. It starts over if another one takes its place meanwhile: the data of one
+// must not get the ACL of the other. After an error, the result has what was read before it.
+func (r Reader) Read(ctx context.Context, path string) (Znode, error) {
+	z, err := r.readInSteps(ctx, path)
+	for attempt := 1; errors.Is(err, errReplaced); attempt++ {
+		if attempt == attemptsMax {
+			return z, fmt.Errorf("%s: %w; stop them, and try again", path, err)
+		}
+		z, err = r.readAtOnce(ctx, path)
+	}
+	return z, err
+}
+
+// readInSteps sends only the requests that the znode needs.
+func (r Reader) readInSteps(ctx context.Context, path string) (z Znode, err error) {
 	if z.Data, z.Stat, err = r.Client.Get(ctx, path); err != nil {
 		return z, err
 	}
@@ -60,9 +76,31 @@ func (r Reader) Read(ctx context.Context, path string) (z Znode, err error) {
 	}
 	acl, now, err := readACL(ctx, r.Client, path)
 	if err == nil && now.Czxid != z.Stat.Czxid {
-		err = &client.OpError{Op: "getAcl", Path: path, Err: client.ErrNoNode}
+		err = errReplaced
 	}
 	z.ACL = acl
+	return z, err
+}
+
+// readAtOnce sends all requests together, because a znode may live for less than a round trip.
+func (r Reader) readAtOnce(ctx context.Context, path string) (z Znode, err error) {
+	var aclStat client.Stat
+	var aclErr, kindErr error
+	var reads sync.WaitGroup
+	reads.Go(func() { z.Data, z.Stat, err = r.Client.Get(ctx, path) })
+	reads.Go(func() { z.ACL, aclStat, aclErr = readACL(ctx, r.Client, path) })
+	z.KindUnknown = true
+	if r.Kinds {
+		kindErr = r.readKind(ctx, path, &z)
+	}
+	reads.Wait()
+	if mode := modeOf(&z.Stat); mode != client.ModePersistent {
+		z.Mode, z.TTL, z.KindUnknown = mode, 0, false
+	}
+	err = cmp.Or(err, aclErr, kindErr)
+	if err == nil && aclStat.Czxid != z.Stat.Czxid {
+		err = errReplaced
+	}
 	return z, err
 }
 

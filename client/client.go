@@ -88,6 +88,14 @@ type credential struct {
 //
 // Whenever no server can be reached for two seconds, now or later, the client logs the reason; see Options.Logger.
 func Dial(ctx context.Context, o Options) (*Client, error) {
+	c, err := newClient(o)
+	if err != nil {
+		return nil, err
+	}
+	return c.start(ctx)
+}
+
+func newClient(o Options) (*Client, error) {
 	hasReplyLimit, hasOnState := o.ReplyBytesMax > 0, o.OnState != nil
 	hasDialer := o.Dialer != nil // which may not use the name service at all
 	o, err := o.withDefaults()
@@ -108,10 +116,15 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	}
 	c.watches.init(o.WatchEventsMax)
 	rand.Shuffle(len(c.servers), func(i, j int) { c.servers[i], c.servers[j] = c.servers[j], c.servers[i] })
-	c.ctx, c.stop = context.WithCancel(context.Background())
 	if !hasDialer {
 		resolver.Prefetch(o.Servers...) // a failover must not wait for a first lookup
 	}
+	return c, nil
+}
+
+// start returns c when it has its first connection.
+func (c *Client) start(ctx context.Context) (_ *Client, err error) {
+	c.ctx, c.stop = context.WithCancel(context.Background())
 	go c.run()
 	select {
 	case <-c.connected:
@@ -124,9 +137,9 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	c.stop()
 	<-c.done
 	if c.lastErr != nil {
-		return nil, fmt.Errorf("connect to %v: %w: %w", o.Servers, err, c.lastErr)
+		return nil, fmt.Errorf("connect to %v: %w: %w", c.opt.Servers, err, c.lastErr)
 	}
-	return nil, fmt.Errorf("connect to %v: %w", o.Servers, err)
+	return nil, fmt.Errorf("connect to %v: %w", c.opt.Servers, err)
 }
 
 // Close ends the session and the client. The session's ephemeral znodes are

@@ -9,7 +9,10 @@ import (
 
 // Ops builds the operations of a Multi. The zero value is empty and ready to use.
 // The methods return the receiver, so that calls can be chained.
-type Ops struct{ list []op }
+type Ops struct {
+	list   []op
+	sender *Client // see SendWith
+}
 
 // op is one operation of Ops or Reads. Only the fields that its code needs are set.
 type op struct {
@@ -67,6 +70,13 @@ func (o *Ops) DeleteRecursive(path string, version int32, limit int) *Ops {
 	return o
 }
 
+// SendWith makes Multi send all operations in the session of c, whichever client it is called on.
+// It is for code that adds operations to its caller's transaction, and needs another login for them.
+func (o *Ops) SendWith(c *Client) *Ops {
+	o.sender = c
+	return o
+}
+
 // Len returns the number of operations.
 func (o *Ops) Len() int { return len(o.list) }
 
@@ -98,6 +108,9 @@ type Result struct {
 // Multi carries out all operations atomically, or none. If one fails, the error
 // names its path, and every Result has an Err.
 func (c *Client) Multi(ctx context.Context, o *Ops) ([]Result, error) {
+	if o.sender != nil && o.sender != c {
+		return o.sender.Multi(ctx, o)
+	}
 	req := c.newRequest(wire.OpMulti)
 	for i := range o.list {
 		var err error

@@ -31,6 +31,7 @@ type command struct {
 	mutates          bool // writes, so it must not be repeated if its outcome is unknown
 	strictPath       bool // refuses an empty name in its path, which older commands must still accept
 	noTimeout        bool // --timeout limits only each answer, and not also the whole command
+	cleansUp         bool // a first signal only cancels its context
 	topLevel         bool // also a command of zabkeeper itself
 	flags            func(*pflag.FlagSet)
 	flagRules        []flagcheck.Rule

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
 )
@@ -20,9 +21,16 @@ const copyHelp = "Containers, TTLs and sequence counters are kept. To see the di
 
 func copyCommand() *command {
 	return &command{name: "cp", args: "FROM TO", short: "Copy a znode with its data and ACL",
-		minArgs: 2, maxArgs: 2, paths: 2, mutates: true, noTimeout: true, topLevel: true, run: runCopy,
-		long:  "TO must not exist yet. With -r, ephemeral znodes are left out: they belong to their sessions.\n" + copyHelp,
-		flags: func(f *pflag.FlagSet) { recursiveFlag(f, "r", "also copy everything below it") }}
+		minArgs: 2, maxArgs: 2, paths: 2, mutates: true, noTimeout: true, cleansUp: true, topLevel: true, run: runCopy,
+		long: "TO must not exist yet. With -r, ephemeral znodes are left out: they belong to their sessions.\n" + copyHelp + `
+
+Each step of a counter takes two writes. Without --counter-steps, cp refuses more than
+10000000 steps. With it, a counter can stay lower, which puts new entries before old ones.`,
+		flagRules: []flagcheck.Rule{flagcheck.Zero("counter-steps", "the default applies")},
+		flags: func(f *pflag.FlagSet) {
+			recursiveFlag(f, "r", "also copy everything below it")
+			f.Int("counter-steps", 0, "raise the sequence counters by at most this much in all")
+		}}
 }
 
 func moveCommand() *command {
@@ -46,6 +54,13 @@ func runCopy(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err := checkPaths(from, to); err != nil {
 		return result{}, err
 	}
+	counters := subtree.Counters{
+		StepsMax: int64(in.int("counter-steps")),
+		Announce: func(message string) { printWarnings(sh.Stderr, message) },
+	}
+	if counters.StepsMax < 0 {
+		return result{}, &usageError{"--counter-steps cannot be negative"}
+	}
 	var paths []string
 	err := sh.walk(ctx, from, func(n *node) error {
 		if n.denied && n.depth == 0 {
@@ -62,7 +77,7 @@ func runCopy(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	done, err := subtree.Copy(ctx, sh.client, paths, to, sh.skipUnreadable, sh.warnOfOpening)
+	done, err := subtree.CopyWithCounters(ctx, sh.client, paths, to, sh.skipUnreadable, counters)
 	printWarnings(sh.Stderr, done.Warnings...)
 	err = explainTransfer(err, from)
 	if err != nil && done.Nodes > 0 {
@@ -76,11 +91,6 @@ func runCopy(ctx context.Context, sh *shell, in *input) (result, error) {
 		sh.warnOfQuotasLeft(ctx, from)
 	}
 	return sh.transferred("Copied", done.Nodes, to), nil
-}
-
-func (sh *shell) warnOfOpening(path string) {
-	printWarnings(sh.Stderr, fmt.Sprintf("without a login, cp gives everyone the permissions cdra on protected parents, such as %s, "+
-		"until it ends; if it is killed, delete the copy", path))
 }
 
 func runMove(ctx context.Context, sh *shell, in *input) (result, error) {

@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/cli/internal/interrupt"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
@@ -55,6 +56,17 @@ func (sh *shell) interruptible(ctx context.Context, limit time.Duration, f func(
 		return err
 	}
 	return &interruptedError{err}
+}
+
+// postponeSignals lets TERM and HUP cancel a context, and end the process only in release.
+func (sh *shell) postponeSignals(ctx context.Context) (_ context.Context, release func()) {
+	ctx, caught := interrupt.Catch(ctx)
+	return ctx, func() {
+		if s := caught(); s != nil && s != os.Interrupt { // interruptible has dealt with Ctrl-C
+			sh.disconnect()
+			interrupt.Exit(s)
+		}
+	}
 }
 
 func (sh *shell) wasInterrupted() bool { return len(sh.interrupts) > 0 }

@@ -226,12 +226,20 @@ func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) e
 	if c.noTimeout {
 		limit = 0
 	}
+	if c.cleansUp {
+		var release func()
+		ctx, release = sh.postponeSignals(ctx)
+		defer release()
+	}
 	var res result
 	sh.unreadable = wording.Paths{}
 	err = sh.interruptible(ctx, limit, func(ctx context.Context) (err error) {
 		res, err = c.run(ctx, sh, in)
 		return err
 	})
+	if c.cleansUp && errors.Is(err, context.Canceled) {
+		err = &interruptedError{err}
+	}
 	if err != nil {
 		return sh.fail(label, sh.explain(ctx, c, in, err))
 	}

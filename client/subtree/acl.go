@@ -12,6 +12,11 @@ const hiddenDigest = ":x"
 
 func isOpen(acl []client.ACL) bool { return len(acl) == 1 && acl[0] == client.OpenACL()[0] }
 
+// namesCreator reports whether servers would put the sender's logins into an ACL.
+func namesCreator(acl []client.ACL) bool {
+	return slices.ContainsFunc(acl, func(entry client.ACL) bool { return entry.ID.Scheme == "auth" })
+}
+
 // everyonesPerms returns what an ACL allows without a login, and from any address.
 func everyonesPerms(acl []client.ACL) (perms client.Perms) {
 	for _, entry := range acl {

@@ -5,10 +5,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
 // Change is a create or update that makes a znode match the export.
@@ -21,24 +19,7 @@ type Change struct {
 	Access  []string `json:"access,omitempty"` // of a node to create; empty for everyone
 	acl     []client.ACL
 	node    *input
-}
-
-// Compare reads exported nodes and calls fn for each one that is missing or has other
-// data. Access lists of existing nodes are not compared. fn may change the tree.
-func Compare(ctx context.Context, zk *client.Client, root string, in io.Reader, fn func(*Change) error) error {
-	return CompareBatches(ctx, zk, root, in, func(changes []*Change) error {
-		for _, c := range changes {
-			if err := fn(c); err != nil {
-				return c.node.wrapError(err)
-			}
-		}
-		return nil
-	})
-}
-
-// CompareBatches is like Compare, but calls fn with up to a few hundred changes, for Apply.
-func CompareBatches(ctx context.Context, zk *client.Client, root string, in io.Reader, fn func([]*Change) error) error {
-	return forEachBatch(newReader(in), fn, func(batch []*input) ([]*Change, error) { return compareBatch(ctx, zk, root, batch) })
+	session *client.Client // the import's second session, or nil
 }
 
 // forEachBatch passes the changes that find returns for each batch to fn, also those before an error.
@@ -58,21 +39,6 @@ func forEachBatch(r *reader, fn func([]*Change) error, find func([]*input) ([]*C
 			return err
 		}
 	}
-}
-
-// compareBatch returns the changes up to the first error.
-func compareBatch(ctx context.Context, zk *client.Client, root string, batch []*input) (changes []*Change, _ error) {
-	found, errs := make([]*Change, len(batch)), make([]error, len(batch))
-	parallel.For(len(batch), concurrencyMax, func(i int) { found[i], errs[i] = compare(ctx, zk, root, batch[i]) })
-	for i, c := range found {
-		if errs[i] != nil {
-			return changes, batch[i].wrapError(errs[i])
-		}
-		if c != nil {
-			changes = append(changes, c)
-		}
-	}
-	return changes, nil
 }
 
 // newCreate returns the change for a missing node.
@@ -109,8 +75,12 @@ func compareData(root string, n *input, read *client.Result) (*Change, error) {
 // sameData compares data. Unlike bytes.Equal, it distinguishes nil from empty data.
 func sameData(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
 
-// AddTo adds the change to a transaction, which fails if the node has changed since.
+// AddTo adds the change to a transaction, which fails if the node has changed since. If an
+// [Import] has opened a second session, that one sends the whole transaction.
 func (c *Change) AddTo(o *client.Ops) {
+	if c.session != nil {
+		o.SendWith(c.session)
+	}
 	if c.Create {
 		o.Create(c.Path, c.After, client.CreateOptions{ACL: c.acl})
 	} else {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
@@ -23,8 +22,6 @@ const (
 	// exactStepsMax limits the further steps that make counters exact. Locks and queues do not need
 	// that, and each step sends two events to every recursive watch.
 	exactStepsMax = 5000
-	// cleanupTime is how long Copy goes on after its context has ended.
-	cleanupTime = 30 * time.Second
 )
 
 var errTemporaryEntries = errors.New("not all copies have their final ACL; delete the copy, and try again")
@@ -42,8 +39,17 @@ type Copied struct {
 // the client may not read. It changes nothing if the servers hide digests.
 //
 // A large copy takes several transactions. Copy still gives the parents their final ACLs after ctx
-// has ended. It calls opening as an import calls [Import.Opening].
+// has ended. Without a login, it may open a second session, as an [Import] does. It never calls
+// opening, because it gives no permissions to everyone.
 func Copy(ctx context.Context, zk *client.Client, paths []string, to string, denied, opening func(path string)) (Copied, error) {
+	return CopyWithCounters(ctx, zk, paths, to, denied, Counters{})
+}
+
+// CopyWithCounters is Copy with the settings of counters. With a StepsMax, it warns of the counters
+// that need more steps. Without one, it refuses a copy that needs more than 10,000,000.
+func CopyWithCounters(
+	ctx context.Context, zk *client.Client, paths []string, to string, denied func(path string), counters Counters,
+) (Copied, error) {
 	if err := checkMissing(ctx, zk, to); err != nil {
 		return Copied{}, err
 	}
@@ -54,30 +60,44 @@ func Copy(ctx context.Context, zk *client.Client, paths []string, to string, den
 	if err != nil {
 		return Copied{}, err
 	}
-	if steps, costliest := p.planNeededCounters(); steps > copyStepsMax {
-		return Copied{}, fmt.Errorf("it takes %d steps to raise the sequence counters, most of them for %s, and the limit is %d; "+
-			"nothing was changed; use 'zabkeeper export', and 'zabkeeper import' with --counter-steps", steps, costliest.from, copyStepsMax)
+	if err := p.planCounters(counters.StepsMax); err != nil {
+		return Copied{}, err
 	}
-	p.planExactCounters(exactStepsMax, func(*copiedNode) int64 { return 1 })
-	g := grants{opening: opening}
+	announceSteps(counters.Announce, p.steps())
+	var g grants
+	defer g.close(ctx, zk)
 	created, err := p.create(ctx, zk, &g)
 	if err == nil {
-		err = p.raiseCounters(ctx, zk)
+		err = p.raiseCounters(ctx, g.session(zk))
 	}
 	done := Copied{Nodes: created}
 	if err == nil {
-		done.Warnings = p.warnings()
-	}
-	if ctx.Err() != nil {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
-		defer cancel()
+		done.Warnings = append(p.warnings(), p.expiryWarnings()...)
+	} else if created > 0 && len(g.pending) > 0 {
+		done.Warnings = []string{"the copy has the ACLs of the original, so it may take their owner's login to delete it"}
 	}
 	if revokeErr := g.revoke(ctx, zk); revokeErr != nil {
 		done.Warnings = append(done.Warnings, revokeErr.Error())
 		err = cmp.Or(err, errTemporaryEntries)
 	}
 	return done, err
+}
+
+// planCounters spends at most stepsMax steps, first on the order of queues. 0 is the default limit.
+func (p *copyPlan) planCounters(stepsMax int64) error {
+	steps, costliest := p.planNeededCounters()
+	exactSteps := int64(exactStepsMax)
+	switch {
+	case stepsMax > 0:
+		p.limitCounters(stepsMax)
+		exactSteps = min(exactSteps, stepsMax-p.steps())
+	case steps > copyStepsMax:
+		return fmt.Errorf("it takes %d steps to raise the sequence counters, most of them for %s, and the limit is %d; "+
+			"nothing was changed; allow them with --counter-steps, or give it a lower number, "+
+			"which puts new sequential children before the copied ones", steps, costliest.from, copyStepsMax)
+	}
+	p.planExactCounters(exactSteps, func(*copiedNode) int64 { return 1 })
+	return nil
 }
 
 // checkMissing lets createBatch conclude that a znode that exists is its own.
@@ -94,7 +114,7 @@ func (p *copyPlan) create(ctx context.Context, zk *client.Client, g *grants) (cr
 	var parents []parent
 	for _, n := range p.nodes {
 		if n.children > 0 {
-			parents = append(parents, parent{n.to, n.ACL})
+			parents = append(parents, parent{path: n.to, acl: n.ACL})
 		}
 	}
 	if err := g.prepare(ctx, zk, parents); err != nil {
@@ -110,11 +130,11 @@ func (p *copyPlan) create(ctx context.Context, zk *client.Client, g *grants) (cr
 			}
 			acl := n.ACL
 			if n.children > 0 {
-				acl = g.initialACL(parent{n.to, n.ACL})
+				acl = g.initialACL(parent{path: n.to, acl: n.ACL})
 			}
 			n.addCreate(&ops, acl)
 		}
-		if err := createBatch(ctx, zk, &ops); err != nil {
+		if err := createBatch(ctx, g.session(zk), &ops); err != nil {
 			return created, err
 		}
 		created += ops.Len()

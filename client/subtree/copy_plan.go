@@ -128,6 +128,24 @@ func (p *copyPlan) planNeededCounters() (steps int64, costliest *copiedNode) {
 	return steps, costliest
 }
 
+func (p *copyPlan) steps() (steps int64) {
+	for _, n := range p.nodes {
+		steps += n.steps()
+	}
+	return steps
+}
+
+// limitCounters gives up the counters that take the most steps, until the others fit into a budget.
+func (p *copyPlan) limitCounters(budget int64) {
+	bySteps := func(a, b *copiedNode) int { return cmp.Compare(a.steps(), b.steps()) }
+	for _, n := range slices.SortedStableFunc(slices.Values(p.nodes), bySteps) {
+		budget -= n.steps()
+		if budget < 0 {
+			n.counter = n.children
+		}
+	}
+}
+
 // planExactCounters raises as many counters to their original values as a budget allows.
 func (p *copyPlan) planExactCounters(budget int64, stepCost func(*copiedNode) int64) {
 	cost := func(n *copiedNode) int64 { return (n.Counter() - n.counter) * stepCost(n) }
@@ -159,13 +177,36 @@ func (p *copyPlan) warnings() (all []string) {
 		all = append(all, fmt.Sprintf("the server does not tell the kind of %s; "+
 			"a container or a node with a TTL among them has become an ordinary node", &p.unknownKinds))
 	}
-	var lower wording.Paths
+	var lower, disordered wording.Paths
 	for _, n := range p.lowerCounters() {
-		lower.Add(n.to)
+		if n.counter < n.needed {
+			disordered.Add(n.to)
+		} else {
+			lower.Add(n.to)
+		}
+	}
+	if disordered.Len() > 0 {
+		all = append(all, fmt.Sprintf("the sequence counter of %s needs more steps than --counter-steps allows, "+
+			"so new sequential children will sort before the copied ones, and may collide with them", &disordered))
 	}
 	if lower.Len() > 0 {
 		all = append(all, fmt.Sprintf("the sequence counter of %s is lower than the original's; "+
 			"locks and queues work there, but get numbers that were used before", &lower))
 	}
 	return all
+}
+
+// expiryWarnings names the copies that the servers may delete while their originals are in use.
+func (p *copyPlan) expiryWarnings() []string {
+	var expiring wording.Paths
+	for _, n := range p.nodes {
+		if n.Mode == client.ModeContainer || n.Mode == client.ModeTTL {
+			expiring.Add(n.to)
+		}
+	}
+	if expiring.Len() == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s can disappear, because the servers also delete the copies of containers "+
+		"and of nodes with a TTL; for a copy that lasts, use 'zabkeeper export'", &expiring)}
 }

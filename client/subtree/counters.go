@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"path"
 	"slices"
@@ -90,6 +89,16 @@ func raiseCounter(ctx context.Context, zk *client.Client, parent string, next in
 	}
 }
 
+// quietStepsMax is how many steps need no announcement. They take a fraction of a second.
+const quietStepsMax = 10_000
+
+func announceSteps(announce func(message string), steps int64) {
+	if announce != nil && steps > quietStepsMax {
+		announce(fmt.Sprintf("raising the sequence counters takes %d steps, so %d writes follow, "+
+			"which shorten the servers' history; --counter-steps sets a limit", steps, 2*steps))
+	}
+}
+
 // attemptsMax limits the attempts at one request. Without a limit, a request that is too long would be retried forever,
 // because the server closes the connection each time.
 const attemptsMax = 10
@@ -100,7 +109,10 @@ type Counters struct {
 	// StepsMax limits how many children Raise creates and deletes in all. If it is 0, the limit is 1,000,000, and 100 more
 	// for each sequential node of the input.
 	StepsMax int64
+	// Announce gets a message for people before Raise takes many steps. It may be nil.
+	Announce func(message string)
 
+	session         *client.Client   // the second session of an Import, or nil
 	next            map[string]int64 // the required counter, by the parent's path
 	exported        map[string]int64 // the counters that the input names, by path
 	sequentialNodes int64            // how many nodes of the input look sequential
@@ -115,16 +127,6 @@ const (
 	// timestampMin is the lowest number in a name that is taken for a Unix time rather than a sequence number.
 	timestampMin = 1_000_000_000
 )
-
-// CompareBatches is like the function CompareBatches, and also records the sequential nodes of the input, whether or not they are new.
-func (c *Counters) CompareBatches(ctx context.Context, zk *client.Client, root string, in io.Reader, fn func([]*Change) error) error {
-	return forEachBatch(newReader(in), fn, func(batch []*input) ([]*Change, error) {
-		for _, n := range batch {
-			c.record(root, &n.Node)
-		}
-		return compareBatch(ctx, zk, root, batch)
-	})
-}
 
 func (c *Counters) record(root string, n *Node) {
 	if c.next == nil {
@@ -148,6 +150,7 @@ func (c *Counters) record(root string, n *Node) {
 // Raise raises the counters above the nodes that were recorded, those that need the fewest steps first. If it cannot raise
 // one, it calls warn and goes on.
 func (c *Counters) Raise(ctx context.Context, zk *client.Client, warn func(error)) error {
+	zk = cmp.Or(c.session, zk)
 	parents := slices.Sorted(maps.Keys(c.next))
 	steps := make(map[string]int64, len(parents))
 	for _, parent := range parents {
@@ -159,6 +162,13 @@ func (c *Counters) Raise(ctx context.Context, zk *client.Client, warn func(error
 	}
 	slices.SortStableFunc(parents, func(a, b string) int { return cmp.Compare(steps[a], steps[b]) })
 	left := cmp.Or(c.StepsMax, stepsFixed+stepsPerNode*c.sequentialNodes)
+	var planned int64
+	for _, parent := range parents {
+		if planned+steps[parent] <= left {
+			planned += steps[parent]
+		}
+	}
+	announceSteps(c.Announce, planned)
 	for _, parent := range parents {
 		var err error
 		if steps[parent] > left {

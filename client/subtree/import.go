@@ -19,6 +19,9 @@ var ErrExposure = errors.New("everyone could read protected values")
 // Import imports one export into a tree that is protected and in use. Call CompareBatches, and make
 // its changes with Apply or in a transaction. Then raise the Counters, and call Finish, also after
 // an error. Existing nodes keep their ACLs.
+//
+// A new parent whose ACL would refuse its children gets a temporary entry for the client's login.
+// If the client has none, the import continues in a second session with a random login, until Finish.
 type Import struct {
 	Client *client.Client
 	Root   string
@@ -27,27 +30,31 @@ type Import struct {
 	// DryRun makes Apply a Rehearsal, and lets Finish change nothing.
 	DryRun   bool
 	Counters Counters
-	// Opening is called before the first parent is created with temporary permissions for everyone. They
-	// stay if the program ends before Finish. It may be nil.
+	// Opening is never called.
+	//
+	// Deprecated: An import no longer gives permissions to everyone.
 	Opening func(path string)
 
 	pool *parallel.Pool
 	// hasMultiRead is only known of zabkeeper. ZooKeeper before 3.6 hangs up on that request.
 	hasMultiRead bool
 
-	parents   map[string]bool // the paths in the input that have children; nil before the survey
-	grants    grants
-	rehearsal Rehearsal
-	refusals  refusals
+	parents    map[string]bool // the paths in the input that have children; nil before the survey
+	grants     grants
+	forCreator *input // the first new node whose ACL has the scheme auth
+	rehearsal  Rehearsal
+	refusals   refusals
 
 	otherACLs wording.Paths
 	hidden    wording.Paths // created with an x for their digests
 	system    wording.Paths
 }
 
-// CompareBatches is like the function CompareBatches, and also compares ACLs. It goes on after a
-// node that the client may not read. With Replace, it first reads the whole input, and returns
-// ErrExposure before any call of fn.
+func (im *Import) session() *client.Client { return im.grants.session(im.Client) }
+
+// CompareBatches reads exported nodes, and calls fn with up to a few hundred of those that are
+// missing or have other data. It goes on after a node that the client may not read. With Replace,
+// it first reads the whole input, and returns ErrExposure before any call of fn.
 func (im *Import) CompareBatches(ctx context.Context, in io.Reader, fn func([]*Change) error) error {
 	r := newReader(in)
 	defer r.close()
@@ -107,10 +114,10 @@ func (im *Import) survey(ctx context.Context, first []*input, r *reader) error {
 
 // wouldExpose reports whether a protected value would replace other data that everyone can read.
 func (im *Import) wouldExpose(ctx context.Context, n *input) (bool, error) {
-	acl, _, err := readACL(ctx, im.Client, join(im.Root, n.Path))
+	acl, _, err := readACL(ctx, im.session(), join(im.Root, n.Path))
 	var c *Change
 	if err == nil && everyoneCanRead(acl) {
-		c, err = compare(ctx, im.Client, im.Root, n)
+		c, err = compare(ctx, im.session(), im.Root, n)
 	}
 	if errors.Is(err, client.ErrNoNode) || errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrBadArguments) {
 		return false, nil // the comparison deals with these
@@ -133,7 +140,7 @@ func (im *Import) compareBatch(ctx context.Context, batch []*input) (changes []*
 			continue
 		}
 		if c.err == nil {
-			c.err = im.judge(n, c)
+			c.err = im.judge(ctx, n, c)
 		}
 		if c.err != nil {
 			stopErr = n.wrapError(c.err)
@@ -150,7 +157,7 @@ func (im *Import) compareBatch(ctx context.Context, batch []*input) (changes []*
 }
 
 // judge records what people must know about a node, or refuses it.
-func (im *Import) judge(n *input, c comparison) error {
+func (im *Import) judge(ctx context.Context, n *input, c comparison) error {
 	full := join(im.Root, n.Path)
 	if c.change != nil && within(realPath(im.Client, full), systemPath) && realPath(im.Client, im.Root) == "/" {
 		im.system.Add(full)
@@ -174,7 +181,12 @@ func (im *Import) judge(n *input, c comparison) error {
 	if sameACL(c.acl, wanted) {
 		return nil
 	}
-	if interrupted := im.parents[n.Path] && im.grants.adopt(parent{full, wanted}, c.acl); !interrupted {
+	if im.parents[n.Path] {
+		if c.acl, err = im.grants.adopt(ctx, im.Client, parent{path: full, acl: wanted}, c.acl); err != nil {
+			return err
+		}
+	}
+	if !sameACL(c.acl, wanted) {
 		im.otherACLs.Add(full)
 	}
 	return nil
@@ -187,14 +199,21 @@ func (im *Import) grantParents(ctx context.Context, changes []*Change) error {
 	for _, c := range changes {
 		if c.Create && im.parents[c.node.Path] {
 			creates = append(creates, c)
-			parents = append(parents, parent{c.Path, c.acl})
+			parents = append(parents, parent{path: c.Path, acl: c.acl})
+		}
+		if im.forCreator == nil && namesCreator(c.acl) {
+			im.forCreator = c.node
 		}
 	}
 	if err := im.grants.prepare(ctx, im.Client, parents); err != nil {
 		return err
 	}
-	if !im.DryRun {
-		im.grants.opening = im.Opening
+	if im.grants.second != nil && im.forCreator != nil { // the node would belong to the temporary login
+		return im.forCreator.wrapError(fmt.Errorf("%w: the scheme auth needs a login; log in with --auth", client.ErrInvalidACL))
+	}
+	im.Counters.session = im.grants.second
+	for _, c := range changes {
+		c.session = im.grants.second
 	}
 	for i, c := range creates {
 		c.acl = im.grants.initialACL(parents[i])
@@ -202,8 +221,11 @@ func (im *Import) grantParents(ctx context.Context, changes []*Change) error {
 	return nil
 }
 
-// Finish removes the permissions that the import has given itself to create children.
+// Finish removes the permissions that the import has given itself to create children, and ends its
+// second session. After ctx has ended, it goes on as long as the servers answer within 30 seconds.
 func (im *Import) Finish(ctx context.Context) error {
+	im.Counters.session = nil
+	defer im.grants.close(ctx, im.Client)
 	if im.DryRun {
 		return nil
 	}

@@ -20,7 +20,7 @@ func (im *Import) compareNodes(ctx context.Context, batch []*input) []comparison
 	im.pool.For(len(batch), func(i int) {
 		read := &reads[i]
 		read.Path = join(im.Root, batch[i].Path)
-		found[i].acl, read.Stat, read.Err = readACL(ctx, im.Client, read.Path)
+		found[i].acl, read.Stat, read.Err = readACL(ctx, im.session(), read.Path)
 	})
 	var small, others []*client.Result
 	for i := range reads {
@@ -37,7 +37,7 @@ func (im *Import) compareNodes(ctx context.Context, batch []*input) []comparison
 	}
 	im.pool.For(len(others), func(i int) {
 		read := others[i]
-		read.Data, read.Stat, read.Err = im.Client.Get(ctx, read.Path)
+		read.Data, read.Stat, read.Err = im.session().Get(ctx, read.Path)
 	})
 	for i, n := range batch {
 		c := &found[i]
@@ -60,7 +60,7 @@ func (im *Import) readTogether(ctx context.Context, reads []*client.Result) bool
 	for _, read := range reads {
 		request.Get(read.Path)
 	}
-	results, err := im.Client.MultiRead(ctx, &request)
+	results, err := im.session().MultiRead(ctx, &request)
 	if err != nil {
 		return false
 	}

@@ -33,9 +33,9 @@ func (im *Import) Apply(ctx context.Context, changes []*Change, made func(*Chang
 
 func (im *Import) send(ctx context.Context, changes []*Change) (int, error) {
 	if im.DryRun {
-		return im.rehearsal.Apply(ctx, im.Client, changes)
+		return im.rehearsal.Apply(ctx, im.session(), changes)
 	}
-	return Apply(ctx, im.Client, changes)
+	return Apply(ctx, im.session(), changes)
 }
 
 // settle deals with a change that has failed with err. It returns nil if the import can go on.
@@ -50,7 +50,7 @@ func (im *Import) settle(ctx context.Context, c *Change, err error, made func(*C
 		if !lost && !outdated {
 			return err
 		}
-		now, compareErr := compare(ctx, im.Client, im.Root, c.node)
+		now, compareErr := compare(ctx, im.session(), im.Root, c.node)
 		switch {
 		case lost && c.createdUnreadable(compareErr):
 			made(c)

@@ -21,7 +21,7 @@ type Node struct {
 	Counter *int64 `json:"counter,omitempty"`
 }
 
-// ErrInput says that what Compare reads is not an export.
+// ErrInput says that the input of an import is not an export.
 var ErrInput = errors.New("this is not an exported node")
 
 // concurrencyMax is how many nodes are read at a time.

@@ -49,14 +49,15 @@ func exportSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 
 // importSubtree answers with the changes that an import would make. When the browser sends their
 // digest, it makes exactly these, in one transaction.
-func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
+func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (_ any, err error) {
 	query := r.URL.Query()
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, dataMax))
 	if err != nil {
 		return nil, errImport
 	}
 	changes, ops := []*subtree.Change{}, client.Ops{}
-	im := subtree.Import{Client: c, Root: query.Get("path"), Replace: true}
+	im := subtree.Import{Client: c, Root: query.Get("path"), Replace: true, DryRun: true}
+	defer func() { err = errors.Join(err, im.Finish(ctx)) }()
 	err = im.CompareBatches(ctx, textfile.NewStrictReader(bytes.NewReader(body)), func(batch []*subtree.Change) error {
 		changes = append(changes, batch...)
 		for _, change := range batch {
@@ -79,13 +80,11 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 	if query.Get("apply") != digest {
 		return nil, errStale
 	}
-	if _, err = c.Multi(ctx, &ops); err == nil {
-		err = raiseCounters(ctx, &im)
+	im.DryRun = false
+	if _, err = c.Multi(ctx, &ops); err != nil {
+		return nil, err
 	}
-	// Also an action that has timed out must not leave a parent with its temporary permissions.
-	finishing, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
-	defer cancel()
-	return nil, errors.Join(err, im.Finish(finishing))
+	return nil, raiseCounters(ctx, &im)
 }
 
 func raiseCounters(ctx context.Context, im *subtree.Import) error {

@@ -92,16 +92,12 @@ func importOnPage(t *trial) {
 	}
 	require.Equal(t, http.StatusConflict, t.ask(route, export, &answer))
 	assert.Contains(t, answer.Error, "/copy/data/secret")
+	require.Equal(t, before, t.look("/copy"))
 
 	require.NoError(t, t.owner.Delete(t.Context(), t.root+"/copy/data/secret", client.AnyVersion))
 	require.Equal(t, http.StatusOK, t.ask(route, export, &answer))
 	assert.Regexp(t, `the ACL of 1 node \(\S+/data/public\) differs`, strings.Join(answer.Warnings, "\n"))
 	status := t.ask(route+"&apply="+answer.Digest, export, new(any))
-	if t.anonymous { // it is one transaction
-		assert.Equal(t, http.StatusForbidden, status)
-		assert.Equal(t, before.without("/data/secret"), t.look("/copy"))
-		return
-	}
 	assert.Equal(t, http.StatusOK, status)
 	assert.Equal(t, t.before.exported().without("/data/public"), t.look("/copy").exported().without("/data/public"))
 	t.wantQueueInOrder("/copy/data/queue")

@@ -126,9 +126,13 @@ func look(t *testing.T, c *client.Client, top string) picture {
 		}
 		require.NoError(t, err)
 		acl, _, err := c.GetACL(t.Context(), top+relative)
+		if errors.Is(err, client.ErrNoNode) { // a killed command's last write may arrive late
+			continue
+		}
 		require.NoError(t, err)
 		z := znode{Data: data, ACL: aclText(acl), Counter: (stat.Cversion + stat.NumChildren) / 2}
-		if mode, ttl, err := c.Kind(t.Context(), top+relative); !errors.Is(err, client.ErrUnsupported) {
+		mode, ttl, err := c.Kind(t.Context(), top+relative)
+		if !errors.Is(err, client.ErrUnsupported) && !errors.Is(err, client.ErrNoNode) {
 			require.NoError(t, err)
 			z.Kind = fmt.Sprint(mode, ttl)
 		}
@@ -137,7 +141,9 @@ func look(t *testing.T, c *client.Client, top string) picture {
 		}
 		p[relative] = z
 		names, err := c.Children(t.Context(), top+relative)
-		require.NoError(t, err)
+		if !errors.Is(err, client.ErrNoNode) {
+			require.NoError(t, err)
+		}
 		for _, name := range names {
 			todo = append(todo, relative+"/"+name)
 		}

@@ -63,6 +63,7 @@ type trial struct {
 	requests atomic.Int32
 	restart  chan chan struct{}
 	restarts int
+	process  atomic.Pointer[os.Process] // of the command that runs
 }
 
 func newTrial(t *testing.T, s *server, c condition, number int) *trial {
@@ -161,7 +162,10 @@ func (t *trial) finish(cmd *exec.Cmd) (o outcome) {
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	var err error
-	t.while(func() { err = cmd.Run() })
+	require.NoError(t, cmd.Start())
+	t.process.Store(cmd.Process)
+	defer t.process.Store(nil)
+	t.while(func() { err = cmd.Wait() })
 	if _, failed := errors.AsType[*exec.ExitError](err); !failed {
 		require.NoError(t, err)
 	}

@@ -16,16 +16,8 @@ import (
 
 func importCopy(t *trial) {
 	o := t.run(t.exportAsOwner(), "import", t.at("/copy"))
-	want := t.before.exported()
-	assert.Equal(t, t.anonymous, strings.Contains(o.stderr, "gives everyone the permissions cdra"))
-	if t.anonymous { // only its owner may create the children of the secret
-		assert.Equal(t, 1, o.status)
-		assert.Contains(t, o.stderr, "permission denied for 1 node (/data/secret/key)")
-		want = want.without("/data/secret/key")
-	} else {
-		assert.Zero(t, o.status)
-	}
-	assert.Equal(t, want, t.look("/copy").exported())
+	assert.Zero(t, o.status)
+	assert.Equal(t, t.before.exported(), t.look("/copy").exported())
 	t.wantQueueInOrder("/copy/data/queue")
 }
 
@@ -89,7 +81,6 @@ func copyReadable(t *trial) {
 	t.before = t.look("/app")
 	o := t.shell("cp", "-r", t.path("/app"), t.path("/copy"))
 	t.wantSecretNamed(o)
-	assert.Equal(t, t.anonymous, strings.Contains(o.stderr, "gives everyone the permissions cdra"))
 	assert.Equal(t, t.readable(), t.look("/copy"))
 }
 
@@ -137,14 +128,7 @@ func protectAll(t *trial) {
 }
 
 func deleteAtOnce(t *trial) {
-	o := t.shell("deleteall", t.path("/app"))
-	tookSteps := t.server.isZooKeeper && strings.Contains(o.stderr, "incomplete") // because of the busy lock
-	if t.anonymous && !tookSteps {
-		assert.Equal(t, 1, o.status)
-		t.wantUnchanged()
-		return
-	}
-	t.wantDeletedAsFarAsAllowed(o)
+	t.wantAllOrNothingDeleted(t.shell("deleteall", t.path("/app")))
 }
 
 // deleteQuietPart leaves out the busy lock, so that ZooKeeper too needs only one transaction.
@@ -162,16 +146,17 @@ func deleteQuietPart(t *trial) {
 }
 
 func deleteInBatches(t *trial) {
-	t.wantDeletedAsFarAsAllowed(t.shell("deleteall", "-b", "3", t.path("/app")))
+	t.wantAllOrNothingDeleted(t.shell("deleteall", "-b", "3", t.path("/app")))
 }
 
-func (t *trial) wantDeletedAsFarAsAllowed(o outcome) {
+func (t *trial) wantAllOrNothingDeleted(o outcome) {
 	t.Helper()
-	t.wantSecretNamed(o)
-	left := t.look("/app").without("/locks").paths("")
 	if t.anonymous {
-		assert.Equal(t, []string{"", "/data", "/data/secret", "/data/secret/key"}, left)
+		assert.Equal(t, 1, o.status)
+		assert.Contains(t, o.stderr, "permission denied")
+		t.wantUnchanged()
 	} else {
+		assert.Zero(t, o.status)
 		assert.Empty(t, t.look("/app"))
 	}
 }

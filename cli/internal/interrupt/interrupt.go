@@ -1,0 +1,73 @@
+// Package interrupt lets a command clean up before a signal ends it.
+//
+// Contract. The first INT, TERM or HUP only cancels a context, and a second one ends the process at
+// once. A signal that is ignored, as HUP is under nohup, stays ignored.
+package interrupt
+
+import (
+	"context"
+	"io"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+)
+
+// echoTime is how long further signals count as the first one. The program timeout, for example,
+// signals its child and then the child's group.
+const echoTime = 50 * time.Millisecond
+
+// Catch returns a context that a signal cancels. Call release once, after the cleanup. It returns
+// that signal, or nil. Until then, a write to a closed pipe fails instead of ending the process.
+func Catch(ctx context.Context) (_ context.Context, release func() os.Signal) {
+	ctx, cancel := context.WithCancel(ctx)
+	signals := make(chan os.Signal, 2)
+	for _, s := range []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP} {
+		if !signal.Ignored(s) {
+			signal.Notify(signals, s)
+		}
+	}
+	brokenPipes := make(chan os.Signal, 1)
+	signal.Notify(brokenPipes, syscall.SIGPIPE)
+	caught := make(chan os.Signal)
+	go func() {
+		first := <-signals
+		arrived := time.Now()
+		cancel()
+		for s := range signals {
+			// When a terminal closes, its shell sends HUP, and the kernel does when that shell has ended.
+			isEcho := s == first && (s == syscall.SIGHUP || time.Since(arrived) < echoTime)
+			if !isEcho {
+				Exit(s)
+			}
+		}
+		caught <- first
+	}()
+	return ctx, func() os.Signal {
+		signal.Stop(brokenPipes)
+		signal.Stop(signals)
+		close(signals)
+		return <-caught
+	}
+}
+
+// Exit ends the process by a signal. After an ordinary exit, a shell would go on with its script.
+func Exit(s os.Signal) {
+	signal.Reset(s)
+	if self, err := os.FindProcess(os.Getpid()); err == nil && self.Signal(s) == nil {
+		time.Sleep(100 * time.Millisecond) // another thread may receive it
+	}
+	number, _ := s.(syscall.Signal)
+	os.Exit(128 + int(number))
+}
+
+// Reader reads from in, and fails when ctx ends, even while in blocks.
+func Reader(ctx context.Context, in io.Reader) io.Reader {
+	r, w := io.Pipe()
+	context.AfterFunc(ctx, func() { _ = w.CloseWithError(ctx.Err()) })
+	go func() {
+		_, err := io.Copy(w, in)
+		_ = w.CloseWithError(err)
+	}()
+	return r
+}

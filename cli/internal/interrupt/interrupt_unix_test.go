@@ -1,0 +1,54 @@
+//go:build unix
+
+package interrupt
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestMain can stand for a command that waits for its input, and whose cleanup never ends.
+func TestMain(m *testing.M) {
+	if os.Getenv("INTERRUPT_TEST_COMMAND") == "" {
+		os.Exit(m.Run())
+	}
+	ctx, _ := Catch(context.Background())
+	fmt.Println("ignores HUP:", signal.Ignored(syscall.SIGHUP))
+	_, err := io.ReadAll(Reader(ctx, os.Stdin))
+	fmt.Println(err)
+	time.Sleep(time.Minute)
+}
+
+func TestSecondSignalEndsACommandUnderNohup(t *testing.T) {
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", `trap '' HUP; exec "$0"`, os.Args[0])
+	cmd.Env = append(os.Environ(), "INTERRUPT_TEST_COMMAND=1")
+	_, err := cmd.StdinPipe()
+	require.NoError(t, err)
+	stdout, err := cmd.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
+	lines := bufio.NewScanner(stdout)
+	require.True(t, lines.Scan())
+	require.Equal(t, "ignores HUP: true", lines.Text())
+
+	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
+	require.True(t, lines.Scan())
+	require.Equal(t, "context canceled", lines.Text())
+
+	go func() {
+		for cmd.Process.Signal(syscall.SIGTERM) == nil {
+			time.Sleep(echoTime)
+		}
+	}()
+	require.Regexp(t, "terminated|status 143", cmd.Wait())
+}

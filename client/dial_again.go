@@ -1,0 +1,26 @@
+package client
+
+import (
+	"context"
+	"slices"
+)
+
+// DialAgain opens another session with this client's options and logins, for example to add a
+// login that the first session must not get. The new client does not call Options.OnState.
+func (c *Client) DialAgain(ctx context.Context) (*Client, error) {
+	o := c.opt
+	o.TLS = nil // the dialer has it already
+	o.OnState = func(StateChange) {}
+	if !c.hasReplyLimit {
+		o.ReplyBytesMax = 0
+	}
+	other, err := newClient(o)
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	other.credentials = slices.Clone(c.credentials)
+	other.logins = slices.Clone(c.logins)
+	c.mu.Unlock()
+	return other.start(ctx)
+}

@@ -1,0 +1,79 @@
+package subtree_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/subtree"
+)
+
+const readOnlyQueue = `{"path":"/","acl":["world:anyone:r"]} {"path":"/job-0000000007"}`
+
+func (f fixture) aclOf(path string) string {
+	f.Helper()
+	acl, _, err := f.zk.GetACL(f.Context(), path)
+	require.NoError(f, err)
+	var entries []string
+	for _, entry := range acl {
+		entries = append(entries, entry.String())
+	}
+	return strings.Join(entries, ",")
+}
+
+func TestImportWithoutALoginInTheCallersTransaction(t *testing.T) {
+	f := start(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	im := subtree.Import{Client: f.zk, Root: "/app"}
+	var ops client.Ops
+	require.NoError(t, im.CompareBatches(ctx, strings.NewReader(readOnlyQueue), func(changes []*subtree.Change) error {
+		for _, c := range changes {
+			c.AddTo(&ops)
+		}
+		return nil
+	}))
+	_, err := f.zk.Multi(ctx, &ops)
+	require.NoError(t, err)
+	require.NoError(t, im.Counters.Raise(ctx, f.zk, func(err error) { t.Error(err) }))
+	require.Equal(t, "world:anyone:r,digest:zabkeeper-temporary:x:cdra", f.aclOf("/app"))
+	_, err = f.zk.Create(ctx, "/app/x", nil, client.CreateOptions{})
+	require.ErrorIs(t, err, client.ErrNoAuth, "the caller's session still has no login")
+
+	cancel()
+	require.NoError(t, im.Finish(ctx))
+	require.Equal(t, "world:anyone:r", f.aclOf("/app"))
+}
+
+func TestTemporaryLoginOwnsNoZnode(t *testing.T) {
+	_, err := start(t).importAll(readOnlyQueue + `{"path":"/mine","acl":["auth::cdrwa"]}`)
+	require.ErrorIs(t, err, client.ErrInvalidACL)
+}
+
+func TestImportRemovesOnlyItsOwnLeftovers(t *testing.T) {
+	f := start(t)
+	require.NoError(t, f.zk.AddAuth(t.Context(), "digest", []byte("me:secret")))
+	for extra, kept := range map[string]string{
+		",auth::cdra":                          "",
+		",world:anyone:cdra":                   "",
+		",ip:127.0.0.1:cdra":                   ",ip:127.0.0.1:cdra",
+		",digest:me:other=:cdra":               ",digest:me:other=:cdra",
+		",auth::cdra,digest:worker:hash=:cdra": ",digest:worker:hash=:cdra",
+	} {
+		const final = "world:anyone:cra"
+		acl, err := client.ParseACL(final + extra)
+		require.NoError(t, err)
+		_, err = f.zk.Create(t.Context(), "/app", nil, client.CreateOptions{ACL: acl})
+		require.NoError(t, err)
+		_, err = f.importAll(`{"path":"/","acl":["` + final + `"]} {"path":"/child"}`)
+		require.NoError(t, err)
+		require.Equal(t, final+kept, f.aclOf("/app"))
+
+		_, err = f.zk.SetACL(t.Context(), "/app", client.OpenACL(), client.AnyVersion)
+		require.NoError(t, err)
+		f.remove("/app")
+	}
+}

@@ -1,0 +1,67 @@
+package subtree
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"sync"
+
+	"github.com/zabkeeper/zabkeeper/client"
+)
+
+// ownEntries tells this client's temporary ACL entries from other users' entries with the same
+// permissions. The zero value is ready to use.
+type ownEntries struct {
+	mu    sync.Mutex
+	known map[client.ID]bool
+}
+
+// without returns a parent's current ACL without the temporary entries after its final ones.
+func (o *ownEntries) without(ctx context.Context, zk *client.Client, p parent, current []client.ACL) ([]client.ACL, error) {
+	if p.takesEveryonesChildren() || len(current) <= len(p.acl) || !slices.Equal(current[:len(p.acl)], p.acl) {
+		return current, nil
+	}
+	others := slices.Clone(p.acl)
+	for _, entry := range current[len(p.acl):] {
+		own, err := o.has(ctx, zk, p.path, entry)
+		if err != nil {
+			return nil, err
+		}
+		if !own {
+			others = append(others, entry)
+		}
+	}
+	return others, nil
+}
+
+// has lets the servers decide, because only they know how logins become the IDs of entries.
+func (o *ownEntries) has(ctx context.Context, zk *client.Client, parent string, entry client.ACL) (bool, error) {
+	switch {
+	case entry.Perms != grantPerms, entry.ID.Scheme == "ip":
+		return false, nil
+	case entry.ID.Scheme == "world": // version 0.12.0 added it for a client without a login
+		return true, nil
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if own, known := o.known[entry.ID]; known {
+		return own, nil
+	}
+	place := path.Join(parent, fillerName)
+	// A super user passes without an entry, and so would pass with anyone's.
+	refusal, err := tryChildren(ctx, zk, place, client.ReadACL())
+	own := false
+	if errors.Is(refusal, client.ErrNoAuth) {
+		refusal, err = tryChildren(ctx, zk, place, []client.ACL{entry})
+		own = refusal == nil
+	}
+	if err != nil || errors.Is(refusal, client.ErrQuotaExceeded) { // another parent may have room
+		return false, err
+	}
+	if o.known == nil {
+		o.known = map[client.ID]bool{}
+	}
+	o.known[entry.ID] = own
+	return own, nil
+}

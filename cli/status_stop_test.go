@@ -13,6 +13,12 @@ func TestMayStopSucceedsOnlyWhenConfirmed(t *testing.T) {
 		no  = `{"number":1,"leader":1,"serving":true,"margin":{"servers":[{"number":2,"why":"server 3 lags"}]}}`
 	)
 	const (
+		pending  = `{"number":1,"margin":{"servers":[{"number":1,"may_stop":true,"pending":true}]}}`
+		blocked  = `{"number":1,"margin":{"servers":[{"number":1,"why":"a port is closed"}]}}`
+		rejected = `{"number":1,"figures":{},"observations":[{"code":"renewal_rejected","evidence":"no chain"}],` +
+			`"margin":{"servers":[{"number":1,"may_stop":true}]}}`
+	)
+	const (
 		inSync = `"up_to_date":true,"zxid":"0x900000000"`
 		lags   = `"up_to_date":true,"zxid":"0x0"`
 	)
@@ -27,6 +33,8 @@ func TestMayStopSucceedsOnlyWhenConfirmed(t *testing.T) {
 	}{
 		{"leader", yes, yes, "2", 0, "server 2 may stop: fine\n"},
 		{"leader", yes, no, "2", 1, "do not stop server 2: server 3 lags\n"},
+		{"leader", blocked, pending, "1", 1, "do not stop server 1: a port is closed"},
+		{"leader", rejected, rejected, "1", 0, "server 1 would not come back"},
 		{"leader", yes, "", "2", 1, "no longer leads"},
 		{"leader", yes, `{"number":1,"leader":3}`, "2", 1, "no longer leads"},
 		{"leader", old, yes, "1", 1, "it is the only server"},

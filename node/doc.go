@@ -16,6 +16,7 @@
 //	shedder              closes connections at the limits for unread output and watches
 //	one per slow client  sends what its socket did not accept at once, short-lived
 //	peer transport       sockets to other servers; calls the engine
+//	peer watch           on a leader, starts a short-lived goroutine for each trial of a link
 //
 // With little load, a goroutine that has input for the loop makes the loop's step itself; see
 // the type loop.

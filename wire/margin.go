@@ -13,6 +13,9 @@ type StopVerdict struct {
 	MayStop bool   `json:"may_stop"`
 	Why     string `json:"why"`
 	Doubt   string `json:"doubt,omitempty"` // why this voter does not count, such as "is catching up"
+	// Pending is set for a leader while the other voters are still trying connections on which
+	// this verdict depends; since 0.13.0.
+	Pending bool `json:"pending,omitempty"`
 }
 
 // Of returns the verdict on a server, or nil if there is none. m may be nil.

@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/serverzero"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -22,6 +23,13 @@ import (
 
 // rollCallTimeout is how long a leader waits for its voters to store a test record before it answers the four-letter word roll.
 const rollCallTimeout = 2 * time.Second
+
+const (
+	// trialsTimeout is how long the command waits for connections that the voters are still trying
+	// after that. Where packets are dropped, they give up after about eight seconds.
+	trialsTimeout = 20 * time.Second
+	trialsEvery   = 250 * time.Millisecond
+)
 
 // stopCheck implements status --may-stop.
 type stopCheck struct {
@@ -96,12 +104,40 @@ func (check *stopCheck) ask(ctx context.Context) (*wire.StopVerdict, error) {
 	}
 	self, err := check.askForMargin(ctx, leader)
 	if err != nil {
-		return nil, console.Exit(console.StatusFailed, fmt.Errorf("cannot tell whether server %s may stop: %w", check.server, err))
+		return nil, check.cannotTell(err)
 	}
 	if verdict := self.Margin.Of(check.number(ctx, self.Cluster)); verdict != nil {
-		return verdict, nil
+		return check.awaitTrials(ctx, leader, verdict)
 	}
 	return nil, fmt.Errorf("this cluster has no server %s; 'zabkeeper node list' shows its servers", check.server)
+}
+
+// awaitTrials returns the leader's verdict on itself, once a yes no longer depends on connections
+// that are being tried. It asks with the word self, because roll would begin new trials.
+func (check *stopCheck) awaitTrials(ctx context.Context, leader *diagnosis.Server, verdict *wire.StopVerdict) (*wire.StopVerdict, error) {
+	if !verdict.MayStop || !verdict.Pending {
+		return verdict, nil
+	}
+	_, _ = fmt.Fprintln(check.env.Stderr, "Waiting for the other voters, which are still trying to connect to each other.")
+	ctx, cancel := context.WithTimeout(ctx, trialsTimeout)
+	defer cancel()
+	for verdict.MayStop && verdict.Pending && wait.For(trialsEvery, ctx.Done()) {
+		self, err := check.asker(check.timeout).Self(context.WithoutCancel(ctx), leader.Address)
+		if err != nil {
+			return nil, check.cannotTell(err)
+		}
+		if self.Number != leader.Self.Number { // another server behind the same address
+			continue
+		}
+		if verdict = self.Margin.Of(self.Number); verdict == nil {
+			return nil, check.cannotTell(fmt.Errorf("%s no longer leads; ask again", leader.Address))
+		}
+	}
+	return verdict, nil
+}
+
+func (check *stopCheck) cannotTell(why error) error {
+	return console.Exit(console.StatusFailed, fmt.Errorf("cannot tell whether server %s may stop: %w", check.server, why))
 }
 
 // whyNoLeader also names a failure of TLS, because a script that waits for a yes would otherwise wait forever without a hint.

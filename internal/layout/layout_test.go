@@ -43,7 +43,8 @@ var allowedImports = map[string][]string{
 	"internal/access":             {"wire"},
 	"cli/operate/balancer/routes": {},
 	"node/internal/roster":        {"zab", "tree", "wire"},
-	"node/replica":                {"node/internal/digests", "node/internal/results", "node/internal/roster", "zab", "election", "tree", "wire"},
+	"node/internal/succession":    {"zab"},
+	"node/replica":                {"node/internal/digests", "node/internal/results", "node/internal/roster", "node/internal/succession", "zab", "election", "tree", "wire"},
 	"node/worker":                 {},
 	"migration/standin":           {"zab", "wire/zookeeper"},
 	"node/latency":                {},
@@ -65,7 +66,7 @@ var allowedImports = map[string][]string{
 }
 
 // pure packages hold no clock, goroutine, lock, I/O, logger or global random.
-var pure = []string{"internal/access", "internal/carry", "internal/ledger", "internal/steering", "node/internal/results", "internal/memberlist", "internal/deviation", "internal/leaderport", "zab", "zab/zxid", "zab/record", "zab/quorum", "zab/internal/nodetable", "election", "tree", "wire", "wire/zookeeper", "node/internal/digests", "node/internal/flow", "node/internal/roster", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
+var pure = []string{"internal/access", "internal/carry", "internal/ledger", "internal/steering", "node/internal/results", "internal/memberlist", "internal/deviation", "internal/leaderport", "zab", "zab/zxid", "zab/record", "zab/quorum", "zab/internal/nodetable", "election", "tree", "wire", "wire/zookeeper", "node/internal/digests", "node/internal/flow", "node/internal/roster", "node/internal/succession", "node/replica", "migration/standin", "cli/operate/balancer/routes"}
 
 // stepped packages run in the simulator as they are: what goroutines do is cut into steps,
 // and bytes, time and randomness come from outside (package worker).

@@ -90,6 +90,9 @@ func (m *Monitor) observeService(found *observations) {
 	default:
 		found.add(diagnosis.NoService, "%s", cmp.Or(status.Role.Why, "it has no leader, or is still catching up"))
 	}
+	for _, text := range m.failedDials() {
+		found.add(diagnosis.NoService, "it %s", text)
+	}
 	if status.membersDiffer {
 		found.add(diagnosis.MembersDiffer, "%s", status.Waiting)
 	}

@@ -1,0 +1,25 @@
+package resolver
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"time"
+)
+
+// Refresh waits up to timeout for a new lookup of HOST:PORT. A single Dial waits so briefly that it
+// may miss a change of the name.
+func Refresh(ctx context.Context, timeout time.Duration, address string) {
+	name, _, _ := net.SplitHostPort(address) // Dial reports a malformed address
+	if _, err := netip.ParseAddr(name); err == nil || name == "" {
+		return
+	}
+	defaultResolver.mu.Lock()
+	done := defaultResolver.startLookup(name).done
+	defaultResolver.mu.Unlock()
+	select {
+	case <-done:
+	case <-time.After(timeout):
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,98 @@
+package monitor
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/node/internal/succession"
+	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/state"
+)
+
+const (
+	// peersEvery is how often the monitor looks for due trials and failed dials.
+	peersEvery = 5 * time.Second
+	// outageLogEvery is how often it logs failed dials while their number stays the same.
+	outageLogEvery = time.Minute
+)
+
+// peerWatch is what WatchPeers shares with the answers.
+type peerWatch struct {
+	transport atomic.Pointer[peer.Transport]
+	woken     chan struct{}
+}
+
+// wake makes WatchPeers begin the trials that are due.
+func (w *peerWatch) wake() {
+	select {
+	case w.woken <- struct{}{}:
+	default:
+	}
+}
+
+// WatchPeers has a leader's voters try the links of the next election, and logs the failed dials of
+// a server without a leader. It returns when the server has ended, and t is closed.
+func (m *Monitor) WatchPeers(t *peer.Transport) {
+	m.peers.transport.Store(t)
+	var trials sync.WaitGroup
+	defer trials.Wait()
+	var outage outageLog
+	for tick := time.Tick(peersEvery); ; {
+		select {
+		case <-m.ended:
+			return
+		case <-m.peers.woken:
+		case now := <-tick:
+			for _, text := range outage.due(m.failedDials(), now) {
+				m.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("connection", text).Msg("cannot connect to another server")
+			}
+		}
+		if m.role() != role.Leader {
+			continue
+		}
+		var due []*succession.Link
+		m.runInLoop(func(r *replica.Replica) { due = r.Succession().Begin() })
+		for _, l := range due {
+			trials.Go(func() {
+				obstacle := t.TryLink(l.Follower, l.Candidate)
+				m.runInLoop(func(*replica.Replica) { l.Finish(obstacle) })
+				m.peers.wake() // a roll call may have demanded a newer trial
+			})
+		}
+	}
+}
+
+// failedDials returns what may explain why this server lacks a leader. While it serves, a failed
+// dial only means that another server is down, which status reports anyway.
+func (m *Monitor) failedDials() []string {
+	t, mode := m.peers.transport.Load(), m.state.Mode()
+	if t == nil || m.engine.Stopping() || mode != state.Closed && mode != state.ReadOnly {
+		return nil
+	}
+	return t.FailedDials()
+}
+
+// outageLog decides when to log failed dials.
+type outageLog struct {
+	lasts    bool // the previous check has found failures too
+	logged   int
+	loggedAt time.Time
+}
+
+// due returns nothing at the first check, because dials also fail during a normal election or start.
+func (o *outageLog) due(failed []string, now time.Time) []string {
+	if len(failed) == 0 || !o.lasts {
+		*o = outageLog{lasts: len(failed) > 0}
+		return nil
+	}
+	if len(failed) <= o.logged && now.Sub(o.loggedAt) < outageLogEvery {
+		return nil
+	}
+	o.logged = len(failed)
+	o.loggedAt = now
+	return failed
+}

@@ -1,0 +1,119 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"regexp"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// dialStep is a step in opening a connection to another server.
+type dialStep string
+
+const (
+	stepLookup dialStep = "name lookup"
+	stepTCP    dialStep = "TCP connection"
+	stepTLS    dialStep = "TLS handshake"
+	stepLogin  dialStep = "login"
+	stepHello  dialStep = "hello"
+)
+
+// stepOfDial returns the step in which Options.Dial has failed.
+func stepOfDial(err error) dialStep {
+	if _, is := errors.AsType[*net.DNSError](err); is {
+		return stepLookup
+	}
+	if op, is := errors.AsType[*net.OpError](err); is && op.Op == "dial" {
+		return stepTCP
+	}
+	return stepTLS
+}
+
+func isTimeout(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// repeatedWords matches the beginning of an error that adds nothing to the address and the step.
+var repeatedWords = regexp.MustCompile(`^(peer|TLS with \S+): `)
+
+// describeFailure continues the words "cannot connect to server N".
+func describeFailure(address string, step dialStep, err error) string {
+	if _, is := errors.AsType[*EncryptionError](err); is { // a refusal can arrive in a later step
+		step = stepTLS
+	}
+	if lookup, is := errors.AsType[*net.DNSError](err); is {
+		err = errors.New(lookup.Err)
+	} else if isTimeout(err) {
+		return fmt.Sprintf("at %s: the %s timed out", address, step)
+	} else if code, is := errors.AsType[syscall.Errno](err); is {
+		err = code // without the local port, which differs in each attempt
+	}
+	return fmt.Sprintf("at %s: the %s failed: %s", address, step, repeatedWords.ReplaceAllString(err.Error(), ""))
+}
+
+// failedDialLifetime is how long a failure is shown. A leader_port may never be dialled again.
+const failedDialLifetime = time.Minute
+
+// failedDials has the last dial of each peer's ports, if it has failed recently.
+type failedDials struct {
+	mu   sync.Mutex
+	last map[peerPort]failedDial
+}
+
+type peerPort struct {
+	id   zxid.ServerID
+	port port
+}
+
+type failedDial struct {
+	at   time.Time
+	text string
+}
+
+func (f failedDial) isRecent() bool { return time.Since(f.at) < failedDialLifetime }
+
+// note records the end of a dial. A refused hello shows that the connection works, and the Handler
+// reports it.
+func (d *failedDials) note(to peerPort, address string, step dialStep, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err == nil || errors.Is(err, ErrHello) {
+		if _, wasDown := d.last[to]; wasDown { // that also explains a failure at the other port
+			delete(d.last, peerPort{to.id, portLeader})
+		}
+		delete(d.last, to)
+		return
+	}
+	if d.last == nil {
+		d.last = map[peerPort]failedDial{}
+	}
+	maps.DeleteFunc(d.last, func(_ peerPort, f failedDial) bool { return !f.isRecent() })
+	text := fmt.Sprintf("cannot connect to the %v of server %d %s", to.port, to.id, describeFailure(address, step, err))
+	d.last[to] = failedDial{time.Now(), text}
+}
+
+// FailedDials says, for each peer to which this server has recently failed to connect, at which
+// port and in which step.
+func (t *Transport) FailedDials() (texts []string) {
+	ids := slices.Sorted(maps.Keys(t.roster.Load().peers))
+	t.failedDials.mu.Lock()
+	defer t.failedDials.mu.Unlock()
+	for _, id := range ids {
+		for _, p := range []port{portServer, portLeader} {
+			if f := t.failedDials.last[peerPort{id, p}]; f.isRecent() {
+				texts = append(texts, f.text)
+				break
+			}
+		}
+	}
+	return texts
+}

@@ -118,9 +118,21 @@ func (l *links) requestHistory(w *standin.Work, after zxid.Zxid) bool {
 	id, ok := l.linked[w.Copy]
 	if ok {
 		l.expected.Store(&expected{id, w.Disk})
-		l.transport.Send(id, []zab.Message{{Kind: fetchKind, Payload: binary.BigEndian.AppendUint64(nil, uint64(after))}})
+		l.transport.Send(id, []zab.Message{fetchMessage(after)})
 	}
 	return ok
+}
+
+func fetchMessage(after zxid.Zxid) zab.Message {
+	return zab.Message{Kind: fetchKind, Payload: binary.BigEndian.AppendUint64(nil, uint64(after))}
+}
+
+// fetchedAfter decodes a fetchMessage. It returns 0 for that of an earlier version, which has no zxid.
+func fetchedAfter(m *zab.Message) zxid.Zxid {
+	if len(m.Payload) != 8 {
+		return 0
+	}
+	return zxid.Zxid(binary.BigEndian.Uint64(m.Payload))
 }
 
 // ElectionMessage implements peer.Handler.
@@ -244,10 +256,7 @@ func (l *links) Messages(id zab.LinkID, all []*zab.Message) {
 				}
 			})
 		case fetchKind:
-			after := zxid.Zxid(0) // earlier versions do not say it
-			if len(message.Payload) == 8 {
-				after = zxid.Zxid(binary.BigEndian.Uint64(message.Payload))
-			}
+			after := fetchedAfter(message)
 			l.post(func(s *server) {
 				l.sending.Go(func() { s.send(id, after) })
 			})

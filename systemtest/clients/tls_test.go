@@ -6,6 +6,7 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -86,6 +87,20 @@ func TestClientsWithTLS(t *testing.T) {
 			"-server", servers)
 		shell := command(t, "java", java(jars, args...)...)
 		wantAll(t, typeInto(t, shell, "create /java data", "whoami"), "Created /java", "CN=client")
+	})
+	// If the client misses the end of its connection, it keeps writing, and the drain runs out of time.
+	t.Run("Java on a server that stops", func(t *testing.T) {
+		server := cluster.Servers[0]
+		args := append(secureJava(dir), "BusyWriter", server.Client)
+		newest := processes.Prepared(t, "../compatibility/zookeeper_jars.sh", "3.9.6") // Debian's client notices the alert
+		writer := command(t, "java", java(processes.Compile(t, newest, "BusyWriter.java"), args...)...)
+		serve(t, writer, map[string]func(string){"stop": func(string) {
+			server.Signal(syscall.SIGTERM)
+			server.Wait()
+		}})
+		cluster.Start(server)
+		cluster.AwaitServing(server)
+		require.NotContains(t, server.ReadLog(), "may or may not be carried out")
 	})
 	t.Run("Curator", func(t *testing.T) { testCurator(t, cluster, secureJava(dir)...) })
 	t.Run("go-zookeeper", func(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -33,10 +32,7 @@ func useTLSAndLittleMemory(f *fixture, specs []processes.Spec) {
 	require.NoError(f, os.WriteFile(nodes, []byte(table.String()), 0o644))
 	// The backup follows the cluster from the clients' machine, so it needs a server's certificate for that address.
 	processes.Must(f, processes.Binary, "cert", "--nodes", nodes, "--dir", f.certificates, "--host", f.namespaces.ClientHost())
-	dialer := tls.Dialer{Config: f.clientTLS()}
-	f.dial = func(ctx context.Context, address string) (net.Conn, error) {
-		return dialer.DialContext(ctx, "tcp", address)
-	}
+	f.encryptLoad()
 }
 
 func (f *fixture) authorityFile() string { return filepath.Join(f.certificates, "ca.pem") }

@@ -42,6 +42,7 @@ type fixture struct {
 	faults       int // injected so far
 
 	spares       []processes.Spec // machines on which servers can join
+	encryption   encryption       // empty outside of scenarios
 	certificates string           // the directory that 'zabkeeper cert' wrote; empty without TLS
 
 	seed       uint64

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -31,7 +32,7 @@ func persistentScenarios() []scenario {
 		{number: 26, name: "1 MB values at 150 ms and 10 Mbit per second", run: largeValuesOnNarrowLinks},
 		{number: 27, name: "a disk hangs", run: hangingDisk},
 		{number: 28, name: "5 % of packets lost, with jitter", run: persistentLoss},
-		{number: 29, name: "names stop resolving, kill the leader", run: killWithoutNames, change: useNames},
+		{number: 29, name: "a silent name server, kill the leader", run: killWithoutNames, change: useNames},
 	}
 	for i := range all {
 		all[i].voters, all[i].link, all[i].light = 3, delayable, true
@@ -138,14 +139,22 @@ func persistentLoss(f *fixture) {
 	})
 }
 
-// useNames lists the servers by names that only their own /etc/hosts has. Their network has no name server.
+// useNames lists the servers by names that only their own /etc/hosts has. Their name server never answers.
 func useNames(f *fixture, specs []processes.Spec) {
 	f.hosts = filepath.Join(f.TempDir(), "hosts")
+	silent, err := net.ListenPacket("udp", net.JoinHostPort(f.namespaces.ClientHost(), "53"))
+	require.NoError(f, err)
+	f.Cleanup(func() { _ = silent.Close() })
+	resolvConf := filepath.Join(f.TempDir(), "resolv.conf")
+	settings := "nameserver " + f.namespaces.ClientHost() + "\nsearch .\noptions attempts:1\n"
+	require.NoError(f, os.WriteFile(resolvConf, []byte(settings), 0o644))
+
+	const withFiles = `mount --bind "$0" /etc/hosts && mount --bind "$1" /etc/resolv.conf && shift && exec "$@"`
 	var text strings.Builder
 	for i := range specs {
 		s := &specs[i]
 		s.Name = "zk" + strconv.Itoa(i+1) + ".test"
-		s.Command = append(s.Command, "unshare", "--mount", "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, f.hosts)
+		s.Command = append(s.Command, "unshare", "--mount", "sh", "-c", withFiles, f.hosts, resolvConf)
 		fmt.Fprintln(&text, s.Host, s.Name)
 	}
 	require.NoError(f, os.WriteFile(f.hosts, []byte(text.String()), 0o644))

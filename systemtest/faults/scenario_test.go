@@ -122,6 +122,7 @@ func duration() time.Duration { return cmp.Or(*durationFlag, 8*time.Second) }
 func runScenario(t *testing.T, s *scenario, program string) {
 	seed := *seedFlag<<16 + scenarioRuns.Add(1)
 	f := &fixture{T: t, scenario: s, program: program, seed: seed, random: rand.New(rand.NewPCG(seed, uint64(s.number)))}
+	f.encryption = encryptionOf(s)
 	res := &result{number: s.number, name: s.name}
 	t.Cleanup(func() {
 		res.conclude(t)
@@ -268,7 +269,8 @@ func (f *fixture) prepare() {
 		f.scenario.change(f, specs)
 	}
 	// All clients have the same address.
-	f.cluster = processes.Prepare(f, specs[:members], timeouts.Real+"max_client_connections = 0\n"+f.scenario.settings)
+	settings := timeouts.Real + "max_client_connections = 0\n" + f.scenario.settings + f.encrypt(specs)
+	f.cluster = processes.Prepare(f, specs[:members], settings)
 	f.spares = specs[members:]
 	f.cluster.PlanAt(f.spares...)
 	f.cluster.Program = cmp.Or(f.program, *programFlag, f.cluster.Program)

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -173,12 +174,13 @@ func (f *accessFile) members(line int, key string, value any) (members []access.
 	}
 	for i, text := range texts {
 		m, err := access.ParseMember(text)
+		fix := `write identities like "sasl:kafka", "x509:CN=monitor,O=example", "digest:bob:HASH" or "ip:10.0.3.0/24"`
 		if err == nil {
 			err = f.c.checkMember(&m)
+			fix = cmp.Or(f.c.howToEnable(m.Scheme), fix)
 		}
 		if err != nil {
-			f.add(f.lineOfString(line, text), "", fmt.Sprintf("identity %d in %s: %v", i+1, key, err),
-				`write identities like "sasl:kafka", "x509:CN=monitor,O=example", "digest:bob:HASH" or "ip:10.0.3.0/24"`)
+			f.add(f.lineOfString(line, text), "", fmt.Sprintf("identity %d in %s: %v", i+1, key, err), fix)
 		}
 		members = append(members, m)
 	}
@@ -188,9 +190,22 @@ func (f *accessFile) members(line int, key string, value any) (members []access.
 // digestBytes are the lengths of the hashes by digest_algorithm.
 var digestBytes = map[string]int{"SHA1": 20, "SHA256": 32, "SHA512": 64}
 
+// howToEnable returns advice for a scheme that this server does not accept, and otherwise "".
+func (c *Config) howToEnable(scheme string) string {
+	switch {
+	case scheme == "sasl" && !c.SASL.Known():
+		return "give the server users or a keytab in [sasl], or in a JAAS file"
+	case scheme == "x509" && !c.X509.Enabled:
+		return "set x509.enabled = true, or in a zoo.cfg add X509AuthenticationProvider"
+	case scheme == "digest" && !c.DigestEnabled:
+		return "set digest_enabled = true, in a zoo.cfg DigestAuthenticationProvider.enabled"
+	}
+	return ""
+}
+
 // checkMember returns an error if no client of this server can have the identity.
 func (c *Config) checkMember(m *access.Member) error {
-	if m.Scheme == "sasl" && !c.SASL.Known() || m.Scheme == "x509" && !c.X509.Enabled || m.Scheme == "digest" && !c.DigestEnabled {
+	if c.howToEnable(m.Scheme) != "" {
 		return fmt.Errorf("the server's settings do not enable the scheme %s", m.Scheme)
 	}
 	if strings.TrimSpace(m.ID) != m.ID {

@@ -66,6 +66,7 @@ func TestMistakesInAccessFile(t *testing.T) {
 		first + "read = ['ip:10.0.0']":        "not an address",
 		first + "read = ['sasl: a']":          "begins or ends with a space",
 		first + "read = ['x509:CN=a']":        "do not enable the scheme x509",
+		first + "read = ['x509:CN=b']":        "set x509.enabled",
 		first + "read = ['digest:a:hunter2']": "never write the password itself",
 		first + strings.Repeat("a.", 50_000):  "access.toml:3: quotation marks are missing, or tables are nested",
 		first + strings.Repeat("#\n", 1<<17):  "the limit is 262144",

@@ -52,8 +52,10 @@ func readValues(r *load.Result) values {
 	return values{"get": r.PerSecond, "cpu-read": r.Use.CPUPerOperation}
 }
 
-func latencyValues(r *load.Result) values {
-	return values{"latency-p50": r.Latency.P50 / 1e3, "latency-p99": r.Latency.P99 / 1e3}
+func latencyValues(id string) func(*load.Result) values {
+	return func(r *load.Result) values {
+		return values{id + "-p50": r.Latency.P50 / 1e3, id + "-p99": r.Latency.P99 / 1e3}
+	}
 }
 
 // watchValues returns the median time from a change until the last watcher has its event.

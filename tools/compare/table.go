@@ -38,6 +38,7 @@ var sections = []section{
 		{id: "set-large", measure: "set-large", title: "set 4x1, 200 KB", unit: perSecondUnit},
 		{id: "set-single", measure: "set-single", title: "set 200x1", unit: perSecondUnit},
 		{id: "set-tls", measure: "set-tls", title: "set 50x10, TLS", unit: perSecondUnit},
+		{id: "set-single-tls", measure: "set-single-tls", title: "set 200x1, TLS", unit: perSecondUnit},
 		{id: "create", measure: "create", title: "create 200x10", unit: perSecondUnit},
 		{id: "get", measure: "get", title: "get 50x10", unit: perSecondUnit},
 		{id: "get-single", measure: "get-single", title: "get 200x1", unit: perSecondUnit},
@@ -48,6 +49,8 @@ var sections = []section{
 	{"Latency", "latency", []tableRow{
 		{id: "latency-p50", measure: "latency", title: "set, one at a time, p50", unit: "ms", digits: 3, lowerIsBetter: true},
 		{id: "latency-p99", measure: "latency", title: "set, one at a time, p99", unit: "ms", digits: 3, lowerIsBetter: true},
+		{id: "latency-tls-p50", measure: "latency-tls", title: "set, one at a time, TLS, p50", unit: "ms", digits: 3, lowerIsBetter: true},
+		{id: "latency-tls-p99", measure: "latency-tls", title: "set, one at a time, TLS, p99", unit: "ms", digits: 3, lowerIsBetter: true},
 		{id: "set-p99", measure: "set", title: "set 50x10, p99", unit: "ms", digits: 1, lowerIsBetter: true},
 		{id: "watch", measure: "watch", title: "1,000 watchers, change to last event", unit: "ms", digits: 2, lowerIsBetter: true},
 	}},

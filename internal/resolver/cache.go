@@ -44,13 +44,14 @@ func (c *cache[T]) tried(name string) bool {
 	return h != nil && (h.answer != nil || h.err != nil)
 }
 
-func (c *cache[T]) get(ctx context.Context, name string) ([]T, error) {
+// get returns the cached answer if a lookup has not ended within waitMax of its start.
+func (c *cache[T]) get(ctx context.Context, name string, waitMax time.Duration) ([]T, error) {
 	c.mu.Lock()
 	h := c.startLookup(name)
 	done := h.done
 	var useCached <-chan time.Time
 	if h.answer != nil {
-		useCached = time.After(refreshWaitMax - time.Since(h.began))
+		useCached = time.After(waitMax - time.Since(h.began))
 	}
 	c.mu.Unlock()
 	select {

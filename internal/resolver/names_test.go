@@ -15,6 +15,7 @@ import (
 // answering returns a lookup that finds one result, unless failure is set. A timeout takes its time.
 func answering[T any](result T, failure *atomic.Pointer[net.DNSError]) lookupFunc[T] {
 	return withEmptyAnswers(func(ctx context.Context, _ string) ([]T, error) {
+		time.Sleep(200 * time.Millisecond) // a distant name server
 		err := failure.Load()
 		if err == nil {
 			return []T{result}, nil

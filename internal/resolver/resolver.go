@@ -10,6 +10,8 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 type resolver struct {
@@ -18,6 +20,7 @@ type resolver struct {
 	// For HasName:
 	names     cache[string]
 	confirmed cache[netip.Addr]
+	slowAt    atomic.Pointer[time.Time] // when a check last waited for checkWaitMax
 }
 
 var defaultResolver = &resolver{
@@ -83,5 +86,5 @@ func (r *resolver) addresses(ctx context.Context, name string) ([]netip.Addr, er
 	if a, err := netip.ParseAddr(name); err == nil {
 		return []netip.Addr{a.Unmap()}, nil
 	}
-	return r.get(ctx, name)
+	return r.get(ctx, name, refreshWaitMax)
 }

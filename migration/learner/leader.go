@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -87,9 +88,9 @@ func (l *Leader) Serve(ctx context.Context, listener net.Listener) {
 			continue
 		}
 		all.Go(func() {
-			stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+			stop := context.AfterFunc(ctx, func() { socket.Abort(conn) })
 			defer stop()
-			defer func() { _ = conn.Close() }()
+			defer func() { socket.Abort(conn) }()
 			conversation := newConversation(conn, observerTimeout, packetBytesMax)
 			if first, err := conversation.r.Peek(4); err == nil && int32(binary.BigEndian.Uint32(first)) == -1 {
 				l.answerVotes(conversation)
@@ -150,7 +151,7 @@ func (l *Leader) Missing(zxid int64) (missing []wire.EnsembleServer) {
 // disconnect makes all ZooKeeper servers join again.
 func (l *Leader) disconnect() {
 	for _, o := range l.observers {
-		_ = o.conn.Close()
+		socket.Abort(o.conn)
 	}
 	clear(l.observers)
 }
@@ -320,7 +321,7 @@ func (l *Leader) sendCopy(o *observer, number int64) (at int64, err error) {
 
 // sendRecent sends transactions as they arrive, and regular pings.
 func (l *Leader) sendRecent(o *observer) {
-	defer func() { _ = o.conn.Close() }()
+	defer func() { socket.Abort(o.conn) }()
 	for {
 		l.mu.Lock()
 		if o.next < l.dropped {

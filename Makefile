@@ -33,6 +33,7 @@ bench-compare: ROUNDS ?= 5
 fuzz: export FUZZTIME ?= 10s
 faults: DURATION ?= 60s
 faults: PARALLEL ?= 2
+faults: SEED ?= $(shell date +%s)
 workloads: SEED ?= 1
 workloads: PARALLEL ?= 2
 search: DURATION ?= 2h
@@ -199,8 +200,8 @@ search: ## search for faults of the broadcast for DURATION (2h), from SEED (the 
 mutants: ## mutation testing: break one rule at a time, which the tests or the simulator must notice
 	set -o pipefail; go test -count=1 -timeout 0 -v -run 'TestMutants$$' ./node/sim $(QUIETLY)
 
-faults: ## as root, run the fault scenarios for DURATION (60s) each, PARALLEL (2) at a time, ROUNDS (1) times; SCENARIO=07 for one
-	$(FAULT_TESTS) -run 'Scenario/^$(SCENARIO)' -duration $(DURATION) -big 1024 -storm 10000 -parallel $(PARALLEL) $(QUIETLY)
+faults: ## as root, run the fault scenarios for DURATION (60s) each, PARALLEL (2) at a time, ROUNDS (1) times, with SEED (the time); SCENARIO=07 for one
+	$(FAULT_TESTS) -run 'Scenario/^$(SCENARIO)' -seed $(SEED) -duration $(DURATION) -big 1024 -storm 10000 -parallel $(PARALLEL) $(QUIETLY)
 
 cycles: ## as root, kill CLUSTERS (4) clusters with CYCLES (2000) kill -9 and POWERCUTS (100); no acknowledged write may be lost
 	$(FAULT_TESTS) -run 'KillCycles|PowerCycles' -cycles $(CYCLES) -powercuts $(POWERCUTS) -clusters $(CLUSTERS) -parallel $(CLUSTERS) $(QUIETLY)

@@ -7,6 +7,7 @@
 //	format    the number of the content's format (package formats), and the program's version
 //	refused   exists only if the cluster has refused the directory as an older copy; holds the reason
 //	stopped   the last record of the log at the last clean shutdown
+//	starts/   a mark of each start, which package disk keeps
 //	log/      the write-ahead log
 //	snap/     snapshots
 //	set-aside-…  files of a cluster that this server founded alone and no client has used, also in log/ and snap/

@@ -16,8 +16,7 @@
 //
 // A copy passes for a move if its original has been renamed since, or has the same path in another
 // container. After a crash, another copy's snapshot passes for the server's own if their epochs and
-// members agree, and no znode's time contradicts the log. An earlier time counts only in the
-// snapshot's own epoch.
+// members agree, and the marks of their starts are missing.
 //
 // Contract: Find only reads, so 'config check' predicts a start, also beside a running server. Open changes only the link and the
 // stamps. Neither moves or deletes a record.

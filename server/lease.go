@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -31,7 +32,7 @@ type lease struct {
 	dials    atomic.Uint32
 }
 
-// leasePause is the pause before the next attempt to renew the permission after its session has expired.
+// leasePause is the pause before the next attempt to renew the permission.
 const leasePause = time.Second
 
 // startLease invites a server, unless the user gave it a token. If the cluster refuses that, the server may still join
@@ -48,18 +49,15 @@ func (f Flags) startLease(ctx context.Context, cluster remote.Cluster) (*lease, 
 	_, _ = rand.Read(token[:]) // never fails
 	session, err := l.invite(ctx, cluster, token)
 	if err != nil {
-		if l.denied = err; errors.Is(err, client.ErrNoAuth) {
-			l.denied = remote.NotOperator(err)
-		}
+		l.denied = explainDenial(err)
 		return l, nil //nolint:nilerr // see above
 	}
 	l.token = token.String()
 	l.renewing.Go(func() {
 		for {
-			select {
-			case <-session.Done():
-			case <-ctx.Done():
-				remote.Close(session)
+			keepInvitation(ctx, session, token)
+			remote.Close(session)
+			if ctx.Err() != nil {
 				return
 			}
 			for session, err = l.invite(ctx, cluster, token); err != nil; session, err = l.invite(ctx, cluster, token) {
@@ -78,15 +76,58 @@ func (l *lease) invite(ctx context.Context, cluster remote.Cluster, token replic
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, inviteTimeout)
-	defer cancel()
-	// No number is reserved, because a follower's number is outside the range of the members.
-	_, err = session.Create(ctx, token.Invitation(), nil, client.CreateOptions{Mode: client.ModeEphemeral, ACL: append(client.ReadACL(), replica.ServersOnly())})
-	if err != nil { // also if an earlier session still has it: it would end with that one
+	if err := createLeaseInvitation(ctx, session, token); err != nil { // also if an earlier session still has it: it would end with that one
 		remote.Close(session)
 		return nil, err
 	}
 	return session, nil
+}
+
+// createLeaseInvitation reserves no number, because a follower's is outside the range of the members.
+func createLeaseInvitation(ctx context.Context, session *client.Client, token replica.Token) error {
+	ctx, cancel := context.WithTimeout(ctx, inviteTimeout)
+	defer cancel()
+	_, err := session.Create(ctx, token.Invitation(), nil, client.CreateOptions{
+		Mode: client.ModeEphemeral,
+		ACL:  append(client.ReadACL(), replica.ServersOnly()),
+	})
+	return err
+}
+
+// keepInvitation creates the invitation again whenever it is deleted, because the next leader will
+// ask for it. It returns when ctx or the session ends, or if the session cannot create it, as on a
+// server where this user has no admin rights.
+func keepInvitation(ctx context.Context, session *client.Client, token replica.Token) {
+	for {
+		var retry <-chan time.Time
+		_, exists, changed, err := session.ExistsW(ctx, token.Invitation())
+		if err != nil {
+			retry = time.After(leasePause)
+		} else if !exists {
+			if err := createLeaseInvitation(ctx, session, token); err != nil {
+				return
+			}
+		}
+		select {
+		case <-changed:
+		case <-retry:
+		case <-session.Done():
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// explainDenial adds what the user can do about a refused invitation.
+func explainDenial(err error) error {
+	switch {
+	case errors.Is(err, client.ErrNoAuth):
+		return remote.NotOperator(err)
+	case errors.Is(err, client.ErrAuthRequired):
+		return fmt.Errorf("%w; even root must log in, with --auth or $ZABKEEPER_AUTH, or with --ca and --cert", err)
+	}
+	return err
 }
 
 // leaseDialTimeout is short, so that the session has time to try other servers.

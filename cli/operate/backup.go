@@ -137,7 +137,7 @@ func newBackupVerifyCommand(env *cluster.Environment) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			state, err := backup.Read(c.Context(), args[0], time.Time{}, backupPrinter(env))
 			if err == nil {
-				err = state.Missing
+				err = errors.Join(state.Missing, state.Complete())
 			}
 			if err != nil {
 				return console.Exit(console.StatusFailed, err)
@@ -251,6 +251,9 @@ as its dataDir, add the file myid, and start the ensemble.`,
 		Args: argumentsCheck(backupArgument, directoryArgument),
 		RunE: func(c *cobra.Command, args []string) error {
 			state, err := readBackup(c.Context(), env, args[0], time.Time{})
+			if err == nil {
+				err = state.Complete()
+			}
 			if err == nil {
 				err = backup.ZooKeeper(args[1], state.State)
 			}

@@ -3,6 +3,8 @@ package operate
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -54,3 +56,24 @@ func argumentsCheck(want ...argument) cobra.PositionalArgs {
 }
 
 func namesFolder(arg string) bool { return cluster.IsPath(arg) || backup.IsName(filepath.Base(arg)) }
+
+// urlStart also matches a URL that has lost a slash, but no drive of Windows.
+var urlStart = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]+:/`)
+
+// checkDestination refuses a URL that would become the name of a local folder. Commands that read
+// accept such names, because versions before 0.13.0 have put backups there.
+func checkDestination(_ *cobra.Command, args []string) error {
+	folder := args[0]
+	start := urlStart.FindString(folder)
+	if start == "" || strings.HasPrefix(folder, "s3://") {
+		return nil
+	}
+	way := "for an S3-compatible store, write s3://BUCKET/PREFIX, and set AWS_ENDPOINT_URL unless it is Amazon's"
+	switch strings.ToLower(start) {
+	case "gs:/":
+		way = "for Google's store, write s3://BUCKET/PREFIX, set AWS_ENDPOINT_URL=https://storage.googleapis.com, and use an HMAC key"
+	case "file:/":
+		way = "name the folder by its path"
+	}
+	return fmt.Errorf("cannot store backups at %s: %s (write ./%[1]s if a local folder has that name)", folder, way)
+}

@@ -64,7 +64,7 @@ other machine can follow it. For a server that does not run, name its data direc
   zabkeeper backup create --every 1h --keep 48 /backups 10.0.0.1:2181
   zabkeeper backup create --continuous --keep 30 s3://backups/production 10.0.0.1:2181
   zabkeeper backup create --data /var/lib/zabkeeper /backups`,
-		Args: argumentsCheck(folderArgument, serversArgument),
+		Args: cobra.MatchAll(argumentsCheck(folderArgument, serversArgument), checkDestination),
 		RunE: func(c *cobra.Command, args []string) error {
 			ctx, cancel := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 			defer cancel()

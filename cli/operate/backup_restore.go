@@ -53,7 +53,8 @@ log still says that clients have seen a later zxid, restore again with --above.
 
 With --path, only that subtree becomes what it was, while the cluster serves: znodes are
 created, set and deleted, and watches fire. Sessions and ephemeral znodes stay. See first
-what it would do with --dry-run.
+what it would do with --dry-run. A continuous backup that is following this cluster needs
+--at, because its newest state is the present.
 
 With --salvage, BACKUP is a damaged data directory. The command restores everything before
 the damage, and says what is lost. It does not change the directory.`,
@@ -188,11 +189,33 @@ func (r *restorer) noteNames(ctx context.Context, address string) {
 	}
 }
 
+// checkNotPresent warns if the state is the newest of the target cluster's own archive, which has
+// the mistake too. If that archive is certainly still running, it refuses to change a subtree.
+func (r *restorer) checkNotPresent(ctx context.Context, state backup.Loaded, server string) error {
+	archived := state.ArchivedCluster()
+	if archived == "" {
+		return nil
+	}
+	self := r.target.Asker().Server(ctx, server).Self
+	if self == nil || self.Cluster != archived {
+		return nil
+	}
+	const advice = "to undo a mistake, name a time before it with --at, such as --at 15m"
+	if r.path != "" && !r.dryRun && state.ArchiveGrows(ctx) {
+		return fmt.Errorf("nothing was restored: this backup is following the cluster, so its newest state is the present; %s", advice)
+	}
+	backupPrinter(r.env)("warning: this is the newest state of a backup that followed the cluster a moment ago; " + advice)
+	return nil
+}
+
 // restoreTree replaces the cluster's tree.
 func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 	members := askMembers(ctx, r.target)
 	if len(members) > 0 {
 		r.noteNames(ctx, members[0].Address)
+		if err := r.checkNotPresent(ctx, state, members[0].Address); err != nil {
+			return err
+		}
 	}
 	if err := checkCapacity(ctx, members, state.Tree.Bytes()); err != nil {
 		return err
@@ -201,7 +224,9 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 	copier.Replace = r.replace
 	defer copier.Close()
 	restoration := migration.Restoration{Zxid: int64(state.Zxid), At: state.At, Above: max(r.above, int64(state.Highest)), Wait: r.wait, Say: backupPrinter(r.env)}
+	cleared := false
 	restoration.Fill = func(into zookeeper.Receiver) error {
+		cleared = true
 		defer console.ShowProgress(r.env.Stderr, func() string { return console.Copied(copier.Progress().Counts()) })()
 		return backup.Fill(state.Tree, r.sessions, into)
 	}
@@ -217,6 +242,9 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 	}
 	if errors.Is(err, migration.ErrInUse) {
 		return errors.New("the cluster is not empty; --replace deletes what it has")
+	}
+	if err != nil && cleared && state.ArchivedCluster() != "" { // the archive may now end with the incomplete tree
+		return fmt.Errorf("%w; run this again with --at %s", err, state.Zxid)
 	}
 	if err != nil {
 		return err

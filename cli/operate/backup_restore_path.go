@@ -32,6 +32,10 @@ func (r *restorer) restoreSubtree(ctx context.Context, state backup.Loaded) erro
 	} else if err != nil {
 		return err
 	}
+	// DialOperator has made a transaction, so a running archive grows even if the cluster is idle.
+	if err := r.checkNotPresent(ctx, state, zk.Server()); err != nil {
+		return err
+	}
 	r.noteNames(ctx, zk.Server())
 	report := backupPrinter(r.env)
 	out, count := bufio.NewWriter(r.env.Stdout), map[subtree.Action]int{}

@@ -32,7 +32,7 @@ func isStoreAddress(address string) bool { return strings.HasPrefix(address, sch
 // bucket is a prefix in an S3-compatible store.
 type bucket struct {
 	client       *minio.Client
-	creds        *credentials.Credentials
+	credentials  *credentialChain
 	name, prefix string
 	retryPolicy  retryPolicy
 	outage       outage
@@ -65,11 +65,13 @@ func openBucket(address string, report func(string)) (*bucket, error) {
 		return nil, err
 	}
 	transport.ExpectContinueTimeout = time.Second // some stores ignore "Expect: 100-continue"
-	wrapper := &storeTransport{RoundTripper: transport, path: strings.TrimRight(endpointURL.Path, "/"),
-		region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
-		creds: credentials.NewChainCredentials([]credentials.Provider{
-			&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
-		})}
+	chain := new(credentialChain)
+	wrapper := &storeTransport{
+		RoundTripper: transport,
+		path:         strings.TrimRight(endpointURL.Path, "/"),
+		region:       cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
+		creds:        credentials.New(chain),
+	}
 	options := &minio.Options{Creds: wrapper.creds, Secure: endpointURL.Scheme != "http", Region: wrapper.region, Transport: wrapper,
 		MaxRetries: triesMax}
 	if wrapper.path != "" {
@@ -80,7 +82,10 @@ func openBucket(address string, report func(string)) (*bucket, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", address, err)
 	}
-	return &bucket{client: client, creds: wrapper.creds, name: name, prefix: prefix, retryPolicy: defaultRetryPolicy,
+	if strings.EqualFold(os.Getenv("AWS_USE_DUALSTACK_ENDPOINT"), "false") {
+		client.SetS3EnableDualstack(false)
+	}
+	return &bucket{client: client, credentials: chain, name: name, prefix: prefix, retryPolicy: defaultRetryPolicy,
 		outage: outage{report: report, describeLag: func() string { return "" }, remindEvery: defaultRetryPolicy.remindEvery}}, nil
 }
 

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
@@ -136,7 +138,31 @@ func (f *Folder) Add(ctx context.Context, state Loaded) (Kept, error) {
 	if err != nil || f.bucket == nil {
 		return backup, err
 	}
-	return backup, errors.Join(f.send(ctx, false, backup), os.RemoveAll(filepath.Join(f.dir, backup.name)))
+	if err = f.send(ctx, false, backup); err == nil {
+		err = f.confirm(ctx, backup)
+	}
+	return backup, errors.Join(err, os.RemoveAll(filepath.Join(f.dir, backup.name)))
+}
+
+// confirm fails unless the store lists a backup that it has accepted. It repeats the request with
+// which write has chosen the name, so it needs no further right. Some stores list new objects late.
+func (f *Folder) confirm(ctx context.Context, backup Kept) error {
+	policy := &f.bucket.retryPolicy
+	for began := time.Now(); ; {
+		files, err := f.bucket.list(ctx, backup.name+"/")
+		if err != nil {
+			return err
+		}
+		if _, listed := files[path.Join(backup.name, snapshotDir, snapshot.Name(backup.Zxid))]; listed {
+			return nil
+		}
+		if time.Since(began) >= policy.recheckFor {
+			return fmt.Errorf("the store has accepted %s, but does not list it; check AWS_ENDPOINT_URL and the prefix", backup.Address)
+		}
+		if !wait.For(policy.pause, ctx.Done()) {
+			return ctx.Err()
+		}
+	}
 }
 
 // write writes a state as a new backup on this machine.

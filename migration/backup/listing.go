@@ -91,6 +91,26 @@ func (f *Folder) list(ctx context.Context) (list, leftovers []Kept, err error) {
 	return list, leftovers, nil
 }
 
+// listOne describes one backup. A store can take minutes to list all of them.
+func (f *Folder) listOne(ctx context.Context, name string) (_ Kept, err error) {
+	var files map[string]object
+	if f.bucket != nil {
+		files, err = f.bucket.list(ctx, name+"/")
+	} else {
+		files, err = f.files(ctx)
+	}
+	if err != nil {
+		return Kept{}, err
+	}
+	own := map[string]object{}
+	for file, o := range files {
+		if rest, found := strings.CutPrefix(file, name+"/"); found {
+			own[rest] = o
+		}
+	}
+	return f.describe(ctx, name, own)
+}
+
 // newestFirst orders backups by history. A restored cluster continues above all earlier zxids, so the order is also right
 // across restores.
 func newestFirst(a, b Kept) int {

@@ -23,11 +23,12 @@ type retryPolicy struct {
 	pause        time.Duration // before the second attempt; each further one doubles it
 	pauseMax     time.Duration
 	partInterval time.Duration // between the first parts of an archive, if all is well
+	recheckFor   time.Duration // how long to look again for credentials or an upload that may not exist
 	giveUpAfter  time.Duration // for a command; a continuous backup gives up only if the store refuses it for this long
 }
 
 var defaultRetryPolicy = retryPolicy{grace: 2 * time.Second, remindEvery: time.Minute, stallTimeout: 30 * time.Second,
-	pause: 250 * time.Millisecond, pauseMax: 10 * time.Second, partInterval: time.Second, giveUpAfter: 3 * time.Minute}
+	pause: 250 * time.Millisecond, pauseMax: 10 * time.Second, partInterval: time.Second, recheckFor: 5 * time.Second, giveUpAfter: 3 * time.Minute}
 
 // outage reports that a store fails, and when it works again.
 type outage struct {
@@ -77,19 +78,26 @@ func (b *bucket) retry(ctx context.Context, forever bool, what string, request f
 	began := time.Now()
 	refusedSince := began
 	for pause := policy.pause; ; pause = min(2*pause, policy.pauseMax) {
+		earlierMiss := b.credentials.lastMiss.Load()
 		err := b.attempt(ctx, began, what, request)
 		if err == nil {
 			b.outage.noteSuccess()
 			return nil
 		}
 		err = fmt.Errorf("%s: %w", what, err)
+		refused := isPermanent(err)
+		if miss := b.credentials.lastMiss.Load(); refused && miss != earlierMiss { // the request was anonymous
+			err = fmt.Errorf("%w; %s", err, miss.why)
+			mayPass := miss.isOutage || time.Since(began) < policy.recheckFor
+			refused = !mayPass || !deniesAccess(err)
+		}
 		switch {
 		case ctx.Err() != nil:
 			return err
-		case !isPermanent(err):
+		case !refused:
 			refusedSince = time.Now()
 		case !forever || time.Since(refusedSince) > policy.giveUpAfter:
-			return b.explainRefusal(err)
+			return explainRefusal(err)
 		}
 		if !forever && time.Since(began) > policy.giveUpAfter {
 			return err
@@ -153,13 +161,16 @@ func isPermanent(err error) bool {
 	return answer.StatusCode >= 400 && answer.StatusCode < 500
 }
 
-// explainRefusal explains a refusal. The library sends requests unsigned if it finds no credentials, and does not say so.
-func (b *bucket) explainRefusal(err error) error {
+// deniesAccess reports whether a store might accept the same request with credentials.
+func deniesAccess(err error) bool {
+	answer, _ := errors.AsType[minio.ErrorResponse](err)
+	return answer.StatusCode == http.StatusForbidden || answer.StatusCode == http.StatusUnauthorized
+}
+
+// explainRefusal adds what the operator should check.
+func explainRefusal(err error) error {
 	if advice := adviseOnRegion(err); advice != "" {
 		return fmt.Errorf("%w; %w: %s", err, ErrRefused, advice)
-	}
-	if credential, _ := b.creds.GetWithContext(nil); credential.AccessKeyID == "" {
-		return fmt.Errorf("%w; %w: neither AWS_ACCESS_KEY_ID, ~/.aws/credentials nor the machine's role gave any", err, ErrRefused)
 	}
 	return fmt.Errorf("%w; %w", err, ErrRefused)
 }

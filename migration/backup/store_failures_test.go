@@ -325,3 +325,24 @@ func TestMissingPart(t *testing.T) {
 		t.Errorf("the state before the missing transaction ends at %v, %v", l.Zxid, err)
 	}
 }
+
+func smallState() Loaded {
+	h := &history{start: time.Now()}
+	h.create()
+	return h.state(1)
+}
+
+func TestUploadIsConfirmedByListing(t *testing.T) {
+	store := storetest.Start(t)
+	f, _ := openStore(t, quickRetries)
+	store.Fail(func(_ http.ResponseWriter, r *http.Request) bool { return r.Method == http.MethodPut })
+	_, err := f.Add(t.Context(), smallState())
+	require.ErrorContains(t, err, "does not list it")
+
+	store.Fail(func(w http.ResponseWriter, r *http.Request) bool {
+		allowed := r.Method == http.MethodPut || r.URL.Query().Has("list-type")
+		return !allowed && storetest.Error(http.StatusForbidden, "AccessDenied")(w, r)
+	})
+	_, err = f.Add(t.Context(), smallState())
+	require.NoError(t, err)
+}

@@ -1,0 +1,71 @@
+package backup
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/wait"
+)
+
+const (
+	// followingAgeMax is the age of a running archive's last proof, with a margin for clocks.
+	followingAgeMax = 4 * proofInterval
+	// A running archive grows within these times after a transaction.
+	growthTimeInDirectory = 5 * time.Second
+	growthTimeInStore     = 15 * time.Second
+	// growthChecks is how often an archive is listed in that time.
+	growthChecks = 15
+)
+
+// openArchiveOf returns a continuous backup of a cluster that was current a moment ago, or nil.
+func openArchiveOf(list []Kept, cluster string, now time.Time) *Kept {
+	for _, k := range list {
+		if k.continuous && !k.closed && k.cluster == cluster && now.Sub(k.Current) < followingAgeMax {
+			return &k
+		}
+	}
+	return nil
+}
+
+// ArchivedCluster returns the id of a cluster if Read has taken the newest state of an archive that
+// followed this cluster a moment ago. Otherwise it returns "".
+func (l *Loaded) ArchivedCluster() string {
+	if l.archive == nil {
+		return ""
+	}
+	return l.archive.cluster
+}
+
+// ArchiveGrows waits some seconds for proof that the archive of ArchivedCluster is still being
+// written. Nothing else tells it from a fresh copy, or from one whose command was killed. In a store,
+// that proof needs a new transaction in the cluster. If the archive cannot be listed, it returns false.
+func (l *Loaded) ArchiveGrows(ctx context.Context) bool {
+	before := l.archive
+	if before == nil {
+		return false
+	}
+	folder, err := Open(strings.TrimSuffix(before.Address, "/"+before.name), func(string) {})
+	if err != nil {
+		return false
+	}
+	defer folder.Close() //nolint:errcheck // only lists
+	timeout := growthTimeInDirectory
+	if folder.bucket != nil {
+		timeout = growthTimeInStore
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for {
+		now, err := folder.listOne(ctx, before.name)
+		if err != nil {
+			return false
+		}
+		if now.end > before.end || now.Current.After(before.Current) {
+			return true
+		}
+		if !wait.For(timeout/growthChecks, ctx.Done()) {
+			return false
+		}
+	}
+}

@@ -74,6 +74,9 @@ var sweep = sync.OnceFunc(func() {
 	}
 })
 
+// awaitBoot is a script that ends when systemd has started all services.
+const awaitBoot = "until test -e /run/systemd/private; do sleep 0.05; done; systemctl is-system-running --wait || true"
+
 // newMachine boots a system that consists of these directories. Its changes disappear at the end.
 func newMachine(t *testing.T, name string, directories, enter []string, arguments ...string) *machine {
 	t.Helper()
@@ -89,7 +92,7 @@ func newMachine(t *testing.T, name string, directories, enter []string, argument
 	t.Cleanup(func() { processes.Must(t, "sh", "-ec", removeMachine, "sh", m.name) })
 	m.boot()
 	t.Cleanup(m.shutDown)
-	m.run("until test -e /run/systemd/private; do sleep 0.05; done; systemctl is-system-running --wait || true")
+	m.run(awaitBoot)
 	return m
 }
 

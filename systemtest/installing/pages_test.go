@@ -58,7 +58,7 @@ var withoutRoot = regexp.MustCompile(`/(sharing|first-lock-java|first-lock-pytho
 var withSudo = regexp.MustCompile(`/migrating(-back)?\.md$`)
 
 // doneAlready matches the harmless failures of a step that is repeated.
-var doneAlready = regexp.MustCompile(`already exists|does not exist|File exists`)
+var doneAlready = regexp.MustCompile(`already exists|already a member|does not exist|File exists`)
 
 // TestPages does what README.md and the pages in docs say, word by word, each on a machine of its own that is a copy of this
 // one. It runs the commands of a page in their order, and compares what they print with what the page shows.
@@ -120,9 +120,10 @@ type reader struct {
 	ordinary    bool             // the reader is not root
 	sudoer      bool             // see withSudo
 	session     *session
-	skipped     []atomic.Int64 // for each entry of notRunnable, how many commands it has matched
-	commandsRun int            // how many visible commands were typed
-	background  []result       // of commands in other terminals
+	servers     map[string]*machine // by IP address, if the page uses ssh
+	skipped     []atomic.Int64      // for each entry of notRunnable, how many commands it has matched
+	commandsRun int                 // how many visible commands were typed
+	background  []result            // of commands in other terminals
 }
 
 // result is the output of a command.

@@ -113,8 +113,10 @@ func (r *reader) start() {
 		m = newMachine(r.T, name, []string{"/"}, enterNetworks[0], append(arguments, "--", "--unit=basic.target")...)
 		m.run(makeSSHKeys)
 		key := m.run("cat /root/.ssh/id_ed25519.pub")
+		r.servers = map[string]*machine{}
 		for i, enterNetwork := range enterNetworks[1:] {
 			server := newMachine(r.T, name+string(rune('1'+i)), []string{debian(r.T)}, enterNetwork)
+			r.servers[strings.TrimSuffix(networks[i+1], "/24")] = server
 			server.run("echo 127.0.0.1 localhost >>/etc/hosts") // as an installer would
 			require.NoError(r, os.MkdirAll(filepath.Join(server.root, "root/.ssh"), 0o700))
 			require.NoError(r, os.WriteFile(filepath.Join(server.root, "root/.ssh/authorized_keys"), []byte(key), 0o600))

@@ -221,7 +221,7 @@ func (o *operator) changeSecretsWithoutServer2() {
 	o.checkStrangers()
 }
 
-// recoverWithoutServer2 first forgets to replace the lost machine's row, so that the restore fails.
+// recoverWithoutServer2 first forgets to delete the lost machine's row, so that the restore fails.
 func (o *operator) recoverWithoutServer2() {
 	o.without("10.0.0.2", func() {
 		const saved = "ssh root@10.0.0.1 'find /var/lib/zabkeeper.saved-* -type f | sort | xargs sha256sum'"
@@ -232,7 +232,7 @@ func (o *operator) recoverWithoutServer2() {
 		o.must("is_closed 10.0.0.1 && is_closed 10.0.0.3")
 		before := o.must(saved)
 
-		o.must("sed -i '/^2 /s/10.0.0.2/10.0.0.4/' nodes.txt && zabkeeper cert --nodes nodes.txt --dir tls")
+		o.must("sed -i '/^2 /d' nodes.txt")
 		o.perform("new cluster")
 		require.Equal(o, before, o.must(saved))
 		o.must(nothingIsLost)

@@ -59,12 +59,27 @@ func (s serverNames) includes(cert *x509.Certificate) bool {
 	})
 }
 
-func (s serverNames) memberHosts() (hosts []string) {
+// ownHosts returns the host with which this server has started, followed by its host as a member
+// if a reconfiguration has changed that.
+func (s serverNames) ownHosts(atStart string) []string {
+	for _, m := range s.members() {
+		if m.Number == s.c.ID && m.Host != atStart {
+			return []string{atStart, m.Host}
+		}
+	}
+	return []string{atStart}
+}
+
+func (s serverNames) members() []wire.EnsembleServer {
 	if s.node == nil || s.node.Load() == nil {
 		return nil
 	}
 	members, _ := wire.ParseEnsemble(s.node.Load().Members()) // the node has written them
-	for _, m := range members {
+	return members
+}
+
+func (s serverNames) memberHosts() (hosts []string) {
+	for _, m := range s.members() {
 		hosts = append(hosts, m.Host)
 	}
 	return hosts

@@ -38,10 +38,10 @@ type Options struct {
 	VersionMin uint16   // 0 for TLS 1.2
 	Ciphers    []uint16 // for TLS 1.2; nil for Go's defaults
 
-	// RehearseRenewals keeps the certificate in use if it passes Rehearse for the host DialledAs, and
-	// a renewed one does not.
+	// RehearseRenewals keeps the certificate in use if it passes Rehearse for one of the hosts
+	// from DialledAs, and a renewed one does not. DialledAs may block.
 	RehearseRenewals bool
-	DialledAs        string
+	DialledAs        func() []string
 
 	// Expired is called if the program's own certificate has expired when New reads it; nil to return an error.
 	Expired func(err error)
@@ -236,12 +236,16 @@ func (m *Manager) reload() {
 	m.lastCheck = time.Now()
 	versions := m.options.fileVersions()
 	unchanged := versions == m.fileVersions
-	if unchanged && m.failure == "" && !m.rejection.isOutdated() {
+	reconsider := m.rehearsal == nil && m.rejection.isOutdated()
+	if unchanged && m.failure == "" && !reconsider {
 		return
 	}
 	m.fileVersions = versions
-	m.rehearsal, m.rejection = nil, nil
+	m.rehearsal = nil
 	err := m.load()
+	if !unchanged || m.rehearsal == nil { // otherwise it stands until that rehearsal ends
+		m.rejection = nil
+	}
 	isRepeated := err != nil && err.Error() == m.failure && unchanged
 	m.failure = ""
 	if err != nil {

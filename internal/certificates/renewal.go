@@ -13,11 +13,15 @@ import (
 // it take longer, they use the earlier certificate in the meantime.
 const rehearsalWait = 250 * time.Millisecond
 
+// namesEvery is how often a renewal is reconsidered if only its names are wrong. The server's host
+// and the answers of name servers can change while the files stay the same.
+const namesEvery = 10 * time.Second
+
 // rejection says why a renewed certificate is not in use.
 type rejection struct {
 	why error
-	// until is when one of the certificates involved becomes valid or expires, which may change the
-	// outcome. For example, the clock of the renewal's issuer may be ahead.
+	// until is when the outcome may change: after namesEvery, or when one of the certificates involved
+	// becomes valid or expires. For example, the clock of the renewal's issuer may be ahead.
 	until time.Time
 }
 
@@ -35,19 +39,23 @@ func (m *Manager) startRehearsal(renewed *tls.Certificate) {
 	m.rehearsal = rehearsal
 	go func() {
 		defer done()
-		err := whyWorse(next, current, m.options.DialledAs)
+		err := whyWorse(next, current, m.options.DialledAs())
+		if err != nil && next.Rehearse(context.Background(), "") == nil {
+			until = time.Now().Add(namesEvery)
+		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		if m.rehearsal != rehearsal { // the files have changed again
 			return
 		}
-		m.rehearsal = nil
+		isRepeated := err != nil && m.rejection != nil
+		m.rehearsal, m.rejection = nil, nil
 		if err == nil {
 			m.use(renewed)
 		} else {
 			m.rejection = &rejection{why: err, until: until}
 		}
-		if m.options.Changed != nil {
+		if m.options.Changed != nil && !isRepeated {
 			m.options.Changed(err)
 		}
 	}()
@@ -55,12 +63,21 @@ func (m *Manager) startRehearsal(renewed *tls.Certificate) {
 
 // whyWorse returns why next fails its rehearsal, but nil if current fails too. A server may well
 // work without passing, for example if it trusts only the others.
-func whyWorse(next, current *Manager, host string) error {
-	err := next.Rehearse(context.Background(), host)
-	if err != nil && current.Rehearse(context.Background(), host) == nil {
-		return err
+func whyWorse(next, current *Manager, hosts []string) error {
+	if next.rehearseAsAny(hosts) == nil || current.rehearseAsAny(hosts) != nil {
+		return nil
 	}
-	return nil
+	return next.rehearseAsAny(hosts) // a slow lookup may have ended just in time for current
+}
+
+// rehearseAsAny returns nil if the rehearsal passes for one of the hosts, or else the last error.
+func (m *Manager) rehearseAsAny(hosts []string) (err error) {
+	for _, host := range hosts {
+		if err = m.Rehearse(context.Background(), host); err == nil {
+			break
+		}
+	}
+	return err
 }
 
 // copyWith returns a Manager with another certificate, which reads no files while it rehearses. mu is held.

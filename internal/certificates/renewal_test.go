@@ -14,6 +14,7 @@ import (
 // renewals has the files of a server for the name "host". It needs the clock of synctest.
 type renewals struct {
 	*Manager
+	hosts   []string
 	changes int
 }
 
@@ -27,14 +28,14 @@ func install(t *testing.T, o *Options, own issued, trusted ...issued) {
 }
 
 func newRenewals(t *testing.T, own, root issued) *renewals {
-	r, dir := new(renewals), t.TempDir()
+	r, dir := &renewals{hosts: []string{"host"}}, t.TempDir()
 	o := Options{
 		Certificate:      filepath.Join(dir, "own"),
 		Key:              filepath.Join(dir, "key"),
 		Trusted:          filepath.Join(dir, "trusted"),
 		ClientAuth:       tls.RequireAndVerifyClientCert,
 		RehearseRenewals: true,
-		DialledAs:        "host",
+		DialledAs:        func() []string { return r.hosts },
 		Changed:          func(error) { r.changes++ },
 	}
 	install(t, &o, own, root)
@@ -70,7 +71,7 @@ func TestBadRenewalDoesNotReplaceAWorkingCertificate(t *testing.T) {
 				r.requireInUse(t, first, why)
 				time.Sleep(time.Minute)
 			}
-			require.Equal(t, 1, r.changes, "one rehearsal for each change")
+			require.Equal(t, 1, r.changes, "one report for each change")
 			require.NoError(t, verifyChain(r.trusted[1:], r.server.ClientCAs))
 			require.True(t, r.trusted[1].Equal(added.Certificate), "new authorities take effect")
 		}
@@ -86,5 +87,23 @@ func TestBadRenewalDoesNotReplaceAWorkingCertificate(t *testing.T) {
 		install(t, &r.options, last, issue(t, "next", day, issued{}))
 		r.requireInUse(t, last, "")
 		require.Error(t, verifyChain(parseChain(r.own), r.server.ClientCAs))
+	})
+}
+
+func TestRenewalFollowsAChangeOfTheHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		root := issue(t, "root", day, issued{})
+		first, renamed := issue(t, "host", day, root), issue(t, "renamed", day, root)
+		r := newRenewals(t, first, root)
+		install(t, &r.options, renamed, root)
+		r.requireInUse(t, first, "not for host")
+
+		r.hosts = []string{"host", "renamed"}
+		time.Sleep(namesEvery + checkEvery)
+		r.requireInUse(t, renamed, "")
+		require.Equal(t, 2, r.changes)
+
+		install(t, &r.options, issue(t, "elsewhere", day, root), root)
+		r.requireInUse(t, renamed, "not for renamed")
 	})
 }

@@ -72,9 +72,8 @@ func (check *stopCheck) answer(ctx context.Context, output console.Format) error
 	}
 	number := serverzero.Shown(verdict.Number, hasZero(check.servers))
 	why := serverzero.Reword(wording.PrintableLine(verdict.Why), hasZero(check.servers))
-	if evidence := check.rejectedRenewal(verdict.Number); evidence != "" {
-		_, _ = fmt.Fprintf(check.env.Stderr, "Warning: server %d would not come back after a restart, so correct its files first; %s\n",
-			number, wording.PrintableLine(evidence))
+	if risk := check.restartRisk(verdict.Number); risk != "" {
+		_, _ = fmt.Fprintf(check.env.Stderr, "Warning: server %d %s\n", number, wording.PrintableLine(risk))
 	}
 	if output != console.Text {
 		err = output.Write(check.env.Stdout, verdict)
@@ -87,11 +86,19 @@ func (check *stopCheck) answer(ctx context.Context, output console.Format) error
 	return err
 }
 
-// rejectedRenewal returns why a server does not use the certificate in its files, or "".
-func (check *stopCheck) rejectedRenewal(number uint32) string {
+// restartRisk continues the words "server N" if its certificate may keep it from rejoining, and
+// otherwise returns "".
+func (check *stopCheck) restartRisk(number uint32) string {
 	for _, f := range diagnosis.Diagnose(check.servers).Findings {
-		if f.Code == diagnosis.RenewalRejected && f.Server == number {
-			return f.Evidence
+		if f.Server != number {
+			continue
+		}
+		if f.Code == diagnosis.RenewalRejected {
+			return "would not come back after a restart, so correct its files first; " + f.Evidence
+		}
+		// If clients get the same file, a bad renewal keeps this command from hearing of the rejection.
+		if f.Code == diagnosis.TLSFailed {
+			return "cannot be asked about its certificate, so run 'zabkeeper config check' there before a restart; " + f.Evidence
 		}
 	}
 	return ""

@@ -1,0 +1,20 @@
+package operate
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+)
+
+func TestMayStopWarnsOfACertificateThatItCannotVerify(t *testing.T) {
+	untrusted := diagnosis.Find(diagnosis.TLSFailed, "unknown authority")
+	down := diagnosis.Find(diagnosis.ServerDown, "connection refused")
+	check := stopCheck{servers: []diagnosis.Server{
+		{Number: 1, Role: diagnosis.Unknown, Failure: &untrusted},
+		{Number: 2, Role: diagnosis.Down, Failure: &down},
+	}}
+	require.Contains(t, check.restartRisk(1), "unknown authority")
+	require.Empty(t, check.restartRisk(2))
+}

@@ -72,6 +72,7 @@ func (o *Ops) DeleteRecursive(path string, version int32, limit int) *Ops {
 
 // SendWith makes Multi send all operations in the session of c, whichever client it is called on.
 // It is for code that adds operations to its caller's transaction, and needs another login for them.
+// Multi then syncs its own client, whose server may lag, so that the caller reads these writes.
 func (o *Ops) SendWith(c *Client) *Ops {
 	o.sender = c
 	return o
@@ -109,7 +110,9 @@ type Result struct {
 // names its path, and every Result has an Err.
 func (c *Client) Multi(ctx context.Context, o *Ops) ([]Result, error) {
 	if o.sender != nil && o.sender != c {
-		return o.sender.Multi(ctx, o)
+		results, err := o.sender.Multi(ctx, o)
+		_ = c.Sync(ctx, "/") // its failure must not hide the transaction's outcome
+		return results, err
 	}
 	req := c.newRequest(wire.OpMulti)
 	for i := range o.list {

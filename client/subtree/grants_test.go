@@ -1,8 +1,11 @@
 package subtree_test
 
 import (
+	"bytes"
 	"context"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -46,6 +49,35 @@ func TestImportWithoutALoginInTheCallersTransaction(t *testing.T) {
 	cancel()
 	require.NoError(t, im.Finish(ctx))
 	require.Equal(t, "world:anyone:r", f.aclOf("/app"))
+}
+
+// The second session's server can be ahead, so only a sync lets a callback read what it has made.
+func TestCallerCatchesUpWithTheSecondSession(t *testing.T) {
+	f := start(t)
+	ctx := t.Context()
+	var synced atomic.Bool
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := client.DefaultDialer(ctx, network, address)
+		return observedConn{conn, func(answer []byte) {
+			if bytes.Contains(answer, []byte("\x00\x00\x00\x01/")) { // only a sync returns the path /
+				synced.Store(true)
+			}
+		}}, err
+	}
+	zk, err := client.Dial(ctx, client.Options{Servers: []string{f.zk.Server()}, Dialer: dial})
+	require.NoError(t, err)
+	defer zk.Close(ctx)
+
+	im := subtree.Import{Client: zk, Root: "/app"}
+	require.NoError(t, im.CompareBatches(ctx, strings.NewReader(readOnlyQueue), func(changes []*subtree.Change) error {
+		require.Len(t, changes, 2)
+		synced.Store(false)
+		_, err := subtree.Apply(ctx, zk, changes[:1])
+		require.NoError(t, err)
+		require.True(t, synced.Swap(false))
+		return im.Apply(ctx, changes[1:], func(*subtree.Change) { require.True(t, synced.Load()) })
+	}))
+	require.NoError(t, im.Finish(ctx))
 }
 
 func TestTemporaryLoginOwnsNoZnode(t *testing.T) {

@@ -35,7 +35,7 @@ func (im *Import) send(ctx context.Context, changes []*Change) (int, error) {
 	if im.DryRun {
 		return im.rehearsal.Apply(ctx, im.session(), changes)
 	}
-	return Apply(ctx, im.session(), changes)
+	return Apply(ctx, im.Client, changes) // they know their session, and callbacks read with this one
 }
 
 // settle deals with a change that has failed with err. It returns nil if the import can go on.

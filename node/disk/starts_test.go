@@ -83,3 +83,15 @@ func TestMarksAreBoundedAndOptional(t *testing.T) {
 		return nil
 	}})
 }
+
+// The original runs a version without marks, and is copied over a rehearsal of its upgrade.
+func TestStoppedMarkOfARunningServerIsForeign(t *testing.T) {
+	model, fsys := withTenRecords(t)
+	storeLaterSnapshot(t, model, fsys)
+	require.NoError(t, fsys.Remove(model.disk.ownMark()))
+	text := []byte("newest snapshot 000000010000000a\n")
+	require.NoError(t, vfs.WriteFile(fsys, "/data/starts/0000000000000001.ff", text))
+	content, err := Read(fsys, "/data", false)
+	require.NoError(t, err)
+	require.Equal(t, zxid.New(1, 9), content.Zxid)
+}

@@ -107,12 +107,17 @@ func readHeader(fsys vfs.FS, dir, name string) (*replica.State, error) {
 
 // LastWrite describes the last record up to z in a log, for a message.
 func LastWrite(fsys vfs.FS, logDir string, z zxid.Zxid) string {
-	var ms int64 // of the last transaction in that segment
-	last, err := wal.Find(fsys, logDir, z, func(r record.Record) { ms = cmp.Or(orderedMs(r), ms) })
+	last, ms, err := findWrite(fsys, logDir, z)
 	if err != nil {
 		return fmt.Sprintf("an unreadable record (%v)", err)
 	}
-	return describeWrite(last.Zxid, ms)
+	return describeWrite(last, ms)
+}
+
+// findWrite returns the last record up to z in a log, and the time of the last transaction up to there; 0 if its segment has none.
+func findWrite(fsys vfs.FS, logDir string, z zxid.Zxid) (last zxid.Zxid, ms int64, err error) {
+	found, err := wal.Find(fsys, logDir, z, func(r record.Record) { ms = cmp.Or(orderedMs(r), ms) })
+	return found.Zxid, ms, err
 }
 
 func describeWrite(z zxid.Zxid, ms int64) string {

@@ -107,7 +107,16 @@ fails_with fetched/10.0.0.3 sh set-up.sh 1 10.0.0.1 cluster.toml &&
 fails_with fetched/10.0.0.3 sh copy.sh &&
 ssh root@10.0.0.1 "! grep '# ours' /etc/zabkeeper/server.toml" &&
 grep fetched/ said | sh && grep -h '# theirs' fetched/* >>cluster.toml &&
+test "$(stat -c %a fetched/*)" = 600 &&
 sh copy.sh && rm -r fetched &&
+ssh root@10.0.0.1 cat /etc/zabkeeper/server.toml | cmp - cluster.toml
+`
+
+// refusesMistakes checks that no server gets files with which it could not start again.
+const refusesMistakes = `
+sed -i '1i enforce_aut = ["sasl"]' cluster.toml &&
+fails_with 'unknown key' sh copy.sh &&
+sed -i 1d cluster.toml &&
 ssh root@10.0.0.1 cat /etc/zabkeeper/server.toml | cmp - cluster.toml
 `
 
@@ -262,6 +271,7 @@ func TestSecuredCluster(t *testing.T) {
 	o.perform("backup login")
 	o.must(writeInBackground)
 	o.must(keepsEditsOnServers)
+	o.must(refusesMistakes)
 
 	o.must(giveSidecarALogin)
 	o.perform("sidecar")

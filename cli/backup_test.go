@@ -30,6 +30,8 @@ func TestBackupArguments(t *testing.T) {
 		"create --data data --every -1s backups":   "--every and --keep cannot be negative",
 		"create gs://bucket/backups":               "AWS_ENDPOINT_URL=https://storage.googleapis.com",
 		"create --data data s3:/bucket":            "write s3://BUCKET/PREFIX",
+		"create --data data s3:bucket/backups":     "write s3://BUCKET/PREFIX",
+		"create --data data root@host:/backups":    "cannot store backups at",
 		"create --continuous S3://bucket":          "write s3://BUCKET/PREFIX",
 		"create file:///backups":                   "name the folder by its path",
 		"list localhost:2181":                      "is a server; name a folder first",

@@ -57,8 +57,9 @@ func argumentsCheck(want ...argument) cobra.PositionalArgs {
 
 func namesFolder(arg string) bool { return cluster.IsPath(arg) || backup.IsName(filepath.Base(arg)) }
 
-// urlStart also matches a URL that has lost a slash, but no drive of Windows.
-var urlStart = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9+.-]+:/`)
+// urlStart also matches a URL that has lost a slash, and the forms of other tools, s3:BUCKET and
+// USER@HOST:/PATH. It matches no drive of Windows.
+var urlStart = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.@-]+:/|s3:)`)
 
 // checkDestination refuses a URL that would become the name of a local folder. Commands that read
 // accept such names, because versions before 0.13.0 have put backups there.

@@ -57,17 +57,15 @@ func TestLeakedKeyIsLockedOut(t *testing.T) {
 	require.NoError(t, err)
 	procedure := leakedKeyProcedure.FindSubmatch(page)
 	require.NotNil(t, procedure)
-	for line := range strings.Lines(string(procedure[1])) {
-		if !strings.HasPrefix(line, "sh restart.sh") {
-			enter(line)
-			continue
-		}
-		enter("cat tls/ca.pem >>leaked/ca.pem") // the new CA's certificate is no secret
-		for _, h := range members {
-			h.Kill()
-			h.cluster.Start(h.Server)
-			h.cluster.AwaitServing(members[0].Server, members[1].Server, members[2].Server)
-		}
+	// The test restarts the servers itself, which is only the same if no file changes after restart.sh.
+	enter("echo 'cp -r etc at-restart' >restart.sh")
+	enter(string(procedure[1]))
+	enter("diff -r etc at-restart")
+	enter("cat tls/ca.pem >>leaked/ca.pem") // the new CA's certificate is no secret
+	for _, h := range members {
+		h.Kill()
+		h.cluster.Start(h.Server)
+		h.cluster.AwaitServing(members[0].Server, members[1].Server, members[2].Server)
 	}
 
 	require.Zero(t, countGuests(t, members))

@@ -60,7 +60,7 @@ func (sh *shell) interruptible(ctx context.Context, limit time.Duration, f func(
 
 // postponeSignals lets TERM and HUP cancel a context, and end the process only in release.
 func (sh *shell) postponeSignals(ctx context.Context) (_ context.Context, release func()) {
-	ctx, caught := interrupt.Catch(ctx)
+	ctx, caught := interrupt.Catch(ctx, sh.Stderr)
 	return ctx, func() {
 		if s := caught(); s != nil && s != os.Interrupt { // interruptible has dealt with Ctrl-C
 			sh.disconnect()

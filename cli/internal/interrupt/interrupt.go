@@ -5,7 +5,9 @@
 package interrupt
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"os/signal"
@@ -17,9 +19,12 @@ import (
 // signals its child and then the child's group.
 const echoTime = 50 * time.Millisecond
 
+// quietTime is how long a cleanup may take before the command says why it has not ended.
+const quietTime = 500 * time.Millisecond
+
 // Catch returns a context that a signal cancels. Call release once, after the cleanup. It returns
 // that signal, or nil. Until then, a write to a closed pipe fails instead of ending the process.
-func Catch(ctx context.Context) (_ context.Context, release func() os.Signal) {
+func Catch(ctx context.Context, stderr io.Writer) (_ context.Context, release func() os.Signal) {
 	ctx, cancel := context.WithCancel(ctx)
 	signals := make(chan os.Signal, 2)
 	for _, s := range []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP} {
@@ -34,6 +39,9 @@ func Catch(ctx context.Context) (_ context.Context, release func() os.Signal) {
 		first := <-signals
 		arrived := time.Now()
 		cancel()
+		notice := time.AfterFunc(quietTime, func() {
+			_, _ = fmt.Fprintln(stderr, "zabkeeper: cleaning up, please wait; a second Ctrl-C leaves that unfinished")
+		})
 		for s := range signals {
 			// When a terminal closes, its shell sends HUP, and the kernel does when that shell has ended.
 			isEcho := s == first && (s == syscall.SIGHUP || time.Since(arrived) < echoTime)
@@ -41,6 +49,7 @@ func Catch(ctx context.Context) (_ context.Context, release func() os.Signal) {
 				Exit(s)
 			}
 		}
+		notice.Stop()
 		caught <- first
 	}()
 	return ctx, func() os.Signal {
@@ -70,4 +79,32 @@ func Reader(ctx context.Context, in io.Reader) io.Reader {
 		_ = w.CloseWithError(err)
 	}()
 	return r
+}
+
+// Writer writes to out, and fails when ctx ends, even while out blocks.
+func Writer(ctx context.Context, out io.Writer) io.Writer { return writer{ctx, out} }
+
+type writer struct {
+	ctx context.Context
+	out io.Writer
+}
+
+func (w writer) Write(p []byte) (int, error) {
+	if err := w.ctx.Err(); err != nil {
+		return 0, err
+	}
+	p = bytes.Clone(p) // the write may outlive this call
+	var n int
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		n, err = w.out.Write(p)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return n, err
+	case <-w.ctx.Done():
+		return 0, w.ctx.Err()
+	}
 }

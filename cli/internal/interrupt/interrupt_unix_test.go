@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv("INTERRUPT_TEST_COMMAND") == "" {
 		os.Exit(m.Run())
 	}
-	ctx, _ := Catch(context.Background())
+	ctx, _ := Catch(context.Background(), os.Stdout)
 	fmt.Println("ignores HUP:", signal.Ignored(syscall.SIGHUP))
 	_, err := io.ReadAll(Reader(ctx, os.Stdin))
 	fmt.Println(err)
@@ -42,8 +42,13 @@ func TestSecondSignalEndsACommandUnderNohup(t *testing.T) {
 	require.Equal(t, "ignores HUP: true", lines.Text())
 
 	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
-	require.True(t, lines.Scan())
-	require.Equal(t, "context canceled", lines.Text())
+	var said string
+	for range 2 {
+		require.True(t, lines.Scan())
+		said += lines.Text()
+	}
+	require.Contains(t, said, "context canceled")
+	require.Contains(t, said, "cleaning up")
 
 	go func() {
 		for cmd.Process.Signal(syscall.SIGTERM) == nil {
@@ -51,4 +56,16 @@ func TestSecondSignalEndsACommandUnderNohup(t *testing.T) {
 		}
 	}()
 	require.Regexp(t, "terminated|status 143", cmd.Wait())
+}
+
+func TestStalledReaderDoesNotHoldUpTheCleanup(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	r, w := io.Pipe()
+	defer r.Close()
+	go func() {
+		r.Read(make([]byte, 1))
+		cancel()
+	}()
+	_, err := fmt.Fprintln(Writer(ctx, w), "more than it reads")
+	require.ErrorIs(t, err, context.Canceled)
 }

@@ -202,9 +202,9 @@ func (r *restorer) checkNotPresent(ctx context.Context, state backup.Loaded, ser
 	}
 	const advice = "to undo a mistake, name a time before it with --at, such as --at 15m"
 	if r.path != "" && !r.dryRun && state.ArchiveGrows(ctx) {
-		return fmt.Errorf("nothing was restored: this backup is following the cluster, so its newest state is the present; %s", advice)
+		return fmt.Errorf("nothing was restored: the source is following the cluster, so its newest state is the present; %s", advice)
 	}
-	backupPrinter(r.env)("warning: this is the newest state of a backup that followed the cluster a moment ago; " + advice)
+	backupPrinter(r.env)("warning: this is the newest state of a source that followed the cluster a moment ago; " + advice)
 	return nil
 }
 

@@ -2,10 +2,12 @@ package backup
 
 import (
 	"context"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/wait"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
 const (
@@ -28,9 +30,15 @@ func openArchiveOf(list []Kept, cluster string, now time.Time) *Kept {
 	return nil
 }
 
+func hasRunningServer(dir string) bool { return vfs.OS{}.IsLocked(filepath.Join(dir, "lock")) }
+
 // ArchivedCluster returns the id of a cluster if Read has taken the newest state of an archive that
-// followed this cluster a moment ago. Otherwise it returns "".
+// followed this cluster a moment ago. Otherwise it returns "". The log of a running server counts
+// as such an archive.
 func (l *Loaded) ArchivedCluster() string {
+	if l.ofRunningServer {
+		return l.firstProof().cluster
+	}
 	if l.archive == nil {
 		return ""
 	}
@@ -43,7 +51,7 @@ func (l *Loaded) ArchivedCluster() string {
 func (l *Loaded) ArchiveGrows(ctx context.Context) bool {
 	before := l.archive
 	if before == nil {
-		return false
+		return l.ofRunningServer
 	}
 	folder, err := Open(strings.TrimSuffix(before.Address, "/"+before.name), func(string) {})
 	if err != nil {

@@ -52,6 +52,23 @@ func TestUndoRefusesThePresent(t *testing.T) {
 	require.Contains(t, s.restoreOutput("--replace", s.backups), "--at")
 }
 
+func TestUndoRefusesThePresentOfARunningServer(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	s.runCommand("create", "/app")
+	data := s.Servers[0].Data
+	_, err := processes.Run("backup", "restore", "--path", "/app", data, s.Addresses()[0])
+	require.ErrorContains(t, err, "is the present")
+	require.NotContains(t, newSite(t, 1).restoreOutput("--path", "/app", data), "--at", "another cluster")
+
+	copied := t.TempDir()
+	processes.Eventually(t, "no file vanishes during the copy", func() bool {
+		return exec.Command("cp", "-rT", data, copied).Run() == nil
+	})
+	s.runCommand("delete", "/app")
+	require.Contains(t, s.restoreOutput("--path", "/app", copied), "1 created")
+}
+
 func TestUndoRefusesThePresentInAStore(t *testing.T) {
 	storetest.Start(t)
 	s := newSite(t, 1)

@@ -117,6 +117,7 @@ const refusesMistakes = `
 sed -i '1i enforce_aut = ["sasl"]' cluster.toml &&
 fails_with 'unknown key' sh copy.sh &&
 sed -i 1d cluster.toml &&
+fails_with 'Name a settings file' sh set-up.sh 1 10.0.0.1 </dev/null &&
 ssh root@10.0.0.1 cat /etc/zabkeeper/server.toml | cmp - cluster.toml
 `
 

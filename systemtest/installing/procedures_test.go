@@ -68,3 +68,13 @@ func TestApplicationsConnect(t *testing.T) {
 	r.read(section(t, tutorial, "Install it"))
 	r.read(blocks(proceduresOfManual(t)["applications"]))
 }
+
+// The applications' files are in the same folder as those that set-up.sh installs on the servers.
+func TestApplicationsFilesAreNotInstalled(t *testing.T) {
+	optional := regexp.MustCompile(`(?m)^optional="(.+)"$`).FindStringSubmatch(readFile(t, "../../"+firstCluster))
+	require.NotNil(t, optional)
+	applications := proceduresOfManual(t)["applications"]
+	for name := range strings.FieldsSeq(optional[1]) {
+		require.NotContains(t, applications, `title="`+name+`"`)
+	}
+}

@@ -46,6 +46,8 @@ func TestMixedFollowerHealsInSpiteOfAPowerCut(t *testing.T) {
 		_, statErr := fsys.Stat("/data/snap/set-aside-1-snapshot.000000010000000a")
 		require.NoError(t, statErr)
 		if err == nil {
+			_, statErr = fsys.Stat("/data/starts/0000000000000002.ff")
+			require.ErrorIs(t, statErr, fs.ErrNotExist, "a settled mix must cast no doubt on later snapshots")
 			return
 		}
 	}

@@ -38,10 +38,11 @@ func proceduresOfManual(t *testing.T) map[string]string {
 var routineProcedures = []string{"add a row", "remove a row", "join", "replace a joined disk", "move",
 	"replace a machine", "weights", "secrets", "leaked key", "passwords", "revoke tokens"}
 
-// afterProcedure has commands that the manual shows only without TLS. The last ones also restore the tutorial's three members.
+// afterProcedure has commands that the manual shows only without TLS. Others prepare the machines for later procedures.
 var afterProcedure = map[string]string{
 	"join":                  `zabkeeper node add --observer 10.0.0.15:2181 | grep '3 voters, 1 observer'`,
 	"replace a joined disk": `zabkeeper node remove 4 | grep '3 voters, 0 observers' && ssh root@10.0.0.15 systemctl disable --now zabkeeper`,
+	"move":                  `mount_data_disk 10.0.0.3`, // for the recoveries
 }
 
 // wayBack exchanges the two hosts of server 3. Both its move and its replacement start from the tutorial's host, so the test uses the

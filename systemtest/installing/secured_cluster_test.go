@@ -51,6 +51,7 @@ refuses_strangers() {
 	! zabkeeper node invite --server $1:2181 --cert tls/client.pem &&
 	test "$(ssh root@$1 "grep -rl 'PRIVATE KEY' /etc/zabkeeper /root /tmp")" = /etc/zabkeeper/server.pem
 }
+mount_data_disk() { ssh root@$1 'cd /var/lib && mkdir -p zabkeeper/lost+found && mount --bind zabkeeper zabkeeper'; }
 is_closed() { ! (: </dev/tcp/$1/2181) && ! (: </dev/tcp/$1/2281); }
 `
 
@@ -119,6 +120,15 @@ fails_with 'unknown key' sh copy.sh &&
 sed -i 1d cluster.toml &&
 fails_with 'Name a settings file' sh set-up.sh 1 10.0.0.1 </dev/null &&
 ssh root@10.0.0.1 cat /etc/zabkeeper/server.toml | cmp - cluster.toml
+`
+
+// refusesForeignCertificate checks that server 1 keeps its certificate if another CA has signed the new one.
+const refusesForeignCertificate = `
+zabkeeper cert --nodes nodes.txt --dir foreign &&
+mv tls/server-1.pem foreign/right.pem && cp foreign/server-1.pem tls &&
+fails_with 'not signed by' sh set-up.sh files 1 10.0.0.1 &&
+mv foreign/right.pem tls/server-1.pem && rm -r foreign &&
+ssh root@10.0.0.1 cat /etc/zabkeeper/server.pem | cmp - tls/server-1.pem
 `
 
 // loseAllAfterABackup waits until the backup service has archived a write to the new cluster, and deletes the old data directories.
@@ -273,6 +283,8 @@ func TestSecuredCluster(t *testing.T) {
 	o.must(writeInBackground)
 	o.must(keepsEditsOnServers)
 	o.must(refusesMistakes)
+	o.must(refusesForeignCertificate)
+	o.must("mount_data_disk 10.0.0.4") // for the move
 
 	o.must(giveSidecarALogin)
 	o.perform("sidecar")

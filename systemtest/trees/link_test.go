@@ -22,6 +22,8 @@ type link struct {
 	cuts func(wire.OpCode) bool
 	// afterCut is called before that connection is closed.
 	afterCut func()
+	// isDown is called for each new connection. If it returns true, that connection is closed.
+	isDown func() bool
 }
 
 // listen returns an address that leads to target until the test ends.
@@ -44,6 +46,9 @@ func (l link) listen(t testing.TB, target string) string {
 
 func (l link) forward(client net.Conn, target string) {
 	defer client.Close()
+	if l.isDown != nil && l.isDown() {
+		return
+	}
 	server, err := net.Dial("tcp", target)
 	if err != nil {
 		return

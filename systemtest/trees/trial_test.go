@@ -89,7 +89,13 @@ func newTrial(t *testing.T, s *server, c condition, number int) *trial {
 	l := link{delay: c.delay}
 	if c.restartAt != nil {
 		l.cuts = func(op wire.OpCode) bool { return c.restartsAt(op) && tr.requests.Add(1) == c.nth }
+		// ZooKeeper 3.8 neither answers nor closes the connections of its first moments. Waiting for
+		// one of those would take most of a session's timeout.
+		var restarting atomic.Bool
+		l.isDown = restarting.Load
 		l.afterCut = func() {
+			restarting.Store(true)
+			defer restarting.Store(false)
 			done := make(chan struct{})
 			tr.restart <- done
 			<-done

@@ -52,6 +52,15 @@ refuses_strangers() {
 	test "$(ssh root@$1 "grep -rl 'PRIVATE KEY' /etc/zabkeeper /root /tmp")" = /etc/zabkeeper/server.pem
 }
 mount_data_disk() { ssh root@$1 'cd /var/lib && mkdir -p zabkeeper/lost+found && mount --bind zabkeeper zabkeeper'; }
+use_log_disk() {
+	ssh root@$1 'set -e
+		systemctl stop zabkeeper
+		install -d -o zabkeeper /disk2/zabkeeper
+		mv /var/lib/zabkeeper/log /disk2/zabkeeper
+		ln -s /disk2/zabkeeper/log /var/lib/zabkeeper/log
+		systemctl start zabkeeper' &&
+	until zabkeeper get /app --server $1:2181; do sleep 0.2; done
+}
 is_closed() { ! (: </dev/tcp/$1/2181) && ! (: </dev/tcp/$1/2281); }
 `
 
@@ -122,11 +131,13 @@ fails_with 'Name a settings file' sh set-up.sh 1 10.0.0.1 </dev/null &&
 ssh root@10.0.0.1 cat /etc/zabkeeper/server.toml | cmp - cluster.toml
 `
 
-// refusesForeignCertificate checks that server 1 keeps its certificate if another CA has signed the new one.
-const refusesForeignCertificate = `
+// refusesUnusableCertificates checks that server 1 keeps its certificate if the new one is of another CA, or truncated.
+const refusesUnusableCertificates = `
 zabkeeper cert --nodes nodes.txt --dir foreign &&
 mv tls/server-1.pem foreign/right.pem && cp foreign/server-1.pem tls &&
 fails_with 'not signed by' sh set-up.sh files 1 10.0.0.1 &&
+head -c 100 foreign/right.pem >tls/server-1.pem &&
+fails_with 'contains no certificate' sh set-up.sh files 1 10.0.0.1 &&
 mv foreign/right.pem tls/server-1.pem && rm -r foreign &&
 ssh root@10.0.0.1 cat /etc/zabkeeper/server.pem | cmp - tls/server-1.pem
 `
@@ -280,11 +291,14 @@ func TestSecuredCluster(t *testing.T) {
 	o.must(backUpContinuously)
 	o.repeats = full
 	o.perform("backup login")
+	o.must("use_log_disk 10.0.0.1") // for the recoveries
+	o.must("use_log_disk 10.0.0.3") // for the move
 	o.must(writeInBackground)
 	o.must(keepsEditsOnServers)
 	o.must(refusesMistakes)
-	o.must(refusesForeignCertificate)
+	o.must(refusesUnusableCertificates)
 	o.must("mount_data_disk 10.0.0.4") // for the move
+	o.must("ssh root@10.0.0.4 'useradd --system --user-group zabkeeper && chown zabkeeper: /var/lib/zabkeeper'")
 
 	o.must(giveSidecarALogin)
 	o.perform("sidecar")

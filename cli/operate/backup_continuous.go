@@ -60,6 +60,9 @@ const (
 	failingTimeMax = time.Minute
 )
 
+// errArchiveIncomplete makes the command fail even after a signal, which is otherwise its normal end.
+var errArchiveIncomplete = errors.New("the last transactions may be missing")
+
 // archive follows the cluster until ctx or the follower ends.
 func (m *backupMaker) archive(ctx context.Context) (err error) {
 	part, remove, err := m.folder.Unfinished()
@@ -282,8 +285,8 @@ func (a *archiver) finish(ctx, graceCtx context.Context) error {
 			err = errors.Join(err, a.next.Close(graceCtx))
 		}
 	}
-	if err != nil { // not wrapped, because the caller takes a canceled context for a normal end
-		return errors.New("the last transactions may be missing: " + err.Error())
+	if err != nil { // the cause is not wrapped, because the caller would replace this error by advice on a full disk
+		return fmt.Errorf("%w: %s", errArchiveIncomplete, err.Error())
 	}
 	return nil
 }

@@ -141,12 +141,15 @@ func (m *backupMaker) repeat(ctx context.Context, period time.Duration, work fun
 		err := m.explainSpace(ctx, work(ctx))
 		pause := period
 		switch {
+		case ctx.Err() != nil && errors.Is(err, errArchiveIncomplete):
+			return console.Exit(console.StatusFailed, err)
 		case ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)):
 			return nil
-		case err != nil && ctx.Err() != nil:
-			return console.Exit(console.StatusFailed, err)
 		case m.continuous && errors.Is(err, backup.ErrRefused): // exit, so that a service manager shows the failure, and a restart reads new credentials
 			return console.Exit(console.StatusFailed, err)
+		case ctx.Err() != nil: // an interrupted step may report what it was waiting for, and not the signal
+			backupPrinter(m.env)(fmt.Sprintf("stopped during a backup: %v", err))
+			return nil
 		case err != nil:
 			pause = min(retry, period)
 			retry = min(2*retry, retryDelayMax)

@@ -138,7 +138,10 @@ func (m *backupMaker) createOnce(ctx context.Context) error {
 // repeat runs work until ctx ends. It waits for period after a success, and at most that long after a failure.
 func (m *backupMaker) repeat(ctx context.Context, period time.Duration, work func(context.Context) error) error {
 	for retry := retryDelayMin; ; {
-		err := m.explainSpace(ctx, work(ctx))
+		err := work(ctx)
+		if ctx.Err() == nil { // after a signal, the original error decides the exit status
+			err = m.explainSpace(ctx, err)
+		}
 		pause := period
 		switch {
 		case ctx.Err() != nil && errors.Is(err, errArchiveIncomplete):

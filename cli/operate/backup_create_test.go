@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -44,6 +45,7 @@ func TestSignalDoesNotHideAFailedArchive(t *testing.T) {
 	for _, result := range []error{
 		errArchiveIncomplete,
 		errors.Join(context.Canceled, errArchiveIncomplete),
+		errors.Join(errArchiveIncomplete, syscall.ENOSPC),
 		backup.ErrRefused,
 	} {
 		_, err := stopDuringBackup(t, true, result)

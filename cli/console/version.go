@@ -7,7 +7,7 @@ import (
 )
 
 // number is the version of this source. The Makefile reads it from this line.
-const number = "0.13.0"
+const number = "0.14.0"
 
 // release overrides number in a package or a preview build. The linker sets it.
 var release string

@@ -25,9 +25,10 @@ func (n *Node) Handler() http.Handler { return n.monitor.Handler() }
 // Applied returns the last transaction that this server's clients can see.
 func (n *Node) Applied() zxid.Zxid { return n.state.Applied() }
 
-// ReadLog returns encoded records of this server's log that follow after. The last ones may not be committed.
+// ReadLog returns encoded records of this server's log that follow after. Only those up to an earlier result of Applied are
+// certainly committed. It may return none although there are some, if the disk is behind.
 func (n *Node) ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error) {
-	return n.disk.ReadLog(after, maxBytes)
+	return n.engine.ReadLog(after, maxBytes)
 }
 
 // Connect returns the client's end of a new connection to this server, without a socket. The server treats

@@ -4,7 +4,6 @@
 # Debugging information would cost the compiler a seventh of its time.
 GOFLAGS="$(go env GOFLAGS) -trimpath -gcflags=all=-dwarf=false"
 export GOFLAGS CGO_ENABLED=0
-export RAPID_SEED=${RAPID_SEED:-1} # property-based tests draw the same cases in each run
 exec </dev/null
 
 # minutes SECONDS prints a duration.

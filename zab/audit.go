@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/deviation"
-	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -38,12 +37,6 @@ func (c *Core) Deviations() deviation.Set { return c.lead.deviations }
 // noteDeviation notes that this leader is in a situation that the Zab paper does not have. The protocol never reads
 // the notes.
 func (c *Core) noteDeviation(s deviation.Set) { c.lead.deviations |= s }
-
-// has reports whether this server's history includes z, in the log or in a snapshot. Every history includes 0.
-func (c *Core) has(z zxid.Zxid) bool {
-	includes := func(s record.Span) bool { return s.Epoch == z.Epoch() && z.Counter() <= s.Last }
-	return z == 0 || slices.ContainsFunc(c.spans, includes)
-}
 
 // hasOnDisk reports whether this server's history includes z, and z has reached its disk.
 func (c *Core) hasOnDisk(z zxid.Zxid) bool {

@@ -169,9 +169,12 @@ func (c *Core) LogRead(id LinkID, after zxid.Zxid, raw []byte) {
 		c.closeLink(id)
 		return
 	}
+	// Reads do not wait for writes. So the disk may still have had records that a truncation has removed from this log, and their
+	// zxids can be below the commit point (rule disk-reads-may-be-stale).
 	end := c.cursorEnd(l)
-	for len(records) > 0 && records[len(records)-1].Zxid > end {
-		records = records[:len(records)-1]
+	unwanted := func(r record.Record) bool { return r.Zxid > end || !c.has(r.Zxid) }
+	if first := slices.IndexFunc(records, unwanted); first >= 0 {
+		records = records[:first]
 	}
 	if len(records) > 0 {
 		c.sendRecords(l, records)

@@ -19,6 +19,8 @@ type forgery struct {
 	disk []record.Record // the log on disk
 	base record.Record
 	mark *PersistOp // the last PersistMark
+
+	offered zxid.Epoch // the highest epoch that it has promised to another server
 }
 
 func (f *forgery) epoch() zxid.Epoch {
@@ -127,9 +129,7 @@ func (f *forgery) carryOut() {
 			}
 			f.mark = &op
 		case PersistPromise:
-			if op.Epoch == zxid.EpochMax && f.c.role == Leading {
-				f.t.Fatal("epochs are used up")
-			}
+			f.checkPromise(&op)
 		default:
 		}
 	}
@@ -143,6 +143,17 @@ func (f *forgery) carryOut() {
 	}
 	for _, id := range rd.SendSnapshot {
 		f.c.SnapshotSent(id, f.c.delivered)
+	}
+}
+
+// checkPromise fails the test if the claims of followers have made a leader use up the epochs. A follower accepts any epoch from its
+// own leader (rule small-epoch-steps), and later chooses a higher one.
+func (f *forgery) checkPromise(op *PersistOp) {
+	const high = zxid.EpochMax / 2
+	if op.To != f.c.opt.Self {
+		f.offered = max(f.offered, op.Epoch)
+	} else if op.Epoch > high && f.offered < high {
+		f.t.Fatalf("it chooses epoch %d, although no leader has offered more than %d", op.Epoch, f.offered)
 	}
 }
 
@@ -172,7 +183,7 @@ func (f *forgery) event(link LinkID) {
 }
 
 // TestForgedMessagesOnlyCloseTheLink: whatever messages a server gets, it does not panic, passes
-// only valid operations to its log, and does not use up the epochs.
+// only valid operations to its log, and lets no follower use up the epochs.
 func TestForgedMessagesOnlyCloseTheLink(t *testing.T) {
 	starts := map[string]func(t *testing.T) *Core{
 		"new":         func(*testing.T) *Core { return newTestCore(1) },
@@ -215,6 +226,15 @@ func TestForgedEpochsAreRefused(t *testing.T) {
 					s.lead.link(3) != nil, s.Serving(), accepted)
 			}
 		}
+	}
+}
+
+// A server that was away for long, or is empty, must be able to join a cluster in any epoch.
+func TestFollowerAcceptsAnyEpochOfItsLeader(t *testing.T) {
+	follower := followerOf(t, 3)
+	follower.Step(1, &Message{Kind: NewEpoch, Epoch: zxid.EpochMax - 1, Seq: 2})
+	if accepted, _ := follower.Accepted(); accepted != zxid.EpochMax-1 || follower.Role() != Following {
+		t.Errorf("accepted epoch %d, role %d", accepted, follower.Role())
 	}
 }
 

@@ -1,6 +1,8 @@
 package zab
 
 import (
+	"slices"
+
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 	"github.com/zabkeeper/zabkeeper/internal/reuse"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -91,6 +93,12 @@ func hasConfiguration(r *record.Record) bool {
 func (c *Core) isOtherCluster(cfg *Configuration) bool {
 	own := c.members.newest()
 	return own != nil && own.Cluster != cfg.Cluster
+}
+
+// has reports whether this server's history includes z, in the log or in a snapshot. Every history includes 0.
+func (c *Core) has(z zxid.Zxid) bool {
+	includes := func(s record.Span) bool { return s.Epoch == z.Epoch() && z.Counter() <= s.Last }
+	return z == 0 || slices.ContainsFunc(c.spans, includes)
 }
 
 // canTruncateTo reports whether z is a record of this log, and no later one has been delivered. A correct server

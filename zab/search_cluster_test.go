@@ -27,6 +27,7 @@ type shape struct {
 
 	pairs       bool // the servers are far enough apart for rule a-pair-commits
 	smallWindow bool // one record is in flight at a time, and old ones are read from the disk
+	forgetful   bool // old records are read from the disk, many at a time
 	batches     bool // a server takes all waiting messages of a link, or all work of its disk, in one step
 	adopts      bool // leaders adopt histories while they renew their epoch, like those of release 0.3.0
 	shortcuts   bool // servers with odd numbers send a snapshot of all delivered records to an empty server
@@ -68,9 +69,10 @@ type node struct {
 	directory    directory
 	disk         disk        // what a crash leaves
 	writes       []diskWrite // under way, the oldest first
-	logReads     []LogRead   // under way
+	logReads     []logRead   // under way
 	snapshots    []LinkID    // the links that wait for a snapshot, which is read from the disk
-	diskPaused   bool        // the disk completes nothing
+	diskPaused   bool        // the disk completes no write
+	readsPaused  bool        // no read of the log or of a snapshot advances
 	applied      *entry
 	incoming     *entry // the snapshot that it has received last
 }
@@ -87,7 +89,15 @@ type disk struct {
 // diskWrite is a persist operation, and the disk as it is afterwards.
 type diskWrite struct {
 	seq    uint64
+	kind   PersistKind
 	result disk
+}
+
+// logRead is a read of the log. It takes two steps, because a real reader gets the bytes at one time, and the core gets them later.
+type logRead struct {
+	LogRead
+	done bool
+	raw  []byte
 }
 
 // diskAfterWrites returns the disk as it is once all work under way is complete.
@@ -96,6 +106,19 @@ func (n *node) diskAfterWrites() disk {
 		return n.disk
 	}
 	return n.writes[len(n.writes)-1].result
+}
+
+// readableDisk returns the disk as a reader sees it. An append shows before it is durable, but a truncation or an installation
+// only once it is complete.
+func (n *node) readableDisk() disk {
+	d := n.disk
+	for _, write := range n.writes {
+		if write.kind != PersistAppend {
+			break
+		}
+		d = write.result
+	}
+	return d
 }
 
 // connection is a link as the network sees it. Its first end belongs to the server that dialled.
@@ -248,8 +271,10 @@ func (w *cluster) start(n *node, chunk []byte) {
 			SyncLimit: never, InitLimit: never},
 		HistoryBytes: DefaultHistoryBytes, WindowBytes: DefaultWindowBytes, WindowRecords: DefaultWindowRecords,
 		CounterLimit: DefaultCounterLimit, RenewalAdopts: w.shape.adopts}
-	if w.shape.smallWindow {
+	if w.shape.smallWindow || w.shape.forgetful {
 		o.HistoryBytes = 0
+	}
+	if w.shape.smallWindow {
 		o.WindowBytes = 1
 	}
 	for i := range w.shape.voters {

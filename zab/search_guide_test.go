@@ -104,7 +104,7 @@ func (w *cluster) leaderFeature(n *node) feature {
 	c := n.core
 	superseded := slices.ContainsFunc(w.ledger.epochs, func(e ledgerEpoch) bool { return e.log.Zxid.Epoch() > c.last.Epoch() })
 	return feature(c.phase).withFlags(c.lead.promised, c.lead.serving, c.last > c.committed, c.members.pending(),
-		len(c.lead.reads) > 0, superseded, !c.has(w.ledger.committed.zxid()))
+		len(c.lead.reads) > 0, superseded, !c.has(w.ledger.committed.zxid()), !c.has(n.disk.log.zxid()))
 }
 
 // followerFeature says how far a follower is, and how its log differs from the leader's.
@@ -121,6 +121,7 @@ func (w *cluster) withDetails(f feature, leader *node, l *link) feature {
 	f = f.with(uint64(followerCore.phase))
 	f = f.withFlags(followerCore.epoch == c.epoch, followerCore.accepted > c.accepted, followerCore.last > followerCore.committed, followerCore.committed > c.committed,
 		followerCore.follow.link != nil && followerCore.follow.link.stage != connected, c.members.votes(l.peer), follower.diskPaused, leader.diskPaused)
+	f = f.withFlags(l.reading)
 	if conn := w.connection(l.id); conn != nil {
 		f = f.with(uint64(conn.ends[0].flow)).withFlags(conn.ends[1].flow == flowing)
 	}

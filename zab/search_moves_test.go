@@ -67,14 +67,19 @@ var moveKinds = []*moveKind{
 	// crash N: N restarts with what its disk has. wipe N: it restarts with a new data directory.
 	{name: "crash", weight: 4, optional: true, possible: always, do: (*cluster).crash},
 	{name: "wipe", weight: 2, optional: true, possible: canWipe, do: (*cluster).wipe},
+	// tear N: N crashes when only the first of several records has reached its disk.
+	{name: "tear", weight: 2, optional: true, possible: canTear, do: (*cluster).tear},
 	// replace N: an empty machine starts with the number of N, which keeps running.
 	{name: "replace", weight: 8, optional: true, possible: canWipe, do: (*cluster).replace},
 	// reach N S: when S next dial the number of N, they reach N, and not the other machine with that number.
 	{name: "reach", weight: 3, operands: someOthers, possible: numberIsShared, do: (*cluster).reach},
-	// hold N, release N: N's disk stops, or goes on. sync N: the held disk completes one operation.
+	// hold N, release N: N's disk stops writing, or goes on. sync N: the held disk completes one write.
 	{name: "hold", weight: 8, possible: diskRuns, do: (*cluster).hold},
 	{name: "release", weight: 4, possible: diskIsHeld, do: (*cluster).release},
 	{name: "sync", weight: 3, possible: diskIsBehind, do: (*cluster).sync},
+	// detain N, dismiss N: N's readers of the log and of snapshots stop, or go on.
+	{name: "detain", weight: 4, optional: true, possible: isReading, do: (*cluster).detain},
+	{name: "dismiss", weight: 4, possible: readsAreHeld, do: (*cluster).dismiss},
 	// stall N S: nothing reaches N from S on the present links. slow N S: only pings and pongs do.
 	{name: "stall", weight: 4, operands: someOthers, possible: isLinked, do: (*cluster).stall},
 	{name: "slow", weight: 4, optional: true, operands: someOthers, possible: isLinked, do: (*cluster).slow},
@@ -145,7 +150,13 @@ func hasRole(_ *cluster, n *node, _ serverSet) bool      { return n.core.Role() 
 func canPropose(_ *cluster, n *node, _ serverSet) bool   { return n.core.CanPropose() }
 func diskRuns(_ *cluster, n *node, _ serverSet) bool     { return !n.diskPaused }
 func diskIsHeld(_ *cluster, n *node, _ serverSet) bool   { return n.diskPaused }
-func diskIsBehind(_ *cluster, n *node, _ serverSet) bool { return n.diskPaused && n.diskHasWork() }
+func diskIsBehind(_ *cluster, n *node, _ serverSet) bool { return n.diskPaused && len(n.writes) > 0 }
+func isReading(_ *cluster, n *node, _ serverSet) bool    { return !n.readsPaused && n.hasReads() }
+func readsAreHeld(_ *cluster, n *node, _ serverSet) bool { return n.readsPaused }
+
+func canTear(_ *cluster, n *node, _ serverSet) bool {
+	return len(n.writes) > 0 && n.writes[0].kind == PersistAppend && n.writes[0].result.log.previous != n.disk.log
+}
 
 func canChange(w *cluster, n *node, s serverSet) bool {
 	return n.core.CanPropose() && len(w.members(s)) > 0
@@ -305,8 +316,17 @@ func (w *cluster) crash(n *node, _ serverSet) {
 	n.logReads = nil
 	n.snapshots = nil
 	n.diskPaused = false
+	n.readsPaused = false
 	w.start(n, n.core.chunk)
 	w.checkCores(n)
+}
+
+func (w *cluster) tear(n *node, _ serverSet) {
+	appended := n.writes[0].result.log
+	first := appended.after(n.disk.log.zxid())[0]
+	n.disk.log = appended.upTo(first.Zxid)
+	w.check(n, w.ledger.store(n.directory, n.disk.accepted, first.Zxid))
+	w.crash(n, 0)
 }
 
 func (w *cluster) wipe(n *node, _ serverSet) {
@@ -326,7 +346,9 @@ func (w *cluster) replace(old *node, _ serverSet) {
 
 func (w *cluster) hold(n *node, _ serverSet)    { n.diskPaused = true }
 func (w *cluster) release(n *node, _ serverSet) { n.diskPaused = false }
-func (w *cluster) sync(n *node, _ serverSet)    { w.work(n) }
+func (w *cluster) sync(n *node, _ serverSet)    { w.completeWrites(n) }
+func (w *cluster) detain(n *node, _ serverSet)  { n.readsPaused = true }
+func (w *cluster) dismiss(n *node, _ serverSet) { n.readsPaused = false }
 
 func (w *cluster) stall(n *node, from serverSet) {
 	for own := range w.linksOf(n, from) {

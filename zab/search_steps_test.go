@@ -26,8 +26,13 @@ func (w *cluster) step() *node {
 		}
 	}
 	for i := range w.servers {
-		if n := &w.servers[i]; !n.diskPaused && n.diskHasWork() {
-			w.work(n)
+		n := &w.servers[i]
+		if !n.readsPaused && n.hasReads() {
+			w.advanceReads(n)
+			return n
+		}
+		if !n.diskPaused && len(n.writes) > 0 {
+			w.completeWrites(n)
 			return n
 		}
 	}
@@ -97,19 +102,22 @@ func (w *cluster) handle(n *node, id LinkID, from zxid.ServerID, p *packet) {
 	}
 }
 
-func (n *node) diskHasWork() bool { return len(n.logReads)+len(n.writes)+len(n.snapshots) > 0 }
+func (n *node) hasReads() bool { return len(n.logReads)+len(n.snapshots) > 0 }
 
-// work lets n's disk do one thing.
-func (w *cluster) work(n *node) {
+// advanceReads lets the readers of n's disk take one step. Like the real ones, they do not wait for its writes.
+func (w *cluster) advanceReads(n *node) {
 	switch {
-	case len(n.logReads) > 0:
+	case len(n.logReads) == 0:
+		w.sendSnapshots(n)
+	case !n.logReads[0].done:
+		read := &n.logReads[0]
+		readable := n.readableDisk()
+		read.raw = readable.read(read.After, read.MaxBytes)
+		read.done = true
+	default:
 		read := n.logReads[0]
 		n.logReads = n.logReads[1:]
-		n.core.LogRead(read.Link, read.After, n.disk.read(read.After))
-	case len(n.writes) > 0:
-		w.completeWrites(n)
-	default:
-		w.sendSnapshots(n)
+		n.core.LogRead(read.Link, read.After, read.raw)
 	}
 	w.carryOut(n)
 }
@@ -127,19 +135,20 @@ func (w *cluster) completeWrites(n *node) {
 	seq := n.writes[done-1].seq
 	n.writes = slices.Delete(n.writes, 0, done)
 	n.core.Persisted(seq)
+	w.carryOut(n)
 }
 
 func (w *cluster) sendSnapshots(n *node) {
-	if n.disk.base == nil && !w.shape.shortcuts {
+	if n.diskAfterWrites().base == nil && !w.shape.shortcuts {
 		w.fail("server %d is asked for a snapshot, although it has its whole log", n.id)
 		return
 	}
 	for _, id := range n.snapshots {
-		snapshot := n.disk.base
+		if !n.core.AwaitsSnapshot(id) {
+			continue
+		}
+		snapshot := n.diskAfterWrites().base
 		if w.shape.shortcuts {
-			if !n.core.AwaitsSnapshot(id) {
-				continue
-			}
 			snapshot = n.applied.upTo(n.core.OldestSnapshotFor(id))
 		}
 		w.send(n, id, packet{kind: carriesSnapshot, snapshot: snapshot})
@@ -186,7 +195,9 @@ func (w *cluster) carryOut(n *node) {
 	for _, id := range rd.Close {
 		w.close(n, id)
 	}
-	n.logReads = append(n.logReads, rd.ReadLog...)
+	for _, read := range rd.ReadLog {
+		n.logReads = append(n.logReads, logRead{LogRead: read})
+	}
 	n.snapshots = append(n.snapshots, rd.SendSnapshot...)
 	if rd.Dial != 0 {
 		w.dial(n, w.dialTarget(n, rd.Dial))
@@ -194,13 +205,19 @@ func (w *cluster) carryOut(n *node) {
 	w.checkCores(n)
 }
 
-// read returns the record after z, if the log has it.
-func (d *disk) read(z zxid.Zxid) []byte {
-	records := d.log.after(z)
-	if z < d.base.zxid() || len(records) == 0 {
+// read returns what wal.Log.Read would: the records after z that fit into bytesMax, but at least one. It returns nothing if the
+// log lacks z.
+func (d *disk) read(z zxid.Zxid, bytesMax int) (raw []byte) {
+	if z < d.base.zxid() || !d.log.has(z) {
 		return nil
 	}
-	return records[0].Raw
+	for _, r := range d.log.after(z) {
+		if len(raw) > 0 && len(raw)+len(r.Raw) > bytesMax {
+			break
+		}
+		raw = append(raw, r.Raw...)
+	}
+	return raw
 }
 
 // dial opens a link. Two machines with one number would displace each other for ever, so only a move lets one try that.
@@ -258,7 +275,7 @@ func (w *cluster) write(n *node, op *PersistOp) error {
 		n.applied = n.incoming
 	case PersistBarrier:
 	}
-	n.writes = append(n.writes, diskWrite{seq: op.Seq, result: d})
+	n.writes = append(n.writes, diskWrite{seq: op.Seq, kind: op.Kind, result: d})
 	return nil
 }
 
@@ -310,9 +327,26 @@ func (n *node) checkMessage(m *Message) error {
 		durable = m.Epoch <= n.disk.accepted
 	case Acknowledge:
 		durable = n.disk.log.has(m.Zxid)
+	case Proposal:
+		return n.checkProposal(m)
 	}
 	if !durable {
 		return fmt.Errorf("it sends %s, but %w", formatMessage(m), errNotDurable)
+	}
+	return nil
+}
+
+// checkProposal checks that the sender's log has the records.
+func (n *node) checkProposal(m *Message) error {
+	records, err := record.DecodeAll(slices.Concat(m.Runs...), nil)
+	if err != nil {
+		return err
+	}
+	log := n.diskAfterWrites().log
+	for _, r := range records {
+		if log.upTo(r.Zxid).chain() != r.Chain {
+			return fmt.Errorf("it sends %s, which its log does not have (rule disk-reads-may-be-stale)", shortZxid(r.Zxid))
+		}
 	}
 	return nil
 }

@@ -179,6 +179,7 @@ func newRound(seed uint64, number int) *round {
 	r := &round{number: number, random: rand.New(rand.NewPCG(seed, uint64(number)))}
 	r.shape = randomShape(r.random)
 	r.shape.shortcuts = number%3 == 0
+	r.shape.forgetful = number%2 == 0
 	for _, kind := range moveKinds {
 		if !kind.optional || r.random.IntN(3) > 0 {
 			r.kinds = append(r.kinds, slices.Repeat([]*moveKind{kind}, kind.weight)...)

@@ -148,6 +148,7 @@ func (s *shape) switches() map[string]*bool {
 	return map[string]*bool{
 		"pairs":     &s.pairs,
 		"narrow":    &s.smallWindow,
+		"forgetful": &s.forgetful,
 		"batches":   &s.batches,
 		"adopts":    &s.adopts,
 		"shortcuts": &s.shortcuts,

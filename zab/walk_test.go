@@ -271,7 +271,7 @@ func (w *walk) carryOut(s *walkServer) {
 	}
 	for _, read := range rd.ReadLog {
 		var raw []byte
-		for _, r := range s.logged() {
+		for _, r := range s.readable() {
 			if r.Zxid > read.After && len(raw) < 400 {
 				raw = append(raw, r.Raw...)
 			}
@@ -352,7 +352,20 @@ func (w *walk) reconfigure(s *walkServer) {
 	}
 }
 
-// logged returns the log in the page cache, durable or not.
+// readable returns the log as a reader sees it. An append shows before it is durable, but a truncation or an installation only
+// once it is complete.
+func (s *walkServer) readable() []record.Record {
+	out := slices.Clone(s.log)
+	for _, op := range s.pending {
+		if op.Kind != PersistAppend {
+			break
+		}
+		out = append(out, op.Records...)
+	}
+	return out
+}
+
+// logged returns the log as it is once all pending operations are complete.
 func (s *walkServer) logged() []record.Record {
 	out := slices.Clone(s.log)
 	for _, op := range s.pending {

@@ -24,7 +24,7 @@ var (
 	noteHeading = regexp.MustCompile(`(?m)^## (.+)$`)
 	// A letter and a number, which readers cannot look up.
 	ruleCode = regexp.MustCompile(`\((?:rules? )?[A-Z]{1,2}[0-9]{1,2}[a-z]?\b[^)]*\)|^[A-Z][0-9]{1,2}\b[^:.]{0,20}:`)
-	mutant   = regexp.MustCompile(`^[A-Z][0-9]+[a-z]?$`)
+	mutant   = regexp.MustCompile(`^[A-Z]+[0-9]+[a-z]?$`)
 	// The word that tells readers what the codes after it are.
 	mutantLabel = regexp.MustCompile(`\bmutants? `)
 )

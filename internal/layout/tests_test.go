@@ -65,6 +65,25 @@ func TestLongTestsBeginWithTheirMark(t *testing.T) {
 	}
 }
 
+func TestPropertyTestsAreSeeded(t *testing.T) {
+	drawing, seeded := map[string]bool{}, map[string]bool{"internal/seeded": true}
+	for _, s := range sources() {
+		for _, spec := range s.file.Imports {
+			switch strings.Trim(spec.Path.Value, `"`) {
+			case "pgregory.net/rapid":
+				drawing[s.dir] = true
+			case module + "internal/seeded":
+				seeded[s.dir] = true
+			}
+		}
+	}
+	for dir := range drawing {
+		if !seeded[dir] {
+			t.Errorf("%s has property-based tests, so one of its tests must import internal/seeded", dir)
+		}
+	}
+}
+
 // switches matches a condition on the machine, on -short, or on a flag that is off or low.
 var switches = regexp.MustCompile(`testing\.Short|runtime\.GOOS|os\.Gete?uid|Lacking\(|!\*\w|> \*\w|\*\w+ (<|== (0|""))`)
 

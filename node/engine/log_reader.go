@@ -6,20 +6,39 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// logReader is the worker that reads old records for a follower.
+// ReadLog returns encoded records that follow after. Those that were applied before the call are committed. It returns none while
+// the disk still has records that the log has dropped, whose zxids can be lower (rule disk-reads-may-be-stale). Any goroutine may
+// call it.
+func (e *Engine) ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error) {
+	if e.log.truncations.Load() > 0 {
+		return nil, nil
+	}
+	return e.disk.ReadLog(after, maxBytes)
+}
+
+// logReader is the worker that reads old records for a follower. It reads in one step and delivers in the next, so that the
+// simulator can let the log change in between.
 type logReader struct {
 	e       *Engine
 	request zab.LogRead
+	done    bool
+	raw     []byte
 }
 
 func (r *logReader) Step() worker.Next {
-	raw, err := r.e.disk.ReadLog(r.request.After, r.request.MaxBytes)
-	if err != nil {
-		r.failed(err)
+	if !r.done {
+		raw, err := r.e.disk.ReadLog(r.request.After, r.request.MaxBytes)
+		if err != nil {
+			r.failed(err)
+		}
+		r.raw = raw
+		r.done = true
+		return worker.Next{State: worker.Again}
 	}
-	r.e.Post(func() { r.e.replica.Core().LogRead(r.request.Link, r.request.After, raw) })
+	r.e.Post(func() { r.e.replica.Core().LogRead(r.request.Link, r.request.After, r.raw) })
 	return worker.Next{State: worker.Done}
 }
 

@@ -50,8 +50,9 @@ type logWriter struct {
 	queue     []zab.PersistOp
 	loopEnded bool // the event loop has ended, so the queue gets no more
 
-	pending  atomic.Int64 // unfinished operations
-	isSealed atomic.Bool  // the log is sealed, although the seal may not be synced yet
+	pending     atomic.Int64 // unfinished operations
+	truncations atomic.Int64 // those of them that truncate the log
+	isSealed    atomic.Bool  // the log is sealed, although the seal may not be synced yet
 
 	// decided is the newest record that is applied and durable, as the event loop reports it. A seal marks the records
 	// up to it as committed, so that a restarted server can apply them without a leader.
@@ -83,6 +84,7 @@ func (w *logWriter) enqueue(ops []zab.PersistOp) {
 		return
 	}
 	w.pending.Add(int64(len(ops)))
+	w.truncations.Add(countTruncations(ops))
 	w.mu.Lock()
 	w.queue = append(w.queue, ops...)
 	w.mu.Unlock()
@@ -215,6 +217,7 @@ func (w *logWriter) execute() error {
 		}
 	})
 	w.pending.Add(-int64(done))
+	w.truncations.Add(-countTruncations(w.ops[:done]))
 	clear(w.ops[:done]) // the records would keep their buffers alive
 	w.ops = w.ops[done:]
 	if err != nil {
@@ -235,6 +238,15 @@ func (w *logWriter) execute() error {
 	w.trim() // with slow syncs, the worker may never be idle
 	w.reserveSegment()
 	return nil
+}
+
+func countTruncations(ops []zab.PersistOp) (count int64) {
+	for i := range ops {
+		if ops[i].Kind == zab.PersistTruncate {
+			count++
+		}
+	}
+	return count
 }
 
 func sizeOf(ops []zab.PersistOp) (records, bytes int) {

@@ -128,7 +128,7 @@ func (e *Engine) carryOut() (more bool) {
 		e.log.enqueue(rd.Persist)
 		e.sendAll(&rd)
 		for _, read := range rd.ReadLog {
-			e.host.Start("log reader", &logReader{e, read})
+			e.host.Start("log reader", &logReader{e: e, request: read})
 		}
 		for _, id := range rd.SendSnapshot {
 			e.sendSnapshot(id)

@@ -75,6 +75,7 @@ func (l *simLink) proposed(from *server, m *zab.Message) {
 			return
 		}
 		for _, r := range recs {
+			from.checkLogHas(r)
 			l.inFlight = append(l.inFlight, sentRecord{from, r.Zxid, len(r.Raw)})
 			l.bytes += len(r.Raw)
 		}
@@ -82,6 +83,17 @@ func (l *simLink) proposed(from *server, m *zab.Message) {
 	if windowBytes := from.w.params.windowBytes; l.bytes > 3*windowBytes { // an older cursor may have its own window in flight
 		from.w.fail("server %d has %d bytes of records in flight to one server; the window is %d (bounded-window)",
 			from.id, l.bytes, windowBytes)
+	}
+}
+
+// checkLogHas checks a record that the server sends.
+func (s *server) checkLogHas(r record.Record) {
+	written := s.history.written
+	if len(written) == 0 || r.Zxid < written[0].zxid {
+		return // the checker knows this log only from a snapshot on
+	}
+	if !written.holds(entry{r.Zxid, r.Chain}) {
+		s.w.fail("server %d sends %s, which its log does not have (disk-reads-may-be-stale)", s.id, r.Zxid)
 	}
 }
 

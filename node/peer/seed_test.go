@@ -1,0 +1,3 @@
+package peer
+
+import _ "github.com/zabkeeper/zabkeeper/internal/seeded"

@@ -1,0 +1,3 @@
+package replica
+
+import _ "github.com/zabkeeper/zabkeeper/internal/seeded"

@@ -1,0 +1,3 @@
+package quorum
+
+import _ "github.com/zabkeeper/zabkeeper/internal/seeded"

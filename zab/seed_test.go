@@ -1,0 +1,3 @@
+package zab
+
+import _ "github.com/zabkeeper/zabkeeper/internal/seeded"

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -55,10 +56,13 @@ func (h *history) Add(line string) {
 		h.lines = slices.Clone(h.lines[historyMax:])
 	}
 	h.lines = append(h.lines, line)
-	if h.file != "" && !strings.HasPrefix(strings.TrimSpace(line), "addauth") { // it contains a password
+	if h.file != "" && !hasPassword.MatchString(line) {
 		h.save(line)
 	}
 }
+
+// hasPassword matches a login, and an ACL with auth:USER:PASSWORD:PERMS.
+var hasPassword = regexp.MustCompile(`^\s*addauth|\bauth:[^:,]*:[^,]*:`)
 
 func (h *history) save(line string) {
 	if os.MkdirAll(filepath.Dir(h.file), 0o700) != nil {

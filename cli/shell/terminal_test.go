@@ -144,7 +144,7 @@ func TestHistoryIsKept(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "state", "history")
 	first, _ := newInteractive(t, addr)
 	first.history.open(file)
-	first.typeKeys(t, "create /older 1\rcreate /newer 1\raddauth digest anna:secret\r")
+	first.typeKeys(t, "create /older 1\rcreate /newer 1\raddauth digest anna:secret\rsetAcl /newer auth:anna:secret:cdrwa\r")
 	text, err := os.ReadFile(file)
 	if want := "create /older 1\ncreate /newer 1\n"; err != nil || string(text) != want {
 		t.Errorf("got %q, %v, want %q", text, err, want)

@@ -16,8 +16,9 @@ import (
 //  1. The connection's own goroutine checks its form and the access rules (write), so that this work does not fall on the event loop.
 //     Existence, version, ACL and quota are not checked yet, because writes that are still in flight may change them.
 //  2. It takes its place in the connection's queue, since replies leave in the order of the requests. Even a refusal waits there.
-//  3. It becomes a transaction (encode): the client's own bytes, with the session, its identities and a request number. The event
-//     loop gets all transactions of a step at once (submit), so a pipeline wakes it only once.
+//  3. It becomes a transaction (encode): the client's own bytes, with the session, its identities and a request number. Only the
+//     text after auth: in an ACL is erased. The event loop gets all transactions of a step at once (submit), so a pipeline wakes it
+//     only once.
 //  4. A follower forwards it. The leader adds its clock and settings (node/replica/ordering.go), because nothing local may influence
 //     the outcome. Writes that arrive before a batch is committed form the next one, so batches grow with the load, without a timer.
 //  5. The leader encodes a record once, and the same bytes go to all followers and logs (zab/broadcast.go). A server acknowledges only
@@ -64,6 +65,7 @@ func (c *Conn) write(r *pipeline.Request, body []byte) {
 		return
 	}
 	c.dialect.NoteWrite(r.Op, body)
+	body = tree.EraseAuthIDs(r.Op, body)
 	r.Kind = pipeline.AfterCommit
 	r.InFlight = len(body)
 	r.Large, c.large = c.large, 0

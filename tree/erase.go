@@ -1,0 +1,69 @@
+package tree
+
+import (
+	"bytes"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// EraseAuthIDs returns the body of a write that has passed CheckForm, with an empty ID in each ACL entry of the scheme auth. Apply
+// ignores that ID, but many programs put USER:PASSWORD there, and a transaction would keep it. It never changes body.
+func EraseAuthIDs(op wire.OpCode, body []byte) []byte {
+	switch {
+	case op == wire.OpMulti && mayHaveAuthEntry(body):
+		return eraseInMulti(body)
+	case operationOf(op).record.hasACL() && mayHaveAuthEntry(body):
+		return appendErased(nil, op, body)
+	}
+	return body
+}
+
+// mayHaveAuthEntry looks for the scheme with the last byte of its length, which is quicker than decoding the request.
+func mayHaveAuthEntry(body []byte) bool { return bytes.Contains(body, []byte("\x04"+schemeAuth)) }
+
+func (t recordType) hasACL() bool {
+	return t == recordCreate || t == recordCreateTTL || t == recordSetACL
+}
+
+func eraseInMulti(body []byte) []byte {
+	erased := make([]byte, 0, len(body))
+	uncopied := body
+	m := wire.NewMultiReader(body)
+	for op, more := m.Next(); more; op, more = m.Next() {
+		start := m.Rest()
+		var s Step
+		s.decode(&m.Reader, op)
+		if operationOf(op).record.hasACL() {
+			erased = append(erased, consumed(uncopied, start)...)
+			erased = appendErased(erased, op, consumed(start, m.Rest()))
+			uncopied = m.Rest()
+		}
+	}
+	return append(erased, uncopied...)
+}
+
+// appendErased appends a record that has an ACL.
+func appendErased(dst []byte, op wire.OpCode, record []byte) []byte {
+	r := wire.NewReader(record)
+	r.Buffer() // the path
+	if operationOf(op).record != recordSetACL {
+		r.Buffer() // the data
+	}
+	beforeACL := consumed(record, r.Rest())
+	list := r.ACLs()
+	if list.Len() == 0 {
+		return append(dst, record...)
+	}
+	dst = append(dst, beforeACL...)
+	dst = wire.AppendInt(dst, int32(list.Len()))
+	for e := range list.All {
+		if string(e.Scheme) == schemeAuth {
+			e.ID = []byte{}
+		}
+		dst = e.Append(dst)
+	}
+	return append(dst, r.Rest()...)
+}
+
+// consumed returns the bytes that a reader has read, given its rest before and after.
+func consumed(before, after []byte) []byte { return before[:len(before)-len(after)] }

@@ -1,23 +1,54 @@
 package socket
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net"
+	"time"
 )
 
 // Handshakes limits how many TLS handshakes compute at the same time. Thousands of them would otherwise starve all other
 // goroutines for seconds. A handshake has a permit only from the arrival of a message until it next uses its connection, so
 // a client that stalls holds none.
+//
+// It also limits their memory, because crypto/tls buffers whatever part of a message has arrived, before any certificate is checked.
 type Handshakes struct {
 	// A handshake that the server has already answered has its own permits, so that it does not wait behind new ones.
 	// Otherwise, under overload, all handshakes could time out half done.
 	fresh, inProgress chan struct{}
+
+	// Each handshake has a slot in all from its first bytes on, and one in long once it has received more than shortBytes.
+	all, long *slots
 }
 
-// NewHandshakes returns a limit of n new handshakes, and as many that have been answered.
-func NewHandshakes(n int) *Handshakes {
-	return &Handshakes{fresh: make(chan struct{}, n), inProgress: make(chan struct{}, n)}
+const (
+	// shortBytes is more than a client sends with a usual chain of certificates.
+	shortBytes = 16 << 10
+
+	// The most memory that a handshake holds. crypto/tls accepts a chain of up to 256 KiB, in a buffer that grows by doubling.
+	shortMemory = 96 << 10
+	longMemory  = 640 << 10
+
+	// shortGrace allows for the round trips of a handshake, and for a busy client. longGrace is short, so that the few long slots
+	// pass through a flood quickly. It is enough, because the rest of a long message is already on its way.
+	shortGrace = 2 * time.Second
+	longGrace  = 50 * time.Millisecond
+
+	longSlotsMax = 64
+)
+
+// NewHandshakes returns a limit of n new handshakes, and as many that have been answered. Unfinished ones hold at most about
+// memoryBytes, a third of which is for long ones.
+func NewHandshakes(n int, memoryBytes int64) *Handshakes {
+	long := min(max(memoryBytes/3/longMemory, 1), longSlotsMax)
+	all := max((memoryBytes-long*longMemory)/shortMemory, long+1)
+	return &Handshakes{
+		fresh:      make(chan struct{}, n),
+		inProgress: make(chan struct{}, n),
+		all:        newSlots(int(all), shortGrace),
+		long:       newSlots(int(long), longGrace),
+	}
 }
 
 // handshake is the state of one connection's handshake. Only the goroutine that makes it uses it.
@@ -26,6 +57,9 @@ type handshake struct {
 	limit      *Handshakes
 	permitFrom chan struct{} // the pool from which it holds a permit; nil for none
 	answered   bool          // the server has written to the client
+
+	received       int // bytes from the client
+	slot, longSlot slot
 }
 
 // flightBytes is enough for the messages that a client usually sends together. Reading them at once lets them share a permit.
@@ -35,8 +69,11 @@ const flightBytes = 4 << 10
 func (h *handshake) receive(nc net.Conn) ([]byte, error) {
 	h.release()
 	b := make([]byte, flightBytes)
-	n, err := nc.Read(b)
+	n, err := h.read(nc, b)
 	if n == 0 {
+		return nil, err
+	}
+	if err := h.count(n); err != nil {
 		return nil, err
 	}
 	permits := h.limit.fresh
@@ -55,10 +92,40 @@ func (h *handshake) receive(nc net.Conn) ([]byte, error) {
 	return b[:n], nil
 }
 
+// read waits for the client. In the meantime, another handshake may take a slot of this one, which ends it.
+func (h *handshake) read(nc net.Conn, b []byte) (int, error) {
+	interrupt := func() { _ = nc.SetReadDeadline(time.Unix(1, 0)) } // the read of a closed connection ends anyway
+	endWait := h.slot.awaitClient(interrupt)
+	endLongWait := h.longSlot.awaitClient(interrupt)
+	n, err := nc.Read(b)
+	if displaced := cmp.Or(endWait(), endLongWait()); displaced != nil {
+		return 0, displaced
+	}
+	return n, err
+}
+
+// count waits for the slots that the handshake needs with n more bytes.
+func (h *handshake) count(n int) error {
+	h.received += n
+	if err := h.slot.take(h.ctx, h.limit.all); err != nil {
+		return err
+	}
+	if h.received <= shortBytes {
+		return nil
+	}
+	return h.longSlot.take(h.ctx, h.limit.long)
+}
+
 // beforeWrite gives the permit back, because a write can wait for the client, too.
 func (h *handshake) beforeWrite() {
 	h.release()
 	h.answered = true
+}
+
+func (h *handshake) end() {
+	h.release()
+	h.slot.release()
+	h.longSlot.release()
 }
 
 func (h *handshake) release() {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -30,7 +31,7 @@ func startReceive(ctx context.Context, t *testing.T, limit *Handshakes, answered
 
 func TestConcurrentHandshakesAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limit := NewHandshakes(1)
+		limit := NewHandshakes(1, 1<<30)
 		first, stalled, firstResult := startReceive(t.Context(), t, limit, false)
 		ctx, giveUp := context.WithCancel(t.Context())
 		_, _, timedOut := startReceive(ctx, t, limit, false)
@@ -45,6 +46,93 @@ func TestConcurrentHandshakesAreLimited(t *testing.T) {
 		}
 		go func() { _, _ = first.receive(stalled) }() // its client sends no more
 		assert.NoError(t, <-next)
+	})
+}
+
+// sender is a handshake whose client has sent some bytes, and stalls.
+type sender struct {
+	client net.Conn
+	read   chan struct{} // closed when the server has taken all those bytes
+	failed chan error
+}
+
+func startSender(t *testing.T, limit *Handshakes, bytes int) *sender {
+	server, client := net.Pipe()
+	t.Cleanup(func() { _ = client.Close() })
+	s := &sender{client: client, read: make(chan struct{}), failed: make(chan error, 1)}
+	go func() { _, _ = client.Write(make([]byte, bytes)) }()
+	go func() {
+		h := &handshake{ctx: t.Context(), limit: limit}
+		defer h.end()
+		for {
+			if _, err := h.receive(server); err != nil {
+				s.failed <- err
+				return
+			}
+			if h.received == bytes {
+				close(s.read)
+			}
+		}
+	}()
+	synctest.Wait()
+	return s
+}
+
+func (s *sender) wasRead() bool {
+	synctest.Wait()
+	select {
+	case <-s.read:
+		return true
+	default:
+		return false
+	}
+}
+
+func TestStalledHandshakesGiveWay(t *testing.T) {
+	for name, c := range map[string]struct {
+		bytes, slots int
+		grace        time.Duration
+	}{
+		"short": {shortBytes, 3, shortGrace},
+		"long":  {shortBytes + 1, 1, longGrace},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				limit := NewHandshakes(1, longMemory+3*shortMemory)
+				oldest := startSender(t, limit, c.bytes)
+				time.Sleep(c.grace / 2)
+				for range c.slots - 1 {
+					require.True(t, startSender(t, limit, c.bytes).wasRead())
+				}
+				next := startSender(t, limit, c.bytes)
+				require.False(t, next.wasRead(), "there is no slot")
+
+				_, err := oldest.client.Write([]byte{0}) // a trickle does not renew the grace
+				require.NoError(t, err)
+				time.Sleep(c.grace / 2)
+				require.True(t, next.wasRead())
+				require.ErrorIs(t, <-oldest.failed, errDisplaced)
+				require.Len(t, limit.long.taken, min(c.bytes-shortBytes, 1))
+			})
+		})
+	}
+}
+
+func TestSlowHandshakeStaysWhileThereIsRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		limit := NewHandshakes(1, 1<<30)
+		slow := startSender(t, limit, 2*shortBytes)
+		time.Sleep(time.Minute)
+		for range 10 {
+			require.True(t, startSender(t, limit, 2*shortBytes).wasRead())
+		}
+		require.Empty(t, slow.failed)
+
+		require.NoError(t, slow.client.Close())
+		<-slow.failed
+		synctest.Wait()
+		require.Len(t, limit.all.taken, 10)
+		require.Len(t, limit.long.taken, 10)
 	})
 }
 

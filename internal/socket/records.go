@@ -32,7 +32,7 @@ func (f *Framed) HandshakeWithin(ctx context.Context, limit *Handshakes) error {
 	h := &handshake{ctx: ctx, limit: limit}
 	f.transport.handshake = h
 	err := f.HandshakeContext(ctx)
-	h.release()
+	h.end()
 	f.transport.handshake = nil
 	return err
 }

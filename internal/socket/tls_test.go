@@ -206,3 +206,18 @@ func TestOneReadReturnsManyRecords(t *testing.T) {
 		require.Equal(t, len("three"), in.LongestRecord())
 	}
 }
+
+// A server that got a request together with the end of the stream would close the connection before its answer is complete.
+func TestEndComesAfterTheLastBytes(t *testing.T) {
+	forEachStack(t, func(t *testing.T, e ends) {
+		_, err := e.client.Write([]byte("mntr"))
+		require.NoError(t, err)
+		require.NoError(t, socket.CloseWrite(e.client))
+		in, b := socket.NewReceiver(e.server), make([]byte, 100)
+		n, err := in.Read(b)
+		require.NoError(t, err)
+		require.Equal(t, "mntr", string(b[:n]))
+		_, err = in.Read(b)
+		require.ErrorIs(t, err, io.EOF)
+	})
+}

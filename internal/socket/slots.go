@@ -1,0 +1,85 @@
+package socket
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// errDisplaced ends a handshake whose slot another one has taken.
+var errDisplaced = errors.New("the client stalled while too many handshakes were unfinished, so the server gave its place to another one")
+
+// slots limits how many unfinished handshakes hold memory. If all slots are taken, a further handshake waits until one ends, or
+// takes the slot of one whose client has stalled. So clients that never finish cannot keep others out.
+type slots struct {
+	taken chan struct{}
+	// offered hands over the slots of stalled handshakes, in the order in which they have stalled.
+	offered chan struct{}
+	// grace is how long a handshake may wait for its client in all, before it counts as stalled.
+	grace time.Duration
+}
+
+func newSlots(n int, grace time.Duration) *slots {
+	return &slots{taken: make(chan struct{}, n), offered: make(chan struct{}), grace: grace}
+}
+
+// slot is one handshake's place. Only the goroutine that makes the handshake uses it. The zero value holds none.
+type slot struct {
+	of     *slots
+	waited time.Duration // for the client, since the slot was taken
+}
+
+// take waits for a slot, unless s has one.
+func (s *slot) take(ctx context.Context, from *slots) error {
+	if s.of != nil {
+		return nil
+	}
+	select {
+	case from.taken <- struct{}{}: // a free slot is better than one that ends another handshake
+	default:
+		select {
+		case from.taken <- struct{}{}:
+		case <-from.offered:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	s.of = from
+	return nil
+}
+
+// awaitClient begins a wait for the client, which the returned function ends. Once the grace has passed, the slot is on offer. If
+// another handshake takes it, interrupt is called, and the returned function fails.
+func (s *slot) awaitClient(interrupt func()) (end func() error) {
+	if s.of == nil {
+		return func() error { return nil }
+	}
+	began := time.Now()
+	offered := s.of.offered
+	ended, lost := make(chan struct{}), make(chan bool, 1)
+	offer := time.AfterFunc(s.of.grace-s.waited, func() {
+		select {
+		case offered <- struct{}{}:
+			interrupt()
+			lost <- true
+		case <-ended:
+			lost <- false
+		}
+	})
+	return func() error {
+		s.waited += time.Since(began)
+		close(ended)
+		if offer.Stop() || !<-lost {
+			return nil
+		}
+		s.of = nil
+		return errDisplaced
+	}
+}
+
+func (s *slot) release() {
+	if s.of != nil {
+		<-s.of.taken
+		s.of = nil
+	}
+}

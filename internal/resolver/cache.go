@@ -23,6 +23,9 @@ type lookupFunc[T any] func(ctx context.Context, name string) ([]T, error)
 // cache has the last good answers to one kind of lookup.
 type cache[T any] struct {
 	lookUp lookupFunc[T]
+	// complete adds to a new answer what it lacks of the known one only because a part of the lookup has failed. It returns that
+	// failure with the result. It may be nil.
+	complete func(ctx context.Context, name string, found, known []T) ([]T, error)
 
 	mu     sync.Mutex
 	hosts  map[string]*host[T]
@@ -31,7 +34,7 @@ type cache[T any] struct {
 
 // host is what is known about a name. The cache's lock protects it.
 type host[T any] struct {
-	answer []T           // of the last lookup that succeeded
+	answer []T           // of the last lookup that succeeded, at least in part
 	err    error         // of the last lookup
 	began  time.Time     // when the newest lookup began
 	done   chan struct{} // closed when the running lookup ends; nil if none runs
@@ -109,9 +112,14 @@ func (c *cache[T]) refresh(name string, h *host[T]) {
 	if _, is := errors.AsType[*net.DNSError](err); !is && found == nil {
 		err = &net.DNSError{Err: fmt.Sprint("no address: ", err), Name: name}
 	}
+	answered := err == nil
+	if answered && c.complete != nil {
+		found, err = c.complete(ctx, name, found, h.answer) // only this goroutine changes the answer
+	}
 	c.mu.Lock()
 	report, changed := c.report, h.answer != nil && (err == nil) != (h.err == nil)
-	if h.err = err; err == nil {
+	h.err = err
+	if answered {
 		h.answer = found
 	}
 	close(h.done)

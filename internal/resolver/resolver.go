@@ -2,7 +2,8 @@
 //
 // Every use of a name starts a lookup in the background, unless one is running. A lookup outlives its caller's deadline, because
 // a resolver waits for seconds before it asks the next name server. Callers wait for it only if the name has never had an
-// address. Otherwise they wait for a moment, and then use the last good addresses. The whole process shares this cache.
+// address. Otherwise they wait for a moment, and then use the last good addresses, which it keeps for IPv4 and for IPv6
+// separately. The whole process shares this cache.
 package resolver
 
 import (
@@ -24,9 +25,9 @@ type resolver struct {
 }
 
 var defaultResolver = &resolver{
-	cache:     cache[netip.Addr]{lookUp: lookUpAddresses},
+	cache:     cache[netip.Addr]{lookUp: lookUpAddresses, complete: familyLookup(lookUpFamily).complete},
 	names:     cache[string]{lookUp: withEmptyAnswers(lookUpNames)},
-	confirmed: cache[netip.Addr]{lookUp: withEmptyAnswers(lookUpAddresses)},
+	confirmed: cache[netip.Addr]{lookUp: withEmptyAnswers(lookUpAddresses), complete: familyLookup(lookUpFamily).complete},
 }
 
 func lookUpAddresses(ctx context.Context, host string) (addresses []netip.Addr, err error) {

@@ -222,7 +222,7 @@ func (im *Import) grantParents(ctx context.Context, changes []*Change) error {
 }
 
 // Finish removes the permissions that the import has given itself to create children, and ends its
-// second session. After ctx has ended, it goes on as long as the servers answer within 30 seconds.
+// second session. After ctx has ended, it goes on as long as the servers answer within five seconds.
 func (im *Import) Finish(ctx context.Context) error {
 	im.Counters.session = nil
 	defer im.grants.close(ctx, im.Client)

@@ -147,9 +147,17 @@ func (t *trial) wantDataDeleted(complete bool) {
 }
 
 func tryImport(t *trial) bool {
-	succeeded := t.run(t.exportAsOwner(), "import", t.at("/copy")).status == 0
-	t.wantCopy("/app", succeeded)
-	return succeeded
+	export := t.exportAsOwner()
+	status := t.run(export, "import", t.at("/copy")).status
+	if endedBySignal := status < 0; endedBySignal && !t.anonymous {
+		// The login's temporary entries stay, so that the same command can finish the job.
+		t.settled("/copy")
+		assert.Zero(t, t.run(export, "import", t.server.Client+t.root+"/copy").status)
+		t.wantCopy("/app", true)
+		return false
+	}
+	t.wantCopy("/app", status == 0)
+	return status == 0
 }
 
 func tryCopy(t *trial) bool {

@@ -36,6 +36,9 @@ type SASL struct {
 	// InheritsLogins is set if a zoo.cfg lacks kerberos.keepUnmappedNames. The server then does what its cluster does, whatever
 	// KeepUnmappedNames says.
 	InheritsLogins bool
+
+	misplaced       Problems // see MisplacedSettings
+	hasRefusedUsers bool     // some of them were taken out of Users
 }
 
 // X509 configures authentication with client certificates.
@@ -46,7 +49,7 @@ type X509 struct {
 
 // Known reports whether the scheme sasl is enabled, so that ACLs may contain its identities.
 func (s *SASL) Known() bool {
-	return s.Enabled || len(s.Users) > 0 || s.JAASFile != "" || s.Keytab != ""
+	return s.Enabled || len(s.Users) > 0 || s.hasRefusedUsers || s.JAASFile != "" || s.Keytab != ""
 }
 
 // superName is the user whose password SuperPassword sets.

@@ -114,6 +114,7 @@ func (c *Config) assignAll(name string, text []byte) (lines map[string]int, prob
 	if err != nil {
 		return nil, nil, err
 	}
+	c.noteSettingsAmongUsers(name, flat, lines)
 	byKey := map[string]setting{}
 	for _, s := range c.settings() {
 		byKey[s.key] = s

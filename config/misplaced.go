@@ -19,7 +19,7 @@ func unknownKey(key string, known []string, lines map[string]int) string {
 	dot := strings.LastIndexByte(key, '.')
 	section, name := key[:dot+1], key[dot+1:]
 	if section != "" && slices.Contains(known, name) {
-		return fmt.Sprintf("move %s above the first [section]%s", name, firstSection(lines))
+		return moveToTop(name, lines)
 	}
 	if advice := adviceForZooKey(key, known); advice != "" {
 		return advice
@@ -85,6 +85,10 @@ var zooServerKey = regexp.MustCompile(`^server\.\d+$`)
 // foreignKeys maps what other programs call a setting to its name here.
 var foreignKeys = map[string]string{"port": "client_address", "client_port": "client_address", "listen": "client_address",
 	"data_dir": "data", "datadir": "data", "http_port": "http_address", "metrics_port": "http_address", "admin_port": "admin.address"}
+
+func moveToTop(name string, lines map[string]int) string {
+	return fmt.Sprintf("move %s above the first [section]%s", name, firstSection(lines))
+}
 
 func firstSection(lines map[string]int) string {
 	first := 0

@@ -1,0 +1,66 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// MisplacedSettings returns a warning for each user who has the name of a top-level setting, and stands below a header such as
+// [sasl.users]. A line that is appended to the file ends up there. Such a user has no login if it is include or has an underscore.
+func (s *SASL) MisplacedSettings() Problems { return s.misplaced }
+
+// noteSettingsAmongUsers finds the misplaced settings of one file, and removes those from flat that get no login.
+func (c *Config) noteSettingsAmongUsers(file string, flat map[string]any, lines map[string]int) {
+	for _, table := range c.settings() {
+		if _, hasFreeKeys := table.field.(*map[string]string); !hasFreeKeys {
+			continue
+		}
+		header, exists := findHeader(lines, table.key)
+		if !exists {
+			continue // an inline table or dotted keys
+		}
+		users, _ := flat[table.key].(map[string]any) // assign reports any other value
+		for _, name := range slices.Sorted(maps.Keys(users)) {
+			if _, isText := users[name].(string); !isText || !c.isTopLevelText(name) {
+				continue
+			}
+			what := fmt.Sprintf("this setting has no effect below [%s], where it is a user whose password is its value", table.key)
+			if name == "include" || strings.Contains(name, "_") { // an operator would hardly name a user so
+				what = fmt.Sprintf("this setting has no effect below [%s], and is no user either", table.key)
+				delete(users, name)
+				c.SASL.hasRefusedUsers = c.SASL.hasRefusedUsers || table.key == usersKey
+			}
+			fix := moveToTop(name, lines) + "; if you mean a user, write the users as an inline table, as dotted keys, or in a JAAS file"
+			c.SASL.misplaced.add(file, lines[header+name], name, what, fix)
+		}
+	}
+}
+
+// isTopLevelText reports whether a setting outside all sections has this name, and a value in quotation marks.
+func (c *Config) isTopLevelText(name string) bool {
+	for _, s := range c.settings() {
+		switch s.field.(type) {
+		case *string, *time.Duration:
+			if s.key == name && !strings.Contains(name, ".") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// headerNoise is what a header may have besides the name of its table.
+var headerNoise = strings.NewReplacer(" ", "", "\t", "", `"`, "", "'", "")
+
+// findHeader returns the prefix that keyLines has given to the keys below the header of a table.
+func findHeader(lines map[string]int, table string) (prefix string, exists bool) {
+	for key := range lines {
+		if headerNoise.Replace(key) == table+"." {
+			return key, true
+		}
+	}
+	return "", false
+}

@@ -102,12 +102,26 @@ func (c *Core) establishedLeader() (zxid.ServerID, zxid.Epoch) {
 		if c.handedOver != 0 && heartbeat.LeaderEpoch <= c.handedOver {
 			continue // it sent this heartbeat before it named its successor
 		}
+		if c.mayBeOutdated(heartbeat.LeaderEpoch, p.heartbeatAt) {
+			continue
+		}
 		if best == 0 || heartbeat.LeaderEpoch > epoch {
 			best = id
 			epoch = heartbeat.LeaderEpoch
 		}
 	}
 	return best, epoch
+}
+
+// mayBeOutdated reports whether a claim that epoch has a leader may be older than the reason for which this server has left that
+// epoch. The end of a leader shows on leader_port, and claims arrive on server_port, so either can come first. A server that
+// followed such a claim would miss the election, or would suspend the former leader as unreachable (rule heartbeats-may-be-late).
+// The doubt is brief, because a server also leaves leaders that still work.
+func (c *Core) mayBeOutdated(epoch zxid.Epoch, arrivedAt clock.Millis) bool {
+	if c.leftEpoch == 0 || epoch != c.leftEpoch {
+		return false
+	}
+	return arrivedAt < c.leftAt+c.settleTime()
 }
 
 // follow suggests that this server follow id, unless it has a leader or a suggestion already.
@@ -230,6 +244,9 @@ func (c *Core) stepElection(m *Message) {
 	}
 	if c.vetoes(m.Rank()) {
 		c.send(m.From, Message{Kind: HigherID, Round: m.Round})
+		if c.expected == m.From {
+			c.becomeProbing(0) // this server's rank has risen in the meantime; otherwise each would wait for the other
+		}
 		return
 	}
 	c.send(m.From, Message{Kind: LowerID, Round: m.Round})
@@ -284,6 +301,9 @@ func (c *Core) stepLeaderIs(m *Message) {
 	if m.Leader == c.opt.Self {
 		return // the sender has yet to notice that this server has stepped down
 	}
+	if m.From != m.Leader && c.mayBeOutdated(m.LeaderEpoch, c.now) {
+		return // the sender has yet to notice that its leader is gone
+	}
 	c.follow(m.Leader, fmt.Sprintf("server %d follows server %d in epoch %d", m.From, m.Leader, m.LeaderEpoch))
 }
 
@@ -306,8 +326,13 @@ func (c *Core) stepWithdraw() {
 	}
 }
 
-// maybeEndRound ends this candidate's round if it has won, or has run out of time.
+// maybeEndRound ends this candidate's round if a higher rank can win, if it has won, or if it has run out of time.
 func (c *Core) maybeEndRound() {
+	// A server that still had its leader when it answered could not object. Its heartbeat does so now (rule highest-rank-first).
+	if id := c.higherCandidate(); id != 0 && !c.supports(id) {
+		c.becomeStandingBy(id)
+		return
+	}
 	if c.hasWon() {
 		c.win()
 		return
@@ -326,8 +351,11 @@ func (c *Core) hasWon() bool {
 	if c.allConnectedSupport() {
 		return true
 	}
-	return c.now-c.roundStarted >= c.opt.Timing.Settle+c.longestRoundTrip()
+	return c.now-c.roundStarted >= c.settleTime()
 }
+
+// settleTime returns how long it may take to hear from every voter that works.
+func (c *Core) settleTime() clock.Millis { return c.opt.Timing.Settle + c.longestRoundTrip() }
 
 // supports reports whether a server supports this candidate in the current round.
 func (c *Core) supports(id zxid.ServerID) bool {

@@ -127,6 +127,10 @@ type Core struct {
 	// may still be in flight and say that it leads. Without this field, its successor would follow it.
 	handedOver zxid.Epoch
 
+	// leftEpoch is the epoch that this server last led or followed, and leftAt is when that ended; see mayBeOutdated.
+	leftEpoch zxid.Epoch
+	leftAt    clock.Millis
+
 	nextHeartbeat clock.Millis // when the next periodic heartbeat is due
 	lastTickAt    clock.Millis // 0 before the first
 }
@@ -158,6 +162,10 @@ func (c *Core) SetLocal(l Local) {
 	c.forgetFormerPeers()
 	if old.Role != l.Role {
 		c.becomeProbing(0)
+	}
+	if l.Role == Looking && old.LeaderEpoch != 0 {
+		c.leftEpoch = old.LeaderEpoch
+		c.leftAt = c.now
 	}
 	if l.differsForPeers(&old) {
 		c.sendHeartbeats()

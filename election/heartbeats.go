@@ -15,6 +15,7 @@ const goodHeartbeatsMin = 3
 // peer is what this server knows about another one.
 type peer struct {
 	heartbeat     Message      // its latest one; outdated unless inbound is set
+	heartbeatAt   clock.Millis // when that one arrived
 	lastMessageAt clock.Millis // when its last message of any kind arrived
 	roundTrip     clock.Millis
 
@@ -136,6 +137,7 @@ func (c *Core) stepHeartbeat(p *peer, m *Message) {
 	firstContact := !p.inbound
 	p.inbound = true
 	p.heartbeat = *m
+	p.heartbeatAt = c.now
 
 	wasUp := p.up()
 	if slices.Contains(m.Heard, c.opt.Self) {

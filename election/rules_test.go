@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -260,4 +262,69 @@ func TestPenaltyEndsUnderAWorkingLeader(t *testing.T) {
 			t.Errorf("followed a leader: %t; stood for election within 3 s: %t", followed, server.campaigned())
 		}
 	}
+}
+
+// leaveLeader makes the server follow server 3 in epoch 7, with server 2, and then lose it. The others have yet to say so.
+func (v *voter) leaveLeader() {
+	looking := v.local
+	following := looking
+	following.Role = Following
+	following.Leader = 3
+	following.LeaderEpoch = 7
+	following.Established = true
+	following.Live = true
+	v.SetLocal(following)
+	for i := range v.others[:2] {
+		m := &v.others[i]
+		m.Role = Following
+		m.Leader = 3
+		m.LeaderEpoch = 7
+		m.Established = true
+		m.Live = true
+	}
+	v.others[1].Role = Leading
+	v.run(100)
+	v.SetLocal(looking)
+	v.collectReady()
+}
+
+func TestLeaderThatWasLeftNeedsAFreshHeartbeat(t *testing.T) {
+	server := newVoter(3)
+	server.leaveLeader()
+	server.Step(&Message{Kind: LeaderIs, From: 2, Leader: 3, LeaderEpoch: 7, Established: true})
+	server.run(50)
+	require.Empty(t, server.suggestions, "these reports may be older than the leader's goodbye")
+	server.run(50)
+	require.Len(t, server.suggestions, 1, "the leader still works")
+	require.Equal(t, zxid.ServerID(3), server.suggestions[0].Follow)
+}
+
+// The highest rank may notice the loss of the leader only after it has answered a candidate.
+func TestCandidateYieldsToAHigherRankThatNoticesLate(t *testing.T) {
+	server := newVoter(3)
+	late := &server.others[1]
+	late.Last = 9
+	late.Eligible = true
+	late.Role = Following
+	server.run(50)
+	require.True(t, server.campaigned())
+	server.Step(&Message{Kind: LowerID, From: 2, Round: server.round})
+	late.Role = Looking
+	server.run(200)
+	require.Empty(t, server.suggestions)
+}
+
+// A write that reaches the disk during an election raises a rank.
+func TestServerStandsOnceItOutranksTheExpectedWinner(t *testing.T) {
+	server := newVoter(3)
+	server.others[1].Last = 6
+	server.others[1].Eligible = true
+	server.Step(&server.others[1])
+	require.Equal(t, standingBy, server.phase)
+	local := server.local
+	local.Last = 7
+	server.SetLocal(local)
+	server.Step(&Message{Kind: Election, From: 3, Last: 6, Round: 1})
+	server.collectReady()
+	require.True(t, server.campaigned())
 }

@@ -146,10 +146,10 @@ func (c *Core) HandOver(to zxid.ServerID, reason string) bool {
 	return true
 }
 
-// successor returns the follower that can take over and has the most records; nil for none. If wanted is not 0, it considers
-// only that server.
+// successor returns the follower that can take over and has the most records, and of several the one with the highest number, as an
+// election would; nil for none. If wanted is not 0, it considers only that server.
 func (c *Core) successor(wanted zxid.ServerID) (best *link) {
-	for _, l := range c.lead.links {
+	for _, l := range slices.Backward(c.lead.links) {
 		if wanted != 0 && l.peer != wanted {
 			continue
 		}

@@ -8,7 +8,7 @@ func (r *Replica) RestsUntil() clock.Millis {
 	if r.state.Zxid != r.appliedAtTick {
 		return r.now // a tick acts on what was applied, and more writes are likely to follow
 	}
-	if len(r.order.waiting) > 0 {
+	if len(r.order.waiting) > 0 || r.electionCall.deadline != 0 {
 		return r.now
 	}
 	until := min(r.core.RestsUntil(), r.election.RestsUntil())

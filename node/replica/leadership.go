@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -22,7 +23,7 @@ func (r *Replica) CallElection() bool {
 	case zab.Looking:
 		r.election.CallElection()
 	case zab.Leading:
-		r.core.Leave(electionReason)
+		r.beginElectionCall()
 	case zab.Following:
 		if !r.core.Linked() {
 			return false
@@ -30,6 +31,44 @@ func (r *Replica) CallElection() bool {
 		r.core.SendToLeader(zab.Message{Kind: ElectionCall})
 	}
 	return true
+}
+
+// electionCall is an election for which the leader has yet to step down. Ranks count only what is on disk, so it first lets the
+// last writes reach every disk. There usually is one, because the caller has just opened its session (rule highest-rank-first).
+type electionCall struct {
+	last     zxid.Zxid    // the leader's last record at the time of the call
+	deadline clock.Millis // 0 if no election is called
+}
+
+// electionCallWaitMax is how long a called election waits for a slow disk. The leader serves its clients in that time.
+const electionCallWaitMax clock.Millis = 500
+
+func (r *Replica) beginElectionCall() {
+	if r.electionCall.deadline == 0 {
+		r.electionCall = electionCall{last: r.core.Last(), deadline: r.now + electionCallWaitMax}
+	}
+	r.maybeStepDownForElection()
+}
+
+// maybeStepDownForElection steps down if an election was called, and need not wait any longer.
+func (r *Replica) maybeStepDownForElection() {
+	call := r.electionCall
+	if call.deadline == 0 {
+		return
+	}
+	if r.now >= call.deadline || r.allVotersHave(call.last) {
+		r.core.Leave(electionReason)
+	}
+}
+
+// allVotersHave reports whether a record is on the disks of this leader, and of all voters that keep up with it.
+func (r *Replica) allVotersHave(z zxid.Zxid) bool {
+	for _, f := range r.core.Followers() {
+		if f.Voter && f.UpToDate && f.Matched < z {
+			return false
+		}
+	}
+	return r.core.Durable() >= z
 }
 
 // HandOver asks the leader to give its leadership to a server, or to the most up-to-date follower if
@@ -86,7 +125,7 @@ func (r *Replica) stepDown(reason string) {
 }
 
 // Retire leaves leadership to other servers, as long as they are a quorum without this one
-// (rule drain-leaves-no-doubt). A leader hands over to the follower with the most records among those that are not
+// (rule drain-leaves-no-doubt). A leader hands over to the follower with the highest rank among those that are not
 // stopping too. That is not always possible, and others may hand over to this server later, so the caller repeats the
 // call.
 func (r *Replica) Retire() {
@@ -95,7 +134,9 @@ func (r *Replica) Retire() {
 		return
 	}
 	followers := r.core.Followers()
-	slices.SortStableFunc(followers, func(a, b zab.FollowerStatus) int { return cmp.Compare(b.Matched, a.Matched) })
+	slices.SortFunc(followers, func(a, b zab.FollowerStatus) int {
+		return cmp.Or(cmp.Compare(b.Matched, a.Matched), cmp.Compare(b.Server, a.Server))
+	})
 	for _, f := range followers {
 		if !r.election.Fit(f.Server) {
 			continue

@@ -54,7 +54,7 @@ func (r *Replica) fromFollower(m *zab.Message) {
 	case SessionTouch:
 		r.touch(m.Payload)
 	case ElectionCall:
-		r.core.Leave(electionReason)
+		r.beginElectionCall()
 	case HandOverCall:
 		if m.Seq <= math.MaxUint32 {
 			r.core.HandOver(zxid.ServerID(m.Seq), handOverReason)

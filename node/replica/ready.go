@@ -103,6 +103,7 @@ func (r *Replica) handleEvents(events []zab.Event) {
 			r.grants = nil
 			r.order = ordering{}
 			r.comparison = comparison{}
+			r.electionCall = electionCall{}
 			r.serversChanged = true
 		case zab.SyncStarted, zab.BecameFollowing, zab.BecameLeading, zab.EpochChosen, zab.HistoryAdopted,
 			zab.LinkRefused, zab.RenewalStarted, zab.TableDiffers, zab.TableFollowed:

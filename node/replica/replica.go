@@ -99,6 +99,8 @@ type Replica struct {
 	// handOverPending is set if a hand-over has made the broadcast lead or follow without the election's advice. The broadcast
 	// then has more outputs, which exchange must fetch.
 	handOverPending bool
+	// electionCall is zero unless this server leads.
+	electionCall electionCall
 	// diskFull is set while the disk has no space for another segment of the log.
 	diskFull bool
 	// preferred are the servers with a higher priority than this one.
@@ -181,6 +183,7 @@ func (r *Replica) Tick(now clock.Millis, wallMs int64) {
 	r.order.tick(r.core)
 	r.election.Tick(now)
 	r.stepDownIfDiskStuck()
+	r.maybeStepDownForElection()
 	if r.expiry != nil {
 		if paused {
 			r.expiry.discountPause(gap)

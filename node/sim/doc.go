@@ -10,7 +10,8 @@
 // everything that the cluster has done so far. A failure names the rule of
 // docs/internals/rules.md that was broken. At the end the faults stop, and the cluster must
 // elect a leader, catch up, answer every client, and get through a drain and one final test with a single fault. In mode Lasting it must do so while distance,
-// narrow links and slow or hung disks remain.
+// narrow links and slow or hung disks remain. Last of all, the leader of the idle servers steps down, is killed or stops, and the highest
+// number must lead next.
 //
 // Simulated clients send real bytes over their connections. They pipeline requests, read slowly, lose connections, and take their
 // sessions to other servers. They use ephemeral and sequential znodes, watches, multis and locks. Some listen with persistent

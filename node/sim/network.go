@@ -35,6 +35,9 @@ type network struct {
 	order    []zab.LinkID // the ids of links in the order of their creation, so that runs are deterministic
 	nextLink zab.LinkID
 	twins    *twins // nil while each server number has one machine
+
+	keepsElectionOrder bool                // see electionDelay
+	lastElectionAt     map[direction]int64 // when the last election message that keeps its order arrives
 }
 
 // simLink is one replication connection.
@@ -61,7 +64,7 @@ type simLink struct {
 
 func newNetwork(w *World) *network {
 	n := &network{w: w, links: make(map[zab.LinkID]*simLink), clogged: make(map[direction]int64),
-		queued: make(map[direction]int64), delayMax: 1000}
+		queued: make(map[direction]int64), lastElectionAt: make(map[direction]int64), delayMax: 1000}
 	for p := range n.cut {
 		n.cut[p] = make(map[direction]bool)
 	}

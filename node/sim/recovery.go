@@ -63,6 +63,9 @@ func (w *World) finish() {
 	if w.err == nil {
 		w.restartAll(healthy, r)
 	}
+	if len(healthy) == len(w.servers) {
+		w.maybeCheckRanks(w.randomStream(87))
+	}
 }
 
 // requireAnswers runs a cluster that has recovered. It must commit a write, answer its clients, and keep its leader.

@@ -189,7 +189,7 @@ func (t *transport) SendElection(to zxid.ServerID, sent *election.Message) {
 	}
 	run := s.run
 	for range copies {
-		target.later(n.delay(s, target), func() {
+		target.later(n.electionDelay(s, target), func() {
 			if s.up && s.run == run && !n.twins.areSeparated(s, target) && target.transport.acceptsFrom(s, address) && !silent {
 				target.noteProgress(s, m.Last)
 				target.engine.ElectionMessage(&m)

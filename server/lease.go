@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -121,11 +120,8 @@ func keepInvitation(ctx context.Context, session *client.Client, token replica.T
 
 // explainDenial adds what the user can do about a refused invitation.
 func explainDenial(err error) error {
-	switch {
-	case errors.Is(err, client.ErrNoAuth):
+	if errors.Is(err, client.ErrNoAuth) {
 		return remote.NotOperator(err)
-	case errors.Is(err, client.ErrAuthRequired):
-		return fmt.Errorf("%w; even root must log in, with --auth or $ZABKEEPER_AUTH, or with --ca and --cert", err)
 	}
 	return err
 }

@@ -62,8 +62,7 @@ func DialOperator(c *Cluster) func(context.Context) (*client.Client, error) {
 			return nil, NotOperator(err)
 		case errors.Is(err, client.ErrAuthRequired):
 			Close(zk)
-			return nil, fmt.Errorf("%w: the server only serves authenticated clients; log in with --auth, or with --ca and --cert",
-				client.ErrAuthRequired)
+			return nil, client.ErrAuthRequired
 		}
 		return zk, nil // the copier repeats requests that failed for other reasons
 	}

@@ -53,7 +53,14 @@ command line, 3 if no server could be reached.`,
 						return nil, slow
 					}
 				}
-				return zk, err
+				if err != nil {
+					return nil, err
+				}
+				if _, _, err := zk.Exists(ctx, "/"); errors.Is(err, client.ErrAuthRequired) { // the room would try again for ever
+					cluster.Close(zk)
+					return nil, console.Failed(err)
+				}
+				return zk, nil
 			}
 			err = room.Visit(cmd.Context(), env.Streams, roomName, name, dial)
 			switch {

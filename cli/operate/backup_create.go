@@ -156,7 +156,7 @@ func (m *backupMaker) repeat(ctx context.Context, period time.Duration, work fun
 		case err != nil:
 			pause = min(retry, period)
 			retry = min(2*retry, retryDelayMax)
-			backupPrinter(m.env)(fmt.Sprintf("backup failed, next try in %s: %v", pause, err))
+			backupPrinter(m.env)(fmt.Sprintf("backup failed, next try in %s: %s", pause, console.PlainWords(err)))
 		default:
 			retry = retryDelayMin
 		}

@@ -289,6 +289,9 @@ func (sh *shell) fail(label string, err error) error {
 		line += "\n" + explained.note
 		text += "\n" + explained.note
 	}
+	if advice := wording.LoginAdvice(err); advice != "" { // on a line of its own, because scripts compare the first
+		line += "\n" + advice
+	}
 	_, _ = fmt.Fprintf(sh.Stderr, "%s\n", wording.Printable(line))
 	failure := map[string]any{"command": label, "ok": false, "error": text}
 	unknown := ok && explained.unknown

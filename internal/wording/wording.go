@@ -24,8 +24,11 @@ func Plural(n int, thing string) string {
 	return fmt.Sprintf("%d %s", n, thing)
 }
 
-// Explain explains errors of the system that tell users too little.
+// Explain explains errors of the system or of a server that tell users too little.
 func Explain(err error) string {
+	if text := explainLogin(err); text != "" {
+		return text
+	}
 	var op *net.OpError
 	if errno.Is(err, syscall.EADDRINUSE) && errors.As(err, &op) && op.Addr != nil {
 		return fmt.Sprintf("cannot listen on %s: the port is in use, perhaps by a ZooKeeper; "+

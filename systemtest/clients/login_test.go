@@ -81,7 +81,7 @@ func TestOwnClientLogsIn(t *testing.T) {
 	}
 }
 
-// TestCommandsWithoutLoginEnd: also those whose first request waits for the list of the server's extensions.
+// TestCommandsWithoutLoginEnd: also those whose first request waits for the list of the server's extensions. All say how to log in.
 func TestCommandsWithoutLoginEnd(t *testing.T) {
 	c := processes.NewWith(t, 1, "enforce_auth = [\"sasl\"]\n"+users)
 	server, folder := c.Addresses()[0], t.TempDir()
@@ -92,9 +92,17 @@ func TestCommandsWithoutLoginEnd(t *testing.T) {
 		{"create", "-p", "--server", server, "/a/b"},
 		{"lock", "--server", server, "/l", "true"},
 		{"backup", "restore", "--replace", folder, server},
+		{"cli", "-o", "json", server, "whoami"},
+		{"export", "--server", server, "/"},
+		{"diff", server, server},
+		{"elect", "--server", server, "--list", "/e"},
+		{"chat", "--name", "anna", server},
+		{"node", "invite", "--server", server},
+		{"bench", "--duration", "100ms", server},
+		{"bench", "--duration", "100ms", "--workload", "sessions", server},
 	} {
 		out, err := command(t, processes.Binary, args...).CombinedOutput()
-		if err == nil || !strings.Contains(string(out), "authenticat") {
+		if err == nil || !strings.Contains(string(out), "authenticat") || strings.Count(string(out), "--auth") != 1 {
 			t.Errorf("%s: got %v, %s", args, err, out)
 		}
 	}

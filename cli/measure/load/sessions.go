@@ -8,6 +8,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
 	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // idleSessions are sessions that only stay alive.
@@ -15,6 +16,7 @@ type idleSessions struct {
 	conns    []*connection
 	open     []atomic.Bool // whether session i is open and needs pings
 	lost     atomic.Int64  // sessions that ended before the run did
+	refused  atomic.Bool   // a server demands a login
 	finished atomic.Bool
 }
 
@@ -43,6 +45,9 @@ func runSessions(ctx context.Context, o *Options, res *Result) error {
 	begin = now()
 	s.close()
 	all.Wait()
+	if s.refused.Load() {
+		return wire.ErrSessionClosedRequireSASLAuth
+	}
 	if err == nil {
 		res.Sessions.ClosedPerSecond = round(float64(o.Connections)/time.Duration(now()-begin).Seconds(), 1)
 		if n := s.lost.Load(); n > 0 {
@@ -81,7 +86,11 @@ func (s *idleSessions) openEach(ctx context.Context, o *Options, all *sync.WaitG
 func (s *idleSessions) listen(i int) {
 	defer s.conns[i].drop() // until then, it counts towards the server's limit for this host
 	for {
-		if _, err := s.conns[i].Next(); err != nil {
+		h, _, err := s.conns[i].Reply()
+		if h.Err == wire.ErrSessionClosedRequireSASLAuth {
+			s.refused.Store(true)
+		}
+		if err != nil {
 			if s.open[i].Swap(false); !s.finished.Load() {
 				s.lost.Add(1)
 			}

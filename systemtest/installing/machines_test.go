@@ -90,6 +90,8 @@ func newMachine(t *testing.T, name string, directories, enter []string, argument
 	processes.Must(t, "mount", "-t", "overlay", m.name, "-o", fmt.Sprintf("lowerdir=%s,upperdir=%s/changes,workdir=%s/work",
 		strings.Join(directories, ":"), dir, dir), m.root)
 	t.Cleanup(func() { processes.Must(t, "sh", "-ec", removeMachine, "sh", m.name) })
+	// If this machine is a container, its image may forbid packages to restart services.
+	require.NoError(t, os.RemoveAll(filepath.Join(m.root, "usr/sbin/policy-rc.d")))
 	m.boot()
 	t.Cleanup(m.shutDown)
 	m.run(awaitBoot)

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -60,5 +61,50 @@ func TestCertRenews(t *testing.T) {
 	require.NoError(t, os.Remove(filepath.Join(dir, "ca-key.pem")))
 	if status, _, stderr = run("", "cert", "--dir", dir); status != 1 || !strings.Contains(stderr, "run this where the authority was created") {
 		t.Errorf("on a machine without the authority's key: got %d, %s", status, stderr)
+	}
+}
+
+func TestCertMakesOnlyWhatIsNeeded(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "tls")
+	contents := func() map[string]string {
+		all := map[string]string{}
+		entries, _ := os.ReadDir(dir) // it does not exist at first
+		for _, entry := range entries {
+			text, err := os.ReadFile(filepath.Join(dir, entry.Name()))
+			require.NoError(t, err)
+			all[entry.Name()] = string(text)
+		}
+		return all
+	}
+	// expect runs the command, which must print and change exactly these files.
+	expect := func(flags string, wantStatus int, files, said string) {
+		t.Helper()
+		before := contents()
+		status, stdout, stderr := run("", append([]string{"cert", "--if-needed", "--dir", dir}, strings.Fields(flags)...)...)
+		require.Equal(t, wantStatus, status, stderr)
+		require.Contains(t, stderr, said)
+		require.Equal(t, strings.Fields(files), strings.Fields(strings.ReplaceAll(stdout, dir+string(filepath.Separator), "")))
+		after := contents()
+		for file, text := range before {
+			require.Equal(t, strings.Contains(files, file), after[file] != text, file)
+		}
+	}
+	expect("", 0, "server-1.pem client.pem ca.pem", "a new certificate authority")
+	expect("", 0, "", "up to date")
+	expect("--client anna", 0, "anna.pem", "made anna.pem, because it was missing")
+	expect("--host Balancer,*.example.org,0:0::2", 0, "server-1.pem", "not valid for *.example.org, 0:0::2, Balancer")
+	expect("--host Balancer,*.example.org,0:0::2", 0, "", "up to date")
+
+	require.NoError(t, certificates.Make(dir, time.Minute, []certificates.Request{{File: "anna.pem", Name: "anna"}}))
+	expect("--days 1", 0, "anna.pem", "only valid until")
+	expect("--days 1", 0, "", "up to date")
+
+	other := t.TempDir()
+	require.NoError(t, certificates.Make(other, time.Hour, []certificates.Request{{File: "bob.pem", Name: "bob"}}))
+	require.NoError(t, os.Rename(filepath.Join(other, "bob.pem"), filepath.Join(dir, "bob.pem")))
+	expect("--client carl,bob", 1, "", "bob.pem is not signed by")
+	for _, lost := range []string{"ca.pem", "ca-key.pem"} {
+		require.NoError(t, os.Remove(filepath.Join(dir, lost)))
+		expect("", 1, "", "but no ca.pem")
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/shellscript"
+	"github.com/zabkeeper/zabkeeper/internal/staging"
 )
 
 // shellFiles are the files beside a zoo.cfg in which ZooKeeper's start script finds Java's command line;
@@ -54,6 +55,7 @@ type javaEnvironment struct {
 	dir    string // with the shell files; empty for $ZOOCFGDIR, or that of zoocfg
 	client bool   // the script is zkCli.sh
 	read   func(string) ([]byte, error)
+	staged *staging.Folder // see Launch
 	lookUp func(string) (string, bool)
 	// withoutStores is set as long as nothing needs the options that name key and trust stores. Their values may then be unknown.
 	withoutStores bool
@@ -227,7 +229,8 @@ func (e *javaEnvironment) outcomes(unsetIsEmpty bool) ([]*shellscript.Outcome, e
 		known = unsetIsEmpty && !slices.Contains(startScriptVariables, name)
 		return value, set, known || slices.Contains(own, name) || slices.Contains(others, name)
 	}
-	return shellscript.Evaluate(&shellscript.Machine{Variable: variable, Read: e.readScript, Stat: os.Stat}, files...)
+	stat := func(file string) (os.FileInfo, error) { return os.Stat(e.staged.Path(file)) }
+	return shellscript.Evaluate(&shellscript.Machine{Variable: variable, Read: e.readScript, Stat: stat}, files...)
 }
 
 // StartScriptVariable returns a variable as ZooKeeper's start script has it after reading the files beside a zoo.cfg, such as

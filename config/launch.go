@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+
+	"github.com/zabkeeper/zabkeeper/internal/staging"
 )
 
 // Launch is what a start script hands to a server with a zoo.cfg, besides that file. The zero value stands for no script: Java's
@@ -23,6 +25,8 @@ type Launch struct {
 	EarlierLogins bool
 	// MappedLogins is set if its cluster gives clients only their mapped names, as a new one and a replacement of ZooKeeper do.
 	MappedLogins bool
+	// Staged has files that are about to be installed, for a check; nil for none.
+	Staged *staging.Folder `json:"-"`
 }
 
 func (l Launch) lookUp(name string) (string, bool) {
@@ -33,7 +37,14 @@ func (l Launch) lookUp(name string) (string, bool) {
 }
 
 func (l Launch) java(zoocfg string) *javaEnvironment {
-	return &javaEnvironment{zoocfg: zoocfg, read: readFile, lookUp: l.lookUp, withoutFiles: l.Sourced, lenient: l.Lenient}
+	return &javaEnvironment{
+		zoocfg:       zoocfg,
+		read:         stagedReader(l.Staged),
+		staged:       l.Staged,
+		lookUp:       l.lookUp,
+		withoutFiles: l.Sourced,
+		lenient:      l.Lenient,
+	}
 }
 
 // DataDirectory returns the dataDir of a zoo.cfg as it is written, whatever else is wrong with the settings.

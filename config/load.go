@@ -13,6 +13,7 @@ import (
 
 	"github.com/BurntSushi/toml"
 
+	"github.com/zabkeeper/zabkeeper/internal/staging"
 	"github.com/zabkeeper/zabkeeper/internal/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/tomldepth"
 )
@@ -37,14 +38,20 @@ func Load(path string) (*Config, error) { return LoadWith(path, func(*Config) {}
 
 // LoadWith is Load for a program with flags: complete may change the settings before they are checked against each other.
 func LoadWith(path string, complete func(*Config)) (*Config, error) {
-	text, err := readFile(path)
+	return LoadStaged(path, nil, complete)
+}
+
+// LoadStaged is LoadWith for files that are about to be installed. staged may be nil.
+func LoadStaged(path string, staged *staging.Folder, complete func(*Config)) (*Config, error) {
+	read := stagedReader(staged)
+	text, err := read(path)
 	if err != nil {
 		return nil, err
 	}
 	c := Defaults()
 	lines, problems, err := c.assignAll(path, text)
 	if err == nil && len(problems) == 0 && c.Include != "" {
-		if err := c.include(path); err != nil {
+		if err := c.include(path, read); err != nil {
 			return nil, err
 		}
 	}
@@ -55,23 +62,23 @@ func LoadWith(path string, complete func(*Config)) (*Config, error) {
 	if err != nil {
 		return nil, orOtherKind(err, path, text, "--config")
 	}
-	resolve(path, []*string{&c.Nodes, &c.AccessFile, &c.Log.File, &c.SASL.JAASFile, &c.SASL.Keytab, &c.ServerTLS.SecretFile},
-		c.TLS.paths(), c.ServerTLS.paths(), c.HTTPTLS.paths(), c.AdminTLS.paths())
-	warnings, err := c.SASL.loadUsers(readFile, nil)
+	resolve(path, c.inputFiles(), []*string{&c.Log.File})
+	warnings, err := c.SASL.loadUsers(read, nil)
 	if err != nil {
 		return nil, err
 	}
 	if warnings != nil { // these are errors here; only a zoo.cfg must accept whatever ZooKeeper accepts
 		return nil, warnings
 	}
+	c.useStaged(staged)
 	return c, nil
 }
 
 // include assigns the settings in the file that the one at path includes.
-func (c *Config) include(path string) error {
+func (c *Config) include(path string, read func(string) ([]byte, error)) error {
 	resolve(path, []*string{&c.Include})
 	file := c.Include
-	text, err := readFile(file)
+	text, err := read(file)
 	if err != nil {
 		return fmt.Errorf("%s includes %w", path, err)
 	}

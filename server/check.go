@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/node"
 )
 
 // Check reads the files that the flags name, and unless textOnly is set, finds out whether a server could start on this
@@ -17,6 +18,7 @@ import (
 // With clientsKnowAll, the operator confirms that every client knows all servers, so that one that is refused can use
 // another.
 func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *config.Table, data string, warnings []config.Problem, err error) {
+	f.Nodes, f.TLS = f.Staged.Path(f.Nodes), f.Staged.Path(f.TLS)
 	if f.Nodes != "" && f.ID == 0 && f.Settings == "" && f.Data == "" {
 		t, err := config.LoadTable(f.Nodes)
 		if err != nil {
@@ -27,7 +29,7 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 		}
 	}
 	if f.Nodes != "" && f.Settings != "" { // Resolve stops at the first of these
-		_, settingsErr := config.Load(f.Settings)
+		_, settingsErr := config.LoadStaged(f.Settings, f.Staged, func(*config.Config) {})
 		_, tableErr := config.LoadTable(f.Nodes)
 		if settingsErr != nil && tableErr != nil {
 			return nil, "", nil, append(ProblemsIn(settingsErr), ProblemsIn(tableErr)...)
@@ -44,10 +46,11 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 		err = checkAuthToLocal(&p.Config.SASL)
 	}
 	if err == nil && p.Table == nil { // it has yet to join, and the cluster decides its number and addresses
-		if problems := p.Config.Validate(nil); problems != nil {
-			return nil, "", p.Warnings, problems
+		mistakes, more := p.checkBeforeJoining(ctx, textOnly)
+		if len(mistakes) > 0 {
+			return nil, "", append(p.Warnings, more...), mistakes
 		}
-		return config.Standalone(1), "", p.Warnings, nil
+		return config.Standalone(1), "", append(p.Warnings, more...), nil
 	}
 	c, t, warnings := p.Config, p.Table, p.Warnings
 	if err != nil || textOnly {
@@ -86,6 +89,19 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 		data = p.describeReplacement(survey)
 	}
 	return t, data, append(warnings, more...), nil
+}
+
+// checkBeforeJoining checks a server that has no row yet. So it tries the certificates, but not the names in them.
+func (p *Plan) checkBeforeJoining(ctx context.Context, textOnly bool) (mistakes, warnings config.Problems) {
+	if problems := p.Config.Validate(nil); problems != nil || textOnly {
+		return problems, nil
+	}
+	p.Table = &config.Table{Rows: []config.Row{{ID: p.Config.ID, Host: net.IPv4zero.String(), ServerPort: 1}}}
+	files := &encryption{c: p.Config, log: zerolog.Nop(), strict: true}
+	if err := files.apply(new(node.Options), p.Table); err != nil {
+		return ProblemsIn(err), nil
+	}
+	return p.rehearseTLS(ctx)
 }
 
 // ProblemsIn returns the mistakes that an error of Check reports.

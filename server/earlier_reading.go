@@ -80,6 +80,7 @@ func lastVersion(dir string) (version string, used bool) {
 // loadZooCfg reads the settings. It tolerates what version 0.4.0 did not notice, if the server has never started without that.
 func (p *Plan) loadZooCfg() (err error) {
 	launch := p.Launch
+	launch.Staged = p.Staged
 	logins := p.loginsBeforeLoading()
 	launch.EarlierLogins = !logins.AppliesRules()
 	launch.MappedLogins = logins == realms.Mapped

@@ -26,7 +26,7 @@ func TestJoinedServerStartsAgain(t *testing.T) {
 		}
 		joinedTable.copyInside(f.Data)
 		var log bytes.Buffer
-		(&reloader{plan: p, log: zerolog.New(&log)}).reload()
+		newReloader(p, zerolog.New(&log)).reload()
 		if !strings.Contains(log.String(), "settings reloaded") || strings.Contains(log.String(), "restart") || strings.Count(log.String(), `"level"`) != 1 {
 			t.Errorf("a reload logs %s", &log)
 		}

@@ -56,7 +56,7 @@ func TestReloadAppliesAllOrNothing(t *testing.T) {
 		before := current.Load()
 		writeSettings(t, dir, c.settings, c.rules)
 		var log bytes.Buffer
-		(&reloader{plan: p, log: zerolog.New(&log)}).reload()
+		newReloader(p, zerolog.New(&log)).reload()
 		after := current.Load()
 		if (after != before) != c.applied || !strings.Contains(log.String(), c.logged) || c.applied && strings.Contains(log.String(), "restart") {
 			t.Errorf("%s: applied %v, and logged %s", c.name, after != before, &log)
@@ -91,12 +91,11 @@ func TestRulesWarnOfOpenJoins(t *testing.T) {
 		dir := t.TempDir()
 		p, err := Resolve(writeSettings(t, dir, started, ""))
 		require.NoError(t, err)
-		next, err := Resolve(writeSettings(t, dir, "access_file = 'access.toml'", "['/a']"))
-		require.NoError(t, err)
+		writeSettings(t, dir, "access_file = 'access.toml'", "['/a']")
 		var log bytes.Buffer
-		_, err = p.reloadPolicy(next.Config, zerolog.New(&log))
-		if err != nil || strings.Contains(log.String(), "backup of all znodes") != want {
-			t.Errorf("started with %q: %v, and logged %s", started, err, &log)
+		newReloader(p, zerolog.New(&log)).reload()
+		if strings.Contains(log.String(), "backup of all znodes") != want {
+			t.Errorf("started with %q, and logged %s", started, &log)
 		}
 	}
 }

@@ -57,6 +57,9 @@ const duplicateSignalWindow = 200 * time.Millisecond
 func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error {
 	f.held = new(heldPorts)
 	defer f.held.release()
+	var reloads reloadRequests
+	reloads.open()
+	defer reloads.close()
 	p, err := resolveToStart(ctx, f)
 	if err != nil {
 		for _, w := range p.Warnings { // such as an unknown key, when another one is missing
@@ -67,13 +70,14 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 		}
 		return misconfigured(err)
 	}
-	c, r := p.Config, &reloader{plan: p}
+	c := p.Config
+	var file *logFile
 	if c.Log.File != "" {
-		r.file = &logFile{path: c.Log.File}
-		if err := r.file.Reopen(); err != nil {
+		file = &logFile{path: c.Log.File}
+		if err := file.Reopen(); err != nil {
 			return misconfiguredOrEarly(err)
 		}
-		stdout, terminal = r.file, false
+		stdout, terminal = file, false
 	}
 	out := logqueue.New(stdout)
 	defer out.Close()
@@ -85,7 +89,9 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 	if terminal && c.Log.Format == "auto" && c.Log.Level == "info" && f.LogLevel == "" {
 		log = p.greet(out, log)
 	}
-	r.log = log
+	r := newReloader(p, log)
+	r.file = file
+	p.reloadState = r.state
 	for _, w := range p.Warnings {
 		log.Warn().Msg(w.String())
 	}
@@ -98,7 +104,7 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
 	context.AfterFunc(ctx, func() { time.AfterFunc(duplicateSignalWindow, cancel) }) // then another signal ends the process at once
-	go r.run(ctx)
+	go r.run(ctx, &reloads)
 	if f.Pprof != "" {
 		if err := servePprof(ctx, f.Pprof, log); err != nil {
 			return err

@@ -26,7 +26,8 @@ func TestReloadTriesUnreadableFilesAgain(t *testing.T) {
 		_, err = p.currentPolicy(zerolog.Nop())
 		require.NoError(t, err)
 		var log bytes.Buffer
-		r := &reloader{plan: p, log: zerolog.New(&log), file: &logFile{path: filepath.Join(dir, "logs", "server.log")}}
+		r := newReloader(p, zerolog.New(&log))
+		r.file = &logFile{path: filepath.Join(dir, "logs", "server.log")}
 
 		file := filepath.Join(dir, name)
 		require.NoError(t, os.Rename(file, file+".away"))
@@ -37,6 +38,7 @@ func TestReloadTriesUnreadableFilesAgain(t *testing.T) {
 		r.retry()
 		require.Equal(t, 1, strings.Count(log.String(), `"level":"error"`), "%s: %s", name, &log)
 		require.Equal(t, 1, strings.Count(log.String(), "settings reloaded"), "%s: %s", name, &log)
+		require.Zero(t, r.state(), name)
 		require.NoError(t, r.file.f.Close())
 	}
 }

@@ -21,7 +21,8 @@ func TestFailedReloadNeedsNoSecondSignal(t *testing.T) {
 			cancel()
 		}
 	})
-	r := &reloader{plan: p, log: zerolog.New(nil).Hook(stopWhenReloaded), settingsFailure: "permission denied"}
-	r.run(ctx)
+	r := newReloader(p, zerolog.New(nil).Hook(stopWhenReloaded))
+	r.settingsFailure = "permission denied"
+	r.run(ctx, new(reloadRequests))
 	require.ErrorIs(t, ctx.Err(), context.Canceled)
 }

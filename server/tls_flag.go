@@ -34,7 +34,7 @@ func (f Flags) useTLS(c *config.Config, t *config.Table) {
 	}
 	files := certificates.InDirectory(f.TLS, f.serverFile(c.ID, t))
 	for _, use := range []*config.Certificates{&s.Certificates, &c.TLS.Certificates} {
-		use.Certificate, use.Key, use.Trusted = files.Certificate, files.Key, files.Trusted
+		use.Certificate, use.Key, use.Trusted = f.Staged.Path(files.Certificate), f.Staged.Path(files.Key), f.Staged.Path(files.Trusted)
 		use.Password, use.PasswordFile, use.TrustedPassword, use.TrustedPasswordFile = "", "", "", "" // of the replaced files
 	}
 	s.VersionMin, s.Clients = "1.3", "need"
@@ -64,7 +64,7 @@ func (f Flags) serverFile(id uint32, t *config.Table) string {
 	if t == nil || t.Row(id) == nil {
 		return cmp.Or(certificates.AnyServerFile(f.TLS), numbered)
 	}
-	if f.Join == "" && !isMissing(numbered) { // a server that joins gets its number from the cluster
+	if f.Join == "" && !isMissing(f.Staged.Path(numbered)) { // a server that joins gets its number from the cluster
 		return numbered
 	}
 	file := certificates.FileFor(f.TLS, t.Row(id).Host)

@@ -51,6 +51,7 @@ containers, which needs no shell. It warns of lag and of a stuck disk.
 
 --may-stop asks the leader whether writes would go on without one server. The leader
 writes a test record, and counts the voters that store it, with their weights and groups.
+It warns if that server may not start again. With -o json or yaml, that is in "warnings".
 
 Exit status: 0 if a server leads, 1 if none does or it cannot commit, 3 if no server
 answers. With --local: 0 if the server serves clients, 1 if it does not, cannot commit,
@@ -91,7 +92,14 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 			case watch:
 				return (&statusWatch{env: env, ask: ask, asker: source.asker, interval: interval, output: output, servers: servers}).run(ctx)
 			case len(mayStop) > 0:
-				return (&stopCheck{env, source.cluster, mayStop[0], servers, timeout}).answer(ctx, output)
+				check := &stopCheck{
+					env:     env,
+					cluster: source.cluster,
+					server:  mayStop[0],
+					servers: servers,
+					timeout: timeout,
+				}
+				return check.answer(ctx, output)
 			}
 			return showStatus(env, servers, output)
 		},
@@ -220,13 +228,29 @@ func describeUnreached(servers []diagnosis.Server) (note string, hasLeader bool)
 	return note, false
 }
 
+// statusRow is a server in the JSON of status. The last two fields are missing if the server has not reported them.
+type statusRow struct {
+	cluster.ServerStatus
+	ReloadFailed   *bool    `json:"reload_failed,omitempty"`
+	RestartPending []string `json:"restart_pending,omitzero"`
+}
+
+func newStatusRow(s, leader *diagnosis.Server) statusRow {
+	row := statusRow{ServerStatus: cluster.StatusOf(s, leader)}
+	if reload := s.Reload(); reload != nil {
+		row.ReloadFailed = new(reload.Failed())
+		row.RestartPending = append([]string{}, reload.RestartPending...)
+	}
+	return row
+}
+
 // statusDocument returns what status prints as JSON or YAML.
 func statusDocument(servers []diagnosis.Server, verdict diagnosis.Verdict) map[string]any {
 	leader := diagnosis.Leader(servers)
-	rows := make([]cluster.ServerStatus, len(servers))
-	var leaderRow *cluster.ServerStatus
+	rows := make([]statusRow, len(servers))
+	var leaderRow *statusRow
 	for i := range servers {
-		rows[i] = cluster.StatusOf(&servers[i], leader)
+		rows[i] = newStatusRow(&servers[i], leader)
 		if leader == &servers[i] {
 			leaderRow = &rows[i]
 		}

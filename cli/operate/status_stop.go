@@ -38,6 +38,29 @@ type stopCheck struct {
 	server  string // a number or an address
 	servers []diagnosis.Server
 	timeout time.Duration
+
+	warnings []stopWarning
+}
+
+// stopWarning is a risk that does not change the leader's answer.
+type stopWarning struct {
+	Code diagnosis.Code `json:"code"` // that of a finding, or disksUntested
+	Text string         `json:"text"`
+}
+
+// disksUntested is the code of the warnings about the test write.
+const disksUntested diagnosis.Code = "disks_untested"
+
+// stopDocument is what status --may-stop prints as JSON or YAML.
+type stopDocument struct {
+	*wire.StopVerdict
+	Warnings []stopWarning `json:"warnings"`
+}
+
+func (check *stopCheck) warn(code diagnosis.Code, text string) {
+	text = wording.PrintableLine(text)
+	check.warnings = append(check.warnings, stopWarning{Code: code, Text: text})
+	_, _ = fmt.Fprintln(check.env.Stderr, "Warning:", text)
 }
 
 func (check *stopCheck) asker(timeout time.Duration) remote.Asker {
@@ -72,11 +95,11 @@ func (check *stopCheck) answer(ctx context.Context, output console.Format) error
 	}
 	number := serverzero.Shown(verdict.Number, hasZero(check.servers))
 	why := serverzero.Reword(wording.PrintableLine(verdict.Why), hasZero(check.servers))
-	if risk := check.restartRisk(verdict.Number); risk != "" {
-		_, _ = fmt.Fprintf(check.env.Stderr, "Warning: server %d %s\n", number, wording.PrintableLine(risk))
+	for _, risk := range check.restartRisks(verdict.Number) {
+		check.warn(risk.Code, fmt.Sprintf("server %d %s", number, risk.Text))
 	}
 	if output != console.Text {
-		err = output.Write(check.env.Stdout, verdict)
+		err = output.Write(check.env.Stdout, stopDocument{verdict, append([]stopWarning{}, check.warnings...)})
 	} else if verdict.MayStop {
 		_, err = fmt.Fprintf(check.env.Stdout, "server %d may stop: %s\n", number, why)
 	}
@@ -86,22 +109,29 @@ func (check *stopCheck) answer(ctx context.Context, output console.Format) error
 	return err
 }
 
-// restartRisk continues the words "server N" if its certificate may keep it from rejoining, and
-// otherwise returns "".
-func (check *stopCheck) restartRisk(number uint32) string {
+// restartRisks returns what may keep a server from rejoining. Each text continues the words "server N".
+func (check *stopCheck) restartRisks(number uint32) (risks []stopWarning) {
+	const correctFirst = "may not come back after a restart, so correct its files first; "
+	hasMistake := slices.ContainsFunc(check.servers, func(s diagnosis.Server) bool {
+		return s.Number == number && s.Reload() != nil && s.Reload().Mistake
+	})
+	if hasMistake {
+		risks = append(risks, stopWarning{diagnosis.ReloadFailed, correctFirst + "its last reload has found a mistake, which its log names"})
+	}
 	for _, f := range diagnosis.Diagnose(check.servers).Findings {
 		if f.Server != number {
 			continue
 		}
 		if f.Code == diagnosis.RenewalRejected {
-			return "would not come back after a restart, so correct its files first; " + f.Evidence
+			risks = append(risks, stopWarning{f.Code, correctFirst + f.Evidence})
 		}
 		// If clients get the same file, a bad renewal keeps this command from hearing of the rejection.
 		if f.Code == diagnosis.TLSFailed {
-			return "cannot be asked about its certificate, so run 'zabkeeper config check' there before a restart; " + f.Evidence
+			const checkFirst = "cannot be asked about its certificate, so run 'zabkeeper config check' there before a restart; "
+			risks = append(risks, stopWarning{f.Code, checkFirst + f.Evidence})
 		}
 	}
-	return ""
+	return risks
 }
 
 func (check *stopCheck) ask(ctx context.Context) (*wire.StopVerdict, error) {
@@ -184,7 +214,7 @@ func (check *stopCheck) askForMargin(ctx context.Context, leader *diagnosis.Serv
 		return nil, noLongerLeads
 	}
 	if self.Untested && !written {
-		_, _ = fmt.Fprintln(check.env.Stderr, "Warning: no write has tested the servers' disks; log in with --auth, or run this on the leader's machine")
+		check.warn(disksUntested, "no write has tested the servers' disks; log in with --auth, or run this on the leader's machine")
 	}
 	return &self.ServerStatus, nil
 }
@@ -217,7 +247,7 @@ func (check *stopCheck) writeWithLogin(ctx context.Context, leader *diagnosis.Se
 		return false
 	}
 	if _, _, err := check.writeRecord(ctx, leader.Address); err != nil {
-		_, _ = fmt.Fprintf(check.env.Stderr, "Warning: the test write has failed: %s\n", wording.PrintableLine(err.Error()))
+		check.warn(disksUntested, "the test write has failed: "+wording.Explain(err))
 		return false
 	}
 	return true

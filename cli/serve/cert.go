@@ -24,6 +24,7 @@ type certRequest struct {
 	namesFrom      string
 	clients, hosts []string
 	days           int
+	ifNeeded       bool
 }
 
 func newCertCommand(env *cluster.Environment) *cobra.Command {
@@ -41,6 +42,11 @@ clients. Do this on one machine, and copy the files to the others.
 Run it again to renew all certificates in the directory. The authority stays, and each
 certificate keeps its names and gets new ones from the node table and --host. Running
 servers and clients use the new files from their next connection on.
+
+With --if-needed, it makes only the certificates that are missing, lack a name, or
+expire within 30 days (or a quarter of their lifetime, if that is less). Standard output
+has the files that it has written, and is empty if there are none. It creates an
+authority only in a directory without certificates.
 
 The old certificates stay valid. If a key has leaked, create a new authority in an empty
 directory, and name the old directory with --names-from.
@@ -62,6 +68,7 @@ servers, because its holder can create certificates.`,
 	f.StringSliceVar(&r.hosts, "host", nil, "another name or address of the servers, such as a load balancer's")
 	f.StringSliceVar(&r.clients, "client", []string{"client"}, "names of clients: the subject is CN=NAME")
 	f.IntVar(&r.days, "days", 365, "how long the certificates are valid")
+	f.BoolVar(&r.ifNeeded, "if-needed", false, "make only the certificates that are missing, lack a name or expire soon")
 	return c
 }
 
@@ -74,19 +81,59 @@ func (r *certRequest) run(env *cluster.Environment) error {
 	if err != nil {
 		return err
 	}
+	if r.ifNeeded {
+		return r.makeNeeded(env, requests, newAuthority)
+	}
+	if err := r.create(env, requests, newAuthority); err != nil {
+		return err
+	}
+	_, _ = fmt.Fprintln(env.Stdout, filepath.Join(r.dir, certificates.AuthorityFile))
+	_, _ = fmt.Fprintf(env.Stderr, "valid until %s; run this command again to renew them\n", time.Now().Add(r.validity()).Format(time.DateOnly))
+	return nil
+}
+
+func (r *certRequest) validity() time.Duration { return time.Duration(r.days) * day }
+
+// create makes certificates, and prints their files.
+func (r *certRequest) create(env *cluster.Environment, requests []certificates.Request, newAuthority bool) error {
 	if newAuthority {
 		_, _ = fmt.Fprintf(env.Stderr, "creating a new certificate authority (CA) in %s; give each server ca.pem and its own "+
 			"certificate, because servers refuse certificates of another CA, and keep ca-key.pem away from them\n", r.dir)
 	}
-	validity := time.Duration(r.days) * day
-	if err := certificates.Make(r.dir, validity, requests); err != nil {
+	if err := certificates.Make(r.dir, r.validity(), requests); err != nil {
 		return console.Exit(console.StatusFailed, fmt.Errorf("certificates: %w", err))
 	}
 	for _, made := range requests {
 		_, _ = fmt.Fprintln(env.Stdout, filepath.Join(r.dir, made.File))
 	}
-	_, _ = fmt.Fprintln(env.Stdout, filepath.Join(r.dir, certificates.AuthorityFile))
-	_, _ = fmt.Fprintf(env.Stderr, "valid until %s; run this command again to renew them\n", time.Now().Add(validity).Format(time.DateOnly))
+	return nil
+}
+
+func (r *certRequest) makeNeeded(env *cluster.Environment, requests []certificates.Request, newAuthority bool) error {
+	needs, err := certificates.Needs(r.dir, requests)
+	if err != nil {
+		return console.Exit(console.StatusFailed, err)
+	}
+	var needed []certificates.Request
+	for _, need := range needs {
+		needed = append(needed, need.Request)
+	}
+	if err := r.create(env, needed, newAuthority); err != nil {
+		return err
+	}
+	if newAuthority {
+		_, _ = fmt.Fprintln(env.Stdout, filepath.Join(r.dir, certificates.AuthorityFile))
+	}
+	for _, need := range needs {
+		_, _ = fmt.Fprintf(env.Stderr, "made %s, because %s\n", need.File, need.Why)
+	}
+	if len(needs) == 0 {
+		_, _ = fmt.Fprintf(env.Stderr, "all certificates in %s are up to date\n", r.dir)
+	}
+	if expiry, due := certificates.AuthorityDue(r.dir); due {
+		_, _ = fmt.Fprintf(env.Stderr, "warning: the authority is only valid until %s; create a new one in an empty directory, "+
+			"with --names-from %s\n", expiry.Format(time.DateOnly), r.dir)
+	}
 	return nil
 }
 

@@ -1,9 +1,11 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -11,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/staging"
 	"github.com/zabkeeper/zabkeeper/server"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
@@ -28,7 +31,7 @@ func newConfigCommand(env *cluster.Environment) *cobra.Command {
 	var f Flags
 	var output console.Format
 	var textOnly, clientsKnowAll bool
-	var running string
+	var running, staged string
 	check := &cobra.Command{
 		Use:   "check",
 		Short: "Find all mistakes in a node table, settings or zoo.cfg",
@@ -39,17 +42,26 @@ user on the server's machine, or use --text-only.
 If the data directory has ZooKeeper's data, also rehearse the replacement in a scratch
 directory, and say which clients the server would reject while a ZooKeeper leads.
 
+With --staged, check new files before you install them. A file in that folder takes the
+place of the one with the same name in the folder of --config, --zoocfg or --nodes.
+
 Exit status: 0 if a server would start with this configuration and no client would lose
 its session, 2 if not.
 
   zabkeeper config check --nodes nodes.txt [--id 1] [--config server.toml]
   zabkeeper config check --zoocfg zoo.cfg
+  zabkeeper config check --config /etc/zabkeeper/server.toml --staged new
   zabkeeper config check --nodes nodes.txt --server 10.0.0.1:2181   also what it changes in this cluster`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 || f.Nodes == "" && f.Settings == "" && f.ZooCfg == "" && f.Data == "" {
 				return errors.New("give a file to check, and say what it is: --nodes FILE, --config FILE or --zoocfg FILE")
 			}
 			f.IDSet = cmd.Flags().Changed("id")
+			if cmd.Flags().Changed("staged") {
+				if err := f.stage(staged); err != nil {
+					return err
+				}
+			}
 			found, err := checkServer(cmd.Context(), f, textOnly, clientsKnowAll, env.Stderr)
 			if running != "" && err == nil {
 				self, askErr := askRunning(cmd.Context(), env, running)
@@ -90,6 +102,7 @@ its session, 2 if not.
 	check.Flags().StringVar(&f.Data, "data", "", "the directory that the server gets with --data")
 	check.Flags().StringVar(&f.TLS, "tls", "", "the directory or secret that the server gets with --tls")
 	check.Flags().BoolVar(&f.AllAddresses, "all-addresses", false, "the server gets --all-addresses")
+	check.Flags().StringVar(&staged, "staged", "", "check the files in this `folder` as if they were installed beside the settings")
 	check.Flags().BoolVar(&textOnly, "text-only", false, "only check the text of the files, for a server on another machine")
 	check.Flags().StringVar(&running, "server", "", "HOST:PORT of a running server: compare the servers with the members of its cluster")
 	check.Flags().BoolVar(&f.OneByOne, "one-by-one", true, "with --zoocfg: the other ZooKeepers keep running while this one is replaced")
@@ -105,6 +118,18 @@ its session, 2 if not.
 		flagcheck.Inherits("cluster tls ca cert key"),
 	)
 	return c
+}
+
+// stage makes a check read the files of a folder in place of the installed ones.
+func (f *Flags) stage(folder string) (err error) {
+	installed := cmp.Or(f.Settings, f.ZooCfg, f.Nodes)
+	if installed == "" || folder == "" {
+		return errors.New("--staged needs a folder, and the installed path of the settings in --config, --zoocfg or --nodes")
+	}
+	if f.Staged, err = staging.New(folder, filepath.Dir(installed)); err != nil {
+		return fmt.Errorf("--staged: %w", err)
+	}
+	return nil
 }
 
 func checksOnlyTable(l *flagcheck.Line) bool { return l.Has("nodes") && !l.Has("id", "config", "data") }

@@ -77,7 +77,7 @@ type findings struct {
 func checkServer(ctx context.Context, f Flags, textOnly, clientsKnowAll bool, stderr io.Writer) (findings, error) {
 	var found findings
 	var err error
-	if f.ZooCfg != "" && !textOnly { // the files of another machine are not run here
+	if f.ZooCfg != "" && !textOnly && f.Staged == nil { // a shell would run the files that are installed on this machine
 		if f.Launch, found.warnings, err = checkedLaunch(ctx, f.ZooCfg, stderr); err != nil {
 			return found, err
 		}
@@ -92,5 +92,11 @@ func checkServer(ctx context.Context, f Flags, textOnly, clientsKnowAll bool, st
 	var warnings config.Problems
 	found.table, found.summary, warnings, err = server.Check(ctx, f.complete(), textOnly, clientsKnowAll)
 	found.warnings = append(found.warnings, warnings...)
+	mistakes, _ := errors.AsType[config.Problems](err)
+	for _, problems := range []config.Problems{found.warnings, mistakes} {
+		for i := range problems {
+			problems[i].File = f.Staged.Path(problems[i].File) // the file that the user must edit
+		}
+	}
 	return found, err
 }

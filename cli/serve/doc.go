@@ -11,5 +11,5 @@ import (
 // Commands returns the commands that run servers, and prepare their files.
 func Commands(env *cluster.Environment) []*cobra.Command {
 	return []*cobra.Command{newServeCommand(env), newContainerCommand(env), newConfigCommand(env), newCertCommand(env),
-		newServerScriptCommand(env)}
+		newReloadCommand(env), newServerScriptCommand(env)}
 }

@@ -12,6 +12,11 @@ import (
 // automatically, so for them the window is a quarter of their lifetime.
 const renewalWindowMax = 30 * 24 * time.Hour
 
+// isDue reports whether it is time to renew a certificate.
+func isDue(c *x509.Certificate) bool {
+	return time.Until(c.NotAfter) < min(renewalWindowMax, c.NotAfter.Sub(c.NotBefore)/4)
+}
+
 // Expiry says until when a program can use its certificate.
 type Expiry struct {
 	File string
@@ -54,8 +59,7 @@ func (m *Manager) Expiry() (Expiry, bool) {
 		firstToExpire = append(firstToExpire, slices.MinFunc(chain, byExpiry))
 	}
 	limit := slices.MaxFunc(firstToExpire, byExpiry) // one valid chain is enough
-	renewalWindow := min(renewalWindowMax, limit.NotAfter.Sub(limit.NotBefore)/4)
-	e := Expiry{File: m.options.Certificate, At: limit.NotAfter, Due: time.Until(limit.NotAfter) < renewalWindow}
+	e := Expiry{File: m.options.Certificate, At: limit.NotAfter, Due: isDue(limit)}
 	e.Rejected = rejected
 	if !slices.ContainsFunc(sent, limit.Equal) {
 		e.trustStore = m.options.Trusted

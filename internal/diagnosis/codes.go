@@ -32,6 +32,8 @@ const (
 	FilesLow           Code = "files_low"
 	RenewalRejected    Code = "renewal_rejected"
 	CertificateExpires Code = "certificate_expires"
+	ReloadFailed       Code = "reload_failed"
+	RestartPending     Code = "restart_pending"
 	MembersDiffer      Code = "members_differ"
 	RulesDiffer        Code = "rules_differ"
 	RequirementsDiffer Code = "requirements_differ"
@@ -121,10 +123,12 @@ var Catalogue = []Entry{
 		"Enlarge the disk, or remove other programs' files from it. Writes wait when most servers have a full disk."},
 	{FilesLow, Warning, "file-descriptors-run-out", "File descriptors are running out.",
 		"Find the clients with the most connections with 'zabkeeper top --sort sessions', or raise LimitNOFILE."},
-	{RenewalRejected, Warning, "a-certificate-expires", "A server cannot use its new certificate, and would not rejoin after a restart.",
+	{RenewalRejected, Warning, "a-certificate-expires", "A server cannot use its new certificate, and may not rejoin after a restart.",
 		"Correct the files before you stop that server. 'zabkeeper config check' tests them."},
 	{CertificateExpires, Warning, "a-certificate-expires", "A certificate must be renewed.",
 		"Replace the file, for example with 'zabkeeper cert'. The server uses the new one without a restart."},
+	{ReloadFailed, Warning, "a-change-of-the-settings-has-no-effect", "A reload has failed, so old users, passwords and access rules may still apply.",
+		"Read the reason in the server's log. Correct a mistake and reload again, or else restart the server."},
 	{RulesDiffer, Warning, "the-access-rules-differ", "The servers have different access rules, so clients may get around them.",
 		"Give all servers the same access_file, and reload them. Upgrade those that are too old for it."},
 	{RequirementsDiffer, Warning, "the-access-rules-differ", "Some servers admit clients that others refuse.",
@@ -140,6 +144,8 @@ var Catalogue = []Entry{
 		"Complete the migration, restore or change of members that is under way."},
 	{BackupsOld, Warning, "backups-are-old", "The backups are old.",
 		"Read the messages of 'zabkeeper backup create', and start it if it has exited."},
+	{RestartPending, Warning, "a-change-of-the-settings-has-no-effect", "Changed settings await a restart.",
+		"Restart these servers one at a time, each when 'zabkeeper status --may-stop' allows it."},
 	{Reported, Warning, "a-server-does-not-serve-clients", "A server reports a problem.",
 		"Read the server's log."},
 

@@ -36,6 +36,8 @@ type Self struct {
 	NextFormat *NextFormat `json:"next_format,omitempty"`
 	// Srvr is the same server's answer to srvr; "" before 0.10.0. Through a load balancer, a second connection may reach another server.
 	Srvr string `json:"srvr,omitempty"`
+	// Reload is nil before 0.14.0.
+	Reload *Reload `json:"reload,omitempty"`
 }
 
 // NextFormat is a data format that an operator can turn on, once nothing prevents that.
@@ -103,6 +105,14 @@ type Server struct {
 
 // Answered reports whether the server could be asked.
 func (s *Server) Answered() bool { return s.Role != Down && s.Role != Unknown }
+
+// Reload returns what the server's last reload has left undone, or nil if that is unknown.
+func (s *Server) Reload() *Reload {
+	if s.Self == nil || s.Foreign {
+		return nil
+	}
+	return s.Self.Reload
+}
 
 // Release returns the version of the server's program: "0.1.0", or "ZooKeeper 3.8.4".
 func (s *Server) Release() string {

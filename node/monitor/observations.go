@@ -31,7 +31,7 @@ func (o *observations) add(code diagnosis.Code, format string, args ...any) {
 	*o = append(*o, diagnosis.Observation{Code: code, Evidence: fmt.Sprintf(format, args...)})
 }
 
-// observe returns what is wrong with this node. It does not wait for the event loop or for the disk. Anyone may read the result, so it
+// observe returns what is wrong with this node. It does not wait for the disk. Anyone may read the result, so it
 // names no client, and only znodes that the asker could list. asker may be nil.
 func (m *Monitor) observe(asker *clients.Conn) observations {
 	found := observations(m.engine.Observations())
@@ -49,6 +49,7 @@ func (m *Monitor) observe(asker *clients.Conn) observations {
 			found.add(diagnosis.CertificateExpires, "%s", fact)
 		}
 	}
+	found = append(found, m.reload().Observations()...)
 	if m.opt.Caveat != "" {
 		found.add(diagnosis.Reported, "%s", m.opt.Caveat)
 	}

@@ -103,7 +103,7 @@ func (m *Monitor) handOver(r *replica.Replica, to zxid.ServerID) string {
 
 func (m *Monitor) wordSelf(c *clients.Conn) string {
 	if m.standIn != nil {
-		return jsonLine(&diagnosis.Self{ServerStatus: m.status().Self, Srvr: m.word("srvr", c)})
+		return jsonLine(&diagnosis.Self{ServerStatus: m.status().Self, Srvr: m.word("srvr", c), Reload: m.reload()})
 	}
 	var self diagnosis.Self
 	m.runInLoop(func(r *replica.Replica) {
@@ -115,6 +115,7 @@ func (m *Monitor) wordSelf(c *clients.Conn) string {
 	self.Limits = m.opt.Limits
 	self.Warning = m.warning()
 	self.Observations = m.observe(c)
+	self.Reload = m.reload()
 	self.Figures = m.selfFigures()
 	self.TimeMs = m.wallMs()
 	self.Realms = m.opt.Realms.Effect()

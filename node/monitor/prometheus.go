@@ -110,6 +110,9 @@ func (c metrics) collectOwn(out chan<- prometheus.Metric) {
 	out <- prometheus.MustNewConstMetric(prometheus.NewDesc("clock_seconds", "The server's wall clock, in seconds since 1970.",
 		nil, nil), prometheus.GaugeValue, float64(c.m.wallMs())/1000)
 	flag("members_differ", "1 while the members differ from this server's edited node table, otherwise 0.", status.membersDiffer)
+	reload := c.m.reload()
+	flag("reload_failed", "1 if the last reload of the settings has failed, otherwise 0.", reload.Failed())
+	flag("restart_pending", "1 while settings that the last reload has read need a restart, otherwise 0.", len(reload.RestartPending) > 0)
 	histogram(out, "write_duration_seconds", "Time from the arrival of a write to its reply.",
 		c.m.clientCounters().Writes.Get())
 	histogram(out, "fsync_duration_seconds", "Time to write and sync the log.", c.m.engineCounters().Sync.Get())

@@ -164,6 +164,16 @@ groups:
           code: certificate_expires
           description: "Replace the file, for example with 'zabkeeper cert'. The server uses the new one without a restart."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-certificate-expires
+      - alert: ZabkeeperReloadFailed
+        # An operator who sees the failure has a few minutes to correct it.
+        expr: reload_failed{job="zabkeeper"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last reload of {{ $labels.instance }} has failed, so old passwords and access rules may still apply"
+          code: reload_failed
+          description: "Read the reason in the server's log. Correct a mistake and reload again, or else restart the server."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-change-of-the-settings-has-no-effect
       - alert: ZabkeeperBackupsAreOld
         # Two backups in a row are missing, or the command that makes them does not answer.
         expr: >-

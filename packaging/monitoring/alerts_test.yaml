@@ -170,6 +170,14 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="ZabkeeperCertificateExpires", alertstate="firing"})
         eval_time: 5m
         exp_samples: [{labels: '{instance="a"}', value: 1}]
+  - interval: 1m # b is corrected in time
+    input_series:
+      - {series: 'reload_failed{job="zabkeeper",instance="a"}', values: '1x20'}
+      - {series: 'reload_failed{job="zabkeeper",instance="b"}', values: '1x2 0x18'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="ZabkeeperReloadFailed", alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{instance="a"}', value: 1}]
   - interval: 1m # another subtree has become the largest
     input_series:
       - {series: 'state_near_limit{job="zabkeeper",instance="a",key="tree",subtree="/other"}', values: '0.8x4 stale'}

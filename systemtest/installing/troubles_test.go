@@ -34,6 +34,7 @@ var troubleshootingCases = []struct {
 	{heading: "The members differ from the list", test: membersDiffer},
 	{heading: "The trees differ"}, // it has no commands, and needs a faulty server
 	{heading: "The access rules differ", test: rulesDiffer},
+	{heading: "A change of the settings has no effect", test: failedReload},
 	{heading: "A clock is wrong"}, // it has no commands, and the servers share this machine's clock
 	{heading: "A replaced server still runs", test: replacedRuns},
 	{heading: "A disk is stuck", test: stuckDisk},
@@ -185,6 +186,21 @@ func rulesDiffer(e *entry) {
 	e.follow(e.servers[1])
 	addRules(e.servers[2])
 	e.follow(e.servers[2])
+	e.awaitHealthy()
+}
+
+func failedReload(e *entry) {
+	const file = "/etc/zabkeeper/server.toml"
+	h := e.servers[2]
+	settings := h.read(file)
+	h.write(file, "max_connection = 5000\n"+settings)
+	h.signalServer("HUP")
+	e.awaitDiagnosis(e.servers[1], cause{diagnosis.ReloadFailed, 2})
+	e.follow(e.servers[1])
+	h.write(file, "max_connections = 5000\n"+settings)
+	e.follow(h)
+	e.awaitDiagnosis(e.servers[1], cause{diagnosis.RestartPending, 2})
+	e.follow(h)
 	e.awaitHealthy()
 }
 

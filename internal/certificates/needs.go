@@ -1,0 +1,92 @@
+package certificates
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Need is a certificate that must be made.
+type Need struct {
+	Request
+	Why string // such as "it was missing"
+}
+
+// Needs returns the requests whose certificates in dir are missing, lack a name or are due for renewal. It returns an error if Make would
+// replace an authority, or a file that it has not made.
+func Needs(dir string, requests []Request) (needs []Need, err error) {
+	authority, _, err := readAuthority(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = checkUnused(dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range requests {
+		why, err := whyNeeded(filepath.Join(dir, r.File), r.Hosts, authority)
+		if err != nil {
+			return nil, err
+		}
+		if why != "" {
+			needs = append(needs, Need{Request: r, Why: why})
+		}
+	}
+	return needs, nil
+}
+
+// checkUnused returns an error if a directory shows that it once had an authority.
+func checkUnused(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, entry := range entries {
+		if filepath.Ext(entry.Name()) == ".pem" {
+			return fmt.Errorf("%s has %s, but no %s: restore that file, because servers refuse certificates of another authority; "+
+				"to replace the authority, choose an empty directory", dir, entry.Name(), AuthorityFile)
+		}
+	}
+	return nil
+}
+
+// whyNeeded returns "" if a file can stay. The authority is nil only if there are no files.
+func whyNeeded(file string, hosts []string, authority *x509.Certificate) (string, error) {
+	const advice = "delete the file to get a new one"
+	s, err := readStore(file, "")
+	if errors.Is(err, fs.ErrNotExist) {
+		return "it was missing", nil
+	}
+	if err != nil {
+		return "", fmt.Errorf("%w; %s", err, advice)
+	}
+	c := s.certificates[0]
+	if authority == nil || c.CheckSignatureFrom(authority) != nil {
+		return "", fmt.Errorf("%s is not signed by the %s beside it; %s", file, AuthorityFile, advice)
+	}
+	if s.own == nil {
+		return "", fmt.Errorf("%s: %w; %s", file, errNoKey, advice)
+	}
+	isNamed := func(host string) bool { return slices.Contains(c.DNSNames, host) || c.VerifyHostname(host) == nil }
+	if lacking := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(hosts))), isNamed); len(lacking) > 0 {
+		return "it was not valid for " + strings.Join(lacking, ", "), nil
+	}
+	if isDue(c) {
+		return "it was only valid until " + c.NotAfter.Format(time.DateOnly), nil
+	}
+	return "", nil
+}
+
+// AuthorityDue returns when the authority in dir expires, and whether it is time to replace it.
+func AuthorityDue(dir string) (expiry time.Time, due bool) {
+	authority, _, err := readAuthority(dir)
+	if err != nil {
+		return time.Time{}, false
+	}
+	return authority.NotAfter, isDue(authority)
+}

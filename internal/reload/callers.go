@@ -1,0 +1,92 @@
+package reload
+
+import (
+	"encoding/json"
+	"errors"
+	"net"
+	"sync"
+	"time"
+)
+
+// greeting tells a caller that it will get the result of the next reload. To a JSON decoder, it is only white space.
+const greeting = "\n"
+
+const (
+	callersMax   = 32                     // further callers displace the earliest, which have probably given up
+	writeTimeout = time.Second            // for all callers of one reload together
+	acceptPause  = 100 * time.Millisecond // after an error, such as a lack of file descriptors
+)
+
+// Callers are the programs that wait for the result of the next reload. The zero value never has any.
+type Callers struct {
+	listener *net.UnixListener
+
+	mu      sync.Mutex
+	waiting []net.Conn
+}
+
+// Listen accepts callers for this process until Close.
+func (c *Callers) Listen() (err error) {
+	if c.listener, err = listen(); err == nil {
+		go c.accept()
+	}
+	return err
+}
+
+func (c *Callers) accept() {
+	for {
+		conn, err := c.listener.AcceptUnix()
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			return
+		case err != nil:
+			time.Sleep(acceptPause)
+		case isOperator(conn):
+			c.add(conn)
+		default:
+			_ = conn.Close()
+		}
+	}
+}
+
+func (c *Callers) add(conn net.Conn) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.waiting) == callersMax {
+		_ = c.waiting[0].Close()
+		c.waiting = c.waiting[1:]
+	}
+	c.waiting = append(c.waiting, conn)
+	_, _ = conn.Write([]byte(greeting)) // the buffer of a new socket has room
+}
+
+func (c *Callers) take() []net.Conn {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	waiting := c.waiting
+	c.waiting = nil
+	return waiting
+}
+
+// Answer runs a reload, and gives its result to those who waited before it began. Later callers may have written files that it
+// has not seen.
+func (c *Callers) Answer(reload func() Result) {
+	waiting := c.take()
+	result := reload()
+	deadline := time.Now().Add(writeTimeout)
+	for _, conn := range waiting {
+		_ = conn.SetDeadline(deadline)
+		_ = json.NewEncoder(conn).Encode(result) // the caller may have given up
+		_ = conn.Close()
+	}
+}
+
+// Close hangs up on all callers.
+func (c *Callers) Close() {
+	if c.listener != nil {
+		_ = c.listener.Close()
+	}
+	for _, conn := range c.take() {
+		_ = conn.Close()
+	}
+}

@@ -1,0 +1,49 @@
+package reload
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// address is abstract, so it needs no directory and ends with its process. Containers can share a network and have the same
+// process IDs, so it also names their namespace.
+func address(pid int) *net.UnixAddr {
+	namespace, _ := os.Readlink("/proc/self/ns/pid") // "" without /proc
+	return &net.UnixAddr{Net: "unix", Name: fmt.Sprintf("@zabkeeper/reload/%s/%d", namespace, pid)}
+}
+
+func listen() (*net.UnixListener, error) { return net.ListenUnix("unix", address(os.Getpid())) }
+
+// dial connects to a process. Any user can listen at an abstract address, so it checks who does.
+func dial(pid int) (net.Conn, error) {
+	conn, err := net.DialUnix("unix", nil, address(pid))
+	if err != nil {
+		return nil, err
+	}
+	if other, err := otherEnd(conn); err != nil || int(other.Pid) != pid {
+		_ = conn.Close()
+		return nil, errors.New("another process listens at the server's address")
+	}
+	return conn, nil
+}
+
+// isOperator reports whether a caller is root or has this process's user.
+func isOperator(conn *net.UnixConn) bool {
+	other, err := otherEnd(conn)
+	return err == nil && (other.Uid == 0 || int(other.Uid) == os.Geteuid())
+}
+
+func otherEnd(conn *net.UnixConn) (other *unix.Ucred, err error) {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return nil, err
+	}
+	controlErr := raw.Control(func(fd uintptr) {
+		other, err = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED)
+	})
+	return other, errors.Join(controlErr, err)
+}

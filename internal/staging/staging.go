@@ -1,0 +1,66 @@
+// Package staging lets a check read new files as if they had been copied over an installed folder.
+//
+// Contract: it only chooses paths, and changes no file. A nil Folder leaves every path alone.
+package staging
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// Folder has the files that are about to be installed.
+type Folder struct {
+	staged, installed string // absolute
+	target            string // installed without symbolic links
+}
+
+// New returns the folder staged, whose files would replace those of the same names in installed. That one need not exist.
+func New(staged, installed string) (*Folder, error) {
+	entries, err := os.ReadDir(staged)
+	if err != nil {
+		return nil, err
+	}
+	if len(entries) == 0 {
+		return nil, fmt.Errorf("%s is empty; put the new files there", staged)
+	}
+	f := new(Folder)
+	if f.staged, err = filepath.Abs(staged); err != nil {
+		return nil, err
+	}
+	if f.installed, err = filepath.Abs(installed); err != nil {
+		return nil, err
+	}
+	if f.target, err = filepath.EvalSymlinks(f.installed); err != nil {
+		f.target = f.installed
+	}
+	if target, _ := filepath.EvalSymlinks(f.staged); target == f.target { // absolute paths would lead to the old files
+		return nil, fmt.Errorf("the settings are in %s itself; name the path that they will have once they are installed", staged)
+	}
+	return f, nil
+}
+
+// Path returns the staged version of a file in either folder, or the installed one if there is none. Other paths stay as they are.
+func (f *Folder) Path(path string) string {
+	if f == nil || path == "" {
+		return path
+	}
+	absolute, err := filepath.Abs(path)
+	if err != nil {
+		return path
+	}
+	for _, folder := range []string{f.staged, f.installed, f.target} { // the first may be inside the others
+		name, err := filepath.Rel(folder, absolute)
+		if err != nil || !filepath.IsLocal(name) {
+			continue
+		}
+		staged := filepath.Join(f.staged, name)
+		if _, err := os.Lstat(staged); errors.Is(err, fs.ErrNotExist) {
+			return filepath.Join(f.installed, name)
+		}
+		return staged
+	}
+	return path
+}

@@ -1,0 +1,206 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/reload"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+)
+
+// reloadRequests are the signals, and the programs that wait for their results.
+type reloadRequests struct {
+	hangup  chan os.Signal
+	callers reload.Callers
+}
+
+// open begins to collect requests. Until then, SIGHUP ends the process.
+func (q *reloadRequests) open() {
+	q.hangup = make(chan os.Signal, 1)
+	signal.Notify(q.hangup, syscall.SIGHUP)
+	_ = q.callers.Listen() // without it, callers say that the result is unknown
+}
+
+func (q *reloadRequests) close() {
+	q.callers.Close()
+	signal.Stop(q.hangup)
+}
+
+// reloader handles SIGHUP: it opens the log file again, and applies the log level, users, passwords and access rules of the
+// settings. New certificates need no signal.
+type reloader struct {
+	plan *Plan    // as it was resolved, without the addresses that the server learns later
+	file *logFile // nil without one
+	log  zerolog.Logger
+
+	logins   *config.Config // the settings whose policyKeys are in force
+	logLevel string         // in force
+
+	// Why a file could not be opened at the last try; "" if it could.
+	logFailure, settingsFailure string
+
+	last atomic.Pointer[backlog] // for other goroutines; never nil
+}
+
+// newReloader returns the reloader of a server that has not started yet.
+func newReloader(p *Plan, log zerolog.Logger) *reloader {
+	resolved := *p
+	resolved.Config = new(*p.Config)
+	resolved.Table = new(*p.Table)
+	resolved.Table.Rows = slices.Clone(p.Table.Rows)
+	r := &reloader{
+		plan:     &resolved,
+		log:      log,
+		logins:   resolved.Config,
+		logLevel: p.Config.Log.Level,
+	}
+	r.last.Store(new(backlog))
+	return r
+}
+
+// retryEvery is how often a file is tried again that a reload could not open.
+const retryEvery = time.Second
+
+// run reloads at each signal until ctx ends.
+func (r *reloader) run(ctx context.Context, requests *reloadRequests) {
+	for {
+		var again <-chan time.Time
+		if r.logFailure != "" || r.settingsFailure != "" {
+			again = time.After(retryEvery)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-requests.hangup:
+			requests.callers.Answer(r.reload)
+		case <-again:
+			r.retry()
+		}
+	}
+}
+
+func (r *reloader) reload() reload.Result {
+	r.logFailure = ""
+	r.settingsFailure = ""
+	if r.file != nil {
+		r.reopenLog()
+	}
+	result := r.reloadSettings()
+	if r.logFailure != "" {
+		result.Warnings = append(result.Warnings, logStaysOpen+": "+r.logFailure)
+	}
+	// Programs get empty lists, and not missing ones.
+	result.Applied = append([]string{}, result.Applied...)
+	result.RestartPending = append([]string{}, r.state().RestartPending...)
+	return result
+}
+
+// retry repeats the parts of a reload that could not open a file.
+func (r *reloader) retry() {
+	if r.logFailure != "" {
+		r.reopenLog()
+	}
+	if r.settingsFailure != "" {
+		r.reloadSettings()
+	}
+}
+
+const logStaysOpen = "could not open the log file again; the old one stays in use"
+
+func (r *reloader) reopenLog() {
+	last := r.logFailure
+	r.logFailure = ""
+	if err := r.file.Reopen(); err != nil {
+		if r.logFailure = err.Error(); r.logFailure != last {
+			r.log.Error().Err(err).Msg(logStaysOpen)
+		}
+	}
+}
+
+func (r *reloader) reloadSettings() reload.Result {
+	next, err := Resolve(r.plan.Flags)
+	if err != nil {
+		return r.refuse(err)
+	}
+	c := next.Config
+	policy, err := readPolicy(c)
+	if err != nil {
+		return r.refuse(err)
+	}
+	r.settingsFailure = ""
+	result := reload.Result{Outcome: reload.OK, Warnings: newWarnings(r.plan, next, policy.Rules)}
+	left := backlogOf(r.plan, next)
+	inForce := r.plan.policy.Load()
+	changed := changedPolicyKeys(r.logins, c, inForce, policy)
+	why := whyRestart(r.plan.Config, c, inForce)
+	if why == "" {
+		r.plan.replacePolicy(c, policy, r.log)
+		r.logins = c
+		result.Applied = changed
+	} else {
+		r.log.Warn().Msg("the users, passwords and access rules stay as they are until a restart, because " + why)
+		left.RestartPending = append(left.RestartPending, changed...)
+		left.Stale = append(left.Stale, stalePolicyKeys(r.logins, c, inForce, policy)...)
+	}
+	if len(left.Stale) > 0 {
+		result.Outcome = reload.Failed
+		result.Reason = fmt.Sprintf("until a restart, the server keeps the old %s, because %s",
+			strings.Join(left.Stale, ", "), cmp.Or(why, "a reload cannot change the logins between servers"))
+	}
+	if r.setLogLevel(c.Log.Level) {
+		result.Applied = append(result.Applied, "log.level")
+	}
+
+	r.last.Store(left)
+	if pending := r.state().RestartPending; len(pending) > 0 {
+		r.log.Warn().Str("settings", strings.Join(pending, ", ")).Msg("restart the server to apply changed settings")
+	}
+	r.log.Info().Str("log_level", c.Log.Level).Msg("settings reloaded")
+	return result
+}
+
+// refuse leaves a file with mistakes to the next signal, because an operator may save it several times while correcting it.
+func (r *reloader) refuse(err error) reload.Result {
+	left := *r.last.Load()
+	left.Mistake = true
+	r.last.Store(&left)
+
+	last := r.settingsFailure
+	r.settingsFailure = ""
+	if _, isUnreadable := errors.AsType[syscall.Errno](err); !isUnreadable {
+		r.log.Error().Err(err).Msg("the settings have mistakes and were not reloaded")
+	} else if r.settingsFailure = err.Error(); r.settingsFailure != last {
+		r.log.Error().Err(err).Msg("the settings cannot be read and were not reloaded; the server keeps trying")
+	}
+	return reload.Result{Outcome: reload.Failed, Reason: "all settings stay as they were:\n" + wording.Explain(err)}
+}
+
+// setLogLevel reports whether the level has changed.
+func (r *reloader) setLogLevel(name string) bool {
+	level, err := zerolog.ParseLevel(name)
+	if err != nil { // it comes from a flag, which the start has checked
+		return false
+	}
+	zerolog.SetGlobalLevel(level)
+	changed := name != r.logLevel
+	r.logLevel = name
+	return changed
+}
+
+// state returns what the last reload has left undone. Any goroutine but the event loop may call it.
+func (r *reloader) state() diagnosis.Reload {
+	return r.last.Load().state(r.plan.node.Load())
+}

@@ -1,0 +1,103 @@
+package server
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/access"
+	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/peerlogin"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// The names that stand for several lines of a file.
+const (
+	tableKey        = "nodes"
+	serverLoginKeys = "quorum.auth.*"
+)
+
+// backlog is what the last reload has left undone. It does not change once other goroutines can see it.
+type backlog struct {
+	diagnosis.Reload
+	// table is an edited node table; nil for none. It needs no restart once a command has made its rows the members.
+	table *config.Table
+}
+
+// backlogOf returns the changes since the start that no reload can apply.
+func backlogOf(started, next *Plan) *backlog {
+	a, b := started.Config, next.Config
+	ignored := slices.Concat(policyKeys, []string{"log.level", "include"}) // only the included settings matter
+	if a.SASL.InheritsLogins && b.SASL.InheritsLogins {                    // the value does not come from the files
+		ignored = append(ignored, "sasl.keep_unmapped_names")
+	}
+	left := new(backlog)
+	left.RestartPending = config.Changed(a, b, ignored...)
+	if a.DataLogDir != b.DataLogDir {
+		left.RestartPending = append(left.RestartPending, "dataLogDir")
+	}
+	if a.PurgeInterval != b.PurgeInterval {
+		left.RestartPending = append(left.RestartPending, "autopurge.purgeInterval")
+	}
+	if changesServerPasswords(a.ServerLogin, b.ServerLogin) {
+		left.Stale = []string{serverLoginKeys}
+	}
+	switch {
+	case started.Join != "" || next.Table == nil || slices.Contains(left.RestartPending, tableKey):
+	case a.DynamicFile != "" && isMembers(next.Table, started.node.Load()): // the server has written it, and will do so again
+	case changesRowSettings(started.Table, next.Table, a.ID):
+		left.RestartPending = append(left.RestartPending, tableKey)
+	case started.Table.Text() != next.Table.Text():
+		left.table = next.Table
+	}
+	return left
+}
+
+// changesServerPasswords reports whether other servers can log in with passwords that the files have changed. Either may be nil.
+func changesServerPasswords(started, next *peerlogin.Login) bool {
+	if started == nil || next == nil || started.Callers == nil || next.Callers == nil {
+		return false
+	}
+	return next.Callers.Revokes(started.Callers)
+}
+
+// changesRowSettings reports whether a table changes something that Table.Changes does not compare with the members.
+func changesRowSettings(started, next *config.Table, own uint32) bool {
+	return slices.ContainsFunc(started.Rows, func(a config.Row) bool {
+		b := next.Row(a.ID)
+		if b == nil {
+			return false
+		}
+		return a.Weight != b.Weight || a.Group != b.Group || a.ID == own && (a.ClientPort != b.ClientPort || a.Priority != b.Priority)
+	})
+}
+
+// state compares an edited table with the current members of the running server, which may be nil.
+func (b *backlog) state(running *node.Node) diagnosis.Reload {
+	state := b.Reload
+	if b.table != nil && !isMembers(b.table, running) {
+		state.RestartPending = slices.Concat(state.RestartPending, []string{tableKey})
+	}
+	return state
+}
+
+// isMembers reports whether a table has the members of the running server, which may be nil. It waits for the event loop.
+func isMembers(t *config.Table, running *node.Node) bool {
+	if running == nil {
+		return false
+	}
+	members, _ := wire.ParseEnsemble(running.Members()) // the node has written them
+	return len(t.Changes(members)) == 0
+}
+
+// newWarnings returns the probable mistakes in the access rules, and those in the settings that the start has not reported. In a
+// zoo.cfg, a misspelled key is one of them.
+func newWarnings(started, next *Plan, rules *access.Rules) (texts []string) {
+	for _, w := range slices.Concat(next.Warnings, ruleWarnings(next.Config, rules)) {
+		isSame := func(known config.Problem) bool { return known.Value == w.Value && known.What == w.What } // lines move
+		if !slices.ContainsFunc(started.Warnings, isSame) {
+			texts = append(texts, w.String())
+		}
+	}
+	return texts
+}

@@ -1,0 +1,123 @@
+package server
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/reload"
+)
+
+// startedWith returns the reloader of a server that has started with these flags.
+func startedWith(t *testing.T, f Flags) (*Plan, *reloader) {
+	t.Helper()
+	level := zerolog.GlobalLevel()
+	t.Cleanup(func() { zerolog.SetGlobalLevel(level) })
+	p, err := Resolve(f)
+	require.NoError(t, err)
+	_, err = p.currentPolicy(zerolog.Nop())
+	require.NoError(t, err)
+	return p, newReloader(p, zerolog.Nop())
+}
+
+func TestResultOfAReload(t *testing.T) {
+	const (
+		bob     = "sasl.users = {bob = 'secret-1'}\n"
+		newBob  = "sasl.users = {bob = 'secret-2'}\n"
+		two     = "sasl.users = {bob = 'secret-1', eve = 'secret-3'}\n"
+		super   = "super_digest = 'super:secret-4'\n"
+		x509    = "x509.enabled = true\n"
+		rules   = "access_file = 'access.toml'\n"
+		tick    = "tick_time = '1s'\n"
+		oneRule = "['/a']\n"
+	)
+	for name, c := range map[string]struct {
+		started, next, addedRule string
+		outcome                  reload.Outcome
+		applied, pending         string
+	}{
+		"no change":                    {bob, bob, "", reload.OK, "", ""},
+		"a password":                   {bob, newBob, "", reload.OK, "sasl.users", ""},
+		"a rule":                       {rules, rules, "['/b']", reload.OK, "access_file", ""},
+		"the log level":                {"", "log.level = 'warn'", "", reload.OK, "log.level", ""},
+		"a password and a tick":        {bob, newBob + tick, "", reload.OK, "sasl.users", "tick_time"},
+		"SASL for the first time":      {"", super + bob, "", reload.OK, "", "super_digest sasl.users"},
+		"x509 and a further user":      {bob, two + x509, "", reload.OK, "", "x509.enabled sasl.users"},
+		"x509 and the first rules":     {"", rules + x509, "", reload.OK, "", "x509.enabled access_file"},
+		"x509 and a password":          {bob, newBob + x509, "", reload.Failed, "", "x509.enabled sasl.users"},
+		"x509 and one user less":       {two, bob + x509, "", reload.Failed, "", "x509.enabled sasl.users"},
+		"x509 and a rule":              {rules, rules + x509, "['/b']", reload.Failed, "", "x509.enabled access_file"},
+		"SASL on, and the super user":  {"super_digest = 'super:secret-5'", super + bob, "", reload.Failed, "", "super_digest sasl.users"},
+		"the last user is removed":     {bob, "", "", reload.Failed, "", "sasl.users"},
+		"the rules are removed":        {rules, "", "", reload.Failed, "", "access_file"},
+		"a password without quotation": {bob, "sasl.users = {bob = secret-2}", "", reload.Failed, "", ""},
+		"a mistake in a rule":          {rules, rules, "secret-6 = 1", reload.Failed, "", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			_, r := startedWith(t, writeSettings(t, dir, c.started, oneRule))
+			writeSettings(t, dir, c.next, oneRule+c.addedRule)
+			for _, applied := range []string{c.applied, ""} { // a second reload has the same outcome, and applies nothing
+				result := r.reload()
+				require.Equal(t, c.outcome, result.Outcome, result.Reason)
+				require.Equal(t, c.outcome == reload.Failed, result.Reason != "")
+				require.Equal(t, applied, strings.Join(result.Applied, " "))
+				require.Equal(t, c.pending, strings.Join(result.RestartPending, " "))
+				state := r.state()
+				require.Equal(t, c.outcome == reload.Failed, state.Failed())
+				require.NotContains(t, fmt.Sprint(state, state.Observations()), "secret")
+			}
+
+			writeSettings(t, dir, c.started, oneRule)
+			require.Equal(t, reload.OK, r.reload().Outcome)
+			state := r.state()
+			require.Empty(t, state.Observations())
+		})
+	}
+}
+
+func TestReloadComparesWithWhatIsInForce(t *testing.T) {
+	dir := t.TempDir()
+	p, r := startedWith(t, writeSettings(t, dir, "sasl.users = {a = 'one'}", ""))
+	reloadWith := func(settings string) reload.Result {
+		writeSettings(t, dir, settings, "")
+		return r.reload()
+	}
+	p.Config.ListenOnAll = true // as when the server learns its address
+	require.Equal(t, []string{"tick_time"}, reloadWith("sasl.users = {a = 'two'}\ntick_time = '1s'").RestartPending)
+	require.Equal(t, []string{"tick_time"}, reloadWith("typo").RestartPending)
+	require.Equal(t, reload.OK, reloadWith("sasl.users = {a = 'two'}\nx509.enabled = true").Outcome)
+	require.Equal(t, reload.Failed, reloadWith("sasl.users = {a = 'one'}\nx509.enabled = true").Outcome)
+}
+
+func TestReloadOfAZooCfg(t *testing.T) {
+	dir := t.TempDir()
+	write := func(name, text string) {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	const module = "%s { org.apache.zookeeper.server.auth.DigestLoginModule required %s; };\n"
+	learner := fmt.Sprintf(module, "QuorumLearner", `username="a" password="one"`)
+	settings := "dataDir=" + filepath.ToSlash(dir) + "\nclientPort=2181\nserver.1=127.0.0.1:1:2\nserver.2=127.0.0.1:3:4\n" +
+		"quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true\nquorum.auth.serverRequireSasl=true\n"
+	write("myid", "1")
+	write("zoo.cfg", settings)
+	write("jaas.conf", learner+fmt.Sprintf(module, "QuorumServer", `user_a="one" user_b="two"`))
+	launch := config.Launch{Variables: map[string]string{"SERVER_JVMFLAGS": "-Djava.security.auth.login.config=jaas.conf"}}
+	_, r := startedWith(t, Flags{ZooCfg: filepath.Join(dir, "zoo.cfg"), Launch: launch})
+	require.Equal(t, reload.Result{Outcome: reload.OK, Applied: []string{}, RestartPending: []string{}}, r.reload())
+
+	write("zoo.cfg", settings+"dataLogDir=/logs\nserver.3=127.0.0.1:5:6\ntikTime=1\n")
+	result := r.reload()
+	require.Equal(t, reload.OK, result.Outcome)
+	require.Equal(t, []string{"dataLogDir", "nodes"}, result.RestartPending)
+	require.Contains(t, strings.Join(result.Warnings, "\n"), "tikTime")
+
+	write("jaas.conf", learner+fmt.Sprintf(module, "QuorumServer", `user_a="one"`))
+	require.Contains(t, r.reload().Reason, "keeps the old quorum.auth.*")
+}

@@ -1,5 +1,7 @@
 package wire
 
+import "strconv"
+
 // EventType says what happened to a watched path.
 type EventType int32
 
@@ -14,6 +16,29 @@ const (
 	EventChildWatchRemoved      EventType = 6
 	EventPersistentWatchRemoved EventType = 7
 )
+
+// eventResync is the type that package client calls EventResync.
+const eventResync EventType = -2
+
+var eventWords = map[EventType]string{
+	EventNodeCreated:            "created",
+	EventNodeDeleted:            "deleted",
+	EventNodeDataChanged:        "data changed",
+	EventNodeChildrenChanged:    "children changed",
+	EventNone:                   "watch ended",
+	EventDataWatchRemoved:       "data watch removed",
+	EventChildWatchRemoved:      "child watch removed",
+	EventPersistentWatchRemoved: "watch removed",
+	eventResync:                 "resync",
+}
+
+// String returns the type in words, such as "data changed". In JSON, the type is its number.
+func (t EventType) String() string {
+	if words, ok := eventWords[t]; ok {
+		return words
+	}
+	return "event " + strconv.Itoa(int(t))
+}
 
 // State is the connection state in an event. Servers always send StateSyncConnected.
 type State int32

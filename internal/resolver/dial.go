@@ -50,40 +50,62 @@ func (r *resolver) dial(ctx context.Context, dial dialer, network, address strin
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
-	return race(ctx, len(addresses), func(ctx context.Context, i int) (net.Conn, error) {
-		return dial(ctx, network, net.JoinHostPort(addresses[i].String(), port))
+	rotation, ok := ctx.Value(rotationKey{}).(*Rotation)
+	if !ok {
+		rotation = new(Rotation)
+	}
+	candidates := rotation.plan(addresses)
+	nc, tried, err := race(ctx, candidates, func(ctx context.Context, a netip.Addr) (net.Conn, error) {
+		return dial(ctx, network, net.JoinHostPort(a.String(), port))
 	})
+	rotation.record(tried)
+	return nc, err
 }
 
-// race returns the first of n attempts that succeeds, or else the error of attempt 0, which has the preferred address.
-func race(ctx context.Context, n int, attempt func(context.Context, int) (net.Conn, error)) (net.Conn, error) {
+// candidate is an address, and how long it may be silent before the next one is tried as well.
+type candidate struct {
+	address   netip.Addr
+	headStart time.Duration
+}
+
+func inOrder(addresses []netip.Addr) (candidates []candidate) {
+	for _, a := range addresses {
+		candidates = append(candidates, candidate{a, headStart})
+	}
+	return candidates
+}
+
+// race returns the first connection that an attempt makes, and the candidates up to its own. If all attempts fail,
+// it returns the error of the first candidate.
+func race(ctx context.Context, candidates []candidate, attempt func(context.Context, netip.Addr) (net.Conn, error)) (net.Conn, []candidate, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	won, failed, errs := make(chan net.Conn), make(chan struct{}, n), make([]error, n)
+	n := len(candidates)
+	won, failed := make(chan int), make(chan struct{}, n)
+	conns, errs := make([]net.Conn, n), make([]error, n)
 	for started, failures := 0, 0; failures < n; {
 		var next <-chan time.Time
 		if i := started; i < n {
-			started, next = i+1, time.After(headStart)
+			started, next = i+1, time.After(candidates[i].headStart)
 			go func() {
-				var nc net.Conn
-				if nc, errs[i] = attempt(ctx, i); errs[i] == nil {
+				if conns[i], errs[i] = attempt(ctx, candidates[i].address); errs[i] == nil {
 					select {
-					case won <- nc:
+					case won <- i:
 						return
 					case <-ctx.Done():
-						_, errs[i] = nc.Close(), ctx.Err()
+						_, errs[i] = conns[i].Close(), ctx.Err()
 					}
 				}
 				failed <- struct{}{}
 			}()
 		}
 		select {
-		case nc := <-won:
-			return nc, nil
+		case i := <-won:
+			return conns[i], candidates[:i+1], nil
 		case <-failed:
 			failures++
 		case <-next:
 		}
 	}
-	return nil, errs[0]
+	return nil, nil, errs[0]
 }

@@ -1,0 +1,97 @@
+package resolver
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+)
+
+// otherFamilyHeadStart is the head start of an address that a Rotation has moved before those of the preferred family.
+// It is short, because a machine often cannot use that family at all.
+const otherFamilyHeadStart = 20 * time.Millisecond
+
+// Rotation lets one client go through the addresses of a name that stands for several servers
+// (design note "One name can stand for several servers"). The zero value begins with the name service's order.
+// It is safe for concurrent use.
+type Rotation struct {
+	mu         sync.Mutex
+	used       []netip.Addr // by earlier attempts, the least recent first
+	tried      []netip.Addr // by the last Dial
+	hasSeveral bool
+}
+
+type rotationKey struct{}
+
+// WithRotation makes Dial try the addresses of a name in the order of r.
+func WithRotation(ctx context.Context, r *Rotation) context.Context {
+	return context.WithValue(ctx, rotationKey{}, r)
+}
+
+// Advance moves the addresses that the last Dial has tried to the end. Without it, the next Dial reaches the same server.
+func (r *Rotation) Advance() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.used = slices.DeleteFunc(r.used, func(a netip.Addr) bool { return slices.Contains(r.tried, a) })
+	r.used = append(r.used, r.tried...)
+	r.tried = nil
+}
+
+// HasSeveral reports whether the name had several addresses of one family at the last Dial. One address of each family
+// usually means one server.
+func (r *Rotation) HasSeveral() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.hasSeveral
+}
+
+// plan returns the order in which Dial tries the addresses. It remembers addresses and not a position, because
+// name servers rotate their answers too.
+func (r *Rotation) plan(addresses []netip.Addr) []candidate {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.used = slices.DeleteFunc(r.used, func(a netip.Addr) bool { return !slices.Contains(addresses, a) })
+	ordered := slices.Clone(addresses)
+	slices.SortStableFunc(ordered, func(a, b netip.Addr) int { return slices.Index(r.used, a) - slices.Index(r.used, b) })
+
+	var preferred, other []candidate
+	for _, a := range ordered {
+		if a.Is4() == addresses[0].Is4() {
+			preferred = append(preferred, candidate{a, headStart})
+		} else {
+			other = append(other, candidate{a, otherFamilyHeadStart})
+		}
+	}
+	r.hasSeveral = len(preferred) > 1 || len(other) > 1
+	switch {
+	case len(r.used) == 0:
+		return inOrder(addresses)
+	case ordered[0] == preferred[0].address:
+		return alternate(preferred, other)
+	}
+	return alternate(other, preferred)
+}
+
+// record notes the addresses that a Dial has tried, up to the one that it has reached. If it has reached none, the order stays.
+func (r *Rotation) record(tried []candidate) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.tried = nil
+	for _, c := range tried {
+		r.tried = append(r.tried, c.address)
+	}
+}
+
+// alternate merges the candidates of two families, so that a family that does not work delays each address only once.
+func alternate(first, second []candidate) (merged []candidate) {
+	for i := range max(len(first), len(second)) {
+		if i < len(first) {
+			merged = append(merged, first[i])
+		}
+		if i < len(second) {
+			merged = append(merged, second[i])
+		}
+	}
+	return merged
+}

@@ -111,7 +111,9 @@ func (c *Client) AddAuth(ctx context.Context, scheme string, auth []byte) error 
 	if scheme == schemeSASL {
 		s, err := parseSASL(auth)
 		if err == nil {
+			start := c.startRequest()
 			err = c.addSASL(ctx, s)
+			c.reportRequest(ctx, "addAuth", "", start, err)
 		}
 		if err != nil {
 			return &OpError{"addAuth", scheme, err}
@@ -128,7 +130,7 @@ func (c *Client) AddAuth(ctx context.Context, scheme string, auth []byte) error 
 			c.credentials = append(c.credentials, a)
 		}
 	}
-	if _, err := c.do(ctx, req); err != nil {
+	if err := c.doAndReport(ctx, "addAuth", "", req); err != nil {
 		return &OpError{"addAuth", scheme, err}
 	}
 	return nil

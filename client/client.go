@@ -1,15 +1,18 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/connectstring"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -34,6 +37,8 @@ type Client struct {
 	onState    func(StateChange) // Options.OnState
 	hasOnState bool              // the program has set OnState
 	servers    []string          // in the order they are tried
+
+	rotations map[string]*resolver.Rotation // for each of servers, the order of its name's addresses
 
 	requests   sync.Pool   // finished requests, for reuse
 	chrootSeen atomic.Bool // the chroot has existed
@@ -92,6 +97,9 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	if warning := connectstring.ChrootWarning(c.opt.Servers, c.opt.Chroot); warning != "" {
+		cmp.Or(o.Logger, slog.Default()).Warn(warning, "servers", c.opt.Servers)
+	}
 	return c.start(ctx)
 }
 
@@ -113,6 +121,10 @@ func newClient(o Options) (*Client, error) {
 	}
 	if o.Digest != nil {
 		c.credentials = []credential{{"digest", []byte(o.Digest.User + ":" + o.Digest.Password)}}
+	}
+	c.rotations = map[string]*resolver.Rotation{}
+	for _, server := range c.servers {
+		c.rotations[server] = new(resolver.Rotation)
 	}
 	c.watches.init(o.WatchEventsMax)
 	rand.Shuffle(len(c.servers), func(i, j int) { c.servers[i], c.servers[j] = c.servers[j], c.servers[i] })
@@ -136,8 +148,13 @@ func (c *Client) start(ctx context.Context) (_ *Client, err error) {
 	}
 	c.stop()
 	<-c.done
-	if c.lastErr != nil {
-		return nil, fmt.Errorf("connect to %v: %w: %w", c.opt.Servers, err, c.lastErr)
+	switch {
+	case c.lastErr == nil:
+		err = inWords(err)
+	case errors.Is(err, ErrAuthFailed) && errors.Is(c.lastErr, ErrAuthFailed): // the last attempt says it all
+		err = c.lastErr
+	default:
+		err = fmt.Errorf("%w: %w", inWords(err), inWords(c.lastErr))
 	}
 	return nil, fmt.Errorf("connect to %v: %w", c.opt.Servers, err)
 }
@@ -188,7 +205,7 @@ func (c *Client) closeSession(ctx context.Context) error {
 			// ErrSessionExpired means that an earlier attempt succeeded, but its answer was lost.
 			c.closed = err == nil || errors.Is(err, ErrSessionExpired)
 		}
-		if _, err := c.do(ctx, req); !errors.Is(err, ErrConnectionLoss) {
+		if err := c.doAndReport(ctx, "close", "", req); !errors.Is(err, ErrConnectionLoss) {
 			return err
 		}
 	}
@@ -202,7 +219,7 @@ func (c *Client) checkSessionEnded(cause error) error {
 		return nil
 	}
 	return &OpError{Op: "close", Err: fmt.Errorf(
-		"the servers did not confirm the end of session 0x%x, which expires in %v: %w", uint64(c.sessionID), c.timeout, cause)}
+		"the servers did not confirm the end of session 0x%x, which expires in %v: %w", uint64(c.sessionID), c.timeout, inWords(cause))}
 }
 
 // Done returns a channel that is closed when the client has ended: it was closed,

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/vouch"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -109,7 +110,7 @@ func (c *Client) connect(server string, timeout time.Duration) (*connection, err
 func (c *Client) open(server string, connectRequest *wire.ConnectRequest, timeout time.Duration) (*connection, *wire.ConnectResponse, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
-	nc, err := c.opt.Dialer(ctx, "tcp", server)
+	nc, err := c.dial(ctx, "tcp", server)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -119,9 +120,17 @@ func (c *Client) open(server string, connectRequest *wire.ConnectRequest, timeou
 	answer, err := c.handshake(conn, connectRequest)
 	if err != nil {
 		conn.close()
-		return nil, nil, fmt.Errorf("%s: %w", server, err)
+		if c.mayNeedTLS(nc, err) {
+			err = fmt.Errorf("%w; the port may accept only TLS, and this client does not use it", err)
+		}
+		return nil, nil, fmt.Errorf("%s: %w", server, inWords(err))
 	}
 	return conn, answer, nil
+}
+
+// dial calls Options.Dialer. If that resolves a name as DefaultDialer does, it begins with the address whose turn it is.
+func (c *Client) dial(ctx context.Context, network, server string) (net.Conn, error) {
+	return c.opt.Dialer(resolver.WithRotation(ctx, c.rotations[server]), network, server)
 }
 
 func (c *Client) handshake(conn *connection, connectRequest *wire.ConnectRequest) (*wire.ConnectResponse, error) {
@@ -231,6 +240,9 @@ func (c *Client) read(conn *connection) error {
 	}
 }
 
+// errFrameLength is also what the first bytes of another protocol cause.
+var errFrameLength = fmt.Errorf("%w: frame length", ErrProtocol)
+
 // readFrame returns the payload of the next frame in newly allocated memory. It
 // never allocates much more than has arrived, whatever length the header claims.
 func readFrame(in *bufio.Reader, limit int) ([]byte, error) {
@@ -245,7 +257,7 @@ func readFrameInParts(in *bufio.Reader, limit int, arrived func()) ([]byte, erro
 	}
 	n, ok := wire.FrameLength(head, limit)
 	if !ok {
-		return nil, fmt.Errorf("%w: frame length %#x, the limit is %d", ErrProtocol, head, limit)
+		return nil, fmt.Errorf("%w %#x, the limit is %d", errFrameLength, head, limit)
 	}
 	if n <= framePartBytes {
 		body := make([]byte, n)
@@ -301,7 +313,7 @@ func (c *Client) receive(body []byte) error {
 	}
 	if h.Xid == wire.XidSetWatches && h.Err != wire.OK {
 		// The watches are not set. Later replies would hide the changes that they have missed, so the client reconnects.
-		return fmt.Errorf("the server refused to renew the watches: %w", h.Err.Err())
+		return fmt.Errorf("the server refused to renew the watches: %w", inWords(h.Err))
 	}
 	// Only replies advance lastZxid. Several events may share a zxid, and a
 	// setWatches sent after the first of them must still deliver the others.

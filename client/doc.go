@@ -1,7 +1,8 @@
 // Package client talks ZooKeeper's client protocol to zabkeeper and to
 // ZooKeeper itself.
 //
-// A Client has one session. Dial opens it. All methods are safe for concurrent
+// A Client has one session. Dial opens it. A program that runs for a long time calls
+// DialService instead, whose client outlasts its sessions. All methods are safe for concurrent
 // use and share one connection: requests are pipelined and answered in the order
 // they were sent. When the connection is lost, the client connects to the next
 // server, resumes the session, and sends its credentials and watches again.

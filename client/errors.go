@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -83,6 +84,9 @@ func (e *OpError) Error() string {
 	if e.Path != "" {
 		s += " " + e.Path
 	}
+	if parent := e.missingParent(); parent != "" {
+		return s + ": parent " + parent + " does not exist; create it first, or set CreateOptions.Parents"
+	}
 	s += ": " + Describe(e.Err)
 	if e.Op == "create" && errors.Is(e.Err, ErrUnsupported) { // not part of Err, which programs compare with ==
 		s += "; set Options.StepwiseParents to create the parents one by one"
@@ -90,10 +94,30 @@ func (e *OpError) Error() string {
 	return s
 }
 
+// missingParent returns the parent for whose lack a create has failed, or "". A missing chroot has an error of its own.
+func (e *OpError) missingParent() string {
+	lastSlash := strings.LastIndexByte(e.Path, '/')
+	if e.Op != "create" || e.Err != error(ErrNoNode) || lastSlash <= 0 { //nolint:errorlint // a wrapped code has its own text
+		return ""
+	}
+	return e.Path[:lastSlash]
+}
+
 // Unwrap returns the cause.
 func (e *OpError) Unwrap() error { return e.Err }
 
-// Describe returns a readable message for err, also for the protocol's error codes.
+// describedError is an error with the text of Describe.
+type describedError struct{ error }
+
+func (e describedError) Error() string { return Describe(e.error) }
+func (e describedError) Unwrap() error { return e.error }
+
+// inWords is for an error that becomes part of a message, and may be a code. Do not return its result by itself where
+// programs can compare the error with ==.
+func inWords(err error) error { return describedError{err} }
+
+// Describe returns a readable message for err, also for the protocol's error codes. Event.Err and the results of recipes can
+// be such a code, so that they compare with ==.
 func Describe(err error) string {
 	var code wire.ErrorCode
 	if errors.As(err, &code) && err.Error() == code.Error() && phrases[code] != "" {

@@ -34,16 +34,19 @@ const (
 func (c *Client) Extensions(ctx context.Context) (Extensions, error) {
 	req := c.newProbe()
 	var set Extensions
+	start := c.startRequest()
 	body, err := c.do(ctx, req)
 	switch {
 	case err == nil:
 		set = extensionsIn(body)
 	case errors.Is(err, ErrNoNode), errors.Is(err, ErrNoAuth):
 		err = nil
-	default:
-		err = &OpError{"extensions", wire.PathExtensions, err}
 	}
-	return set, err
+	c.reportRequest(ctx, "extensions", "", start, err)
+	if err != nil {
+		return 0, &OpError{"extensions", wire.PathExtensions, err}
+	}
+	return set, nil
 }
 
 // newProbe returns a request that reads the list of extensions, ignoring the chroot.

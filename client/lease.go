@@ -85,11 +85,12 @@ func (c *Client) Confirm(ctx context.Context, path string) (until time.Time, err
 		}
 	}
 	req := c.newRequest(wire.OpMulti)
-	if err := c.appendOp(req, &op{code: wire.OpCheck, path: path, version: AnyVersion}); err != nil {
+	check := []op{{code: wire.OpCheck, path: path, version: AnyVersion}}
+	if err := c.appendOp(req, &check[0]); err != nil {
 		return time.Time{}, &OpError{"confirm", path, err}
 	}
 	return c.extendLease(c.confirmBy(req, func() error {
-		results, err := c.multi(ctx, "confirm", req, 1)
+		results, err := c.multi(ctx, "confirm", req, check)
 		if err == nil && results[0].Err != nil {
 			return &OpError{"confirm", path, results[0].Err}
 		}
@@ -122,7 +123,7 @@ func (c *Client) leaveIfSilent() (stop func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	conn := c.conn
-	if conn == nil || len(c.servers) == 1 {
+	if conn == nil || len(c.servers) == 1 && !c.rotations[conn.server].HasSeveral() {
 		return func() {}
 	}
 	limit := conn.timeout / 4

@@ -128,9 +128,8 @@ func (c *Client) Multi(ctx context.Context, o *Ops) ([]Result, error) {
 		default:
 		}
 	}
-	results, err := c.multi(ctx, "multi", req, len(o.list))
-	failed := slices.IndexFunc(results, func(r Result) bool { return r.Err != nil })
-	if failed >= 0 {
+	results, err := c.multi(ctx, "multi", req, o.list)
+	if failed := firstFailure(results); failed >= 0 {
 		path := o.list[failed].path
 		creates := o.list[failed].code == 0
 		err = &OpError{"multi", path, c.explainMissingChroot(ctx, path, creates, results[failed].Err)}
@@ -155,7 +154,7 @@ func (c *Client) multiRead(ctx context.Context, o *Reads, req *request) ([]Resul
 		req.frame = wire.AppendMultiOp(req.frame, r.code)
 		req.frame = (&wire.PathWatchRequest{Path: []byte(full)}).Append(req.frame)
 	}
-	return c.multi(ctx, "multiRead", req, len(o.list))
+	return c.multi(ctx, "multiRead", req, o.list)
 }
 
 // appendOp appends one operation to a multi, and notes the extensions that it needs.
@@ -194,11 +193,34 @@ func (c *Client) appendOp(req *request, o *op) error {
 	return nil
 }
 
-func (c *Client) multi(ctx context.Context, name string, req *request, ops int) ([]Result, error) {
+// firstFailure returns the index of the first result with an error, or -1.
+func firstFailure(results []Result) int {
+	return slices.IndexFunc(results, func(r Result) bool { return r.Err != nil })
+}
+
+// multi sends req, which has the operations ops. A failure of one of them is only in its Result.
+func (c *Client) multi(ctx context.Context, name string, req *request, ops []op) ([]Result, error) {
+	start := c.startRequest()
+	results, err := c.doMulti(ctx, req, len(ops))
+	path, outcome := "", err
+	if len(ops) > 0 {
+		path = ops[0].path
+	}
+	if failed := firstFailure(results); failed >= 0 && name != "multiRead" {
+		outcome = results[failed].Err
+	}
+	c.reportRequest(ctx, name, path, start, outcome)
+	if err != nil {
+		return nil, &OpError{Op: name, Err: err}
+	}
+	return results, nil
+}
+
+func (c *Client) doMulti(ctx context.Context, req *request, ops int) ([]Result, error) {
 	req.frame = wire.AppendMultiEnd(req.frame)
 	body, err := c.do(ctx, req)
 	if err != nil {
-		return nil, &OpError{Op: name, Err: err}
+		return nil, err
 	}
 	var results []Result
 	err = wire.DecodeMultiResponse(body, func(res *wire.MultiResult) {
@@ -212,7 +234,7 @@ func (c *Client) multi(ctx context.Context, name string, req *request, ops int) 
 		results = append(results, r)
 	})
 	if err != nil || len(results) != ops {
-		return nil, &OpError{Op: name, Err: ErrProtocol}
+		return nil, ErrProtocol
 	}
 	return slices.Clip(results), nil
 }

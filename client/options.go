@@ -25,7 +25,8 @@ const DefaultSessionTimeout = 10 * time.Second
 // Options says where and how to connect. Only Servers is required.
 type Options struct {
 	// Servers are host:port addresses, tried in random order. An element may also be a
-	// connect string as in ZooKeeper: "host:port,host:port/chroot".
+	// connect string as in ZooKeeper: "host:port,host:port/chroot". If a name has several
+	// addresses, each attempt to connect begins with the next one.
 	Servers []string
 	// Chroot is prepended to every path. ParseConnectString extracts it.
 	Chroot string
@@ -73,13 +74,19 @@ type Options struct {
 	// fails. It changes nothing with zabkeeper.
 	StepwiseParents bool
 	// Logger receives the client's warnings, which are about outages and expired sessions. If it is nil, they go to
-	// slog's default logger, unless OnState is set.
+	// slog's default logger, unless OnState is set. A warning about a mistake in the options goes there even then.
 	Logger *slog.Logger
-	// Dialer opens connections; nil is DefaultDialer.
+	// Dialer opens connections; nil is DefaultDialer. It gets the addresses of Servers as they are. To fail over between
+	// the addresses of one name, it must pass its context on to DefaultDialer.
 	Dialer Dialer
 	// OnState is called for every change of the session's state, one call at a
 	// time. It must return quickly and must not call the client.
 	OnState func(StateChange)
+	// OnRequest is called after each request that a method of the client or a recipe has made, for traces and metrics.
+	// It gets the caller's context, and runs in the caller's goroutine, so calls can be concurrent. It must return quickly
+	// and must not call the client. It does not see what the client sends by itself, such as pings, or the logins and
+	// watches of a new connection. Nor does it see a call with an invalid path, or one that ends with ErrUnsupported.
+	OnRequest func(context.Context, RequestInfo)
 	// FrameBytesMax limits the size of requests. It should match jute.maxbuffer on
 	// the servers. 0 is ZooKeeper's default, 1 MiB less one byte.
 	FrameBytesMax int

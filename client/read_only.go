@@ -38,12 +38,13 @@ func (c *Client) findWritableServer(conn *connection, broken <-chan struct{}) {
 func (c *Client) isWritable(server string, timeout time.Duration) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
-	answer, err := Ask(ctx, c.opt.Dialer, server, "isro")
+	c.rotations[server].Advance()
+	answer, err := Ask(ctx, c.dial, server, "isro")
 	return err == nil && strings.HasPrefix(answer, "rw")
 }
 
 // nextServer returns the server to try next: the one that findWritableServer found, or else
-// the next of the list.
+// the next of the list, at the next address of its name.
 func (c *Client) nextServer(attempt int) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -51,5 +52,7 @@ func (c *Client) nextServer(attempt int) string {
 		c.writableServer = ""
 		return s
 	}
-	return c.servers[attempt%len(c.servers)]
+	server := c.servers[attempt%len(c.servers)]
+	c.rotations[server].Advance()
+	return server
 }

@@ -85,7 +85,10 @@ func (c *Client) shouldRetry(req *request) bool {
 		return false
 	}
 	onlyReads := req.op.Class() == wire.ClassRead || req.op.Class() == wire.ClassSync || req.op == wire.OpWhoAmI
-	return onlyReads && (errors.Is(req.err, ErrConnectionLoss) || errors.Is(req.err, wire.ErrSessionMoved))
+	lost := errors.Is(req.err, ErrConnectionLoss) || errors.Is(req.err, wire.ErrSessionMoved)
+	// A server can also report an expiry in a reply. It then hangs up, and the client renews the session.
+	renews := errors.Is(req.err, ErrSessionExpired) && c.opt.RenewSession && req.session == 0
+	return onlyReads && (lost || renews)
 }
 
 // submit queues req, and waits until it is finished. After an error, req has no result, and may still be in flight.

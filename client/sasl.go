@@ -42,7 +42,7 @@ func (s *SASL) login(exchange func(token []byte) ([]byte, error)) error {
 			return err
 		}
 		if token == nil {
-			return fmt.Errorf("%w: the server does not support SASL logins", ErrAuthFailed)
+			return fmt.Errorf("%w: the server does not support SASL logins", inWords(ErrAuthFailed))
 		}
 		token, done, err = conversation.Respond(token)
 	}
@@ -83,7 +83,10 @@ func (c *Client) logInAgain(conn *connection) error {
 			c.final = ErrAuthFailed
 			c.mu.Unlock()
 		}
-		return fmt.Errorf("login of %q: %w", logins[i].User, err)
+		if err == error(ErrAuthFailed) { //nolint:errorlint // only the bare code is the server's refusal
+			err = fmt.Errorf("%w; check the user name and the password", inWords(err))
+		}
+		return fmt.Errorf("login of %q: %w", logins[i].User, inWords(err))
 	}
 	return nil
 }

@@ -3,8 +3,12 @@ package client
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
+	"syscall"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/errno"
 )
 
 // withTLS returns a Dialer that encrypts the connections of another one.
@@ -25,6 +29,19 @@ func withTLS(dial Dialer, config *tls.Config) Dialer {
 		}
 		return conn, nil
 	}
+}
+
+// mayNeedTLS reports whether a port that accepts only TLS would explain why the connect request on nc has failed. Such a port
+// hangs up, as a server without a leader does, or answers with an alert. A client that has been connected knows better.
+func (c *Client) mayNeedTLS(nc net.Conn, err error) bool {
+	select {
+	case <-c.connected:
+		return false
+	default:
+	}
+	_, encrypted := nc.(*tls.Conn)
+	hungUp := errors.Is(err, ErrNotServing) || errno.Is(err, syscall.ECONNRESET)
+	return !encrypted && (hungUp || errors.Is(err, errFrameLength))
 }
 
 // closingAlertTimeout replaces the five seconds for which crypto/tls waits for a full socket.

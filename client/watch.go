@@ -135,7 +135,7 @@ func (c *Client) AddWatchWith(ctx context.Context, path string, mode WatchMode, 
 	req := c.newRequest(wire.OpAddWatch)
 	req.frame = (&wire.PathModeRequest{Path: []byte(full), Mode: int32(mode)}).Append(req.frame)
 	req.watch = &w.intent
-	if _, err = c.do(ctx, req); err != nil {
+	if err = c.doAndReport(ctx, "addWatch", path, req); err != nil {
 		return nil, &OpError{"addWatch", path, err}
 	}
 	return w, nil
@@ -218,8 +218,7 @@ func (c *Client) watchCount(path string) (n int) {
 func (c *Client) removeOnServer(ctx context.Context, path string, t WatcherType) error {
 	req := c.newRequest(wire.OpRemoveWatches)
 	req.frame = (&wire.PathModeRequest{Path: []byte(path), Mode: int32(t)}).Append(req.frame)
-	_, err := c.do(ctx, req)
-	return err
+	return c.doAndReport(ctx, "removeWatches", c.stripChroot(path), req)
 }
 
 // RemoveWatches removes all watches of a type on path. Each one receives EventRemoved

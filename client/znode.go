@@ -103,8 +103,9 @@ func appendCreate(dst []byte, op wire.OpCode, rec *wire.CreateRequest) []byte {
 	return rec.Append(dst)
 }
 
-// call sends req and decodes the reply. name and path are for the error.
+// call sends req and decodes the reply. name and path are for the error, and for Options.OnRequest.
 func (c *Client) call(ctx context.Context, name, path string, req *request, decode func(*wire.Reader)) error {
+	start := c.startRequest()
 	body, err := c.do(ctx, req)
 	if err == nil && decode != nil {
 		r := wire.NewReader(body)
@@ -112,11 +113,13 @@ func (c *Client) call(ctx context.Context, name, path string, req *request, deco
 			err = ErrProtocol
 		}
 	}
-	if err != nil && name != "exists" { // a missing znode is not an error for Exists
-		err = c.explainMissingChroot(ctx, path, name == "create", err)
-	}
-	if err != nil {
+	if name == "exists" && errors.Is(err, ErrNoNode) { // this is an answer, which Exists turns into false
+		c.reportRequest(ctx, name, path, start, nil)
 		return &OpError{name, path, err}
+	}
+	c.reportRequest(ctx, name, path, start, err)
+	if err != nil {
+		return &OpError{name, path, c.explainMissingChroot(ctx, path, name == "create", err)}
 	}
 	return nil
 }

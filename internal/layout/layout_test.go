@@ -60,7 +60,7 @@ var allowedImports = map[string][]string{
 	"node/storage/wal":            {"node/storage/vfs", "zab"},
 	"node/storage/snapshot":       {"node/storage/vfs", "zab"},
 	"node/storage/datadir":        {"internal/errno", "node/storage/vfs", "zab"},
-	"client":                      {"internal/catchup", "internal/errno", "internal/parallel", "internal/resolver", "internal/sasl", "internal/vouch", "wire"},
+	"client":                      {"internal/catchup", "internal/connectstring", "internal/errno", "internal/parallel", "internal/resolver", "internal/sasl", "internal/vouch", "wire"},
 	"client/recipes":              {"client", "wire"},
 	"client/subtree":              {"internal/parallel", "internal/spool", "internal/wording", "client", "wire"},
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // errRequest is wrapped for requests that the page would not send.
@@ -107,6 +108,9 @@ func writeNode(ctx context.Context, c *client.Client, r *http.Request) (any, err
 	}
 	if create {
 		_, err := c.Create(ctx, path, data, client.CreateOptions{})
+		if errors.Is(err, client.ErrNoNode) { // the library's advice is for Go programs
+			err = &client.OpError{Op: "create below", Path: wire.Parent(path), Err: client.ErrNoNode}
+		}
 		return nil, err
 	}
 	seen, err := seenVersion(ctx, c, r)

@@ -1,0 +1,96 @@
+// Package environment gives a Go program the servers, the certificates and the login that zabkeeper's commands take from
+// the environment.
+//
+// It is separate from package client, which never reads the environment and links no third-party code. This package links
+// the libraries that read PKCS12 and JKS files.
+package environment
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/connectstring"
+	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/variables"
+)
+
+// Options returns the options that these variables describe. A program can set further ones before it dials.
+//
+//	ZABKEEPER_SERVERS        HOST:PORT[,HOST:PORT...][/CHROOT]; the default is localhost:2181
+//	ZABKEEPER_CA             the certificate authorities to trust; the default is the system's
+//	ZABKEEPER_CERT           the client's certificate, and its key
+//	ZABKEEPER_KEY            the key, if it is in a PEM file of its own
+//	ZABKEEPER_CA_PASSWORD    the password of a PKCS12 or JKS file
+//	ZABKEEPER_CERT_PASSWORD  the same, or that of an encrypted key
+//	ZABKEEPER_AUTH           digest:USER:PASSWORD or sasl:USER:PASSWORD
+//
+// With ZABKEEPER_CA or ZABKEEPER_CERT, the options have a Dialer that encrypts. Do not replace it, and leave TLS nil.
+// After the files have changed, it reads them again for the next connection. If it cannot use them, it keeps the earlier
+// certificates, and warns through slog's default logger.
+//
+// Every error names its variable and wraps client.ErrOptions. None contains a password.
+func Options() (client.Options, error) {
+	v := variables.Read()
+	var o client.Options
+	var err error
+	o.Servers, o.Chroot, err = client.ParseConnectString(connectstring.Normalize(cmp.Or(v.Servers, "localhost")))
+	if err != nil {
+		return client.Options{}, fmt.Errorf("ZABKEEPER_SERVERS: %w", err)
+	}
+	if err := addLogin(&o, v.Auth); err != nil {
+		return client.Options{}, err
+	}
+	if err := addEncryption(&o, v); err != nil {
+		return client.Options{}, err
+	}
+	return o, nil
+}
+
+func addLogin(o *client.Options, auth string) error {
+	scheme, credentials, _ := strings.Cut(auth, ":")
+	user, password, hasPassword := strings.Cut(credentials, ":")
+	isComplete := user != "" && hasPassword
+	switch {
+	case auth == "":
+	case scheme == "digest" && isComplete:
+		o.Digest = &client.Digest{User: user, Password: password}
+	case scheme == "sasl" && isComplete:
+		o.SASL = &client.SASL{User: user, Password: password}
+	default: // the message leaves out the value, which may be a password
+		return fmt.Errorf("%w: ZABKEEPER_AUTH must be digest:USER:PASSWORD or sasl:USER:PASSWORD", client.ErrOptions)
+	}
+	return nil
+}
+
+func addEncryption(o *client.Options, v variables.Values) error {
+	if v.Key != "" && v.Cert == "" {
+		return fmt.Errorf("%w: ZABKEEPER_KEY is set, but ZABKEEPER_CERT does not name its certificate", client.ErrOptions)
+	}
+	if v.CA == "" && v.Cert == "" {
+		return nil
+	}
+	manager, err := certificates.New(certificates.Options{
+		Certificate:     v.Cert,
+		Key:             v.Key,
+		Password:        v.CertPassword,
+		Trusted:         v.CA,
+		TrustedPassword: v.CAPassword,
+		Changed:         warnOfUnusableFiles,
+	})
+	if err != nil {
+		return fmt.Errorf("%w: check ZABKEEPER_CA and ZABKEEPER_CERT: %w", client.ErrOptions, err)
+	}
+	o.Dialer = manager.Dial
+	resolver.Prefetch(o.Servers...) // as the client does without a Dialer
+	return nil
+}
+
+func warnOfUnusableFiles(err error) {
+	if err != nil {
+		slog.Warn("cannot use the changed certificates for ZooKeeper; keeping the earlier ones", "reason", err)
+	}
+}

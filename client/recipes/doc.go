@@ -1,6 +1,6 @@
 // Package recipes implements common coordination primitives on top of a
-// client.Client: Lock, RWLock, Semaphore, Election, Queue, Barrier, DoubleBarrier,
-// Group, Counter and Room (a chat room). Follow keeps a program's settings up to date,
+// client.Client: Lock, RWLock, Semaphore, Election, Queue, LockingQueue, Barrier,
+// DoubleBarrier, Group, Counter and Room (a chat room). Follow keeps a program's settings up to date,
 // Cache a copy of a subtree, and Register an ephemeral znode.
 //
 // The following holds for all of them:
@@ -14,7 +14,7 @@
 //     background, until that succeeds or the session ends.
 //   - When the session expires, the participant loses everything it held. With
 //     client.Options.RenewSession, calls that wait or watch continue in the new session.
-//     Without it they return client.ErrSessionExpired.
+//     Without it they return client.ErrSessionExpired. client.DialService sets that option.
 //   - Missing parents are created as persistent znodes. If more than eight paths that recipes have
 //     created for ephemeral znodes lie idle below one parent, the least recently used ones are
 //     deleted. A path in which a program has stored data, an ACL or a znode stays.

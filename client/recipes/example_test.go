@@ -68,6 +68,39 @@ func ExampleLock_Acquire() {
 	// Output: <nil>
 }
 
+// An entry stays in the queue until a worker acknowledges it. Here the first worker ends before that.
+func ExampleLockingQueue() {
+	server, err := embedded.New(embedded.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer server.Close()
+	ctx := context.Background()
+	for _, worker := range []string{"first", "second"} {
+		zk, err := client.DialService(ctx, client.Options{Servers: []string{server.Address()}})
+		if err != nil {
+			log.Fatal(err)
+		}
+		jobs := recipes.NewLockingQueue(zk, "/jobs")
+		if err := jobs.Put(ctx, []byte("mail from the "+worker), recipes.DefaultPriority); err != nil {
+			log.Fatal(err)
+		}
+		claim, err := jobs.Take(ctx)
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Printf("the %s worker takes: %s\n", worker, claim.Data)
+		if worker == "second" {
+			fmt.Println("acknowledged:", claim.Ack(ctx) == nil)
+		}
+		zk.Close(ctx)
+	}
+	// Output:
+	// the first worker takes: mail from the first
+	// the second worker takes: mail from the first
+	// acknowledged: true
+}
+
 func ExampleCounter() {
 	server, err := embedded.New(embedded.Options{})
 	if err != nil {

@@ -123,10 +123,16 @@ func (l *Lock) withLoss(result, loss error) error {
 	case loss == nil || errors.Is(result, loss):
 		return result
 	case result == nil:
-		return fmt.Errorf("%s was lost during the work: %w", l.path, loss)
+		return fmt.Errorf("%s was lost during the work: %w", l.path, describedError{loss})
 	}
-	return fmt.Errorf("%s was lost during the work: %w: %w", l.path, loss, result)
+	return fmt.Errorf("%s was lost during the work: %w: %w", l.path, describedError{loss}, result)
 }
+
+// describedError prints an error in words, also if it is only a code of the protocol.
+type describedError struct{ error }
+
+func (e describedError) Error() string { return client.Describe(e.error) }
+func (e describedError) Unwrap() error { return e.error }
 
 // TryAcquire acquires the lock if it is free and no participant waits for it.
 // Otherwise it returns ErrTaken.

@@ -20,7 +20,7 @@ const entryPrefix = "entry-"
 //
 // Guarantees: if Put returned nil, exactly one Take returns the entry, even if answers are
 // lost. Take removes the entry before it returns it, so a program that crashes afterwards
-// loses the entry. A call that fails has changed nothing, unless its error is ErrUnknown.
+// loses the entry; LockingQueue keeps it. A call that fails has changed nothing, unless its error is ErrUnknown.
 type Queue struct {
 	c    *client.Client
 	path string
@@ -61,15 +61,11 @@ const takePage = 64
 
 func (q *Queue) take(ctx context.Context) ([]byte, error) {
 	for {
-		var page client.Page
-		err := retryWhileUnknown(func() (err error) {
-			page, err = q.c.ListPage(ctx, q.path, client.PageOptions{Prefix: entryPrefix, Limit: takePage})
-			return err
-		})
-		if err != nil && !errors.Is(err, client.ErrNoNode) {
+		page, err := q.list(ctx, "")
+		if err != nil {
 			return nil, err
 		}
-		for _, entry := range page.Children { // sorted: by priority, then by number
+		for _, entry := range page.Children {
 			if data, err := q.takeEntry(ctx, entry.Name); !errors.Is(err, client.ErrNoNode) {
 				return data, err
 			}
@@ -80,6 +76,18 @@ func (q *Queue) take(ctx context.Context) ([]byte, error) {
 			}
 		}
 	}
+}
+
+// list returns a page of the entries that follow the one named after. They are sorted by priority, and then by number.
+func (q *Queue) list(ctx context.Context, after string) (page client.Page, err error) {
+	err = retryWhileUnknown(func() error {
+		page, err = q.c.ListPage(ctx, q.path, client.PageOptions{Prefix: entryPrefix, After: after, Limit: takePage})
+		return err
+	})
+	if errors.Is(err, client.ErrNoNode) {
+		return client.Page{}, nil
+	}
+	return page, err
 }
 
 // awaitEntry returns when the queue may have an entry.

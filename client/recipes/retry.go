@@ -17,7 +17,8 @@ func isConnectionError(err error) bool {
 // mayHaveHappened reports whether a write that ended with err may have been carried out.
 func mayHaveHappened(err error) bool {
 	_, answered := errors.AsType[wire.ErrorCode](err)
-	return isConnectionError(err) || errors.Is(err, client.ErrDoneReplyTooLarge) || !answered && !errors.Is(err, client.ErrNotSent)
+	notSent := errors.Is(err, client.ErrNotSent) || errors.Is(err, client.ErrUnsupported)
+	return isConnectionError(err) || errors.Is(err, client.ErrDoneReplyTooLarge) || !answered && !notSent
 }
 
 // retryWhileUnknown retries f while its outcome is unknown. f must be idempotent.

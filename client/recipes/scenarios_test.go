@@ -42,6 +42,7 @@ var scenarios = []struct {
 		return recipes.NewSemaphore(c, r.path, 1, o).Acquire
 	})},
 	{"queue", queueScenario},
+	{"locking-queue", lockingQueueScenario},
 	{"counter", counterScenario},
 	{"group", groupScenario},
 	{"barrier", barrierScenario},
@@ -171,6 +172,31 @@ func queueScenario(r *trial) {
 	left, err := other.Len(r.safeCtx)
 	if want := 1 + put.certain - taken.certain; assert.NoError(r.t, err) && (left < want-taken.unknown || left > want+put.unknown) {
 		r.t.Errorf("%d entries are left; the rival put 1, the victim put %+v and took %+v", left, put, taken)
+	}
+}
+
+// lockingQueueScenario lets the victim release an entry, and then acknowledge it. Unless that has succeeded, the rival gets the entry.
+func lockingQueueScenario(r *trial) {
+	defer r.clear()
+	q, other := recipes.NewLockingQueue(r.victim, r.path), recipes.NewLockingQueue(r.rival, r.path)
+	assert.NoError(r.t, other.Put(r.safeCtx, nil, 1))
+	if claim, err := q.Take(r.faultCtx); err == nil {
+		_ = claim.Release(r.faultCtx) // the trial checks that the znode is deleted
+	}
+	var acknowledged writeCounts
+	if claim, err := q.Take(r.faultCtx); err == nil {
+		acknowledged.add(claim.Ack(r.faultCtx))
+	}
+	r.heal()
+	r.retry(func() error { return r.rival.Sync(r.safeCtx, "/") })
+	left, err := other.Len(r.safeCtx)
+	if assert.NoError(r.t, err) && acknowledged.unknown == 0 && left != 1-acknowledged.certain {
+		r.t.Errorf("%d entries are left; the rival put 1, and the victim acknowledged %+v", left, acknowledged)
+	}
+	if left == 1 && acknowledged.unknown == 0 {
+		if claim, err := other.Take(r.safeCtx); assert.NoError(r.t, err) {
+			assert.NoError(r.t, claim.Ack(r.safeCtx))
+		}
 	}
 }
 

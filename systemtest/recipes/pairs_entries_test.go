@@ -23,6 +23,7 @@ func todaysRecipes(c *client.Client) []recipe {
 		{name: "election", locks: true, enter: e.election},
 		{name: "group", enter: e.group},
 		{name: "queue", enter: e.queue},
+		{name: "locking queue", enter: e.lockingQueue},
 		{name: "counter", enter: e.counter},
 		{name: "barrier", enter: e.barrier},
 		{name: "double barrier", enter: e.doubleBarrier},
@@ -77,6 +78,17 @@ func (e entryPoints) queue(ctx context.Context, path string) (func() error, erro
 		n, lenErr := q.Len(ctx)
 		data, err := q.Take(ctx)
 		return errors.Join(lenErr, err, wantEqual("the queue's length", n, 1), wantEqual("the entry", string(data), "job"))
+	}, q.Put(ctx, []byte("job"), recipes.DefaultPriority)
+}
+
+func (e entryPoints) lockingQueue(ctx context.Context, path string) (func() error, error) {
+	q := recipes.NewLockingQueue(e.session, path)
+	return func() error {
+		claim, err := q.Take(ctx)
+		if err != nil {
+			return err
+		}
+		return errors.Join(wantEqual("the entry", string(claim.Data), "job"), claim.Ack(ctx))
 	}, q.Put(ctx, []byte("job"), recipes.DefaultPriority)
 }
 

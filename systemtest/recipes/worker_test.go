@@ -119,9 +119,16 @@ type worker struct {
 
 func startWorker(t *testing.T, c *processes.Cluster, path string, settings ...string) *worker {
 	t.Helper()
-	w := &worker{t: t, cmd: exec.Command(os.Args[0]), committed: map[string]string{}, ended: make(chan struct{})}
-	w.cmd.Env = append(append(os.Environ(), workerServers+"="+strings.Join(c.Addresses(), ","),
+	cmd := exec.Command(os.Args[0])
+	cmd.Env = append(append(os.Environ(), workerServers+"="+strings.Join(c.Addresses(), ","),
 		workerPath+"="+path), settings...)
+	return startProcess(t, cmd)
+}
+
+// startProcess starts any program as a worker, and collects what it prints.
+func startProcess(t *testing.T, cmd *exec.Cmd) *worker {
+	t.Helper()
+	w := &worker{t: t, cmd: cmd, committed: map[string]string{}, ended: make(chan struct{})}
 	w.cmd.Stderr = os.Stderr
 	_, out := processes.Pipes(t, w.cmd)
 	go func() {

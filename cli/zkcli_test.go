@@ -134,3 +134,12 @@ func TestLinkAnswersAsZooKeeper(t *testing.T) {
 		t.Errorf("'zabkeeper cli': got %d, %q, want 1 and the new znode", status, stdout)
 	}
 }
+
+// TestLinkExitsAfterACommandWithAWatch: ZooKeeper's shell does not wait for the event.
+func TestLinkExitsAfterACommandWithAWatch(t *testing.T) {
+	_, address := newServer(t)
+	for _, line := range []string{"get -w /", "ls -w /", "stat -w /", "addWatch /"} {
+		status, _, stderr := asLink(t, address, "", strings.Fields(line)...)
+		require.Zero(t, status, stderr)
+	}
+}

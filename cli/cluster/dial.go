@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"net"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/connectstring"
 	"github.com/zabkeeper/zabkeeper/internal/errno"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
@@ -42,6 +44,7 @@ type Cluster struct {
 	scheme, credentials string
 	autodetected        bool // the user named no server, so this is the one on this machine
 	table               *config.Table
+	warnings            io.Writer // may be nil
 }
 
 // Old returns the ZooKeeper ensemble from which a migration fills c. It has the encryption of c, but not the login.
@@ -53,9 +56,16 @@ func (c *Cluster) Old(ctx context.Context, address string) (*Cluster, error) {
 	if !slices.ContainsFunc(servers, func(s string) bool { _, err := c.Asker().Self(ctx, s); return err != nil }) {
 		return nil, fmt.Errorf("%s is a zabkeeper cluster; name the ZooKeeper ensemble first, and then the new cluster", address)
 	}
-	old := &Cluster{Servers: servers, Chroot: chroot, Dialer: c.Dialer}
+	old := &Cluster{Servers: servers, Chroot: chroot, Dialer: c.Dialer, warnings: c.warnings}
+	old.warnOfHostsInChroot()
 	old.name = shortName(old)
 	return old, nil
+}
+
+func (c *Cluster) warnOfHostsInChroot() {
+	if warning := connectstring.ChrootWarning(c.Servers, c.Chroot); warning != "" && c.warnings != nil {
+		_, _ = fmt.Fprintln(c.warnings, "warning:", warning)
+	}
 }
 
 // String returns a short name for prompts and messages.
@@ -131,6 +141,9 @@ const FrameVariable = "ZABKEEPER_FRAME_BYTES_MAX"
 func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, error) {
 	o.Servers, o.Chroot = c.Servers, c.Chroot
 	o.Dialer = c.sessionDialer(o)
+	if o.Logger == nil && c.warnings != nil { // Find has warned already, and OnState gets the rest
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
 	if o.FrameBytesMax == 0 {
 		o.FrameBytesMax, _ = strconv.Atoi(os.Getenv(FrameVariable)) // 0 for the default
 	}

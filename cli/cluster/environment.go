@@ -22,6 +22,7 @@ func (e *Environment) SayTime(format string, args ...any) {
 
 // Connecting adds the flags that name the cluster to commands, or to their subcommands.
 func (e *Environment) Connecting(commands ...*cobra.Command) []*cobra.Command {
+	e.Cluster.warnings = e.Stderr
 	for _, c := range commands {
 		for _, sub := range c.Commands() {
 			e.Cluster.AddTo(sub)

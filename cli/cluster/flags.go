@@ -11,11 +11,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strconv"
 	"strings"
 	"sync"
-	"unicode"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -23,7 +21,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/connectstring"
 	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/variables"
 )
 
 // Help returns the text of 'zabkeeper help clusters', which explains how to name a cluster.
@@ -110,6 +110,7 @@ type Flags struct {
 	dialer             *client.Dialer // of the cluster that Find has returned last; a pointer keeps Flags comparable
 	plain              bool           // see DropInheritedTLS
 	notice             autodetectNotice
+	warnings           io.Writer // for mistakes in addresses; Environment.Connecting sets it
 }
 
 // Defaults are a login and encryption from ZooKeeper's settings. They apply unless flags, clusters.toml or variables name others.
@@ -175,8 +176,8 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 	if strings.HasPrefix(address, "/") { // below the root of the cluster that the flags name
 		subPath, address = strings.TrimSuffix(address, "/"), ""
 	}
-	given := cmp.Or(address, f.server, p.Servers, getenv("ZABKEEPER_SERVERS"))
-	c := &Cluster{autodetected: given == ""}
+	given := cmp.Or(address, f.server, p.Servers, variables.Read().Servers)
+	c := &Cluster{autodetected: given == "", warnings: f.warnings}
 	defaultTLS := f.Defaults.TLS
 	if given == "" {
 		own := findOwnServer()
@@ -189,6 +190,7 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 	if c.Servers, c.Chroot, err = parse(given + subPath); err != nil {
 		return nil, err
 	}
+	c.warnOfHostsInChroot()
 	c.name = shortName(c)
 	f.notice.record(c)
 	if address == "" && f.server == "" {
@@ -216,7 +218,7 @@ func (f *Flags) secure(c *Cluster, p profile, defaultTLS *certificates.Options) 
 	if f.plain {
 		return nil
 	}
-	auth := cmp.Or(f.auth, p.Auth, getenv("ZABKEEPER_AUTH"), f.Defaults.Auth)
+	auth := cmp.Or(f.auth, p.Auth, variables.Read().Auth, f.Defaults.Auth)
 	if c.scheme, c.credentials, err = splitAuth(auth); err != nil {
 		return err
 	}
@@ -286,20 +288,11 @@ func parse(address string) (servers []string, chroot string, err error) {
 	if _, err := strconv.Atoi(hosts); err == nil {
 		return nil, "", fmt.Errorf("%s is a port without a host; did you mean localhost:%s?", hosts, hosts)
 	}
-	servers, chroot, err = client.ParseConnectString(normalizeHostList(hosts) + address[len(hosts):])
+	servers, chroot, err = client.ParseConnectString(connectstring.Normalize(address))
 	if err != nil {
 		err = errors.New(strings.TrimPrefix(err.Error(), client.ErrOptions.Error()+": "))
 	}
 	return servers, chroot, err
-}
-
-// getenv returns an environment variable without a trailing line end. A value that comes from a file written on Windows
-// ends with a carriage return.
-func getenv(name string) string { return strings.TrimRight(os.Getenv(name), "\r\n") }
-
-// normalizeHostList separates hosts with commas. People also write spaces, semicolons or quotes into variables and files.
-func normalizeHostList(hosts string) string {
-	return strings.Join(strings.FieldsFunc(hosts, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,;"'`, r) }), ",")
 }
 
 func splitAuth(auth string) (scheme, credentials string, err error) {
@@ -316,11 +309,13 @@ func splitAuth(auth string) (scheme, credentials string, err error) {
 
 // encrypt loads the certificates if the user has asked for encryption.
 func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
+	env := variables.Read()
 	o := certificates.Options{
-		Trusted:     cmp.Or(f.ca, p.CA, getenv("ZABKEEPER_CA")),
-		Certificate: cmp.Or(f.cert, p.Cert, getenv("ZABKEEPER_CERT")),
-		Key:         cmp.Or(f.key, p.Key, getenv("ZABKEEPER_KEY")),
-		Password:    getenv("ZABKEEPER_CERT_PASSWORD"), TrustedPassword: getenv("ZABKEEPER_CA_PASSWORD"),
+		Trusted:         cmp.Or(f.ca, p.CA, env.CA),
+		Certificate:     cmp.Or(f.cert, p.Cert, env.Cert),
+		Key:             cmp.Or(f.key, p.Key, env.Key),
+		Password:        env.CertPassword,
+		TrustedPassword: env.CAPassword,
 	}
 	named := o.Trusted != "" || o.Certificate != ""
 	if !named && byDefault != nil {

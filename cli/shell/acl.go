@@ -5,6 +5,7 @@ import (
 	"crypto/sha1" //nolint:gosec // only its size
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -47,6 +48,11 @@ func runSetACL(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, &usageError{err.Error()}
 	}
+	if entry, found := lockingOut(acl); found && !sh.link.active {
+		user, _, _ := strings.Cut(entry.ID.ID, ":")
+		return result{}, fmt.Errorf("the list needs the hash of %s's password, and no other entry could correct it later; "+
+			"nothing was changed; log in with digest:%[1]s:PASSWORD, and use auth::%s", user, entry.Perms)
+	}
 	sh.warnOfPasswords(acl)
 	var stat client.Stat
 	if in.bool("recursive") {
@@ -58,13 +64,31 @@ func runSetACL(ctx context.Context, sh *shell, in *input) (result, error) {
 	return withStat(in, "", map[string]any{"path": in.args[0]}, stat), err
 }
 
+// lacksHash reports whether an entry of the scheme digest has something else in the place of a password's hash.
+func lacksHash(a client.ACL) bool {
+	_, hash, _ := strings.Cut(a.ID.ID, ":")
+	decoded, err := base64.StdEncoding.DecodeString(hash)
+	return a.ID.Scheme == "digest" && (err != nil || len(decoded) < sha1.Size)
+}
+
+// lockingOut returns an entry with a plain password, unless another entry lets a client change the list again.
+func lockingOut(list []client.ACL) (_ client.ACL, found bool) {
+	canCorrect := func(a client.ACL) bool { return a.Perms&client.PermAdmin != 0 && !lacksHash(a) }
+	hasPassword := func(a client.ACL) bool { return lacksHash(a) && strings.Contains(a.ID.ID, ":") } // servers refuse a name alone
+	i := slices.IndexFunc(list, hasPassword)
+	if i < 0 || slices.ContainsFunc(list, canCorrect) {
+		return client.ACL{}, false
+	}
+	return list[i], true
+}
+
 // warnOfPasswords tells people that a list has a password where the servers expect its hash, so that the user has no access.
 func (sh *shell) warnOfPasswords(list []client.ACL) {
 	for _, a := range list {
-		user, hash, _ := strings.Cut(a.ID.ID, ":")
-		if b, err := base64.StdEncoding.DecodeString(hash); a.ID.Scheme != "digest" || err == nil && len(b) >= sha1.Size || sh.mode == script {
+		if !lacksHash(a) || sh.mode == script {
 			continue
 		}
+		user, _, _ := strings.Cut(a.ID.ID, ":")
 		_, _ = fmt.Fprintf(sh.Stderr, "the list needs the hash of %s's password, so %[1]s has no access now; "+
 			"log in with digest:%[1]s:PASSWORD, and use auth::%s\n", user, a.Perms)
 	}
@@ -72,7 +96,19 @@ func (sh *shell) warnOfPasswords(list []client.ACL) {
 
 func runAddAuth(ctx context.Context, sh *shell, in *input) (result, error) {
 	auth, _ := in.arg(1)
-	return result{}, sh.client.AddAuth(ctx, in.args[0], []byte(auth))
+	l := login{scheme: in.args[0], auth: auth}
+	err := l.addTo(ctx, sh.client)
+	if err == nil && !slices.Contains(sh.logins, l) {
+		sh.logins = append(sh.logins, l)
+	}
+	return result{}, err
+}
+
+// login is what addauth has added to a session.
+type login struct{ scheme, auth string }
+
+func (l login) addTo(ctx context.Context, c *client.Client) error {
+	return c.AddAuth(ctx, l.scheme, []byte(l.auth))
 }
 
 func runWhoAmI(ctx context.Context, sh *shell, _ *input) (result, error) {

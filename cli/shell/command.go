@@ -110,6 +110,9 @@ func (c *command) flagMistake(err error, flags *pflag.FlagSet) error {
 	if followsPath := flags.NArg() == 1; followsPath && c.takesData() || c.restOfLine {
 		return fmt.Errorf("%w; %s", err, dashAdvice)
 	}
+	if followsCommand := flags.NArg() > c.paths; followsCommand && strings.Contains(c.args, "-- COMMAND") {
+		return fmt.Errorf("%w; if it is meant for %s, put -- before that command", err, flags.Arg(c.paths))
+	}
 	return err
 }
 

@@ -56,6 +56,9 @@ func (sh *shell) printEvents(events <-chan client.Event) {
 
 // awaitEvents waits for the events that get -w and similar commands asked for, or Ctrl-C.
 func (sh *shell) awaitEvents(ctx context.Context) {
+	if sh.link.active { // ZooKeeper's shell exits after its one command
+		return
+	}
 	_ = sh.interruptible(ctx, 0, func(ctx context.Context) error {
 		printed := make(chan struct{})
 		go func() {

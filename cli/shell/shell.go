@@ -50,6 +50,7 @@ type shell struct {
 	cluster       *cluster.Cluster
 	emptyCluster  emptyname.Finding // about how the user has named cluster
 	client        *client.Client
+	logins        []login // what addauth has added to the client's session
 	prompt        *prompt // nil unless interactive
 	printWatches  bool
 	history       history
@@ -155,7 +156,7 @@ func (sh *shell) disconnect() {
 		_, _ = fmt.Fprintf(sh.Stderr, "the servers did not confirm the end of the session; it expires in %v\n",
 			sh.client.SessionTimeout())
 	}
-	sh.client = nil
+	sh.client, sh.logins = nil, nil
 	sh.eventPrinters.Wait()
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
@@ -21,7 +22,10 @@ as with ZooKeeper, only each znode's last change is printed, with the number of 
 A znode that you may not read is named on standard error, and counts as neither empty nor deleted.
 
 COMMAND gets the new data on standard input, and $ZABKEEPER_CHANGE (created, changed or
-deleted), $ZABKEEPER_PATH and $ZABKEEPER_VERSION in its environment.`,
+deleted), $ZABKEEPER_PATH and $ZABKEEPER_VERSION in its environment. If the data has changed
+again, it gets the newer data and version. If the znode has been deleted by then, it runs only
+for the deletion, which has no input. Put -- before COMMAND, so that it keeps its flags.`,
+		flagRules: []flagcheck.Rule{flagcheck.RunsProgram()},
 		flags: func(f *pflag.FlagSet) {
 			recursiveFlag(f, "r", "also watch everything below the znode")
 			f.BoolP("initial", "i", false, "first print what exists already")
@@ -37,7 +41,9 @@ type change struct {
 	Data        any    `json:"data,omitempty"`
 	Overwritten bool   `json:"overwritten,omitempty"` // the data is that of a later change, which follows
 	Missed      int32  `json:"missed,omitempty"`      // changes before this one that were not seen
-	data        []byte
+
+	// read is the znode as it was read after the change, which is newer with Overwritten. It is nil if the znode was gone.
+	read *value
 }
 
 // nodeState is the state of a node as the watcher has last reported it.
@@ -71,21 +77,35 @@ func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
 	if command := in.args[1:]; len(command) > 0 {
 		w.report = func(c change) error { return sh.runCommandFor(ctx, command, c) }
 	}
-	for {
-		err := w.session(ctx)
-		if ctx.Err() != nil {
-			return result{}, nil // Ctrl-C is the normal end
-		}
-		if !errors.Is(err, client.ErrSessionExpired) {
-			return result{}, err
-		}
+	logins := sh.logins
+	err := w.session(ctx)
+	for errors.Is(err, client.ErrSessionExpired) && ctx.Err() == nil {
 		_, _ = fmt.Fprintln(sh.Stderr, "the session expired; continuing with a new one")
-		sh.disconnect()
-		sh.cluster.Patient = true // retry even if all servers refuse connections
-		if err := sh.connect(ctx); err != nil && ctx.Err() == nil {
-			return result{}, err
+		if err = sh.reconnect(ctx, logins); err == nil {
+			err = w.session(ctx)
 		}
 	}
+	if ctx.Err() != nil {
+		return result{}, nil // Ctrl-C is the normal end
+	}
+	return result{}, err
+}
+
+// reconnect replaces an expired session, and repeats its logins. If one fails, it leaves no session without that login behind.
+func (sh *shell) reconnect(ctx context.Context, logins []login) error {
+	sh.disconnect()
+	sh.cluster.Patient = true // retry even if all servers refuse connections
+	if err := sh.connect(ctx); err != nil {
+		return err
+	}
+	for _, l := range logins {
+		if err := sh.retryForever(ctx, func() error { return l.addTo(ctx, sh.client) }); err != nil {
+			sh.disconnect()
+			return err
+		}
+	}
+	sh.logins = logins
+	return nil
 }
 
 func (w *watcher) show(c change) error {
@@ -223,11 +243,14 @@ func (w *watcher) showWrite(e client.Event, now value) error {
 		state = nodeState{czxid: e.Zxid, mzxid: e.Zxid}
 		c.Change = "created"
 	}
+	if !gone {
+		c.read = &now
+	}
 	if gone || now.stat.Mzxid > e.Zxid {
 		c.Overwritten = true
 	} else {
 		state.version = now.stat.Version
-		c.Version, c.Data, c.data = &now.stat.Version, dataValue(now.data), now.data
+		c.Version, c.Data = &now.stat.Version, dataValue(now.data)
 	}
 	w.nodes[e.Path] = state
 	return w.show(c)

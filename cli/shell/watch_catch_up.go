@@ -115,7 +115,7 @@ func (w *watcher) compare(n *node, now value) error {
 	}
 	w.nodes[n.path] = nodeState{now.stat.Czxid, now.stat.Mzxid, now.stat.Version, true}
 	c := change{Change: "changed", Path: n.path, Zxid: zxidText(now.stat.Mzxid), Version: &now.stat.Version}
-	c.Data, c.data = dataValue(now.data), now.data
+	c.Data, c.read = dataValue(now.data), &now
 	if !known || recreated {
 		c.Change = "created"
 	} else {

@@ -30,8 +30,8 @@ func (sh *shell) printChange(c change) error {
 	}
 	if c.Overwritten {
 		text += " (and changed again since)"
-	} else {
-		text += dataSuffix(c.data)
+	} else if c.read != nil {
+		text += dataSuffix(c.read.data)
 	}
 	_, err := fmt.Fprintln(sh.out, text)
 	return err
@@ -52,14 +52,15 @@ func dataSuffix(data []byte) string {
 
 // runCommandFor runs a command for a change. If the command fails, watch prints that and goes on.
 func (sh *shell) runCommandFor(ctx context.Context, command []string, c change) error {
-	if c.Overwritten {
+	if c.Overwritten && c.read == nil { // empty input would pass for the data, and the deletion follows
 		return nil
 	}
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(c.data), console.Direct(sh.Stdout), sh.Stderr
+	cmd.Stdout, cmd.Stderr = console.Direct(sh.Stdout), sh.Stderr
 	cmd.Env = append(os.Environ(), "ZABKEEPER_CHANGE="+c.Change, "ZABKEEPER_PATH="+c.Path)
-	if c.Version != nil {
-		cmd.Env = append(cmd.Env, fmt.Sprintf("ZABKEEPER_VERSION=%d", *c.Version))
+	if c.read != nil {
+		cmd.Stdin = bytes.NewReader(c.read.data)
+		cmd.Env = append(cmd.Env, fmt.Sprintf("ZABKEEPER_VERSION=%d", c.read.stat.Version))
 	}
 	err := cmd.Run()
 	if errors.Is(err, exec.ErrNotFound) {

@@ -1,5 +1,5 @@
 // Package flagcheck finds the flags that a command accepts and then drops: one that this form of the command does not
-// read, an empty one, one that a repetition replaces, and one that is taken for a value.
+// read, an empty one, one that a repetition replaces, one that is taken for a value, and one that is meant for another program.
 //
 // Contract. Released command lines keep their effect, so the checks change no flag, and only print warnings. The
 // exception is an unread --dry-run, which they refuse. No warning quotes a flag's value, which may be a password.
@@ -78,6 +78,10 @@ func (l *Line) report(warnings io.Writer) error {
 		warn(warnings, "--%s has no effect before '%s'; %s", u.flag.Name, l.command, advice)
 	}
 	for i, u := range l.uses {
+		if l.takesFromProgram(u) {
+			warn(warnings, "%s goes to '%s', not to %[3]s; if it is meant for %[3]s, put -- before that command",
+				u.names(), l.command, l.Args[1])
+		}
 		if isLast := !slices.ContainsFunc(l.uses[i+1:], u.hasSameVariable); !isLast {
 			continue
 		}

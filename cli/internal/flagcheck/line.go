@@ -25,8 +25,17 @@ type Line struct {
 
 // use is one occurrence of a flag.
 type use struct {
-	flag  *pflag.Flag
-	value string
+	flag       *pflag.Flag
+	value      string
+	argsBefore int // how many of the command's arguments precede it
+}
+
+// names returns the flag's name, with its letter if it has one.
+func (u use) names() string {
+	if u.flag.Shorthand == "" {
+		return "--" + u.flag.Name
+	}
+	return "--" + u.flag.Name + " (-" + u.flag.Shorthand + ")"
 }
 
 // hasSameVariable is also true for a flag's earlier name, and for a connection flag before and after the command.
@@ -49,7 +58,7 @@ func (u use) isSwitchedOff() bool {
 // parse reads words again without setting any flag. It takes a copy, because parsing replaces a set's arguments.
 func parse(flags pflag.FlagSet, words []string) (uses []use, args []string) {
 	_ = flags.ParseAll(words, func(f *pflag.Flag, value string) error { // the command reports mistakes
-		uses = append(uses, use{f, value})
+		uses = append(uses, use{f, value, flags.NArg()})
 		return nil
 	})
 	return uses, flags.Args()

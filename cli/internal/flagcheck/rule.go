@@ -29,6 +29,7 @@ const (
 	allowsEmpty
 	warnsOfEmpty
 	inheritsFlags
+	runsProgram
 )
 
 // ConnectionFlags are those of every command that connects to a cluster, for lists of flags.
@@ -111,6 +112,10 @@ func WarnsOfEmpty(flags string) Rule { return Rule{kind: warnsOfEmpty, flags: st
 // Inherits lists the connection flags that a command reads before its name, although it has no such flags itself.
 func Inherits(flags string) Rule { return Rule{kind: inheritsFlags, flags: strings.Fields(flags)} }
 
+// RunsProgram is for a command whose arguments are a path and another program's command line. Without -- between
+// them, the command takes those flags of the program that it has itself.
+func RunsProgram() Rule { return Rule{kind: runsProgram} }
+
 // commonForms apply to each command that has the flags.
 var commonForms = []Rule{
 	When("without --cert", lacksCertificate).Ignores("key"),
@@ -143,6 +148,12 @@ func (l *Line) formThatIgnores(flag string) *Rule {
 // declares reports whether the command has a rule of this kind for a flag.
 func (l *Line) declares(kind ruleKind, flag string) bool {
 	return slices.ContainsFunc(l.rules, func(r Rule) bool { return r.kind == kind && slices.Contains(r.flags, flag) })
+}
+
+// takesFromProgram reports whether a flag stands in the command line of the program that the command runs.
+func (l *Line) takesFromProgram(u use) bool {
+	const pathAndProgram = 2
+	return u.argsBefore >= pathAndProgram && slices.ContainsFunc(l.rules, func(r Rule) bool { return r.kind == runsProgram })
 }
 
 // mayBeEmpty reports whether an empty value needs no warning from this package.

@@ -68,6 +68,8 @@ var differences = []Difference{
 	{[]string{"0.5.0", "0.6.0"}, Page, "docs/troubleshooting.md", "^no_spare|^the.*cluster:.*Writes",
 		"On a terminal, status says only once that one more failure would stop writes. Its output to a program is the same."},
 
+	{[]string{"0.13.0"}, Other, "setAcl with a plain password in digest:, and no other entry that may administer", "",
+		"It changes nothing, and fails. It reported success, although it had locked everyone out."},
 	{[]string{"0.3.0", "0.4.0", "0.5.0"}, Other, "a suspended lock, a lock beside a semaphore, and Lock.Do after a loss", "",
 		"The first keeps its lock, the second waits, and the third returns an error. There were two holders, and no program was told."},
 	{[]string{"0.3.0", "0.4.0", "0.5.0"}, Other, "the links zkServer.sh and zkCli.sh, and admin commands with a zoo.cfg", "",

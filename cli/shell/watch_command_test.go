@@ -1,0 +1,92 @@
+package shell
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/embedded"
+)
+
+func TestWatchRunsItsCommandWithNewerData(t *testing.T) {
+	if _, err := exec.LookPath("sh"); err != nil {
+		t.Skip("needs sh; 'make test' runs this test on Linux")
+	}
+	command := []string{"sh", "-c", `echo "$ZABKEEPER_CHANGE $ZABKEEPER_VERSION $(cat)"`}
+	for name, test := range map[string]struct {
+		now  value
+		want string
+	}{
+		"changed again": {value{data: []byte("new"), stat: client.Stat{Czxid: 5, Mzxid: 6, Version: 1}}, "created 1 new\nchanged 1 new\ndeleted  \n"},
+		"gone":          {value{err: client.ErrNoNode}, "deleted  \n"},
+		"unreadable":    {value{err: client.ErrNoAuth}, "deleted  \n"},
+	} {
+		var out strings.Builder
+		sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: &out, Stderr: io.Discard}})
+		w := &watcher{sh: sh, nodes: map[string]nodeState{}, denied: map[string]bool{}}
+		w.report = func(c change) error { return sh.runCommandFor(t.Context(), command, c) }
+		values := &readAhead{planned: []string{"/a", "/a"}, values: map[string]value{"/a": test.now}}
+		for i, kind := range []client.EventType{client.EventCreated, client.EventDataChanged, client.EventDeleted} {
+			require.NoError(t, w.event(t.Context(), client.Event{Type: kind, Path: "/a", Zxid: int64(5 + i)}, values), name)
+		}
+		assert.Equal(t, test.want, out.String(), name)
+	}
+}
+
+func TestWatchKeepsItsLogins(t *testing.T) {
+	servers := embedded.StartCluster(t, 1)
+	owner, err := client.Dial(t.Context(), client.Options{
+		Servers:    servers.Addresses(),
+		Digest:     &client.Digest{User: "app", Password: "secret"},
+		DefaultACL: client.CreatorACL(),
+	})
+	require.NoError(t, err)
+	defer owner.Close(t.Context())
+	put := func(data string) {
+		_, err := owner.Put(t.Context(), "/a", []byte(data), client.CreateOptions{})
+		require.NoError(t, err)
+	}
+	put("first")
+
+	shown, out := io.Pipe()
+	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: out, Stderr: out}, Cluster: &cluster.Flags{}})
+	sh.timeout, sh.sessionTimeout, sh.format = time.Minute, 40*time.Second, console.Text
+	sh.cluster, err = sh.flags.Find(servers.Addresses()[0])
+	require.NoError(t, err)
+	ctx, stop := context.WithCancel(t.Context())
+	require.NoError(t, sh.connect(ctx))
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer shown.Close()
+	defer stop()
+	watching.Go(func() {
+		defer sh.disconnect()
+		assert.NoError(t, sh.execute(ctx, "addauth digest app:secret"))
+		_ = sh.execute(ctx, "watch --initial /a")
+	})
+	lines := bufio.NewScanner(shown)
+	expect := func(want string) {
+		t.Helper()
+		for lines.Scan() && strings.HasPrefix(lines.Text(), "zabkeeper: ") { // about an outage, on a slow machine
+		}
+		require.Equal(t, want, lines.Text())
+	}
+	expect("created /a first")
+	for _, data := range []string{"second", "third"} {
+		servers.Expire(sh.client.SessionID()) // watch replaces its client only after its next line was read
+		put(data)
+		expect("the session expired; continuing with a new one")
+		expect("changed /a " + data)
+	}
+}

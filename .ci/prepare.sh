@@ -13,6 +13,7 @@ part_prepare() {
   if $full && includes system; then
     GOARCH=arm64 go build -o /dev/null .
     (cd tools/manifests && compile ./...)
+    (cd examples/telemetry && compile ./...)
   fi
 }
 

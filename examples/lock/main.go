@@ -2,30 +2,32 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"log"
 	"os"
 	"os/signal"
-	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/environment"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 )
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	servers := cmp.Or(os.Getenv("ZABKEEPER_SERVERS"), "localhost:2181")
-	if err := run(ctx, strings.Split(servers, ","), os.Stdout); err != nil {
+	options, err := environment.Options() // $ZABKEEPER_SERVERS, or localhost:2181
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := run(ctx, options, os.Stdout); err != nil {
 		log.Fatal(err)
 	}
 }
 
-func run(ctx context.Context, servers []string, out io.Writer) error {
-	c, err := client.Dial(ctx, client.Options{Servers: servers, RenewSession: true})
+func run(ctx context.Context, options client.Options, out io.Writer) error {
+	c, err := client.DialService(ctx, options) // after an expiry, it has a new session, but no lock
 	if err != nil {
 		return err
 	}

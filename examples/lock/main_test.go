@@ -5,14 +5,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
 
 func TestRun(t *testing.T) {
-	servers := []string{embedded.Start(t)}
+	options := client.Options{Servers: []string{embedded.Start(t)}}
 	var out bytes.Buffer
 	for range 2 {
-		if err := run(t.Context(), servers, &out); err != nil {
+		if err := run(t.Context(), options, &out); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -12,22 +12,26 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/environment"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 )
 
 func main() {
-	servers := flag.String("servers", "localhost:2181", "connect string")
 	address := flag.String("address", "localhost:8080", "where peers reach this instance")
 	flag.Parse()
+	options, err := environment.Options() // $ZABKEEPER_SERVERS, or localhost:2181
+	if err != nil {
+		log.Fatal(err)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx, *servers, *address, log.Default()); ctx.Err() == nil {
+	if err := run(ctx, options, *address, log.Default()); ctx.Err() == nil {
 		log.Fatal(err)
 	}
 }
 
-func run(ctx context.Context, servers, address string, out *log.Logger) error {
-	c, err := client.Dial(ctx, client.Options{Servers: []string{servers}, RenewSession: true})
+func run(ctx context.Context, options client.Options, address string, out *log.Logger) error {
+	c, err := client.DialService(ctx, options) // an expiry costs it the registration and the leadership
 	if err != nil {
 		return err
 	}

@@ -46,12 +46,12 @@ func TestServiceSurvives(t *testing.T) {
 	var a, b instance
 	for address, out := range map[string]*instance{"a:1": &a, "b:1": &b} {
 		running.Go(func() {
-			if err := run(ctx, strings.Join(cluster.Addresses(), ","), address, log.New(out, "", 0)); !errors.Is(err, context.Canceled) {
+			if err := run(ctx, client.Options{Servers: cluster.Addresses()}, address, log.New(out, "", 0)); !errors.Is(err, context.Canceled) {
 				t.Errorf("%s ended: %v", address, err)
 			}
 		})
 	}
-	c, err := client.Dial(ctx, client.Options{Servers: cluster.Addresses(), RenewSession: true})
+	c, err := client.DialService(ctx, client.Options{Servers: cluster.Addresses()})
 	if err != nil {
 		t.Fatal(err)
 	}

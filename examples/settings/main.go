@@ -2,16 +2,15 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"log"
 	"os"
 	"os/signal"
-	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/environment"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 )
 
@@ -24,14 +23,17 @@ type Settings struct {
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	servers := cmp.Or(os.Getenv("ZABKEEPER_SERVERS"), "localhost:2181")
-	if err := run(ctx, strings.Split(servers, ","), os.Stdout); err != nil && ctx.Err() == nil {
+	options, err := environment.Options() // $ZABKEEPER_SERVERS, or localhost:2181
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := run(ctx, options, os.Stdout); err != nil && ctx.Err() == nil {
 		log.Fatal(err)
 	}
 }
 
-func run(ctx context.Context, servers []string, out io.Writer) error {
-	c, err := client.Dial(ctx, client.Options{Servers: servers, RenewSession: true})
+func run(ctx context.Context, options client.Options, out io.Writer) error {
+	c, err := client.DialService(ctx, options) // an expiry ends the watch, and Follow sets it again
 	if err != nil {
 		return err
 	}

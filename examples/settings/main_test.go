@@ -12,8 +12,8 @@ import (
 
 func TestRun(t *testing.T) {
 	cluster := embedded.StartCluster(t, 1)
-	servers := cluster.Addresses()
-	c, err := client.Dial(t.Context(), client.Options{Servers: servers})
+	options := client.Options{Servers: cluster.Addresses()}
+	c, err := client.Dial(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,7 +21,7 @@ func TestRun(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	shown, out := io.Pipe()
 	ended := make(chan error, 1)
-	go func() { ended <- run(ctx, servers, out) }()
+	go func() { ended <- run(ctx, options, out) }()
 	lines := bufio.NewScanner(shown)
 	expect := func(want string) {
 		t.Helper()

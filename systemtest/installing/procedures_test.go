@@ -60,7 +60,20 @@ func TestEveryProcedureIsFollowed(t *testing.T) {
 	require.ElementsMatch(t, followed, slices.Collect(maps.Keys(proceduresOfManual(t))))
 }
 
-// TestApplicationsConnect runs the programs of docs/develop/connect.md against the cluster of the tutorial.
+// serviceTrial takes testdata/reader.go through a restart of each server, and through a pause that outlasts its session.
+const serviceTrial = `
+go build -o reader/reader ./reader
+ZABKEEPER_CERT=tls/client.pem ZABKEEPER_AUTH='sasl:app:change me' reader/reader >reader/log 2>&1 & echo $! >reader/pid
+await_sessions() { until [ $(grep -c 'reading in session' reader/log) -ge $1 ]; do kill -0 $(cat reader/pid) || { cat reader/log; return 1; }; sleep 0.2; done; }
+await_sessions 1
+for n in 1 2 3; do until zabkeeper status --may-stop $n; do sleep 1; done; ssh root@10.0.0.$n systemctl restart zabkeeper; done
+kill -STOP $(cat reader/pid) && sleep 15 && kill -CONT $(cat reader/pid)
+await_sessions 2
+kill $(cat reader/pid)
+`
+
+// TestApplicationsConnect runs the programs of docs/develop/connect.md against the cluster of the tutorial. Then no read of a
+// small service may fail.
 func TestApplicationsConnect(t *testing.T) {
 	t.Parallel()
 	needMachines(t)
@@ -68,6 +81,7 @@ func TestApplicationsConnect(t *testing.T) {
 	r := readerOf(t, "", "applications", tutorial)
 	r.read(section(t, tutorial, "Install it"))
 	r.read(blocks(proceduresOfManual(t)["applications"]))
+	r.read(blocks("```go title=\"reader/main.go\"\n" + readFile(t, "testdata/reader.go") + "```\n\n```sh" + serviceTrial + "```\n"))
 }
 
 // The applications' files are in the same folder as those that set-up.sh installs on the servers.

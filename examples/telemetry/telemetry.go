@@ -1,0 +1,40 @@
+// Package telemetry shows how a program traces and measures the requests of its client with OpenTelemetry. Copy it into yours.
+//
+// It is a module of its own, so that zabkeeper's module does not depend on OpenTelemetry.
+package telemetry
+
+import (
+	"context"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/metric"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/zabkeeper/zabkeeper/client"
+)
+
+// Instrument makes the client of these options record a span and a duration for each request.
+func Instrument(options *client.Options, tracer trace.Tracer, meter metric.Meter) error {
+	durations, err := meter.Float64Histogram("db.client.operation.duration",
+		metric.WithUnit("s"),
+		metric.WithExplicitBucketBoundaries(0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10))
+	if err != nil {
+		return err
+	}
+	options.OnRequest = func(ctx context.Context, r client.RequestInfo) {
+		operation := attribute.String("db.operation.name", r.Op)
+		failed := attribute.Bool("failed", r.Err != nil)
+		durations.Record(ctx, r.Duration.Seconds(), metric.WithAttributes(operation, failed)) // paths are too many for a metric
+
+		_, span := tracer.Start(ctx, r.Op, // ctx is the caller's, so this is a child of its span
+			trace.WithSpanKind(trace.SpanKindClient),
+			trace.WithTimestamp(r.Start),
+			trace.WithAttributes(operation, attribute.String("znode", r.Path)))
+		if r.Err != nil {
+			span.SetStatus(codes.Error, client.Describe(r.Err))
+		}
+		span.End(trace.WithTimestamp(r.Start.Add(r.Duration)))
+	}
+	return nil
+}

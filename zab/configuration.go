@@ -59,12 +59,20 @@ type Configuration struct {
 	Origin  zxid.ServerID
 	Request uint64
 	// Table is the hash of the node table that the members were last brought in line with (rule tables-ask-once);
-	// noTable if there was none, and 0 if an earlier version wrote this configuration.
+	// noTable if there was none, RestoredTable after a restore, and 0 if an earlier version wrote this configuration.
 	Table uint64
 }
 
 // noTable is Configuration.Table of a cluster that was founded without a table.
 const noTable = 1<<64 - 1
+
+// RestoredTable is Configuration.Table of a cluster that a restore has written into a single data directory. To earlier versions it
+// is the hash of some other table.
+const RestoredTable = 1<<64 - 2
+
+// AwaitsVoters reports whether the cluster was restored, and has yet to get the other voters of its node table. Until then it must
+// serve no client (rule restored-cluster-awaits-its-voters). c may be nil.
+func (c *Configuration) AwaitsVoters() bool { return c != nil && c.Table == RestoredTable }
 
 // ErrConfiguration reports bytes that are not a configuration.
 var ErrConfiguration = errors.New("invalid configuration")

@@ -19,6 +19,10 @@ func (c *Core) followTable() {
 	if !c.CanPropose() || c.members.pending() {
 		return
 	}
+	if cfg := c.members.newest(); cfg.AwaitsVoters() && !c.tableAddsVoters() {
+		c.proposeMembers(&Configuration{Cluster: cfg.Cluster, Members: slices.Clone(cfg.Members), Table: noTable})
+		return
+	}
 	situation := c.tableSituation()
 	step := situation.Next()
 	switch step.Action {
@@ -43,6 +47,12 @@ func (c *Core) followTable() {
 	case nodetable.Yield:
 		c.yieldTo(step.Successors)
 	}
+}
+
+// tableAddsVoters reports whether this server has a node table with other voters.
+func (c *Core) tableAddsVoters() bool {
+	isOtherVoter := func(m Member) bool { return m.Voter && m.ID != c.opt.Self }
+	return c.opt.TableHash != 0 && slices.ContainsFunc(c.opt.Table, isOtherVoter)
 }
 
 // yieldTo hands the leadership to the first of these servers that can take over.

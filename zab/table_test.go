@@ -242,3 +242,29 @@ func TestFollowerWithANewTableConnectsAgain(t *testing.T) {
 		t.Error("the follower keeps the link on which it has named its old table")
 	}
 }
+
+func TestRestoredClusterAwaitsItsVoters(t *testing.T) {
+	restored := func(ids ...zxid.ServerID) *scriptedServer {
+		s := servingLeader(t)
+		s.reconfigure(1)
+		s.acknowledgeFrom(s.Last(), 2)
+		s.wantMembers("at first", 1)
+		s.members.committed.c.Table = RestoredTable
+		s.opt.Table, s.opt.TableHash = members(ids...), 7
+		return s
+	}
+
+	s := restored(1, 2, 3)
+	s.lead.peer(2).table = 7
+	s.tickOnePing()
+	require.True(t, s.Configuration().AwaitsVoters(), "server 3 lacks the table")
+	s.lead.peer(3).table = 7
+	s.tickOnePing()
+	s.wantMembers("with all voters", 1, 2, 3)
+	require.False(t, s.Configuration().AwaitsVoters())
+
+	alone := restored(1)
+	alone.opt.TableHash = 0
+	alone.tickOnePing()
+	require.False(t, alone.Configuration().AwaitsVoters())
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/machine"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
+	"github.com/zabkeeper/zabkeeper/server"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -24,13 +25,16 @@ import (
 
 type restorer struct {
 	env               *cluster.Environment
-	target            *cluster.Cluster
+	target            *cluster.Cluster // nil with --data
+	server            server.Flags     // of the server whose directory --data names
 	at, path          string
 	dryRun, salvage   bool
 	sessions, replace bool
 	output            console.Format
 	above             int64
 	wait              time.Duration
+
+	cleared bool // the cluster's tree has been deleted
 }
 
 func newBackupRestoreCommand(env *cluster.Environment) *cobra.Command {
@@ -51,6 +55,11 @@ Clients are not served while this runs. Their sessions end, and their ephemeral 
 with them. The cluster goes on with much higher zxids, so fencing tokens only rise. If its
 log still says that clients have seen a later zxid, restore again with --above.
 
+With --data, no server runs. The command fills the empty data directory of one server of a
+new cluster, which --config, --zoocfg or --id names. Stop the old servers first. Afterwards,
+start this server, and the others without data. They serve clients once all voters run.
+No server starts from a directory whose restore has not finished; run the command again.
+
 With --path, only that subtree becomes what it was, while the cluster serves: znodes are
 created, set and deleted, and watches fire. Sessions and ephemeral znodes stay. See first
 what it would do with --dry-run. A continuous backup that is following this cluster needs
@@ -60,34 +69,12 @@ With --salvage, BACKUP is a damaged data directory. The command restores everyth
 the damage, and says what is lost. It does not change the directory.`,
 		Example: `  zabkeeper backup restore /backups/2026-01-31T04-00-00Z localhost:2181
   zabkeeper backup restore --replace --at '2026-01-31 12:34:56Z' /backups localhost:2181
+  zabkeeper backup restore --data /var/lib/zabkeeper --config /etc/zabkeeper/server.toml /backups
   zabkeeper backup restore --path /app --at '2026-01-31 12:34:56Z' --dry-run /var/lib/zabkeeper`,
 		Args: cobra.MatchAll(argumentsCheck(backupArgument, serversArgument), r.checkClusterName),
-		RunE: func(c *cobra.Command, args []string) (err error) {
-			spareMemory()
-			if r.target, err = cluster.WholeCluster(env, args[1:]); err != nil {
-				return err
-			}
-			if err := r.checkFlags(c.Flags().Changed); err != nil {
-				return err
-			}
-			until, last, err := parseTimeOrZxid(r.at, time.Now())
-			if err != nil {
-				return console.Exit(console.StatusUsage, fmt.Errorf("--at: %w", err))
-			}
-			state, err := readUntilShort(machine.Shortage(), func() (backup.Loaded, error) {
-				return r.read(c.Context(), args[0], until, last)
-			})
-			if err == nil {
-				err = state.Complete()
-			}
-			if err != nil {
-				return console.Exit(console.StatusFailed, err)
-			}
-			r.noteFormat(c.Context(), state)
-			if r.path != "" {
-				return console.Failed(r.restoreSubtree(c.Context(), state))
-			}
-			return console.Failed(r.restoreTree(c.Context(), state))
+		RunE: func(c *cobra.Command, args []string) error {
+			r.server.IDSet = c.Flags().Changed("id")
+			return r.run(c.Context(), c.Flags().Changed, args)
 		},
 	}
 	r.output.AddTo(c)
@@ -100,15 +87,58 @@ the damage, and says what is lost. It does not change the directory.`,
 	f.BoolVar(&r.replace, "replace", false, "delete what the cluster has")
 	f.Int64Var(&r.above, "above", 0, "go on above this `zxid`, which a client has seen")
 	f.DurationVar(&r.wait, "wait", migration.DefaultWait, "keep clients out until sessions with ephemeral znodes have run out, at most this long")
+	f.StringVar(&r.server.Data, "data", "", "fill this empty data `directory`, instead of a running cluster")
+	f.StringVar(&r.server.Settings, "config", "", "with --data: the server's settings in TOML")
+	f.StringVar(&r.server.ZooCfg, "zoocfg", "", "with --data: the server's zoo.cfg")
+	f.Uint32Var(&r.server.ID, "id", 0, "with --data: the server's number (default: from its settings, as in 'serve')")
 	addCertificateDirectory(c, env)
 	env.Cluster.AddTo(c)
 	flagcheck.Declare(c,
 		flagcheck.AddressAt(1),
 		flagcheck.With("path").Ignores("replace"),
+		flagcheck.With("data").Reads("data config zoocfg id at dry-run salvage sessions above wait output path replace server cluster"),
 		flagcheck.When("with --ca, --cert or their variables", namesCertificates).Ignores("tls-dir"),
-		flagcheck.MayBeEmpty("at path"),
+		flagcheck.MayBeEmpty("at path data config zoocfg"),
 	)
 	return c
+}
+
+func (r *restorer) run(ctx context.Context, given func(flag string) bool, args []string) (err error) {
+	spareMemory()
+	if err := r.checkDataFlags(given, args); err != nil {
+		return err
+	}
+	if !given("data") {
+		if r.target, err = cluster.WholeCluster(r.env, args[1:]); err != nil {
+			return err
+		}
+	}
+	if err := r.checkFlags(given); err != nil {
+		return err
+	}
+	until, last, err := parseTimeOrZxid(r.at, time.Now())
+	if err != nil {
+		return console.Exit(console.StatusUsage, fmt.Errorf("--at: %w", err))
+	}
+	load := func() (backup.Loaded, error) {
+		state, err := readUntilShort(machine.Shortage(), func() (backup.Loaded, error) { return r.read(ctx, args[0], until, last) })
+		if err != nil {
+			return state, err
+		}
+		return state, state.Complete()
+	}
+	if given("data") {
+		return console.Failed(r.restoreDirectory(ctx, load))
+	}
+	state, err := load()
+	if err != nil {
+		return console.Exit(console.StatusFailed, err)
+	}
+	r.noteFormat(ctx, state)
+	if r.path != "" {
+		return console.Failed(r.restoreSubtree(ctx, state))
+	}
+	return console.Failed(r.restoreTree(ctx, state))
 }
 
 func namesCertificates(l *flagcheck.Line) bool {
@@ -172,10 +202,12 @@ func (r *restorer) noteFormat(ctx context.Context, state backup.Loaded) {
 		return
 	}
 	if members := askMembers(ctx, r.target); len(members) > 0 && members[0].Format == 0 {
-		backupPrinter(r.env)("the backup has data format 3, which is off in this cluster and stays off; " +
-			"if ClickHouse needs it, run 'zabkeeper node format 3'")
+		backupPrinter(r.env)(format3StaysOff)
 	}
 }
+
+const format3StaysOff = "the backup has data format 3, which is off in this cluster and stays off; " +
+	"if ClickHouse needs it, run 'zabkeeper node format 3'"
 
 // noteNames says if Kerberos clients may have other rights here than in the backup's cluster. The server at address has just
 // answered, so the restore does not wait for a silent one.
@@ -223,27 +255,17 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 	copier := migration.NewCopier(ctx, cluster.DialOperator(r.target))
 	copier.Replace = r.replace
 	defer copier.Close()
-	restoration := migration.Restoration{Zxid: int64(state.Zxid), At: state.At, Above: max(r.above, int64(state.Highest)), Wait: r.wait, Say: backupPrinter(r.env)}
-	cleared := false
-	restoration.Fill = func(into zookeeper.Receiver) error {
-		cleared = true
-		defer console.ShowProgress(r.env.Stderr, func() string { return console.Copied(copier.Progress().Counts()) })()
-		return backup.Fill(state.Tree, r.sessions, into)
-	}
-	if !r.sessions {
-		restoration.Lease = time.Duration(state.Tree.LongestLease()) * time.Millisecond
-	}
 	var status wire.MirrorResponse
 	var err error
 	if r.dryRun {
 		status, err = copier.CheckEmpty()
 	} else {
-		err = copier.Restore(&restoration)
+		err = copier.Restore(r.restoration(state, copier))
 	}
 	if errors.Is(err, migration.ErrInUse) {
 		return errors.New("the cluster is not empty; --replace deletes what it has")
 	}
-	if err != nil && cleared && state.ArchivedCluster() != "" { // the archive may now end with the incomplete tree
+	if err != nil && r.cleared && state.ArchivedCluster() != "" { // the archive may now end with the incomplete tree
 		return fmt.Errorf("%w; run this again with --at %s", err, state.Zxid)
 	}
 	if err != nil {
@@ -259,11 +281,35 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 			"replaced_nodes": status.Nodes,
 		})
 	}
+	return r.printRestored(state, copier.Progress())
+}
+
+// restoration describes the restore of a whole tree through this copier.
+func (r *restorer) restoration(state backup.Loaded, copier *migration.Copier) *migration.Restoration {
+	restoration := &migration.Restoration{
+		Zxid:  int64(state.Zxid),
+		At:    state.At,
+		Above: max(r.above, int64(state.Highest)),
+		Wait:  r.wait,
+		Say:   backupPrinter(r.env),
+	}
+	restoration.Fill = func(into zookeeper.Receiver) error {
+		r.cleared = true
+		defer console.ShowProgress(r.env.Stderr, func() string { return console.Copied(copier.Progress().Counts()) })()
+		return backup.Fill(state.Tree, r.sessions, into)
+	}
+	if !r.sessions {
+		restoration.Lease = time.Duration(state.Tree.LongestLease()) * time.Millisecond
+	}
+	return restoration
+}
+
+func (r *restorer) printRestored(state backup.Loaded, copied migration.Progress) error {
 	if r.sessions {
-		restoration.Say(fmt.Sprintf("warning: clients that keep their sessions do not learn what was undone; restart those that have read or written since %s",
+		backupPrinter(r.env)(fmt.Sprintf("warning: clients that keep their sessions do not learn what was undone; restart those that have read or written since %s",
 			backup.FormatTime(state.At)))
 	}
-	nodes, sessions := copier.Progress().Counts()
+	nodes, sessions := copied.Counts()
 	return printResult(r.env.Stdout, r.output, console.Copied(nodes, sessions)+", as of "+backup.FormatTime(state.At), map[string]any{
 		"dry_run":  false,
 		"as_of":    backup.FormatTime(state.At),

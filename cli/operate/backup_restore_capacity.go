@@ -67,16 +67,23 @@ func readUntilShort(isShort func() bool, read func() (backup.Loaded, error)) (ba
 func checkCapacity(ctx context.Context, members []*remote.Self, treeBytes int64) error {
 	local := 0
 	for _, self := range members {
-		limit := self.TreeBytesMax
-		if limit > 0 && treeBytes > limit+limit/4 { // with its reserves, a full tree is somewhat above its limit
-			return fmt.Errorf("the backup's tree takes %s of memory, but that of %s may take only %s; nothing was changed; "+
-				"give the servers more memory, or raise tree_bytes_max", console.ByteText(treeBytes), self.Name(), console.ByteText(limit))
+		if err := checkTreeLimit(treeBytes, self.TreeBytesMax, self.Name()); err != nil {
+			return err
 		}
 		if cluster.IsHere(ctx, self.Address) {
 			local++
 		}
 	}
 	return checkSharedMemory(treeBytes, local, machine.SharedMemory())
+}
+
+// checkTreeLimit refuses a tree that exceeds a server's limit, which is 0 if it is unknown.
+func checkTreeLimit(treeBytes, limit int64, server string) error {
+	if limit == 0 || treeBytes <= limit+limit/4 { // with its reserves, a full tree is somewhat above its limit
+		return nil
+	}
+	return fmt.Errorf("the backup's tree takes %s of memory, but that of %s may take only %s; nothing was changed; "+
+		"give the servers more memory, or raise tree_bytes_max", console.ByteText(treeBytes), server, console.ByteText(limit))
 }
 
 // checkSharedMemory refuses a restore beside servers, unless their common memory holds a tree for each of them and one for the command.

@@ -42,7 +42,8 @@ func (d *Disk) checkAlone(state *replica.State, rec *zab.Recovered) (setAside st
 		znodes = writtenNodes(state, rec)
 	}
 	// The members have never changed if the founding record has them. Other servers may be bound to a cluster that had more.
-	unused := alone && znodes == 0 && configZxid.Counter() == 0 || cfg == nil && owner != d.opt.Server
+	// A restored directory is never unused, because even an empty tree has the zxids above those that clients have seen.
+	unused := alone && znodes == 0 && configZxid.Counter() == 0 && !cfg.AwaitsVoters() || cfg == nil && owner != d.opt.Server
 	switch {
 	case !unused && owner == d.opt.Server:
 		return "", nil

@@ -105,5 +105,17 @@ func (e *Engine) Why() string {
 	if e.opt.Self.ID >= roster.HelperNumbers { // a command that hears nobody would take a healthy cluster for a new one
 		return problem
 	}
+	if core.Configuration().AwaitsVoters() && core.Serving() {
+		return joinReasons(e.whyAwaitingVoters(), problem)
+	}
 	return joinReasons(e.why, e.whyNotCalling(), problem)
+}
+
+// whyAwaitingVoters says why a restored cluster serves no clients yet. Only its leader knows which servers are missing.
+func (e *Engine) whyAwaitingVoters() string {
+	awaited := "all other voters"
+	if request := e.replica.Core().TableRequest(); request != nil && len(request.Awaits) > 0 {
+		awaited = formatServers(request.Awaits)
+	}
+	return "the restored data has only one vote; waiting for " + awaited + " to start with the same node table and without data"
 }

@@ -43,6 +43,9 @@ func servesCopy(mode state.Mode) bool { return mode == state.Hidden || mode == s
 
 // wantedMode returns the mode in which this server should serve clients now.
 func (e *Engine) wantedMode() state.Mode {
+	if e.replica.Core().Configuration().AwaitsVoters() {
+		return state.Closed
+	}
 	if !e.canServe() {
 		if e.servesReadOnly() {
 			return state.ReadOnly

@@ -307,10 +307,10 @@ func (r *Roster) mayFollow(c *caller) bool {
 
 // YieldsTo reports whether this server must stop, because another one that it has dialled belongs to another cluster: it is
 // alone in its own, and the other server has a lower number, or is not alone. Call it only for a server that has just
-// started; a server that has run for a while keeps running in any case.
+// started; a server that has run for a while keeps running in any case. So does a restored one, to which the others are old servers.
 func (r *Roster) YieldsTo(id zxid.ServerID, cluster [16]byte) bool {
 	alone := len(r.inForce) == 1 && len(r.inForce[0].Members) == 1
-	if !alone || r.find(id).listed == nil {
+	if !alone || r.inForce[0].AwaitsVoters() || r.find(id).listed == nil {
 		return false
 	}
 	if cluster == noCluster || cluster == r.cluster {

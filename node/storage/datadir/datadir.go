@@ -94,6 +94,9 @@ func Open(fsys vfs.FS, dir string, o Options) (*Dir, error) {
 	d := &Dir{fs: fsys, dir: dir, program: o.Program, noFileIdentity: vfs.Unlinked(lock, path.Join(dir, lockFile))}
 	d.lock.Store(&lock)
 	err = d.checkFormat()
+	if err == nil && o.beginning == nil {
+		err = CheckRestoring(fsys, dir)
+	}
 	if err == nil {
 		err = d.finishSettingAside()
 	}

@@ -10,6 +10,7 @@
 //	starts/   a mark of each start, which package disk keeps
 //	log/      the write-ahead log
 //	snap/     snapshots
+//	restoring/   exists until a restore into the directory has finished; no server starts before that
 //	set-aside-…  files of a cluster that this server founded alone and no client has used, also in log/ and snap/
 //
 // The identity is the last file written when a directory is created. So a directory without one

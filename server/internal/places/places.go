@@ -46,6 +46,8 @@ type Settings struct {
 	ZooCfg bool
 	// Alternatives are the other data directories that the operator may have meant.
 	Alternatives []Alternative
+	// Restores says that the caller is the restore that has marked Data.
+	Restores bool
 }
 
 // Found says where a server keeps its log.
@@ -78,7 +80,7 @@ type search struct {
 func Find(settings Settings) (Found, error) { return newSearch(settings).find() }
 
 func (s *search) find() (Found, error) {
-	for _, step := range []func() error{s.checkNames, s.checkAlternatives, s.findLog, s.checkSnapshots} {
+	for _, step := range []func() error{s.checkRestoring, s.checkNames, s.checkAlternatives, s.findLog, s.checkSnapshots} {
 		if err := step(); err != nil {
 			return Found{}, err
 		}
@@ -125,6 +127,13 @@ func (s *search) warn(format string, args ...any) {
 
 func (s *search) caveat(format string, args ...any) {
 	s.found.Caveats = append(s.found.Caveats, fmt.Sprintf(format, args...))
+}
+
+func (s *search) checkRestoring() error {
+	if s.Restores {
+		return nil
+	}
+	return datadir.CheckRestoring(vfs.OS{}, s.Data)
 }
 
 // checkNames returns an error if something else has a name that the server needs.

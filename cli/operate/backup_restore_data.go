@@ -1,0 +1,100 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/migration"
+	"github.com/zabkeeper/zabkeeper/migration/backup"
+	"github.com/zabkeeper/zabkeeper/server"
+)
+
+// checkDataFlags refuses what cannot be combined with --data, or needs it. A mistake here could restore into a running cluster.
+func (r *restorer) checkDataFlags(given func(name string) bool, args []string) error {
+	switch {
+	case !given("data") && (given("config") || given("zoocfg") || given("id")):
+		return errors.New("--config, --zoocfg and --id describe the server of a data directory; name that with --data")
+	case !given("data"):
+		return nil
+	case r.server.Data == "":
+		return errors.New("--data is empty; name the directory to fill")
+	case given("config") && r.server.Settings == "", given("zoocfg") && r.server.ZooCfg == "":
+		return errors.New("the name of the settings file is empty")
+	case len(args) > 1 || given("server") || given("cluster"):
+		return errors.New("--data fills a directory without a running server, so it cannot be combined with the name of a cluster")
+	case given("path") || r.replace:
+		return errors.New("--data fills an empty directory with the whole tree, so it cannot be combined with --path or --replace")
+	}
+	return nil
+}
+
+// restoreDirectory fills a data directory. load reads the source.
+func (r *restorer) restoreDirectory(ctx context.Context, load func() (backup.Loaded, error)) error {
+	r.server.SourceVersion = console.SourceVersion()
+	r.server.Isolated = true
+	plan, err := server.PlanRestore(r.server)
+	if err != nil {
+		return err
+	}
+	say := backupPrinter(r.env)
+	for _, warning := range plan.Warnings {
+		say("warning: " + warning.String())
+	}
+	if r.dryRun {
+		return r.describeDirectory(plan, load)
+	}
+	var state backup.Loaded
+	var copied migration.Progress
+	err = plan.Restore(func(dial func(context.Context) (*client.Client, error)) (err error) {
+		if state, err = r.loadFor(plan, load); err != nil {
+			return err
+		}
+		copier := migration.NewCopier(ctx, dial)
+		defer copier.Close()
+		err = copier.Restore(r.restoration(state, copier))
+		copied = copier.Progress()
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	say("start this server, and the others without data; clients are served once all voters run")
+	return r.printRestored(state, copied)
+}
+
+// loadFor reads the source, and checks that this machine and the server can hold its tree.
+func (r *restorer) loadFor(plan *server.Plan, load func() (backup.Loaded, error)) (backup.Loaded, error) {
+	state, err := load()
+	if err != nil {
+		return state, err
+	}
+	if state.Tree.Format3() {
+		backupPrinter(r.env)(format3StaysOff)
+	}
+	if err := checkTreeLimit(state.Tree.Bytes(), plan.Config.TreeBytesMax, "this server"); err != nil {
+		return state, err
+	}
+	if checkSharedMemory(state.Tree.Bytes(), 1, machine.SharedMemory()) != nil {
+		return state, fmt.Errorf("the restore holds the backup's tree of %s twice, and this machine lacks the memory for that; "+
+			"run it on a larger machine, and copy the directory here", console.ByteText(state.Tree.Bytes()))
+	}
+	return state, nil
+}
+
+func (r *restorer) describeDirectory(plan *server.Plan, load func() (backup.Loaded, error)) error {
+	state, err := r.loadFor(plan, load)
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf("would fill %s with the state as of %s, which has %s", plan.Config.Data, backup.FormatTime(state.At),
+		console.Plural(state.Tree.NodeCount(), "node"))
+	return printResult(r.env.Stdout, r.output, text, map[string]any{
+		"dry_run": true,
+		"as_of":   backup.FormatTime(state.At),
+		"nodes":   state.Tree.NodeCount(),
+	})
+}

@@ -1,0 +1,23 @@
+package datadir
+
+import (
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+// RestoringDir exists in a data directory from the beginning of a restore to its success. The restore works in it.
+const RestoringDir = "restoring"
+
+// CheckRestoring returns an error if a restore into dir has begun, and has not finished. No server may start there, because empty
+// servers would found a cluster with an empty tree.
+func CheckRestoring(fsys vfs.FS, dir string) error {
+	mark := path.Join(dir, RestoringDir)
+	if names, _ := fsys.List(dir); !slices.Contains(names, RestoringDir) { // others report why it cannot be read
+		return nil
+	}
+	return fmt.Errorf("a restore into %s has not finished, and without it the servers could found a cluster with an empty tree; "+
+		"wait for 'zabkeeper backup restore --data', or run it again; to give the restore up, delete the folder %s", dir, mark)
+}

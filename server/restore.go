@@ -1,0 +1,189 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
+	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/server/internal/places"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// PlanRestore is Resolve for a restore into the data directory f.Data, which must be empty. Without settings, f.ID names the
+// server. It only reads.
+func PlanRestore(f Flags) (*Plan, error) {
+	p, err := resolveToRestore(f)
+	if err != nil {
+		return nil, err
+	}
+	if p.Join != "" || p.Config.StatefulSet != "" {
+		return nil, errors.New("these are the settings of a server that joins a running cluster; restore with those of a server in a node table")
+	}
+	if p.Table != nil && p.own() != nil && p.own().Observer {
+		return nil, fmt.Errorf("server %d is an observer; restore on a voter", p.own().Number())
+	}
+	return p, places.CheckEmpty(p.placeSettings())
+}
+
+func resolveToRestore(f Flags) (*Plan, error) {
+	if f.Settings != "" || f.ZooCfg != "" {
+		p, err := Resolve(f)
+		if err == nil {
+			p.warnOfOtherDirectory()
+		}
+		return p, err
+	}
+	if !f.IDSet {
+		return nil, errors.New("a data directory belongs to one server; name its settings with --config or --zoocfg, or its number with --id")
+	}
+	p := &Plan{Flags: f, Config: config.Defaults()}
+	p.Config.Data = f.Data
+	p.Config.ID = cmp.Or(f.ID, wire.NumberOfZero)
+	return p, makeAbsolute(p.Config)
+}
+
+// warnOfOtherDirectory warns if the settings alone would start the server from another directory.
+func (p *Plan) warnOfOtherDirectory() {
+	without := p.Flags
+	without.Data = ""
+	if other, err := Resolve(without); err == nil && !files.Same(other.Config.Data, p.Config.Data) && other.Config.Data != p.Config.Data {
+		p.Warnings = append(p.Warnings, config.Problem{
+			File: cmp.Or(p.Settings, p.ZooCfg),
+			What: fmt.Sprintf("the server's data directory is %s, and not %s", other.Config.Data, p.Config.Data),
+			Fix:  "start it with --data, or it will not find the restored data",
+		})
+	}
+}
+
+// Restore makes the plan's data directory the first one of a new cluster (design note "A restore without a server"). fill writes the
+// tree through the sessions that dial opens. No server starts from the directory until a call has succeeded.
+func (p *Plan) Restore(fill func(dial func(context.Context) (*client.Client, error)) error) error {
+	data := p.Config.Data
+	handOver := p.futureOwner()
+	lock, err := p.markRestoring()
+	if err != nil {
+		return withChownAdvice(err, data)
+	}
+	err = handOver() // a killed restore, too, must leave files that the server's user can read
+	if err == nil {
+		err = p.restoreMarked(fill)
+	}
+	err = errors.Join(err, handOver(), lock.Close())
+	if err == nil {
+		err = os.RemoveAll(filepath.Join(data, datadir.RestoringDir))
+	}
+	if err == nil {
+		err = vfs.OS{}.SyncDir(data)
+	}
+	if err != nil {
+		return fmt.Errorf("%w\nNo server starts from %s until this command has succeeded. To give the restore up, delete the folder %s",
+			err, data, filepath.Join(data, datadir.RestoringDir))
+	}
+	return nil
+}
+
+// markRestoring marks the directory durably. It returns a lock that keeps other restores out.
+func (p *Plan) markRestoring() (io.Closer, error) {
+	data := p.Config.Data
+	if err := ensureParent(data); err != nil {
+		return nil, err
+	}
+	if err := (vfs.OS{}).MkdirAll(data); err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	// A server that starts in this instant has either used the directory before the check, or finds the mark.
+	serverLock, err := vfs.OS{}.Lock(filepath.Join(data, "lock"))
+	if err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	defer serverLock.Close() //nolint:errcheck // the mark takes its place
+	if err := places.CheckEmpty(p.placeSettings()); err != nil {
+		return nil, err
+	}
+	mark := filepath.Join(data, datadir.RestoringDir)
+	if err := (vfs.OS{}).MkdirAll(mark); err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	_ = vfs.OS{}.SyncDir(filepath.Dir(data)) // a parent that cannot be read or synced has existed before
+	if err := (vfs.OS{}).SyncDir(data); err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	return vfs.OS{}.Lock(filepath.Join(mark, "lock"))
+}
+
+// restoreMarked fills a temporary server, and then writes its state into the data directory.
+func (p *Plan) restoreMarked(fill func(dial func(context.Context) (*client.Client, error)) error) error {
+	c := p.Config
+	staging := filepath.Join(c.Data, datadir.RestoringDir, "data")
+	if err := discardEarlierAttempt(c.Data, staging); err != nil {
+		return fmt.Errorf("remove what an earlier restore has left: %w", err)
+	}
+	settings := p.placeSettings()
+	settings.Restores = true
+	if settings.LogDir != "" { // otherwise it would be created only for root
+		if err := os.MkdirAll(settings.LogDir, 0o755); err != nil {
+			return fmt.Errorf("dataLogDir: %w", err)
+		}
+	}
+	_, logLock, err := places.Open(settings)
+	if err != nil {
+		return err
+	}
+	if logLock != nil {
+		defer logLock.Close() //nolint:errcheck // the process ends
+	}
+	n, err := openUnreachable(zxid.ServerID(c.ID), staging)
+	if err != nil {
+		return err
+	}
+	err = fill(func(ctx context.Context) (*client.Client, error) { return dialUnreachable(ctx, n) })
+	if err = errors.Join(n.Close(), err); err != nil {
+		return err
+	}
+	n.Locked(func(state *replica.State) { err = p.createRestored(state) })
+	return err
+}
+
+// discardEarlierAttempt removes the files of an interrupted restore. CheckEmpty has found that no server has started with them.
+func discardEarlierAttempt(data, staging string) error {
+	if err := os.Remove(filepath.Join(data, datadir.IdentityFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return errors.Join(datadir.Discard(vfs.OS{}, data), os.RemoveAll(staging))
+}
+
+// createRestored writes one snapshot and an empty log. So no moment of the directory's history has a partial tree.
+func (p *Plan) createRestored(state *replica.State) error {
+	members, err := zab.DecodeConfiguration(state.Config)
+	if err != nil {
+		return err
+	}
+	members.Table = zab.RestoredTable
+	state.Config = zab.AppendConfiguration(nil, members)
+	o := node.Options{
+		ID:           zxid.ServerID(p.Config.ID),
+		DataDir:      p.Config.Data,
+		Program:      p.SourceVersion,
+		SegmentBytes: p.Config.SegmentBytes,
+	}
+	directory := o.Disk()
+	directory.Incarnation = members.Members[0].Incarnation
+	asNewCluster := func() error { return realms.Store(p.Config.Data, realms.Mapped) }
+	return disk.Create(directory, &disk.Beginning{State: state, Ready: asNewCluster})
+}

@@ -1,0 +1,53 @@
+package server
+
+import (
+	"fmt"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+
+	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/server/internal/places"
+)
+
+// futureOwner returns a function that gives the data directory to the user of its server, if root restores it. Call it before the
+// directory is created.
+func (p *Plan) futureOwner() (handOver func() error) {
+	data := p.Config.Data
+	uid, gid, found := p.serversUser()
+	return func() error {
+		if os.Geteuid() != 0 || !found {
+			return nil
+		}
+		if err := places.HandOver(data, uid, gid); err != nil {
+			return fmt.Errorf("give %s to the server's user: %w", data, err)
+		}
+		return nil
+	}
+}
+
+// serversUser returns the owner of the data directory, or of its parent if it is missing. If that is root, it returns the user that
+// the packages create.
+func (p *Plan) serversUser() (uid, gid int, found bool) {
+	info, err := os.Stat(p.Config.Data)
+	if err != nil {
+		info, err = os.Stat(filepath.Dir(p.Config.Data))
+	}
+	if err == nil {
+		if uid, gid := machine.Owner(info); uid > 0 {
+			return uid, gid, true
+		}
+	}
+	name := "zabkeeper"
+	if p.ZooCfg != "" {
+		name = "zookeeper" // the server keeps ZooKeeper's service
+	}
+	packaged, err := user.Lookup(name)
+	if err != nil {
+		return 0, 0, false
+	}
+	uid, uidErr := strconv.Atoi(packaged.Uid)
+	gid, gidErr := strconv.Atoi(packaged.Gid)
+	return uid, gid, uidErr == nil && gidErr == nil
+}

@@ -91,7 +91,8 @@ func TestEveryFlagIsChecked(t *testing.T) {
 			_, isList := f.Value.(pflag.SliceValue)
 			repeated := check(flag+"="+pair[0], flag+"="+pair[1])
 			assert.Equal(t, !isList, strings.Contains(repeated, flag+" takes one value"), "%s %s", c.Name(), flag)
-			if f.Value.Type() == "string" && !slices.Contains(mayBeEmpty, f.Name) {
+			refusesEmpty := c.Name() == "restore" && slices.Contains([]string{"data", "config", "zoocfg"}, f.Name)
+			if f.Value.Type() == "string" && !slices.Contains(mayBeEmpty, f.Name) && !refusesEmpty {
 				assert.Contains(t, check(flag, ""), flag+" is empty", c.Name())
 			}
 		})

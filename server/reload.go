@@ -67,7 +67,7 @@ func newReloader(p *Plan, log zerolog.Logger) *reloader {
 		logins:   resolved.Config,
 		logLevel: p.Config.Log.Level,
 	}
-	r.last.Store(new(backlog))
+	r.last.Store(&backlog{Reload: diagnosis.Reload{SettingAmongUsers: len(p.Config.SASL.MisplacedSettings()) > 0}})
 	return r
 }
 
@@ -141,6 +141,9 @@ func (r *reloader) reloadSettings() reload.Result {
 		return r.refuse(err)
 	}
 	r.settingsFailure = ""
+	for _, warning := range c.SASL.MisplacedSettings() {
+		r.log.Warn().Msg(warning.String())
+	}
 	result := reload.Result{Outcome: reload.OK, Warnings: newWarnings(r.plan, next, policy.Rules)}
 	left := backlogOf(r.plan, next)
 	inForce := r.plan.policy.Load()

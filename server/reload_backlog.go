@@ -32,6 +32,7 @@ func backlogOf(started, next *Plan) *backlog {
 		ignored = append(ignored, "sasl.keep_unmapped_names")
 	}
 	left := new(backlog)
+	left.SettingAmongUsers = len(b.SASL.MisplacedSettings()) > 0
 	left.RestartPending = config.Changed(a, b, ignored...)
 	if a.DataLogDir != b.DataLogDir {
 		left.RestartPending = append(left.RestartPending, "dataLogDir")

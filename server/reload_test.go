@@ -121,3 +121,24 @@ func TestReloadOfAZooCfg(t *testing.T) {
 	write("jaas.conf", learner+fmt.Sprintf(module, "QuorumServer", `user_a="one"`))
 	require.Contains(t, r.reload().Reason, "keeps the old quorum.auth.*")
 }
+
+func TestSettingAmongUsersIsReportedUntilItIsMoved(t *testing.T) {
+	const users, setting = "[sasl.users]\nbob = 'pw'\n", "access_file = 'access.toml'\n"
+	dir := t.TempDir()
+	p, r := startedWith(t, writeSettings(t, dir, users+setting, "['/a']"))
+	status := func() string {
+		state := r.state()
+		return fmt.Sprint(state, state.Observations())
+	}
+	require.ErrorContains(t, p.Warnings, "move access_file above")
+	require.Contains(t, status(), "stands among the users")
+	require.NotContains(t, status(), "access_file")
+
+	writeSettings(t, dir, setting+users, "['/a']")
+	require.Equal(t, []string{"access_file"}, r.reload().Applied)
+	require.NotContains(t, status(), "stands among the users")
+
+	writeSettings(t, dir, setting+users+"http_address = ':7000'", "['/a']")
+	require.Contains(t, fmt.Sprint(r.reload().Warnings), "move http_address above")
+	require.Contains(t, status(), "stands among the users")
+}

@@ -11,6 +11,8 @@ type Reload struct {
 	Stale []string `json:"stale,omitempty"`
 	// RestartPending are the keys whose new values need a restart.
 	RestartPending []string `json:"restart_pending,omitempty"`
+	// SettingAmongUsers is set if a setting stands below a header of users. Its name is a secret, because it may be a login.
+	SettingAmongUsers bool `json:"setting_among_users,omitempty"`
 }
 
 // Failed reports whether the last reload has failed.
@@ -28,6 +30,9 @@ func (r *Reload) Observations() (all []Observation) {
 	}
 	if len(r.RestartPending) > 0 {
 		all = append(all, Observation{RestartPending, "the files have changed " + strings.Join(r.RestartPending, ", ")})
+	}
+	if r.SettingAmongUsers {
+		all = append(all, Observation{Reported, "a setting stands among the users, where it has no effect; 'zabkeeper config check' names it"})
 	}
 	return all
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/reload"
 	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/node"
 )
 
 // reloadRequests are the signals, and the programs that wait for their results.
@@ -163,6 +164,12 @@ func (r *reloader) reloadSettings() reload.Result {
 		result.Reason = fmt.Sprintf("until a restart, the server keeps the old %s, because %s",
 			strings.Join(left.Stale, ", "), cmp.Or(why, "a reload cannot change the logins between servers"))
 	}
+	if err := next.openKeys(); err != nil { // only now, because a revoked password must not wait for a certificate
+		r.log.Error().Err(err).Msg(unusableKeys)
+		left.Mistake = true
+		result.Outcome = reload.Failed
+		result.Reason = strings.TrimPrefix(result.Reason+"\n"+unusableKeys+": "+wording.Explain(err), "\n")
+	}
 	if r.setLogLevel(c.Log.Level) {
 		result.Applied = append(result.Applied, "log.level")
 	}
@@ -173,6 +180,16 @@ func (r *reloader) reloadSettings() reload.Result {
 	}
 	r.log.Info().Str("log_level", c.Log.Level).Msg("settings reloaded")
 	return result
+}
+
+const unusableKeys = "the server could not start with these files"
+
+// openKeys returns an error if a certificate, secret or keytab of the settings would prevent a start.
+func (p *Plan) openKeys() error {
+	if _, err := authOptions(p.Config, nil); err != nil || p.Table == nil {
+		return err
+	}
+	return (&encryption{c: p.Config, log: zerolog.Nop()}).apply(new(node.Options), p.Table)
 }
 
 // refuse leaves a file with mistakes to the next signal, because an operator may save it several times while correcting it.

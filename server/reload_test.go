@@ -96,6 +96,18 @@ func TestReloadComparesWithWhatIsInForce(t *testing.T) {
 	require.Equal(t, reload.Failed, reloadWith("sasl.users = {a = 'one'}\nx509.enabled = true").Outcome)
 }
 
+// The restart that such a change needs would fail.
+func TestReloadFailsOnAnUnusableCertificate(t *testing.T) {
+	dir := t.TempDir()
+	_, r := startedWith(t, writeSettings(t, dir, "sasl.users = {a = 'one'}", ""))
+	writeSettings(t, dir, "sasl.users = {a = 'two'}\n[tls]\nunified = true\ncertificate = 'access.toml'", "no certificate")
+	result := r.reload()
+	require.Equal(t, reload.Failed, result.Outcome)
+	require.Contains(t, result.Reason, "TLS for clients")
+	require.Equal(t, []string{"sasl.users"}, result.Applied)
+	require.True(t, r.state().Mistake)
+}
+
 func TestReloadOfAZooCfg(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) {

@@ -24,7 +24,7 @@ func (r *Reload) Observations() (all []Observation) {
 	case r == nil:
 		return nil
 	case r.Mistake:
-		all = append(all, Observation{ReloadFailed, "a file has a mistake or cannot be read, so all settings stay as they were"})
+		all = append(all, Observation{ReloadFailed, "a file has a mistake or cannot be read, which may also prevent a start"})
 	case len(r.Stale) > 0:
 		all = append(all, Observation{ReloadFailed, "until a restart, it keeps the old " + strings.Join(r.Stale, ", ")})
 	}

@@ -45,6 +45,7 @@ var guides = map[string]string{
 	"simulate":      "../internals/correctness.md#the-simulator",
 	"status":        "../operate/monitoring.md",
 	"top":           "../operate/clients.md",
+	"trace":         "../internals/walkthrough.md",
 	"watch":         "command-line.md#watch",
 }
 

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,9 +17,7 @@ import (
 // Top sends a request about clients to the first server that accepts this user as an operator. So a server that
 // hangs causes little delay, and only one carries the request out.
 func (c *Cluster) Top(ctx context.Context, r top.Request) (*top.Answer, error) {
-	if c.scheme != "" && c.scheme != "sasl" { // a SASL login needs a session
-		r.Login = &top.Login{Scheme: c.scheme, Credentials: c.credentials}
-	}
+	r.Login = cmp.Or(c.topLogin(), r.Login)
 	server, err := c.topServer(ctx, r)
 	if err != nil {
 		return nil, err
@@ -32,6 +31,14 @@ func (c *Cluster) Top(ctx context.Context, r top.Request) (*top.Answer, error) {
 		return nil, console.Failed(errors.New(wording.PrintableLine(fmt.Sprintf("%s: %s", server, Reason(err)))))
 	}
 	return a, nil
+}
+
+// topLogin returns the user's login, or nil if a request cannot carry it.
+func (c *Cluster) topLogin() *top.Login {
+	if c.scheme == "" || c.scheme == "sasl" { // a SASL login needs a session
+		return nil
+	}
+	return &top.Login{Scheme: c.scheme, Credentials: c.credentials}
 }
 
 func (c *Cluster) askTop(ctx context.Context, server string, r top.Request, timeout time.Duration) (*top.Answer, error) {
@@ -89,6 +96,9 @@ func (c *Cluster) checkInTurn(ctx context.Context, check top.Request, timeout ti
 func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) {
 	// It is usual that all servers but the local one refuse, so they do not log it.
 	check := top.Request{Op: top.OpCheck, Login: r.Login, Quiet: true}
+	if r.Op == top.OpTrace {
+		check.Op = top.OpTrace // which a server also refuses if it is too old
+	}
 	results := c.checkInTurn(ctx, check, max(AskTime, r.Timeout()))
 	reasons, refusing, unsupported := map[string]string{}, "", false
 	causes := map[string]error{}
@@ -110,6 +120,8 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 	}
 	unreachable := c.unreachable(reasons, causes)
 	switch {
+	case unsupported && r.Op == top.OpTrace: // the one server that accepts this user may be too old
+		return "", console.Failed(errors.New(unreachable.describe("trace through")))
 	case refusing != "":
 		if check.Quiet = r.Quiet; !r.Quiet {
 			_, _ = c.askTop(ctx, refusing, check, AskTime) // ask again without Quiet, so that the server logs the refusal

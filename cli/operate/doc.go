@@ -9,6 +9,6 @@ import (
 
 // Commands returns the commands for a running cluster.
 func Commands(env *cluster.Environment) []*cobra.Command {
-	return append(env.Connecting(newStatusCommand(env), newWordCommand(env), newNodeCommand(env)),
+	return append(env.Connecting(newStatusCommand(env), newTraceCommand(env), newWordCommand(env), newNodeCommand(env)),
 		newTopCommand(env), newBalanceCommand(env), newBackupCommand(env), newHistoryCommand(env), newLauncherCommand(env))
 }

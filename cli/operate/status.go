@@ -73,15 +73,10 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 			if local {
 				return checkLocal(ctx, env, target.At([]string{named[0].Address}), timeout)
 			}
-			source := &statusSource{cluster: target, timeout: timeout, mayBePlain: nodes != "" && env.Cluster.InheritsTLS()}
+			source := newStatusSource(env, target, nodes, timeout)
 			ask := source.servers
 			table := target.Table()
-			servers := ask(ctx, named)
-			if nodes == "" {
-				servers = withOthers(ctx, source.asker(), servers, table)
-			} else {
-				servers = source.withLeader(ctx, servers, table)
-			}
+			servers := source.find(ctx, named, table, nodes != "")
 			if isInstalled := nodes == "" && table != nil; isInstalled { // the table is that of the package's service
 				servers = adviseForService(servers)
 				ask = func(ctx context.Context, known []diagnosis.Server) []diagnosis.Server {

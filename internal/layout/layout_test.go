@@ -53,7 +53,7 @@ var allowedImports = map[string][]string{
 	"node/internal/flow":          {},
 	"node/state":                  {"node/internal/serving", "node/internal/window", "node/replica", "zab"},
 	"node/clients":                {"internal/access", "internal/catchup", "internal/policy", "internal/diagnosis", "internal/memberlist", "node/internal", "node/auth", "node/latency", "node/state", "node/worker", "tree", "wire", "zab"},
-	"node/engine":                 {"internal/refusal", "internal/sasl/peerlogin", "internal/diagnosis", "node/internal/serving", "node/internal/snapshotrule", "node/internal/window", "internal/role", "node/disk", "node/internal/digests", "node/internal/roster", "node/latency", "node/peer", "node/replica", "node/state", "node/storage", "node/worker", "election", "tree", "wire", "zab"},
+	"node/engine":                 {"internal/refusal", "internal/sasl/peerlogin", "internal/diagnosis", "internal/tracing", "node/internal/serving", "node/internal/snapshotrule", "node/internal/window", "internal/role", "node/disk", "node/internal/digests", "node/internal/roster", "node/latency", "node/peer", "node/replica", "node/state", "node/storage", "node/worker", "election", "tree", "wire", "zab"},
 	"node/disk":                   {"internal/remedy", "node/replica", "node/storage", "tree", "zab"},
 	"node/peer":                   {"internal/refusal", "internal/errno", "internal/resolver", "internal/sasl/peerlogin", "internal/sasl/realms", "internal/socket", "election", "zab"},
 	"node/storage/vfs":            {"internal/durable", "internal/errno"},

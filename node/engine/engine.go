@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/internal/tracing"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/internal/snapshotrule"
@@ -125,6 +126,8 @@ type Engine struct {
 	peers    Peers
 	wake     func(now bool)
 	Counters Counters
+	// Recorder has the recent messages between this server and the others, while an operator traces them.
+	Recorder tracing.Recorder
 
 	inbox      inbox
 	log        logWriter

@@ -4,29 +4,47 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/internal/leaderport"
+	"github.com/zabkeeper/zabkeeper/internal/tracing"
 	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// At level trace, a server logs each message that it sends to or receives from another server: its name, both
-// servers, an epoch and a counter. It never logs a message's bytes, which hold the clients' data.
+// Each message that a server sends to or receives from another server passes through this file, if anyone wants to see it. At
+// level trace, the log gets its name, both servers, an epoch and a counter. For 'zabkeeper trace', the Recorder also gets its
+// operations and paths. Neither gets a message's bytes, which hold the clients' data.
 
-// tracing is asked once for a batch of messages, so that a server pays nothing for each of them at other levels.
-func (e *Engine) tracing() bool {
+// tracing is asked once for a batch of messages, so that a server usually pays nothing for each of them.
+func (e *Engine) tracing() bool { return e.logsMessages() || e.Recorder.Watched() }
+
+func (e *Engine) logsMessages() bool {
 	return e.opt.Log.GetLevel() <= zerolog.TraceLevel && zerolog.GlobalLevel() <= zerolog.TraceLevel
 }
 
-// trace logs one message. It adds the detail unless its value is 0.
-func (e *Engine) trace(name string, from, to zxid.ServerID, z zxid.Zxid, detail string, value int) {
-	e.opt.Log.Trace().Uint32("from", uint32(from)).Uint32("to", uint32(to)).
+// traced returns the description of a message, as far as all kinds have it.
+func (e *Engine) traced(name string, from, to zxid.ServerID) tracing.Message {
+	return tracing.Message{
+		From:     uint32(from),
+		To:       uint32(to),
+		Received: from != e.opt.Self.ID,
+		Name:     name,
+	}
+}
+
+// logMessage logs one message. It adds the detail unless its value is 0.
+func (e *Engine) logMessage(t *tracing.Message, detail string, value int) {
+	z := zxid.Zxid(t.Zxid)
+	e.opt.Log.Trace().Uint32("from", t.From).Uint32("to", t.To).
 		Uint32("epoch", uint32(z.Epoch())).Uint64("counter", uint64(z.Counter())).
 		Func(func(line *zerolog.Event) {
 			if value != 0 {
 				line.Int(detail, value)
 			}
-		}).Msg(name)
+		}).Msg(t.Name)
 }
 
 func (e *Engine) traceSent(rd *replica.Ready) {
@@ -45,36 +63,140 @@ func (e *Engine) traceReceived(link zab.LinkID, messages []*zab.Message) {
 }
 
 func (e *Engine) traceElection(from, to zxid.ServerID, m *election.Message) {
-	e.trace(m.Kind.String(), from, to, m.Last, "leader", int(m.Leader))
+	t := e.traced(m.Kind.String(), from, to)
+	t.Zxid = uint64(m.Last)
+	t.Periodic = m.Kind == election.Heartbeat
+	e.logMessage(&t, "leader", int(m.Leader))
+	// The transport drops messages for a server that is down. If one arrives all the same, its receiver records it.
+	if e.Recorder.Watched() && (t.Received || e.peers.Hears(to)) {
+		e.Recorder.Add(&t)
+	}
 }
 
-// traceMessage logs the zxid that a message is about. A proposal is about its last record, as the acknowledgement
-// that answers it. A message about an epoch has counter 0.
 func (e *Engine) traceMessage(from, to zxid.ServerID, m *zab.Message) {
+	t := e.traced(replica.KindName(m.Kind), from, to)
+	t.Periodic = isPeriodic(m.Kind)
+	records := e.Recorder.Records(t.Periodic)
+	if records || e.logsMessages() {
+		t.Zxid = uint64(e.subjectOf(m))
+		describeRecords(&t, m.Runs)
+		e.logMessage(&t, "records", t.Transactions)
+	}
+	switch {
+	case from == 0 || to == 0 || m.Kind == zab.Arriving: // the link has ended, or the transport has made this message up
+	case records:
+		if m.Kind == replica.TransactionRequest {
+			describeRequests(&t, m.Payload)
+		}
+		e.Recorder.Add(&t)
+	default:
+		e.Recorder.Count(&t)
+	}
+}
+
+func (e *Engine) traceSnapshot(from, to zxid.ServerID, z zxid.Zxid) {
+	t := e.traced("snapshot", from, to)
+	t.Zxid = uint64(z)
+	e.logMessage(&t, "", 0)
+	if e.Recorder.Watched() && from != 0 {
+		e.Recorder.Add(&t)
+	}
+}
+
+// isPeriodic reports whether servers send a kind of message although their clients do nothing. They ask for read indexes to keep
+// the leases of idle sessions.
+func isPeriodic(k zab.Kind) bool {
+	switch uint8(k) {
+	case leaderport.Ping, leaderport.Pong, leaderport.SessionTouch, leaderport.ReadRequest, leaderport.ReadGrant,
+		leaderport.DigestRequest, leaderport.DigestReport:
+		return true
+	}
+	return false
+}
+
+// subjectOf returns the zxid that a message without records is about. A message about an epoch has counter 0.
+func (e *Engine) subjectOf(m *zab.Message) zxid.Zxid {
 	subject := max(m.Zxid, m.Commit)
 	switch {
 	case m.Kind == zab.NackEpoch:
-		subject = zxid.New(m.Accepted, 0)
+		return zxid.New(m.Accepted, 0)
 	case m.Kind == zab.NewEpoch, subject == 0 && m.Epoch != 0:
-		subject = zxid.New(m.Epoch, 0)
+		return zxid.New(m.Epoch, 0)
 	case subject == 0 && m.Kind >= zab.PassThrough:
-		subject = zxid.New(e.replica.Core().Last().Epoch(), 0)
+		return zxid.New(e.replica.Core().Last().Epoch(), 0)
 	}
-	records := 0
-	for _, run := range m.Runs {
+	return subject
+}
+
+// describeRecords adds the records of a proposal. It is about the last one, as the acknowledgement that answers it.
+func describeRecords(t *tracing.Message, runs [][]byte) {
+	for _, run := range runs {
 		for {
 			r, err := record.Decode(run)
 			if err != nil {
 				break // the end of the run
 			}
-			subject = r.Zxid
-			records++
+			t.Zxid = uint64(r.Zxid)
+			t.Transactions++
+			if r.Kind == record.Transaction {
+				describeTransaction(t, r.Body(), r.Zxid)
+			} else {
+				t.AddOperation(tracing.Operation{Op: r.Kind.String(), Zxid: uint64(r.Zxid)}, nil)
+			}
 			run = run[len(r.Raw):]
 		}
 	}
-	e.trace(replica.KindName(m.Kind), from, to, subject, "records", records)
 }
 
-func (e *Engine) traceSnapshot(from, to zxid.ServerID, z zxid.Zxid) {
-	e.trace("snapshot", from, to, z, "", 0)
+// describeRequests adds the transactions that a follower forwards.
+func describeRequests(t *tracing.Message, framed []byte) {
+	tree.EachFramed(framed, func(encoded []byte) {
+		t.Transactions++
+		describeTransaction(t, encoded, 0)
+	})
+}
+
+// describeTransaction adds the operations of an encoded transaction, as far as t takes them.
+func describeTransaction(t *tracing.Message, encoded []byte, z zxid.Zxid) {
+	if t.Cut {
+		return
+	}
+	var txn tree.Transaction
+	if tree.DecodeTransaction(encoded, &txn) != nil {
+		t.AddOperation(tracing.Operation{Op: "unreadable", Zxid: uint64(z)}, nil)
+		return
+	}
+	operation := tracing.Operation{Op: operationName(&txn), Zxid: uint64(z)}
+	hasSteps := false
+	for step := range txn.Steps {
+		hasSteps = true
+		if txn.Op == tree.OpMulti {
+			operation.Op = stepName(step.Op)
+			operation.Multi = true
+		}
+		if !t.AddOperation(operation, step.Path) {
+			return
+		}
+	}
+	if !hasSteps {
+		t.AddOperation(operation, nil)
+	}
+}
+
+func operationName(txn *tree.Transaction) string {
+	switch {
+	case txn.IsBarrier():
+		return "barrier"
+	case txn.Op == tree.OpCreate2:
+		return stepName(wire.OpCreate2)
+	}
+	return txn.Op.String()
+}
+
+// stepName calls create2 a create, from which it differs only in its reply.
+func stepName(op wire.OpCode) string {
+	if op == wire.OpCreate2 {
+		op = wire.OpCreate
+	}
+	return op.String()
 }

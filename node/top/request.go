@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/tracing"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -27,6 +28,7 @@ const (
 	OpSlow    Op = "slow"    // the Target, to Rate for ForMs
 	OpRelease Op = "release" // the Target, which was slowed
 	OpToken   Op = "token"   // creates a token with which a browser sees reports and owners for TokenTime
+	OpTrace   Op = "trace"   // the messages between the servers; without Request.Trace, like OpCheck
 
 	opSlowed Op = "slowed" // only between servers
 )
@@ -45,6 +47,8 @@ type Request struct {
 	// Token is set by the web page, which is itself an operator, when it asks on behalf of a browser. The server then also
 	// checks that the token is valid.
 	Token string `json:"token,omitempty"`
+	// Trace is for OpTrace. Only 'zabkeeper trace' can set it.
+	Trace *tracing.Request `json:"trace,omitempty"`
 }
 
 // Login is what a client would send in an auth request.
@@ -90,7 +94,7 @@ func (r *Request) Check() error {
 		return fmt.Errorf("the timeout must be between 1ms and %v", timeoutMax)
 	}
 	switch r.Op {
-	case OpCheck, OpToken, opSlowed:
+	case OpCheck, OpToken, OpTrace, opSlowed:
 		return nil
 	case OpReport:
 		return r.Query.withDefaults().check()
@@ -102,8 +106,11 @@ func (r *Request) Check() error {
 	case OpEnd, OpSlow, OpRelease:
 		return r.checkTarget()
 	}
-	return fmt.Errorf("this server does not know the operation %.20q", r.Op)
+	return fmt.Errorf("%s %.20q", unknownOperation, r.Op)
 }
+
+// unknownOperation must stay as it is, because it shows that a server has an earlier release.
+const unknownOperation = "this server does not know the operation"
 
 func (r *Request) checkTarget() error {
 	t, err := ParseTarget(r.Target)
@@ -141,6 +148,8 @@ type Answer struct {
 	Owner   *Owner        `json:"owner,omitempty"`
 	Count   int           `json:"count,omitempty"` // sessions that ended, connections that are slowed, or servers that released them
 	Token   string        `json:"token,omitempty"` // the result of OpToken
+
+	Trace []tracing.Batch `json:"trace,omitempty"` // the result of OpTrace, with a batch for each member
 
 	Error string `json:"error,omitempty"`
 	Kind  string `json:"kind,omitempty"` // the text of ErrNotOperator or ErrNotFound
@@ -225,6 +234,8 @@ func Ask(ctx context.Context, nc net.Conn, r Request) (*Answer, error) {
 		return nil, &refusedError{strings.TrimSpace(text), ErrUnsupported}
 	case json.Unmarshal([]byte(text), &a) != nil:
 		return nil, ErrUnsupported
+	case r.Op == OpTrace && lacksOperation(a.Error):
+		return nil, &refusedError{tracing.TooOld, ErrUnsupported}
 	case a.Error != "":
 		return nil, a.err()
 	}

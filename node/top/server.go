@@ -69,6 +69,9 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*An
 	malformed := json.Unmarshal([]byte(line), &q.Request)
 	login := cmp.Or(q.Login, &Login{})
 	if err := c.Operator(login.Scheme, []byte(login.Credentials), q.Quiet); err != nil {
+		if q.Op == OpTrace {
+			return nil, &refusedError{"only operators may trace the servers: " + err.Error(), ErrNotOperator}
+		}
 		return nil, fmt.Errorf("%w: %w", ErrNotOperator, err)
 	}
 	if malformed != nil {
@@ -79,7 +82,8 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*An
 			return nil, err
 		}
 	}
-	if err := q.Check(); err != nil || q.Op == OpCheck {
+	isCheck := q.Op == OpCheck || q.Op == OpTrace && q.Trace == nil
+	if err := q.Check(); err != nil || isCheck {
 		return &Answer{}, err
 	}
 	q.Login = nil // secrets stay on this server
@@ -99,6 +103,8 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*An
 		return s.owner(ctx, &q, others)
 	case OpEnd:
 		return s.end(ctx, &q, others)
+	case OpTrace:
+		return s.trace(ctx, &q, others), nil
 	default:
 	}
 	own := s.timeOwnAnswer(func() *Answer { return s.carryOut(ctx, &q) })
@@ -130,6 +136,9 @@ func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []
 	}
 	if err != nil {
 		return encode(failure(err))
+	}
+	if q.Op == OpTrace {
+		return s.answerTrace(q.Trace)
 	}
 	if q.Op != OpReport {
 		return encode(s.withRole(s.carryOut(ctx, &q)))
@@ -176,8 +185,10 @@ func decode(payload []byte, v any) error {
 			return nil
 		}
 	}
-	return errors.New("a message between the servers is malformed")
+	return errMalformed
 }
+
+var errMalformed = errors.New("a message between the servers is malformed")
 
 // member is another server of the cluster.
 type member struct {

@@ -31,7 +31,7 @@ var notRunnable = []struct {
 }
 
 // longRunning are commands that run until a person stops them. Readers run them in another terminal.
-var longRunning = regexp.MustCompile(`^(ZABKEEPER_\S+ |sudo -u \S+ )?zabkeeper (serve|balance|follow|watch|elect /|bench --workload failover|.* --(watch|every|continuous)\b)[^&|]*(#.*)?$|^go run ./examples/(lock|service|settings)`)
+var longRunning = regexp.MustCompile(`^(ZABKEEPER_\S+ |sudo -u \S+ )?zabkeeper (serve|balance|follow|watch|elect /|bench --workload failover|.* --(watch|every|continuous)\b)[^&|]*(#.*)?$|^(bin/)?zabkeeper trace$|^go run ./examples/(lock|service|settings)`)
 
 // quoted matches text in single quotes, which a command only passes on, for example to ssh.
 var quoted = regexp.MustCompile(`'[^']*'`)

@@ -93,6 +93,11 @@ func mayStop(e *entry) {
 	e.follow(e.servers[2])
 }
 
+// traceOneWrite fails unless the trace shows a write within a minute.
+const traceOneWrite = `zabkeeper trace >trace.txt 2>&1 & tracer=$!
+for i in $(seq 120); do zabkeeper set /app traced; grep -q 'proposal *setData /app' trace.txt && break; sleep 0.5; done
+kill $tracer; wait $tracer; cat trace.txt; grep -q 'tracing servers 1, 2, 3' trace.txt && grep -q 'proposal *setData /app' trace.txt`
+
 // toolsCauseNoWarning uses a healthy cluster in all ordinary ways. Only a pause, which shows that this machine is overloaded, excuses a warning.
 func toolsCauseNoWarning(e *entry) {
 	before := map[*host]int{}
@@ -102,6 +107,9 @@ func toolsCauseNoWarning(e *entry) {
 	e.awaitHealthy()
 	e.workstation.run("zabkeeper create /app; zabkeeper word srvr; zabkeeper status --nodes nodes.txt --may-stop 1; zabkeeper node list")
 	e.servers[1].run("zabkeeper top --once; zabkeeper word mntr; zabkeeper status --local; zabkeeper get /app; curl -sS localhost:7000/metrics")
+	for _, h := range []*host{e.workstation, e.servers[1]} {
+		h.run(traceOneWrite)
+	}
 	logged := ""
 	for h, length := range before {
 		logged += h.log()[length:]

@@ -87,7 +87,7 @@ var localCommands = map[string]string{
 }
 
 // services run until a signal ends them, which is their normal end.
-var services = []string{"balance", "container", "follow", "lead", "serve", "watch"}
+var services = []string{"balance", "container", "follow", "lead", "serve", "trace", "watch"}
 
 // commandNames returns all commands below a parent, as a shell completes them.
 func commandNames(t *testing.T, parent ...string) (names []string) {

@@ -1,0 +1,120 @@
+package timeline
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/leaderport"
+	"github.com/zabkeeper/zabkeeper/internal/serverzero"
+	"github.com/zabkeeper/zabkeeper/internal/tracing"
+	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Layout says how to print the messages of a cluster.
+type Layout struct {
+	Servers int  // how many it has, for the width of the columns
+	HasZero bool // see package serverzero
+}
+
+// line is a message, or the same message from or to several servers.
+type line struct {
+	from, to []uint32
+	content
+}
+
+type content struct {
+	zxid       zxid.Zxid
+	name       string
+	operations string
+}
+
+// Text returns the messages as lines, in the format of examples/broadcast.
+func (l Layout) Text(messages []tracing.Message) string {
+	var lines []line
+	for i := range messages {
+		lines = merge(lines, &messages[i])
+	}
+	width := max(3, 2*l.Servers-3) // for all servers but one, with commas
+	zxidWidth := 0
+	for _, next := range lines {
+		zxidWidth = max(zxidWidth, len(pair(next.zxid)))
+	}
+	var text strings.Builder
+	for _, next := range lines {
+		row := fmt.Sprintf("%*s -> %-*s %-*s %-24s %s", width+2, l.list(next.from), width, l.list(next.to),
+			zxidWidth, pair(next.zxid), next.name, next.operations)
+		text.WriteString(wording.PrintableLine(strings.TrimRight(row, " ")) + "\n")
+	}
+	return text.String()
+}
+
+func pair(z zxid.Zxid) string { return fmt.Sprintf("(%d,%d)", z.Epoch(), z.Counter()) }
+
+// list returns the numbers of servers as people know them.
+func (l Layout) list(servers []uint32) string {
+	var words []string
+	for _, number := range slices.Sorted(slices.Values(servers)) {
+		words = append(words, fmt.Sprint(serverzero.Shown(number, l.HasZero)))
+	}
+	return strings.Join(words, ",")
+}
+
+// mergeDistance is over how many lines a message may move up to its like.
+const mergeDistance = 8
+
+// merge adds a message to an earlier line with the same content and the same sender or receiver, or else to the end. It never
+// moves above a message to its sender, which may be its cause, or above an earlier one on its own way.
+func merge(lines []line, m *tracing.Message) []line {
+	from, to := []uint32{m.From}, []uint32{m.To}
+	next := line{from, to, content{zxid.Zxid(m.Zxid), m.Name, operationsText(m)}}
+	for i := len(lines) - 1; i >= max(0, len(lines)-mergeDistance); i-- {
+		earlier := &lines[i]
+		mayBeCause := slices.Contains(earlier.to, m.From)
+		sameWay := slices.Contains(earlier.from, m.From) && slices.Contains(earlier.to, m.To)
+		switch {
+		case mayBeCause || sameWay:
+			return append(lines, next)
+		case earlier.content != next.content:
+		case slices.Equal(earlier.from, from):
+			earlier.to = append(earlier.to, m.To)
+			return lines
+		case slices.Equal(earlier.to, to):
+			earlier.from = append(earlier.from, m.From)
+			return lines
+		}
+	}
+	return append(lines, next)
+}
+
+func operationsText(m *tracing.Message) string {
+	if m.Name == leaderport.Name(leaderport.Proposal) && m.Transactions == 0 {
+		return "(empty)" // it begins a synchronization
+	}
+	var parts []string
+	for _, o := range m.Operations {
+		text := o.Op
+		if o.Multi {
+			text = "multi " + text
+		}
+		if o.Path != "" {
+			text += " " + pathText(o.Path)
+		}
+		parts = append(parts, text)
+	}
+	if m.Cut {
+		parts = append(parts, fmt.Sprintf("… (%s)", wording.Plural(m.Transactions, "transaction")))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// pathText quotes a path that could control a terminal, or be taken for several operations.
+func pathText(path string) string {
+	quoted := strconv.Quote(path)
+	if quoted != `"`+path+`"` || strings.ContainsAny(path, " ,") {
+		return quoted
+	}
+	return path
+}

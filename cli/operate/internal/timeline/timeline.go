@@ -1,0 +1,154 @@
+// Package timeline merges what several servers have recorded into one list of messages, and prints that list.
+//
+// Contract.
+//
+//   - A message appears once, although its sender and its receiver both record it. Either record is enough.
+//   - Messages are in the order of their servers' clocks. If those are one clock, a cause precedes its effect.
+//   - Memory is bounded. The package has no clock, and counts time in rounds: each call of Add is one.
+package timeline
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/leaderport"
+	"github.com/zabkeeper/zabkeeper/internal/tracing"
+)
+
+// Timeline takes the batches of all servers, round by round. Its zero value is ready.
+type Timeline struct {
+	// held are the records of the last round that are not released yet. The servers answer at different moments, so the cause
+	// of a message may come one round after that message.
+	held []tracing.Message
+	ends unmatched
+
+	// lossy has the servers whose messages were missed lately. Those are counted, so their receivers must not show them too.
+	lossy       map[uint32]bool
+	roundsWhole int // since a batch was incomplete
+}
+
+// lossyRounds is how long it takes until both records of a missed message have passed.
+const lossyRounds = 3
+
+// Add takes the batches of one round. It returns the messages whose place is certain now, and how many were missed.
+func (t *Timeline) Add(batches []tracing.Batch) (messages []tracing.Message, missed uint64) {
+	// Everything that happened before the newest held record has been fetched by now.
+	certainUntil := int64(math.MinInt64)
+	for i := range t.held {
+		certainUntil = max(certainUntil, t.held[i].TimeNs)
+	}
+	for i := range batches {
+		t.held = append(t.held, batches[i].Messages...)
+		missed += batches[i].Missed
+	}
+	t.noteLosses(batches)
+	t.ends.age()
+	return t.release(certainUntil), missed
+}
+
+// Flush returns the remaining messages, when no further round is to be expected soon.
+func (t *Timeline) Flush() []tracing.Message { return t.release(math.MaxInt64) }
+
+func (t *Timeline) noteLosses(batches []tracing.Batch) {
+	t.roundsWhole++
+	for i := range batches {
+		b := &batches[i]
+		if b.Missed > 0 || b.More {
+			t.roundsWhole = 0
+		}
+		if b.Missed == 0 {
+			continue
+		}
+		if t.lossy == nil {
+			t.lossy = map[uint32]bool{}
+		}
+		t.lossy[b.Server] = true
+	}
+	if t.roundsWhole > lossyRounds {
+		t.lossy = nil
+	}
+}
+
+// release returns the held messages up to a time, without second records.
+func (t *Timeline) release(until int64) (messages []tracing.Message) {
+	slices.SortStableFunc(t.held, func(a, b tracing.Message) int { return cmp.Compare(a.TimeNs, b.TimeNs) })
+	n := 0
+	for ; n < len(t.held) && t.held[n].TimeNs <= until; n++ {
+		m := &t.held[n]
+		if t.ends.match(m) || m.Received && t.lossy[m.From] {
+			continue
+		}
+		t.ends.add(m)
+		messages = append(messages, *m)
+	}
+	t.held = slices.Delete(t.held, 0, n)
+	return messages
+}
+
+// unmatched counts the released messages whose other record has not appeared. That may never happen, so the counts are in two
+// generations, and the older one is dropped from time to time.
+type unmatched struct {
+	newer, older map[record]int
+	rounds       int // since newer was begun
+}
+
+// A generation ends after about a minute, or when it is large.
+const (
+	generationRounds     = 600
+	generationRecordsMax = 100_000
+)
+
+// record is what one end has recorded of a message. Messages have no numbers, but equal ones need not be told apart.
+type record struct {
+	from, to uint32
+	name     string
+	zxid     uint64
+	received bool
+}
+
+func recordOf(m *tracing.Message, received bool) record {
+	r := record{
+		from:     m.From,
+		to:       m.To,
+		name:     m.Name,
+		zxid:     m.Zxid,
+		received: received,
+	}
+	if m.Name == leaderport.Name(leaderport.TransactionRequest) {
+		r.zxid = 0 // it has none yet, so each end shows the epoch of its own log
+	}
+	return r
+}
+
+func (u *unmatched) add(m *tracing.Message) {
+	if u.newer == nil {
+		u.newer = map[record]int{}
+	}
+	u.newer[recordOf(m, m.Received)]++
+}
+
+// match reports whether the other end's record of m was released, and then forgets that one.
+func (u *unmatched) match(m *tracing.Message) bool {
+	other := recordOf(m, !m.Received)
+	for _, counts := range []map[record]int{u.older, u.newer} {
+		switch counts[other] {
+		case 0:
+			continue
+		case 1:
+			delete(counts, other)
+		default:
+			counts[other]--
+		}
+		return true
+	}
+	return false
+}
+
+// age lets one round pass.
+func (u *unmatched) age() {
+	u.rounds++
+	if u.rounds > generationRounds || len(u.newer) > generationRecordsMax {
+		*u = unmatched{older: u.newer}
+	}
+}

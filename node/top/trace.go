@@ -1,0 +1,106 @@
+package top
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/zabkeeper/zabkeeper/internal/tracing"
+	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+const (
+	// traceBatchBytes is about as much as fits into one answer between servers, once it is compressed.
+	traceBatchBytes = 3 * peer.LetterBytesMax
+	// traceBatchesMax lets one request fetch all that a server keeps, and ends it even if that server records faster.
+	traceBatchesMax = 2 * tracing.KeptBytesMax / traceBatchBytes
+)
+
+// trace returns what this server and the other members have recorded since the request's cursors, by server number.
+func (s *Server) trace(ctx context.Context, q *peerRequest, others []member) *Answer {
+	servers := append(slices.Clone(others), member{id: s.ID})
+	slices.SortFunc(servers, func(a, b member) int { return cmp.Compare(a.id, b.id) })
+	batches := make([]tracing.Batch, len(servers))
+	var all sync.WaitGroup
+	for i, m := range servers {
+		all.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, q.Timeout()+3*m.roundTrip)
+			defer cancel()
+			batches[i] = s.drainTrace(ctx, m.id, q.Trace)
+		})
+	}
+	all.Wait()
+	return &Answer{Trace: batches}
+}
+
+// drainTrace joins the batches of one server, until that has no more.
+func (s *Server) drainTrace(ctx context.Context, id zxid.ServerID, r *tracing.Request) tracing.Batch {
+	joined := tracing.Batch{Server: uint32(id), Cursor: r.Cursors[uint32(id)]}
+	for n := range traceBatchesMax {
+		batch, err := s.fetchTrace(ctx, id, r.Periodic, joined.Cursor)
+		if err != nil && n == 0 {
+			return tracing.Batch{Server: uint32(id), Problem: traceProblem(err)}
+		}
+		if err != nil {
+			break // the next request continues
+		}
+		joined.Messages = append(joined.Messages, batch.Messages...)
+		joined.Missed += batch.Missed
+		joined.More = batch.More
+		joined.Cursor = batch.Cursor
+		if !batch.More {
+			break
+		}
+	}
+	return joined
+}
+
+// fetchTrace returns the next batch of any server.
+func (s *Server) fetchTrace(ctx context.Context, id zxid.ServerID, periodic bool, from tracing.Cursor) (tracing.Batch, error) {
+	if id == s.ID {
+		return s.Engine.Recorder.Read(periodic, from, traceBatchBytes), nil
+	}
+	r := &tracing.Request{Periodic: periodic, Cursors: map[uint32]tracing.Cursor{uint32(id): from}}
+	payload, err := s.Ask(ctx, id, encode(&peerRequest{Request: Request{Op: OpTrace, Trace: r}}))
+	var a Answer
+	if err == nil {
+		err = decode(payload, &a)
+	}
+	switch {
+	case err != nil:
+		return tracing.Batch{}, err
+	case a.Error != "":
+		return tracing.Batch{}, a.err()
+	case len(a.Trace) != 1:
+		return tracing.Batch{}, errMalformed
+	}
+	return a.Trace[0], nil
+}
+
+// answerTrace is the other end of fetchTrace.
+func (s *Server) answerTrace(r *tracing.Request) []byte {
+	if r == nil {
+		return encode(failure(errMalformed))
+	}
+	for limit := traceBatchBytes; ; limit /= 2 {
+		batch := s.Engine.Recorder.Read(r.Periodic, r.Cursors[uint32(s.ID)], limit)
+		answer := encode(&Answer{Trace: []tracing.Batch{batch}})
+		if len(answer) <= peer.LetterBytesMax || len(batch.Messages) <= 1 {
+			return answer
+		}
+	}
+}
+
+func traceProblem(err error) string {
+	if errors.Is(err, peer.ErrEarlierRelease) || lacksOperation(err.Error()) {
+		return tracing.TooOld
+	}
+	return problem(err)
+}
+
+// lacksOperation reports whether a server has refused a request because its release does not have that Op.
+func lacksOperation(refusal string) bool { return strings.HasPrefix(refusal, unknownOperation) }

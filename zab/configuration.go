@@ -71,7 +71,7 @@ const noTable = 1<<64 - 1
 const RestoredTable = 1<<64 - 2
 
 // AwaitsVoters reports whether the cluster was restored, and has yet to get the other voters of its node table. Until then it must
-// serve no client (design note "A restore without a server"). c may be nil.
+// serve no client (rule restored-cluster-awaits-its-voters). c may be nil.
 func (c *Configuration) AwaitsVoters() bool { return c != nil && c.Table == RestoredTable }
 
 // ErrConfiguration reports bytes that are not a configuration.

@@ -101,8 +101,8 @@ func (p *Plan) Restore(fill func(dial func(context.Context) (*client.Client, err
 // markRestoring marks the directory durably. It returns a lock that keeps other restores out.
 func (p *Plan) markRestoring() (io.Closer, error) {
 	data := p.Config.Data
-	if err := ensureParent(data); err != nil {
-		return nil, err
+	if err := createForAll(filepath.Dir(data)); err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	if err := (vfs.OS{}).MkdirAll(data); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
@@ -137,7 +137,7 @@ func (p *Plan) restoreMarked(fill func(dial func(context.Context) (*client.Clien
 	settings := p.placeSettings()
 	settings.Restores = true
 	if settings.LogDir != "" { // otherwise it would be created only for root
-		if err := os.MkdirAll(settings.LogDir, 0o755); err != nil {
+		if err := createForAll(settings.LogDir); err != nil {
 			return fmt.Errorf("dataLogDir: %w", err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/socket"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -49,7 +50,7 @@ func dialUnreachable(ctx context.Context, n *node.Node) (*client.Client, error) 
 		case <-ctx.Done():
 		}
 	}()
-	zk, err := dialSelf(ctx, n, client.Options{Operator: true})
+	zk, err := dialSelf(ctx, n, client.Options{Operator: true, FrameBytesMax: remote.OperatorFrameBytesMax})
 	if err != nil {
 		return nil, fmt.Errorf("the restore's own server does not answer: %w", err)
 	}

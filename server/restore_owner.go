@@ -1,7 +1,9 @@
 package server
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -50,4 +52,18 @@ func (p *Plan) serversUser() (uid, gid int, found bool) {
 	uid, uidErr := strconv.Atoi(packaged.Uid)
 	gid, gidErr := strconv.Atoi(packaged.Gid)
 	return uid, gid, uidErr == nil && gidErr == nil
+}
+
+// createForAll creates a directory and its missing parents, so that the server's user can pass through them whatever root's umask is.
+func createForAll(dir string) error {
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
+		return err
+	}
+	if err := createForAll(filepath.Dir(dir)); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return os.Chmod(dir, 0o755)
 }

@@ -255,3 +255,38 @@ func TestRestoredEmptyTreeKeepsItsZxids(t *testing.T) {
 	c.StartAll()
 	require.Greater(t, c.LastZxid()>>32, uint64(1000))
 }
+
+func TestRestoreOfALongValue(t *testing.T) {
+	t.Parallel()
+	const frameBytes = 4 << 20
+	cluster := processes.NewWith(t, 1, fmt.Sprintf("frame_bytes_max = %d\n", frameBytes))
+	zk, err := client.Dial(t.Context(), client.Options{Servers: cluster.Addresses(), FrameBytesMax: frameBytes})
+	require.NoError(t, err)
+	_, err = zk.Create(t.Context(), "/long", make([]byte, frameBytes/2), client.CreateOptions{})
+	require.NoError(t, err)
+	require.NoError(t, zk.Close(t.Context()))
+
+	c := loseCluster(t, cluster)
+	c.restore(c.Servers[0], c.backups)
+	c.wantRecovered()
+	data, _, err := c.Connect(t).Get(t.Context(), "/long")
+	require.NoError(t, err)
+	require.Len(t, data, frameBytes/2)
+}
+
+// The restore of root must not lock out the server's user.
+func TestRestoreWithAStrictUmask(t *testing.T) {
+	t.Parallel()
+	c := loseCluster(t, processes.New(t, 1))
+	dir := t.TempDir()
+	data, logs := filepath.Join(dir, "disk1", "data"), filepath.Join(dir, "disk2", "logs")
+	zooCfg := filepath.Join(dir, "zoo.cfg")
+	require.NoError(t, os.WriteFile(zooCfg, fmt.Appendf(nil, "dataDir=%s\ndataLogDir=%s\nclientPort=2181\n", data, logs), 0o600))
+
+	processes.Must(t, "sh", "-c", `umask 077; exec "$@"`, "sh", processes.Binary, "backup", "restore", "--data", data, "--zoocfg", zooCfg, c.backups)
+	for _, created := range []string{filepath.Dir(data), filepath.Dir(logs), logs} {
+		info, err := os.Stat(created)
+		require.NoError(t, err)
+		require.Equal(t, os.FileMode(0o755), info.Mode().Perm(), created)
+	}
+}

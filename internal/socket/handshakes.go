@@ -36,11 +36,15 @@ const (
 	longGrace  = 50 * time.Millisecond
 
 	longSlotsMax = 64
+
+	// assumedMemoryBytes is for systems that do not tell how much memory they have. It is enough for 10,000 handshakes.
+	assumedMemoryBytes = 1 << 30
 )
 
 // NewHandshakes returns a limit of n new handshakes, and as many that have been answered. Unfinished ones hold at most about
-// memoryBytes, a third of which is for long ones.
+// memoryBytes, a third of which is for long ones. It is 0 if the machine's memory is unknown.
 func NewHandshakes(n int, memoryBytes int64) *Handshakes {
+	memoryBytes = cmp.Or(memoryBytes, assumedMemoryBytes)
 	long := min(max(memoryBytes/3/longMemory, 1), longSlotsMax)
 	all := max((memoryBytes-long*longMemory)/shortMemory, long+1)
 	return &Handshakes{

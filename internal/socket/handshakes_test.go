@@ -136,6 +136,16 @@ func TestSlowHandshakeStaysWhileThereIsRoom(t *testing.T) {
 	})
 }
 
+// Only Linux tells how much memory there is.
+func TestHandshakesOverlapIfTheMemoryIsUnknown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		limit := NewHandshakes(1, 0)
+		for range 100 {
+			require.True(t, startSender(t, limit, 100).wasRead())
+		}
+	})
+}
+
 func TestFrameCanContinueInTheNextWrite(t *testing.T) {
 	var f Framed
 	header := []byte{0, 0, 0, 10, 1, 2}

@@ -148,16 +148,17 @@ func (t *trial) wantDataDeleted(complete bool) {
 
 func tryImport(t *trial) bool {
 	export := t.exportAsOwner()
-	status := t.run(export, "import", t.at("/copy")).status
-	if endedBySignal := status < 0; endedBySignal && !t.anonymous {
+	o := t.run(export, "import", t.at("/copy"))
+	if endedBySignal := o.status < 0; endedBySignal && !t.anonymous {
 		// The login's temporary entries stay, so that the same command can finish the job.
+		assert.Contains(t, o.stderr, "run the import again with the same login")
 		t.settled("/copy")
 		assert.Zero(t, t.run(export, "import", t.server.Client+t.root+"/copy").status)
 		t.wantCopy("/app", true)
 		return false
 	}
-	t.wantCopy("/app", status == 0)
-	return status == 0
+	t.wantCopy("/app", o.status == 0)
+	return o.status == 0
 }
 
 func tryCopy(t *trial) bool {

@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -58,6 +59,23 @@ func Catch(ctx context.Context, stderr io.Writer) (_ context.Context, release fu
 		close(signals)
 		return <-caught
 	}
+}
+
+// Announce is for a command that has nothing to clean up, but something to say. Until release is
+// called, a signal prints the message, and ends the process.
+func Announce(stderr io.Writer, message string) (release func()) {
+	ctx, releaseSignals := Catch(context.Background(), io.Discard)
+	var once sync.Once
+	release = func() {
+		once.Do(func() {
+			if s := releaseSignals(); s != nil {
+				_, _ = fmt.Fprintln(stderr, message)
+				Exit(s)
+			}
+		})
+	}
+	context.AfterFunc(ctx, release)
+	return release
 }
 
 // Exit ends the process by a signal. After an ordinary exit, a shell would go on with its script.

@@ -39,11 +39,14 @@ type Result struct {
 // resultBytesMax is far more than the mistakes that fit into the largest files.
 const resultBytesMax = 64 << 20
 
-// Request sends SIGHUP to a process, and waits for the result for a limited time. It sends the signal even if it cannot ask for
-// a result. It returns an error only if the signal was not sent.
+// Request sends SIGHUP to a process, and waits for the result for a limited time. A server gets the signal even if it cannot be
+// asked for a result. It returns an error only if the signal was not sent.
 func Request(pid int, timeout time.Duration) (Result, error) {
 	conn, err := dial(pid)
 	if err != nil {
+		if err := checkIsServer(pid); err != nil {
+			return Result{}, err
+		}
 		reason := "the process reports no results, as with an earlier version or another system than Linux; read its log"
 		return Result{Outcome: Unknown, Reason: reason}, hangUp(pid)
 	}

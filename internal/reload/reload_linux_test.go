@@ -1,6 +1,7 @@
 package reload
 
 import (
+	"io"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -48,11 +49,38 @@ func TestSilenceIsAFailure(t *testing.T) {
 	require.Contains(t, result.Reason, "has not confirmed")
 }
 
-func TestOtherProgramGetsTheSignal(t *testing.T) {
-	other := exec.Command("sleep", "60")
-	require.NoError(t, other.Start())
-	result, err := Request(other.Process.Pid, time.Minute)
+// start runs a program that has these arguments, reports no results, and ends at a signal or at the end of its input.
+func start(t *testing.T, args ...string) (*exec.Cmd, io.Closer) {
+	c := exec.Command("sh", append([]string{"-c", "echo; read -r line; exit 0"}, args...)...)
+	input, err := c.StdinPipe()
 	require.NoError(t, err)
-	require.Equal(t, Unknown, result.Outcome)
-	require.ErrorContains(t, other.Wait(), "hangup")
+	output, err := c.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, c.Start())
+	_, err = output.Read(make([]byte, 1)) // the kernel sets the command line only after Start has returned
+	require.NoError(t, err)
+	return c, input
+}
+
+func TestEarlierReleaseGetsTheSignal(t *testing.T) {
+	for _, command := range []string{"serve", "container", "start-foreground"} {
+		server, _ := start(t, command)
+		result, err := Request(server.Process.Pid, time.Minute)
+		require.NoError(t, err)
+		require.Equal(t, Unknown, result.Outcome)
+		require.ErrorContains(t, server.Wait(), "hangup")
+	}
+}
+
+func TestOtherProgramSurvives(t *testing.T) {
+	for want, args := range map[string][]string{
+		"is not a zabkeeper server": {"balance"},
+		"no settings to reload":     {"serve", "--ephemeral"},
+	} {
+		other, input := start(t, args...)
+		_, err := Request(other.Process.Pid, time.Minute)
+		require.ErrorContains(t, err, want)
+		require.NoError(t, input.Close())
+		require.NoError(t, other.Wait())
+	}
 }

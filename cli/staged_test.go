@@ -73,6 +73,23 @@ func TestCheckOfAStagedFolder(t *testing.T) {
 	s.check("not signed by", flags...)
 }
 
+// A mistake in the names must not pass for a check of the new files.
+func TestStagedFilesWithWrongNames(t *testing.T) {
+	const unread = "has read no file of this folder"
+	s := newStagedSite(t)
+	s.write(s.installed, "server.toml", "")
+	s.write(s.staged, "server.toml.new", "typo")
+	check := func(staged string) string {
+		settings := filepath.Join(s.installed, "server.toml")
+		_, _, stderr := run("", "config", "check", "--text-only", "--config", settings, "--staged", staged)
+		return stderr
+	}
+	require.Contains(t, check(s.staged), unread)
+	require.Contains(t, check(filepath.Join(s.staged, "server.toml.new")), "is a file; name the folder")
+	s.write(s.staged, "server.toml", "")
+	require.NotContains(t, check(s.staged), unread)
+}
+
 func TestCheckOfAStagedZooCfg(t *testing.T) {
 	const jaas = `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_a="one"; };`
 	s := newStagedSite(t)

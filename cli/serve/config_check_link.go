@@ -98,5 +98,12 @@ func checkServer(ctx context.Context, f Flags, textOnly, clientsKnowAll bool, st
 			problems[i].File = f.Staged.Path(problems[i].File) // the file that the user must edit
 		}
 	}
+	if folder := f.Staged.Unused(); folder != "" && err == nil {
+		found.warnings = append(found.warnings, config.Problem{
+			File: folder,
+			What: "the check has read no file of this folder",
+			Fix:  "give the new files the names that they will have once they are installed",
+		})
+	}
 	return found, err
 }

@@ -9,16 +9,22 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 )
 
 // Folder has the files that are about to be installed.
 type Folder struct {
 	staged, installed string // absolute
 	target            string // installed without symbolic links
+
+	used atomic.Bool // Path has returned a staged file
 }
 
 // New returns the folder staged, whose files would replace those of the same names in installed. That one need not exist.
 func New(staged, installed string) (*Folder, error) {
+	if info, err := os.Stat(staged); err == nil && !info.IsDir() {
+		return nil, fmt.Errorf("%s is a file; name the folder that contains the new files", staged)
+	}
 	entries, err := os.ReadDir(staged)
 	if err != nil {
 		return nil, err
@@ -60,7 +66,16 @@ func (f *Folder) Path(path string) string {
 		if _, err := os.Lstat(staged); errors.Is(err, fs.ErrNotExist) {
 			return filepath.Join(f.installed, name)
 		}
+		f.used.Store(true)
 		return staged
 	}
 	return path
+}
+
+// Unused returns the staged folder if Path has not returned any of its files so far, and otherwise "".
+func (f *Folder) Unused() string {
+	if f == nil || f.used.Load() {
+		return ""
+	}
+	return f.staged
 }

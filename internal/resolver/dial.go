@@ -68,9 +68,9 @@ type candidate struct {
 	headStart time.Duration
 }
 
-func inOrder(addresses []netip.Addr) (candidates []candidate) {
+func inOrder(addresses []netip.Addr, lead time.Duration) (candidates []candidate) {
 	for _, a := range addresses {
-		candidates = append(candidates, candidate{a, headStart})
+		candidates = append(candidates, candidate{a, lead})
 	}
 	return candidates
 }

@@ -48,6 +48,9 @@ func (r *Rotation) HasSeveral() bool {
 
 // plan returns the order in which Dial tries the addresses. It remembers addresses and not a position, because
 // name servers rotate their answers too.
+//
+// The client's own address depends on the family, and ACLs and access rules may name it. So the other family gets
+// turns only if it has more addresses, which means that some servers lack the preferred one.
 func (r *Rotation) plan(addresses []netip.Addr) []candidate {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -55,22 +58,24 @@ func (r *Rotation) plan(addresses []netip.Addr) []candidate {
 	ordered := slices.Clone(addresses)
 	slices.SortStableFunc(ordered, func(a, b netip.Addr) int { return slices.Index(r.used, a) - slices.Index(r.used, b) })
 
-	var preferred, other []candidate
+	var preferred, other []netip.Addr
 	for _, a := range ordered {
 		if a.Is4() == addresses[0].Is4() {
-			preferred = append(preferred, candidate{a, headStart})
+			preferred = append(preferred, a)
 		} else {
-			other = append(other, candidate{a, otherFamilyHeadStart})
+			other = append(other, a)
 		}
 	}
 	r.hasSeveral = len(preferred) > 1 || len(other) > 1
 	switch {
 	case len(r.used) == 0:
-		return inOrder(addresses)
-	case ordered[0] == preferred[0].address:
-		return alternate(preferred, other)
+		return inOrder(addresses, headStart)
+	case len(other) <= len(preferred):
+		return inOrder(slices.Concat(preferred, other), headStart)
+	case ordered[0] == preferred[0]:
+		return alternate(inOrder(preferred, headStart), inOrder(other, otherFamilyHeadStart))
 	}
-	return alternate(other, preferred)
+	return alternate(inOrder(other, otherFamilyHeadStart), inOrder(preferred, headStart))
 }
 
 // record notes the addresses that a Dial has tried, up to the one that it has reached. If it has reached none, the order stays.

@@ -79,10 +79,42 @@ func TestRotationStaysUntilItAdvances(t *testing.T) {
 	})
 }
 
+// TestRotationKeepsThePreferredFamily: with the other family, the client has another address, which an ACL may not admit.
+func TestRotationKeepsThePreferredFamily(t *testing.T) {
+	for _, test := range []struct{ answer, want []string }{
+		{
+			answer: []string{"2001:db8::1", "192.0.2.1"},
+			want:   []string{"2001:db8::1", "2001:db8::1", "2001:db8::1"},
+		},
+		{
+			answer: []string{"192.0.2.1", refusing, "192.0.2.3", "2001:db8::1", "2001:db8::2", "2001:db8::3"},
+			want:   []string{"192.0.2.1", "192.0.2.3", "192.0.2.1", "192.0.2.3"},
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newFixture(nameService{answer: test.answer})
+			var r Rotation
+			var reached []string
+			for range test.want {
+				r.Advance()
+				address, _ := w.reach(t, &r, silent)
+				reached = append(reached, address)
+			}
+			assert.Equal(t, test.want, reached)
+		})
+	}
+}
+
 // TestRotationIsNotSlowedByABrokenFamily compares each attempt with a Dial that does not rotate.
 func TestRotationIsNotSlowedByABrokenFamily(t *testing.T) {
 	v4, v6 := []string{"192.0.2.1", "192.0.2.2", "192.0.2.3"}, []string{"2001:db8::1", "2001:db8::2", "2001:db8::3"}
-	for _, answer := range [][]string{{v4[0], v6[0]}, {v6[0], v4[0]}, slices.Concat(v4, v6), slices.Concat(v6, v4)} {
+	for _, answer := range [][]string{
+		{v4[0], v6[0]},
+		{v6[0], v4[0]},
+		slices.Concat(v4, v6),
+		slices.Concat(v6, v4),
+		slices.Concat(v4[:1], v6),
+	} {
 		for _, broken := range []string{"192.", "2001:"} {
 			synctest.Test(t, func(t *testing.T) {
 				w := newFixture(nameService{answer: answer})
@@ -95,7 +127,8 @@ func TestRotationIsNotSlowedByABrokenFamily(t *testing.T) {
 					reached[address] = true
 					assert.LessOrEqual(t, took, usual+otherFamilyHeadStart, "%v without %s", answer, broken)
 				}
-				assert.Len(t, reached, len(answer)/2, "%v without %s", answer, broken)
+				working := slices.DeleteFunc(slices.Clone(answer), func(a string) bool { return strings.HasPrefix(a, broken) })
+				assert.Len(t, reached, len(working), "%v without %s", answer, broken)
 				assert.Equal(t, len(answer) > 2, r.HasSeveral())
 			})
 		}

@@ -12,7 +12,7 @@ rm -rf "$copy/docs" "$copy/packaging" # an earlier version may have had other fi
 mkdir -p "$copy/config" "$copy/packaging"
 cp -R README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md docs "$copy"
 cp config/sample.toml "$copy/config"
-cp -R packaging/container packaging/kubernetes packaging/monitoring packaging/sidecar "$copy/packaging"
+cp -R packaging/ansible packaging/container packaging/kubernetes packaging/monitoring packaging/sidecar "$copy/packaging"
 
 # Leave other files in the directory alone: the README's scripts put their servers' data there.
 cd "$copy"

@@ -42,6 +42,12 @@ bin/zabkeeper manual "$root/share/man/man1"
 install -m 644 bin/THIRD-PARTY-NOTICES "$doc"
 install -m 644 packaging/monitoring/alerts.yaml packaging/monitoring/dashboard.json "$share"
 
+# With the prefix /usr, Ansible finds the collection here by its name.
+collection=$root/share/ansible/collections/ansible_collections/zabkeeper/cluster
+rm -rf "$collection" # an earlier version may have had other files
+install -d "$(dirname "$collection")"
+cp -Rp "$doc/packaging/ansible" "$collection"
+
 # The scripts expect the program in ../bin. The README expects both beside itself.
 ./packaging/copy-scripts.sh "$share"
 ln -sfn ../../../bin/zabkeeper "$share/bin/zabkeeper"

@@ -1,0 +1,9 @@
+namespace: zabkeeper
+name: cluster
+version: 0.14.0
+readme: README.md
+description: Runs a zabkeeper cluster on machines of Debian's family
+authors: [The zabkeeper authors]
+license: [Apache-2.0]
+tags: [database, infrastructure, zookeeper]
+repository: https://github.com/zabkeeper/zabkeeper

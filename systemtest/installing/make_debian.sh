@@ -2,10 +2,10 @@
 # Prints the root directory of a minimal Debian, which it creates once. Needs root and debootstrap.
 set -euo pipefail
 kept=$(cd "$(dirname "$0")/../.." && pwd)/bin/debian
-if [ ! -e "$kept/usr/sbin/sshd" ]; then
+if [ ! -e "$kept/usr/bin/sudo" ]; then
   rm -rf "$kept" "$kept.part"
   mkdir -p "$kept.part"
-  log=$(debootstrap --variant=minbase --include=systemd-sysv,dbus,openssh-server bookworm "$kept.part" 2>&1) || { echo "$log" >&2; exit 1; }
+  log=$(debootstrap --variant=minbase --include=systemd-sysv,dbus,openssh-server,python3,sudo bookworm "$kept.part" 2>&1) || { echo "$log" >&2; exit 1; }
   mv "$kept.part" "$kept"
 fi
 echo "$kept"

@@ -40,7 +40,7 @@ var quoted = regexp.MustCompile(`'[^']*'`)
 var started = regexp.MustCompile(`serving clients|not serving yet|zabkeeper: |^{"address":`)
 
 // polled are commands that a reader repeats until they show what the page shows, because servers need a moment.
-var polled = regexp.MustCompile(`^(ssh \S+ )?(zabkeeper (status|node list|ls|get|elect --list|backup verify|diff)|(bin/)?zabkeeper history|messages |curl [^-]|promtool)`)
+var polled = regexp.MustCompile(`^(ssh \S+ (sudo )?)?(zabkeeper (status|node list|ls|get|elect --list|backup verify|diff)|(bin/)?zabkeeper history|messages |curl [^-]|promtool)`)
 
 // pollTimeout is how long such a command is repeated. An alert takes a minute.
 const pollTimeout = 5 * time.Minute
@@ -112,18 +112,19 @@ func pagesOfManual(t *testing.T) []string {
 // reader plays a person who follows a page: it types the commands, and compares their output.
 type reader struct {
 	*testing.T
-	page        string
-	text        string
-	release     string           // whose page it is; empty for today's
-	leftOut     []*regexp.Regexp // commands of that page whose differences are accepted
-	repeats     bool             // see tutorial
-	ordinary    bool             // the reader is not root
-	sudoer      bool             // see withSudo
-	session     *session
-	servers     map[string]*machine // by IP address, if the page uses ssh
-	skipped     []atomic.Int64      // for each entry of notRunnable, how many commands it has matched
-	commandsRun int                 // how many visible commands were typed
-	background  []result            // of commands in other terminals
+	page          string
+	text          string
+	release       string           // whose page it is; empty for today's
+	leftOut       []*regexp.Regexp // commands of that page whose differences are accepted
+	repeats       bool             // see tutorial
+	ordinary      bool             // the reader is not root
+	sudoer        bool             // see withSudo
+	newestAnsible bool             // instead of Debian's
+	session       *session
+	servers       map[string]*machine // by IP address, if the page uses ssh
+	skipped       []atomic.Int64      // for each entry of notRunnable, how many commands it has matched
+	commandsRun   int                 // how many visible commands were typed
+	background    []result            // of commands in other terminals
 }
 
 // result is the output of a command.

@@ -34,23 +34,12 @@ func proceduresOfManual(t *testing.T) map[string]string {
 	return texts
 }
 
-// routineProcedures are followed in this order while a client writes. The restores come after them.
-var routineProcedures = []string{"add a row", "remove a row", "join", "replace a joined disk", "move",
-	"replace a machine", "weights", "secrets", "leaked key", "passwords", "revoke tokens"}
-
-// afterProcedure has commands that the manual shows only without TLS. Others prepare the machines for later procedures.
-var afterProcedure = map[string]string{
-	"join":                  `zabkeeper node add --observer 10.0.0.15:2181 | grep '3 voters, 1 observer'`,
-	"replace a joined disk": `zabkeeper node remove 4 | grep '3 voters, 0 observers' && ssh root@10.0.0.15 systemctl disable --now zabkeeper`,
-	"move":                  `mount_data_disk 10.0.0.3`, // for the recoveries
-}
-
-// wayBack exchanges the two hosts of server 3. Both its move and its replacement start from the tutorial's host, so the test uses the
-// second to undo the first.
-var wayBack = strings.NewReplacer("10.0.0.3", "10.0.0.4", "10.0.0.4", "10.0.0.3")
+// securedProcedures are followed by TestSecuredCluster.
+var securedProcedures = []string{"new application", "backup login", "sidecar", "revoke tokens", "secrets", "passwords", "add a row",
+	"remove a row", "move", "replace a machine", "weights", "leaked key", "any moment", "new cluster"}
 
 func TestEveryProcedureIsFollowed(t *testing.T) {
-	followed := append([]string{"applications", "scripts", "backup login", "sidecar", "any moment", "new cluster"}, routineProcedures...)
+	followed := append([]string{"applications"}, securedProcedures...)
 	followed = append(followed, "rented machines") // by TestTableFromZeroBehindNAT in systemtest/launcher
 	for _, trouble := range troubleshootingCases {
 		if trouble.procedure != "" {
@@ -66,30 +55,38 @@ go build -o reader/reader ./reader
 ZABKEEPER_CERT=tls/client.pem ZABKEEPER_AUTH='sasl:app:change me' reader/reader >reader/log 2>&1 & echo $! >reader/pid
 await_sessions() { until [ $(grep -c 'reading in session' reader/log) -ge $1 ]; do kill -0 $(cat reader/pid) || { cat reader/log; return 1; }; sleep 0.2; done; }
 await_sessions 1
-for n in 1 2 3; do until zabkeeper status --may-stop $n; do sleep 1; done; ssh root@10.0.0.$n systemctl restart zabkeeper; done
+for n in 1 2 3; do until zabkeeper status --may-stop $n; do sleep 1; done; ssh zk$n sudo systemctl restart zabkeeper; done
 kill -STOP $(cat reader/pid) && sleep 15 && kill -CONT $(cat reader/pid)
 await_sessions 2
 kill $(cat reader/pid)
 `
 
-// TestApplicationsConnect runs the programs of docs/develop/connect.md against the cluster of the tutorial. Then no read of a
-// small service may fail.
+const addHostNames = `for n in 1 2 3; do echo "10.0.0.$n zk$n"; done >>/etc/hosts`
+
+// TestApplicationsConnect runs the programs of docs/develop/connect.md against the cluster of the tutorial, with host names in place of
+// addresses. Then no read of a small service may fail.
 func TestApplicationsConnect(t *testing.T) {
 	t.Parallel()
 	needMachines(t)
 	tutorial := readFile(t, "../../"+firstCluster)
 	r := readerOf(t, "", "applications", tutorial)
-	r.read(section(t, tutorial, "Install it"))
-	r.read(blocks(proceduresOfManual(t)["applications"]))
+	r.start()
+	r.session.run(addHostNames)
+	for _, server := range r.servers {
+		server.run(addHostNames)
+	}
+	withNames := strings.NewReplacer("10.0.0.", "zk")
+	r.read(section(t, withNames.Replace(tutorial), "Install it"))
+	r.read(blocks(withNames.Replace(proceduresOfManual(t)["applications"])))
 	r.read(blocks("```go title=\"reader/main.go\"\n" + readFile(t, "testdata/reader.go") + "```\n\n```sh" + serviceTrial + "```\n"))
 }
 
-// The applications' files are in the same folder as those that set-up.sh installs on the servers.
+// The applications' files are in the same folder as those that Ansible installs on the servers.
 func TestApplicationsFilesAreNotInstalled(t *testing.T) {
-	optional := regexp.MustCompile(`(?m)^optional="(.+)"$`).FindStringSubmatch(readFile(t, "../../"+firstCluster))
+	optional := regexp.MustCompile(`(?m)^zk_optional_files: .*\['(.+)'\]`).FindStringSubmatch(readFile(t, collection+"/playbooks/vars/main.yml"))
 	require.NotNil(t, optional)
 	applications := proceduresOfManual(t)["applications"]
-	for name := range strings.FieldsSeq(optional[1]) {
+	for name := range strings.SplitSeq(optional[1], "', '") {
 		require.NotContains(t, applications, `title="`+name+`"`)
 	}
 }

@@ -30,7 +30,7 @@ var manualPage = regexp.MustCompile(`^(README|docs/([a-z]+/)?[a-z-]+)\.md$`)
 func needMachines(t *testing.T) {
 	t.Helper()
 	network.Need(t)
-	for _, program := range []string{"systemd-nspawn", "debootstrap", "java", "promtool", "scp"} {
+	for _, program := range []string{"systemd-nspawn", "debootstrap", "java", "promtool", "scp", "ansible-playbook"} {
 		processes.NeedProgram(t, program)
 	}
 	buildPackages(t)
@@ -198,13 +198,12 @@ check() {
 check
 `
 
-// TestUpgradeOfPackages sets up a cluster with the package and the page of a release, and upgrades it as today's page says, under load
-// and with kills.
+// TestUpgradeOfPackages sets up a cluster with the package and the page of a release, and upgrades it to today's package by hand, as the
+// last manual with scripts says, under load and with kills. TestAdoption upgrades with Ansible.
 func TestUpgradeOfPackages(t *testing.T) {
 	t.Parallel()
 	needMachines(t)
-	today, err := os.ReadFile(filepath.Join("../..", firstCluster))
-	require.NoError(t, err)
+	byHand := releases.Files(t, lastWithScripts, manualPage)[firstCluster]
 	for _, version := range releases.Compared(t) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
@@ -223,7 +222,7 @@ func TestUpgradeOfPackages(t *testing.T) {
 			r.read(section(t, page, "Install it"))
 			r.read(section(t, page, "The first backup"))
 			must(workThroughUpgrade)
-			r.read(section(t, string(today), "The first upgrade"))
+			r.read(section(t, byHand, "The first upgrade"))
 			must(afterUpgrade)
 			r.read(section(t, page, "The first restore"))
 		})

@@ -168,15 +168,31 @@ type siteChanges struct {
 // siteSettings keep the files of the log small, because the hosts' disks are in memory.
 const siteSettings = "segment_bytes = 1048576\n"
 
+// siteTable is the node table that Ansible writes for the page's inventory.
+const siteTable = `1 10.0.0.1 7101 7201 2181
+2 10.0.0.2 7101 7201 2181
+3 10.0.0.3 7101 7201 2181
+`
+
+// backupService returns the unit that Ansible installs on server 1 of an inventory.
+func backupService(t *testing.T, inventory string) string {
+	t.Helper()
+	flags := regexp.MustCompile(`zabkeeper_backup="(.+)"`).FindStringSubmatch(inventory)
+	require.NotNil(t, flags)
+	unit := readFile(t, collection+"/playbooks/templates/zabkeeper-backup.service.j2")
+	return strings.NewReplacer("{{ zabkeeper_backup }}", flags[1], "{{ zk_me.clients }}", "10.0.0.1:2181").Replace(unit)
+}
+
 // exports finds the variables that a page sets.
 var exports = regexp.MustCompile(`(?m)^export (.*)$`)
 
 func newSite(t *testing.T, changes siteChanges) *site {
 	page := readFile(t, "../../"+firstCluster)
-	files := map[string]string{"zabkeeper.service": readFile(t, "../../packaging/zabkeeper.service")}
+	files := map[string]string{"zabkeeper.service": readFile(t, "../../packaging/zabkeeper.service"), "nodes.txt": siteTable}
 	for _, b := range blocks(page) {
 		files[b.file] += strings.Join(b.lines, "\n") + "\n"
 	}
+	files["zabkeeper-backup.service"] = backupService(t, files["hosts"])
 	files["cluster.toml"] = "data = \"/var/lib/zabkeeper\"\n" + siteSettings + changes.settings + "\n" + files["cluster.toml"]
 	if changes.replace != nil {
 		for name, text := range files {
@@ -205,6 +221,7 @@ func newSite(t *testing.T, changes siteChanges) *site {
 func (s *site) setUpServer(t *testing.T, n int, enterNetwork []string) *host {
 	h := newHost(t, fmt.Sprintf("server %d", n), enterNetwork)
 	h.write("/etc/zabkeeper/server.toml", s.files["cluster.toml"])
+	h.write("/etc/zabkeeper/passwords.toml", s.files["passwords.toml"])
 	h.write("/etc/zabkeeper/nodes.txt", s.workstation.read(home+"/nodes.txt"))
 	h.write("/etc/zabkeeper/ca.pem", s.workstation.read(home+"/tls/ca.pem"))
 	h.write("/etc/zabkeeper/server.pem", s.workstation.read(fmt.Sprintf("%s/tls/server-%d.pem", home, n)))

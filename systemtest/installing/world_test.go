@@ -3,6 +3,7 @@ package installing
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 
@@ -43,6 +44,7 @@ END
 printf '#!/bin/sh\nexec /usr/share/zookeeper/bin/zkCli.sh "$@"\n' | install /dev/stdin /usr/local/bin/zkCli.sh
 cd /root/zabkeeper
 rm -rf ../.zabkeeper # data of a server on the host, which shares its files
+printf '[defaults]\ninternal_poll_interval = 0.03\n' >/root/.ansible.cfg # its busy waiting slows down the other tests
 echo fail >/root/.curlrc # with an error status
 echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/fast
 ln -sf /bin/true /usr/bin/mandb # dpkg would index all manual pages of this machine
@@ -71,9 +73,22 @@ const makeSSHKeys = `
 rm -rf /root/.ssh
 mkdir -m 700 /root/.ssh
 ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
-echo StrictHostKeyChecking accept-new >/root/.ssh/config
-printf 'ControlMaster auto\nControlPath /root/.ssh/%%h\nControlPersist yes\n' >>/root/.ssh/config # saves most of the time
+printf 'StrictHostKeyChecking accept-new\nUser deploy\nConnectTimeout 5\n' >/root/.ssh/config
+printf 'ControlMaster auto\nControlPath /root/.ssh/%%r@%%h\nControlPersist yes\n' >>/root/.ssh/config # saves most of the time
 `
+
+// admitReader is a script that lets the reader's key in: as a user with sudo, and as root for the manuals of releases.
+const admitReader = `
+echo "127.0.0.1 localhost $(hostname)" >>/etc/hosts # as an installer would
+echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/fast
+useradd --create-home deploy
+echo 'deploy ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/deploy
+install -d -o deploy /home/deploy/.ssh
+install -o deploy -m 600 /root/.ssh/authorized_keys /home/deploy/.ssh
+`
+
+// usesServers matches the pages that need further machines.
+var usesServers = regexp.MustCompile(`ssh (root@)?10\.0\.0\.1 `)
 
 // copySources is a script that copies the project, with what 'make packages' has built, to the new directory $1.
 const copySources = `
@@ -101,8 +116,14 @@ func (r *reader) start() {
 	require.NoError(r, err)
 	name := strings.TrimSuffix(filepath.Base(r.page), ".md") + strings.ReplaceAll(r.release, ".", "")
 	arguments := []string{"--resolv-conf=off", "--overlay=" + src + "::/root/zabkeeper"}
+	path := "/usr/local/go/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+	if r.newestAnsible {
+		ansible := installNewestAnsible(r.T)
+		arguments = append(arguments, "--bind-ro="+ansible)
+		path = ansible + "/bin:" + path
+	}
 	var m *machine
-	if strings.Contains(r.text, "ssh root@10.0.0.1 ") {
+	if usesServers.MatchString(r.text) {
 		networks := []string{"10.0.0.100/24", "10.0.0.1/24", "10.0.0.2/24", "10.0.0.3/24"}
 		for _, spare := range []string{"10.0.0.4", "10.0.0.14", "10.0.0.15"} {
 			if strings.Contains(r.text, spare) {
@@ -117,9 +138,9 @@ func (r *reader) start() {
 		for i, enterNetwork := range enterNetworks[1:] {
 			server := newMachine(r.T, name+string(rune('1'+i)), []string{debian(r.T)}, enterNetwork)
 			r.servers[strings.TrimSuffix(networks[i+1], "/24")] = server
-			server.run("echo 127.0.0.1 localhost >>/etc/hosts") // as an installer would
 			require.NoError(r, os.MkdirAll(filepath.Join(server.root, "root/.ssh"), 0o700))
 			require.NoError(r, os.WriteFile(filepath.Join(server.root, "root/.ssh/authorized_keys"), []byte(key), 0o600))
+			server.run(admitReader)
 		}
 	} else {
 		m = newMachine(r.T, name, []string{"/"}, nil, append(arguments, "--private-network", "--", "--unit=basic.target")...)
@@ -133,7 +154,7 @@ func (r *reader) start() {
 	}
 	r.session = m.open("/root/zabkeeper", "HOME=/root", "EDITOR=sed -i s/8/9/",
 		"ZABKEEPER="+program, // or run3.sh would link the program again for each page
-		"PATH=/usr/local/go/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin")
+		"PATH="+path)
 	switch {
 	case r.ordinary:
 		r.session.dropRoot()

@@ -3,9 +3,8 @@ package members
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
-	"regexp"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -18,9 +17,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-var leakedKeyProcedure = regexp.MustCompile("(?s)<!-- procedure: leaked key -->\n```sh\n(.*?)```")
+// newCAScript has the stages in which the playbook replace_ca changes the operator's folder.
+const newCAScript = "../../packaging/ansible/playbooks/files/new-ca.sh"
 
-// TestLeakedKeyIsLockedOut follows the manual while a client, a server and a backup are connected with old keys.
+// TestLeakedKeyIsLockedOut takes the manual's steps while a client, a server and a backup are connected with old keys.
 func TestLeakedKeyIsLockedOut(t *testing.T) {
 	t.Parallel()
 	hosts := newHosts(t, 4)
@@ -37,7 +37,7 @@ func TestLeakedKeyIsLockedOut(t *testing.T) {
 	}
 	nodes := members[0].nodesFlag(members...)
 	enter("zabkeeper cert --nodes nodes.txt --dir tls --client admin,client --host " + guest.Host)
-	enter("cp -r tls leaked; cp tls/server-1.pem leaked/server-4.pem; echo 'mkdir -p etc; cp tls/* etc' >copy.sh; sh copy.sh")
+	enter("cp -r tls leaked; cp tls/server-1.pem leaked/server-4.pem; cp -r tls etc")
 	names := certificates.Issued(dir + "/tls")
 	for _, h := range members {
 		h.serve(fmt.Sprint("--id=", h.ID), nodes, "--tls", dir+"/etc")
@@ -53,14 +53,11 @@ func TestLeakedKeyIsLockedOut(t *testing.T) {
 	background("client", "watch", "/", "--ca", dir+"/etc/ca.pem", "--cert", leaked+"/admin.pem", "--server", first)
 	processes.Eventually(t, "all three are connected", func() bool { return countGuests(t, members) == 2 && isAdminConnected(t, first) })
 
-	page, err := os.ReadFile("../../docs/operate/certificates.md")
+	script, err := filepath.Abs(newCAScript)
 	require.NoError(t, err)
-	procedure := leakedKeyProcedure.FindSubmatch(page)
-	require.NotNil(t, procedure)
-	// The test restarts the servers itself, which is only the same if no file changes after restart.sh.
-	enter("echo 'cp -r etc at-restart' >restart.sh")
-	enter(string(procedure[1]))
-	enter("diff -r etc at-restart")
+	for _, stage := range []string{"make", "trust", "use", "distrust", "finish"} {
+		enter(fmt.Sprintf(`sh '%s' %s "$program" <nodes.txt; cp tls/* etc`, script, stage))
+	}
 	enter("cat tls/ca.pem >>leaked/ca.pem") // the new CA's certificate is no secret
 	for _, h := range members {
 		h.Kill()

@@ -388,6 +388,7 @@ recovers_a_second_disaster() {
   recover=(play recover -e zabkeeper_recovery=february -e zabkeeper_source=10.0.0.1:/backups)
   fails_with 'do not answer: 10.0.0.2' "${recover[@]}"
   sed -i 's/^10.0.0.2 /10.0.0.14 /' hosts
+  on 10.0.0.14 'rm -f /etc/zabkeeper/ca.pem' # it was removed before the CA was replaced
   "${recover[@]}"
   nothing_is_lost
 }

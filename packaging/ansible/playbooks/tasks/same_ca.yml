@@ -7,5 +7,5 @@
     that: zk_shared | length > 0 or (zk.trusted == '' and (zk_ours != '' or zk_create))
     fail_msg: >-
       {{ zk_tls }}/ca.pem is missing, or has no CA that {{ inventory_hostname }} trusts.
-      Bring that folder back, or use the playbook replace_ca.
+      Bring that folder back, or use the playbook replace_ca. If only that machine is new to this cluster, delete its /etc/zabkeeper/ca.pem.
     quiet: true

@@ -103,7 +103,7 @@ func (o *operator) setUp(tutorial string) {
 	installation := section(o.T, tutorial, "Install it")
 	creation := slices.IndexFunc(installation, func(b block) bool { return strings.HasPrefix(b.lines[0], "ansible-playbook") })
 	o.read(installation[:creation])
-	o.try("needs_consent_to_create")
+	o.try("refuses_a_loopback_name", "needs_consent_to_create")
 	o.read(installation[creation:])
 	o.read(section(o.T, tutorial, "The first backup"))
 	o.try("second_run_changes_nothing")
@@ -126,6 +126,7 @@ func (o *operator) changeSettings() {
 		"refuses_another_clusters_data",
 		"keeps_edits_on_servers",
 		"limit_changes_one_server",
+		"waits_for_a_leader",
 		"give_sidecar_a_login",
 	)
 	o.perform("sidecar")

@@ -108,7 +108,9 @@
     - name: Wait until all serve clients, and the members are those of the inventory
       ansible.builtin.shell: zabkeeper status --local >&2 && zabkeeper node list -o json
       vars:
-        zk_now: "{{ zk_list.stdout | from_json | rejectattr('member', 'eq', 'no') | map(attribute='clients') | sort }}"
+        # Ansible 2.14 evaluates this after a failed attempt too, which prints nothing.
+        zk_listed: "{{ zk_list.stdout | default('[]', true) | from_json or [] }}"
+        zk_now: "{{ zk_listed | rejectattr('member', 'eq', 'no') | map(attribute='clients') | sort }}"
       register: zk_list
       until: zk_list.rc == 0 and zk_now == zk_wanted | map(attribute='clients') | sort
       retries: "{{ zk_retries }}"

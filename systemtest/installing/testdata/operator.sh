@@ -127,6 +127,31 @@ needs_consent_to_create() {
   each 'test ! -e /usr/bin/zabkeeper'
 }
 
+# Debian's installer gives a machine's own name a loopback address.
+refuses_a_loopback_name() {
+  on 10.0.0.2 'echo 127.0.1.1 second >>/etc/hosts'
+  refused 'the name second is a loopback address' '/^10.0.0.2 /s/$/ zabkeeper_address=second/' hosts -e zabkeeper_create=true
+}
+
+# While the servers elect a leader, 'status' fails and prints nothing. Here, it does so every other time on server 1.
+waits_for_a_leader() {
+  ssh 10.0.0.1 sudo install /dev/stdin /usr/local/bin/zabkeeper <<'END'
+#!/bin/sh
+if [ "$1" = status ] && ! rmdir /run/has-failed 2>/dev/null; then
+  mkdir /run/has-failed
+  exit 1
+fi
+exec /usr/bin/zabkeeper "$@"
+END
+  echo 'client_address = ":2181"' >server-1.toml # needs a restart
+  play apply | tee said
+  grep 'RETRYING.*Ask the leader' said
+  grep 'RETRYING.*Wait until all serve' said
+  on 10.0.0.1 'rm /usr/local/bin/zabkeeper'
+  rm server-1.toml
+  play apply
+}
+
 # The collection also works from the checkout, and whatever the order of the hosts.
 second_run_changes_nothing() {
   before=$(state)

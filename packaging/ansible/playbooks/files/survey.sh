@@ -1,8 +1,9 @@
 #!/bin/sh
-# survey.sh PATTERN FILE... prints this machine's state as YAML, and changes nothing. PATTERN matches a line that may have a secret.
+# survey.sh HOST PATTERN FILE... prints this machine's state as YAML, and changes nothing. HOST is its address or name in the node
+# table, and PATTERN matches a line that may have a secret.
 set -u
-pattern=$1
-shift
+host=$1 pattern=$2
+shift 2
 data=/var/lib/zabkeeper
 
 # say KEY COMMAND... prints whether the command succeeds.
@@ -15,12 +16,19 @@ say() {
 # list KEY prints the lines of its input as a list.
 list() { echo "$1: [$(sed "s/'/''/g; s/.*/'&'/" | paste -s -d , -)]"; }
 
+# Debian and Ubuntu give a machine's own name the address 127.0.1.1.
+name_is_loopback() {
+  case $host in localhost | 127.* | ::1) return 1 ;; esac
+  addresses=$(getent ahosts "$host") && ! echo "$addresses" | grep -Ev '^(127\.|::1 )'
+}
+
 process=$(systemctl show --property MainPID --value zabkeeper)
 say debian command -v dpkg
 say running systemctl is-active zabkeeper
 say enabled systemctl is-enabled zabkeeper
 say has_service systemctl cat zabkeeper
 say runs_installed_program test "/proc/$process/exe" -ef /usr/bin/zabkeeper
+say name_is_loopback name_is_loopback
 say has_cache test -d /var/cache/zabkeeper
 say backup_enabled systemctl is-enabled zabkeeper-backup
 

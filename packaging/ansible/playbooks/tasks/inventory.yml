@@ -28,6 +28,15 @@
     zk_others: "{{ zk_seen | rejectattr('debian') | map(attribute='host') | list }}"
   run_once: true
 
+# A server that already has data is left alone, because its operator may have arranged that in another way.
+- name: Require names at which other machines reach the new servers
+  ansible.builtin.assert:
+    that: zk.absent or zk.cluster != '' or not zk.name_is_loopback
+    fail_msg: >-
+      On {{ inventory_hostname }}, the name {{ zk_me.line.split()[1] }} is a loopback address, so no other machine could reach the server.
+      Give that name the machine's real address in its /etc/hosts, or put that address into zabkeeper_address.
+    quiet: true
+
 - name: Require the usual data directory
   ansible.builtin.assert:
     that: zk_settings | regex_findall(zk_data_line, multiline=true) | difference(['/var/lib/zabkeeper']) | length == 0

@@ -7,8 +7,10 @@
 
 - name: Ask the machine for its state
   ansible.builtin.command:
-    argv: "{{ ['sh', '-s', zk_secret_line, 'server.toml', 'nodes.txt', 'ca.pem', 'server.pem', 'zabkeeper-backup.service'] + zk_optional_files }}"
+    argv: "{{ ['sh', '-s', zk_me.line.split()[1], zk_secret_line] + zk_usual_files + zk_optional_files }}"
     stdin: "{{ lookup('ansible.builtin.file', 'survey.sh') }}"
+  vars:
+    zk_usual_files: [server.toml, nodes.txt, ca.pem, server.pem, zabkeeper-backup.service]
   register: zk_survey
   ignore_unreachable: true
   check_mode: false

@@ -69,6 +69,7 @@ var uses = map[string]use{
 	"top owner":      {args: "/whose", mayFail: true},
 	"top release":    {args: "192.0.2.1", mayFail: true},
 	"top slow":       {args: "192.0.2.1", mayFail: true},
+	"trace":          {until: "tracing server"},
 	"watch":          {args: "--initial /whose -- cat", until: "-cluster"},
 	"word":           {args: "srvr"},
 }

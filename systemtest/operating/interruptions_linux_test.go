@@ -82,6 +82,7 @@ var localCommands = map[string]string{
 	"help":             "",
 	"history":          "$DATA",
 	"manual":           ".",
+	"reload":           "--help",
 	"simulate":         "--help",
 	"version":          "",
 }

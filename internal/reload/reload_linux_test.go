@@ -63,6 +63,7 @@ func start(t *testing.T, args ...string) (*exec.Cmd, io.Closer) {
 }
 
 func TestEarlierReleaseGetsTheSignal(t *testing.T) {
+	serve(t) // under nohup, a child would inherit that SIGHUP is ignored, unless this process catches it
 	for _, command := range []string{"serve", "container", "start-foreground"} {
 		server, _ := start(t, command)
 		result, err := Request(server.Process.Pid, time.Minute)

@@ -21,8 +21,9 @@ import (
 var failoversFlag = flag.Int("failovers", 3, "how often TestFailover kills the leader, and how often it isolates it")
 
 const (
-	probeEvery = 5 * time.Millisecond
-	probesMax  = 400 // in flight
+	probeEvery   = 5 * time.Millisecond
+	probesMax    = 400 // in flight
+	probeTimeout = 10 * time.Second
 )
 
 // These limits hold for a cluster in a local network with the default settings. The test checks them only after
@@ -32,18 +33,20 @@ const (
 	killed99Max        = 1500 * time.Millisecond
 	isolatedMax        = 2 * time.Second
 	failoversForLimits = 20
+	// An isolated leader holds its own clients for a quarter of their timeout (rule holds-end).
+	heldMax = isolatedMax + probeTimeout/4
 	// After several short connections the client library waits before it reconnects. betweenFailovers prevents that.
 	betweenFailovers = 1500 * time.Millisecond
 )
 
 // TestFailover measures how long writes wait when the leader dies, and when it loses the other servers.
 func TestFailover(t *testing.T) {
-	killed := measureFailover(t, "leader killed", false, func(c *processes.Cluster, _ network.Network,
+	killed, _ := measureFailover(t, "leader killed", false, func(c *processes.Cluster, _ network.Network,
 		p *processes.Server) func() {
 		p.Kill()
 		return func() { c.Start(p) }
 	})
-	isolated := measureFailover(t, "leader isolated", true, func(c *processes.Cluster, n network.Network,
+	isolated, isolatedAtFollower := measureFailover(t, "leader isolated", true, func(c *processes.Cluster, n network.Network,
 		p *processes.Server) func() {
 		n.Set(network.Around(p.ID, len(c.Servers))...)
 		return func() { n.Set() }
@@ -55,13 +58,18 @@ func TestFailover(t *testing.T) {
 	if p50, p99 := quantile(killed, 50), quantile(killed, 99); p50 >= killedMedianMax || p99 >= killed99Max {
 		t.Errorf("killed leaders: p50 %v, p99 %v, want less than %v and %v", p50, p99, killedMedianMax, killed99Max)
 	}
-	if most := quantile(isolated, 100); most >= isolatedMax {
-		t.Errorf("isolated leaders: up to %v, want less than %v", most, isolatedMax)
+	require.NotEmpty(t, isolatedAtFollower, "the client was never connected to a follower")
+	if most := quantile(isolatedAtFollower, 100); most >= isolatedMax {
+		t.Errorf("isolated leaders: up to %v for a follower's client, want less than %v", most, isolatedMax)
+	}
+	if most := quantile(isolated, 100); most >= heldMax {
+		t.Errorf("isolated leaders: up to %v, want less than %v", most, heldMax)
 	}
 }
 
+// measureFailover returns all times, and those for which the client was connected to a follower. Both are sorted.
 func measureFailover(t *testing.T, what string, links bool, fault func(c *processes.Cluster, n network.Network,
-	leader *processes.Server) (end func())) []time.Duration {
+	leader *processes.Server) (end func())) (times, atFollower []time.Duration) {
 	t.Helper()
 	f := &fixture{T: t, scenario: &scenario{voters: 3}}
 	if links {
@@ -69,16 +77,21 @@ func measureFailover(t *testing.T, what string, links bool, fault func(c *proces
 	}
 	f.prepare()
 	probe := startProbe(t, f.cluster.Addresses())
-	var times []time.Duration
 	for range *failoversFlag {
 		processes.Eventually(t, "writes are acknowledged",
 			func() bool { return probe.answeredSince(time.Now().Add(-200 * time.Millisecond)) })
 		p := f.cluster.AwaitLeader()
+		atLeader := probe.c.Server() == p.Client
 		end := fault(f.cluster, f.net, p)
 		begin := time.Now()
 		probe.startMeasuring(begin)
 		processes.Eventually(t, what+": a write is acknowledged", func() bool { return probe.first() > 0 })
 		times = append(times, probe.first())
+		if atLeader {
+			t.Logf("%s: its own client waited %v", what, probe.first().Round(time.Millisecond))
+		} else {
+			atFollower = append(atFollower, probe.first())
+		}
 		end()
 		f.cluster.AwaitServing(f.cluster.Servers...)
 		f.cluster.AwaitLeader()
@@ -86,11 +99,12 @@ func measureFailover(t *testing.T, what string, links bool, fault func(c *proces
 	}
 	probe.stop()
 	slices.Sort(times)
+	slices.Sort(atFollower)
 	line := fmt.Sprintf("%s, %d times: p50 %v, p99 %v, longest %v", what, len(times), quantile(times, 50),
 		quantile(times, 99), quantile(times, 100))
 	t.Log(line)
 	results.note(line)
-	return times
+	return times, atFollower
 }
 
 // quantile returns the smallest of these sorted times that the given percentage does not exceed.
@@ -115,7 +129,7 @@ func startProbe(t *testing.T, addresses []string) *probe {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
-	c, err := client.Dial(ctx, client.Options{Servers: addresses, SessionTimeout: 10 * time.Second})
+	c, err := client.Dial(ctx, client.Options{Servers: addresses, SessionTimeout: probeTimeout})
 	require.NoError(t, err)
 	_, err = c.Create(ctx, "/probe", nil, client.CreateOptions{})
 	require.NoError(t, err)

@@ -26,11 +26,14 @@ type Callers struct {
 }
 
 // Listen accepts callers for this process until Close.
-func (c *Callers) Listen() (err error) {
-	if c.listener, err = listen(); err == nil {
-		go c.accept()
+func (c *Callers) Listen() error {
+	listener, err := listen()
+	if err != nil {
+		return err
 	}
-	return err
+	c.listener = listener
+	go c.accept()
+	return nil
 }
 
 func (c *Callers) accept() {

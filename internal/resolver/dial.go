@@ -86,14 +86,17 @@ func race(ctx context.Context, candidates []candidate, attempt func(context.Cont
 	for started, failures := 0, 0; failures < n; {
 		var next <-chan time.Time
 		if i := started; i < n {
-			started, next = i+1, time.After(candidates[i].headStart)
+			started++
+			next = time.After(candidates[i].headStart)
 			go func() {
-				if conns[i], errs[i] = attempt(ctx, candidates[i].address); errs[i] == nil {
+				conns[i], errs[i] = attempt(ctx, candidates[i].address)
+				if errs[i] == nil {
 					select {
 					case won <- i:
 						return
 					case <-ctx.Done():
-						_, errs[i] = conns[i].Close(), ctx.Err()
+						_ = conns[i].Close()
+						errs[i] = ctx.Err()
 					}
 				}
 				failed <- struct{}{}

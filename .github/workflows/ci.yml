@@ -85,7 +85,7 @@ jobs:
             **/testdata/fuzz
             **/testdata/rapid
 
-  # The README's commands with a Mac's own tools. This job has not run yet.
+  # The README's commands with a Mac's own tools.
   macos:
     runs-on: macos-latest
     timeout-minutes: 40
@@ -102,7 +102,7 @@ jobs:
       - name: The packages have a program for Linux
         run: file bin/root/usr/bin/zabkeeper | grep ELF
 
-  # This job has not run yet. The same tests have passed on the runtimes of systemtest/runtimes/lab.sh.
+  # The tests that need a container engine or Kubernetes. On your own machine, systemtest/runtimes/lab.sh provides both.
   runtimes:
     runs-on: ubuntu-latest
     timeout-minutes: 45

@@ -10,10 +10,10 @@ waiting_parts=(race system migration installing compatibility clients clusters u
 # These parts only compute, so they run at the lowest priority.
 computing_parts=(lint simulator cost exports platforms)
 
-if $full; then waiting_parts+=(prices mutants long site); fi
+if $full; then waiting_parts+=(footprint mutants long site); fi
 
 # system_packages are those that have a part. Part 'system' runs all others, so a new package cannot be forgotten.
-system_packages='migration|installing|compatibility|clients|upgrades|faults|elections|leaks|members|operating|recipes|released|prices'
+system_packages='migration|installing|compatibility|clients|upgrades|faults|elections|leaks|members|operating|recipes|released|footprint'
 
 # The README's test command. Root could hide a fault, so root runs it as nobody, in a copy of the checkout and with that user's own caches.
 part_test() {
@@ -58,9 +58,16 @@ part_cost() { make --no-print-directory cost; }
 race_packages() {
   # The simulator and the search of zab run each seed in one goroutine, and the layout test only reads.
   local folder sequential='node/sim|zab|internal/layout'
+  local candidates=(
+    election wire zab/{quorum,record} migration/standin internal/{security/access,sidecar/{conntrack,steering}}
+    node/{clients,engine,replica,internal/*,clients/internal/*}
+  )
   # These come back as soon as they or their tests start a goroutine, or use unsafe pointers, which the detector also checks.
-  for folder in election wire zab/{quorum,record} migration/standin internal/{access,ledger,steering} node/{clients,engine,replica,internal/*}; do
+  for folder in "${candidates[@]}"; do
     grep -qE '^\s*go |\.Go\(|AfterFunc|"unsafe"' $folder/*.go || sequential+="|$folder"
+  done
+  for folder in ${sequential//|/ }; do
+    [ -d "$folder" ] || { echo "there is no package $folder; correct race_packages in .ci/parts.sh" >&2; return 1; }
   done
   unit_packages | grep -vE "/zabkeeper/($sequential)$"
 }
@@ -72,9 +79,11 @@ pointer_tests='Test(UnusedBytesAreReclaimed|NoTransactionExceedsItsBudget|BytesF
 concurrent_tests='Test(Faults|IdlePathsDoNotAccumulate|AllReadersAgree|Damage)'
 
 part_race() {
+  local packages
+  packages=$(race_packages)
   export CGO_ENABLED=1
   # TestEndlessNodeIsRefused is about sizes, and would take minutes with the detector.
-  check go_test -race -p 2 -parallel 4 -skip "^($long_tests|$pointer_tests|TestEndlessNodeIsRefused)\$" $(race_packages)
+  check go_test -race -p 2 -parallel 4 -skip "^($long_tests|$pointer_tests|TestEndlessNodeIsRefused)\$" $packages
   # With fewer than four processors, a server has only one sender.
   GOMAXPROCS=16 check go_test -race -p 2 -count=5 -run '^TestSenders' ./node
   if $full; then go_test -race -p 2 -parallel 4 -run "^$concurrent_tests\$" $(folders_with "$concurrent_tests"); fi
@@ -140,7 +149,7 @@ part_upgrades() { system_test systemtest/upgrades; }
 part_faults() { system_test systemtest/{faults,elections,leaks}; }
 
 # What operators pay in bytes, memory and syncs, beside the last release.
-part_prices() { system_test systemtest/prices; }
+part_footprint() { system_test systemtest/footprint; }
 
 # Other clients. The full tier adds some of their own tests, and two applications. Those download, so they are not isolated.
 part_clients() {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
 // newServerWithTLS returns the address of a server that accepts only TLS, and the file with its CA.

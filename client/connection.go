@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
-	"github.com/zabkeeper/zabkeeper/internal/vouch"
+	"github.com/zabkeeper/zabkeeper/internal/network/localauth"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -31,7 +31,7 @@ type connection struct {
 	timeout      time.Duration // of the session, as granted
 	readOnly     bool          // the server has no leader
 	detach       func() bool   // stops the client's context from closing nc
-	stopVouching func()        // withdraws the proof that a local program has opened nc; see package vouch
+	stopVouching func()        // withdraws the proof that a local program has opened nc; see package localauth
 
 	opened    time.Time
 	ioTimeout time.Duration // how long one read or write may take
@@ -115,7 +115,7 @@ func (c *Client) open(server string, connectRequest *wire.ConnectRequest, timeou
 		return nil, nil, err
 	}
 	conn := &connection{nc: nc, server: server, opened: time.Now(), ioTimeout: timeout,
-		detach: context.AfterFunc(c.ctx, func() { hangUp(nc) }), stopVouching: vouch.For(nc)}
+		detach: context.AfterFunc(c.ctx, func() { hangUp(nc) }), stopVouching: localauth.For(nc)}
 	conn.in = bufio.NewReaderSize(conn, 64<<10)
 	answer, err := c.handshake(conn, connectRequest)
 	if err != nil {

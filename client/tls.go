@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/errno"
+	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 )
 
 // withTLS returns a Dialer that encrypts the connections of another one.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/catchup"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/watchreplay"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -23,7 +23,7 @@ func newWatchingClient() *Client {
 }
 
 func asksForEventsAfter(req *request, zxid int64) bool {
-	return bytes.HasSuffix(req.frame, catchup.Append(nil, zxid))
+	return bytes.HasSuffix(req.frame, watchreplay.Append(nil, zxid))
 }
 
 // Without replies, a new watch would get events from before its time. Without pings, a quiet client would fall out of the history.

@@ -1,7 +1,7 @@
 package client
 
 import (
-	"github.com/zabkeeper/zabkeeper/internal/catchup"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/watchreplay"
 )
 
 // position records up to which transaction the watches with WatchOptions.Replay have received all events. Client.mu guards it.
@@ -79,12 +79,12 @@ func (r *registry) beginRenewal(packets int) (suffix []byte) {
 	if !wanted {
 		return nil
 	}
-	return catchup.Append(nil, r.completeThrough)
+	return watchreplay.Append(nil, r.completeThrough)
 }
 
 // endRenewal handles the reply to the last packet. It sends EventResync to every watch that may lack events.
 func (r *registry) endRenewal(reply []byte) {
-	complete := r.replaying && string(reply) == catchup.Complete
+	complete := r.replaying && string(reply) == watchreplay.Complete
 	r.renewing = false
 	r.replaying = false
 	if !complete {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/zabkeeper/zabkeeper/internal/catchup"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/watchreplay"
 )
 
 // watchedRoot is a registry with two recursive watches, of which one asks for replays.
@@ -33,7 +33,7 @@ func (w *watchedRoot) created(zxid int64, paths ...string) {
 
 // reconnect begins to renew the watches, and returns the zxid after which the client asks for the events.
 func (w *watchedRoot) reconnect(packets int) int64 {
-	since, _ := catchup.Decode(w.beginRenewal(packets))
+	since, _ := watchreplay.Decode(w.beginRenewal(packets))
 	return since
 }
 
@@ -66,7 +66,7 @@ func TestReconnectInsideATransactionDuplicatesNoEvent(t *testing.T) {
 			}
 			w.created(12, replay...)
 		}
-		w.endRenewal([]byte(catchup.Complete))
+		w.endRenewal([]byte(watchreplay.Complete))
 		w.created(13, "/e")
 		expectEvents(t, w.replayed, "/a /b /c /d /e")
 		expectEvents(t, w.plain, "/a /b resync /e")
@@ -79,7 +79,7 @@ func TestEventsOfOneShotWatchesAreNotRepeated(t *testing.T) {
 		w.reconnect(1)
 		w.created(-1, "/a")
 		w.created(11, "/a")
-		w.endRenewal([]byte(catchup.Complete))
+		w.endRenewal([]byte(watchreplay.Complete))
 		expectEvents(t, w.replayed, "/a")
 		expectEvents(t, w.plain, "/a resync")
 	})
@@ -113,7 +113,7 @@ func TestLongReplayWaitsForTheProgram(t *testing.T) {
 		replay := strings.Fields("/a /b /c /d /e /f /g /h /i")
 		w.reconnect(1)
 		w.created(11, replay...)
-		w.endRenewal([]byte(catchup.Complete))
+		w.endRenewal([]byte(watchreplay.Complete))
 		synctest.Wait()
 		w.created(12, "/live")
 		expectEvents(t, w.replayed, strings.Join(replay, " ")+" /live")

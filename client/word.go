@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/errno"
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
-	"github.com/zabkeeper/zabkeeper/internal/vouch"
+	"github.com/zabkeeper/zabkeeper/internal/network/localauth"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -68,7 +68,7 @@ func ask(ctx context.Context, dial Dialer, addr, command, text string) (string, 
 	defer nc.Close()                                                           //nolint:errcheck // nothing to flush
 	defer context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })() //nolint:errcheck // ends the read
 	if strings.HasPrefix(text, "oper") || text == "roll" {                     // the server treats operators differently
-		defer vouch.For(nc)()
+		defer localauth.For(nc)()
 	}
 	if _, err = io.WriteString(nc, text); err != nil {
 		return "", fmt.Errorf("%s to %s: %w", command, addr, err)

@@ -12,9 +12,9 @@ import (
 
 	"github.com/BurntSushi/toml"
 
-	"github.com/zabkeeper/zabkeeper/internal/access"
-	"github.com/zabkeeper/zabkeeper/internal/textfile"
-	"github.com/zabkeeper/zabkeeper/internal/tomldepth"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/security/access"
+	"github.com/zabkeeper/zabkeeper/internal/settings/tomldepth"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/access"
+	"github.com/zabkeeper/zabkeeper/internal/security/access"
 )
 
 func accessRulesOf(t *testing.T, text string) (*access.Rules, error) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/sasl/authtolocal"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/authtolocal"
 )
 
 // SASL says who may log in.

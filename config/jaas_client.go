@@ -3,7 +3,7 @@ package config
 import (
 	"errors"
 
-	"github.com/zabkeeper/zabkeeper/internal/sasl"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 )
 
 // ReadClientLogin returns the user and the password in the section Client of an application's JAAS file.

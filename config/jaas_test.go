@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/internal/allocation"
+	"github.com/zabkeeper/zabkeeper/internal/testkit/allocation"
 
 	"github.com/stretchr/testify/require"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/shellscript"
+	"github.com/zabkeeper/zabkeeper/config/internal/shellscript"
 )
 
 // debianDirectory has the settings of Debian's package, whose service also reads debianDefaults. Other packages and systemd units

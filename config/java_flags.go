@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/shellscript"
-	"github.com/zabkeeper/zabkeeper/internal/staging"
+	"github.com/zabkeeper/zabkeeper/config/internal/shellscript"
+	"github.com/zabkeeper/zabkeeper/internal/settings/staging"
 )
 
 // shellFiles are the files beside a zoo.cfg in which ZooKeeper's start script finds Java's command line;

@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/zabkeeper/zabkeeper/internal/staging"
+	"github.com/zabkeeper/zabkeeper/internal/settings/staging"
 )
 
 // Launch is what a start script hands to a server with a zoo.cfg, besides that file. The zero value stands for no script: Java's

@@ -13,9 +13,9 @@ import (
 
 	"github.com/BurntSushi/toml"
 
-	"github.com/zabkeeper/zabkeeper/internal/staging"
-	"github.com/zabkeeper/zabkeeper/internal/textfile"
-	"github.com/zabkeeper/zabkeeper/internal/tomldepth"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/settings/staging"
+	"github.com/zabkeeper/zabkeeper/internal/settings/tomldepth"
 )
 
 // fileBytesMax limits the size of every file that this package reads.

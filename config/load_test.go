@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/allocation"
+	"github.com/zabkeeper/zabkeeper/internal/testkit/allocation"
 )
 
 // TestSampleHasTheDefaults: the file must contain every key with its default.

@@ -9,8 +9,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/zabkeeper/zabkeeper/internal/textfile"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 )
 
 // unknownKey says what to do about a key that does not exist. Often it was appended to a file that ends with a [section],

@@ -3,7 +3,7 @@ package config
 import (
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/staging"
+	"github.com/zabkeeper/zabkeeper/internal/settings/staging"
 )
 
 // stagedReader returns readFile for settings that are about to be installed. staged may be nil.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/sasl/authtolocal"
-	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/authtolocal"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
 // applyTiming applies initLimit and syncLimit, and then lines like timing.ping=20ms, which have precedence.

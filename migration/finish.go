@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/migration/internal/fencing"
 	"github.com/zabkeeper/zabkeeper/wire"

@@ -3,8 +3,8 @@ package node
 import (
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/machine"
-	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/internal/network/socket"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
@@ -21,7 +21,7 @@ const (
 )
 
 // socketBytes returns the limit for each buffer of a client's socket; 0 to leave it to the kernel.
-func socketBytes(memory machine.MemoryLimit) int {
+func socketBytes(memory resources.MemoryLimit) int {
 	bytes := min(memory.Bytes, memory.WithSockets) / socketShare // a lower GOMEMLIMIT thus makes room for more clients
 	if bytes == 0 || bytes >= socketBytesMax {
 		return 0
@@ -30,7 +30,7 @@ func socketBytes(memory machine.MemoryLimit) int {
 }
 
 // limitSockets keeps the requests that the server does not read yet in their clients, if they would count as its memory.
-func (n *Node) limitSockets(memory machine.MemoryLimit) {
+func (n *Node) limitSockets(memory resources.MemoryLimit) {
 	bytes := socketBytes(memory)
 	for _, l := range []*socket.Listener{n.ports.clients, n.ports.secured} {
 		if l == nil || bytes == 0 {
@@ -52,7 +52,7 @@ const softLimitInterval = 5 * time.Second
 
 // watchSoftLimit warns whenever the tree becomes too large for memory.high, which its default limit allows. It returns when the
 // server stops.
-func (n *Node) watchSoftLimit(memory machine.MemoryLimit) {
+func (n *Node) watchSoftLimit(memory resources.MemoryLimit) {
 	fits := withoutMargin(memory.Bytes)
 	if !n.startsAlone() {
 		fits /= 2

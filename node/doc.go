@@ -28,7 +28,7 @@
 //  2. clients.Conn.mu: a connection's queue and output.
 //  3. state.Shared.Watches: the registry of watches, while the state is only read-locked.
 //
-// The engine's inbox and guests, and the packages below node/internal, such as the directory and
+// The engine's inbox and guests, and the internal packages, such as the connection table and
 // the budgets, have their own locks. Code that holds one of these takes no
 // other lock. No lock that the loop takes is held while a file is used, and only socket
 // operations that do not wait run under one.

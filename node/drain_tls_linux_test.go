@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/frames"
-	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/internal/network/socket"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
+	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -73,7 +73,7 @@ func (s *tlsServer) dial(t *testing.T) *tlsClient {
 
 func (c *tlsClient) newSession() wire.ConnectResponse {
 	c.t.Helper()
-	answer, err := frames.New(c.tls, frames.BufferMin).Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)})
+	answer, err := rawclient.New(c.tls, rawclient.BufferMin).Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)})
 	require.NoError(c.t, err)
 	return answer
 }
@@ -86,7 +86,7 @@ func (c *tlsClient) send(b []byte) {
 
 func (c *tlsClient) sendWrite() {
 	c.t.Helper()
-	c.send(frames.AppendRequest(nil, 1, wire.OpSetData, &wire.SetDataRequest{Path: []byte("/"), Version: -1}))
+	c.send(rawclient.AppendRequest(nil, 1, wire.OpSetData, &wire.SetDataRequest{Path: []byte("/"), Version: -1}))
 }
 
 // read waits for one reply, which has a TLS record of its own.

@@ -1,6 +1,6 @@
 package node
 
-import "github.com/zabkeeper/zabkeeper/internal/machine"
+import "github.com/zabkeeper/zabkeeper/internal/system/resources"
 
 // raiseLimitForLargeTree raises the default limit of the tree if this server has opened one that an
 // earlier version may have allowed. Versions up to 0.3.0 had no limit, and 0.4.0 had a higher one
@@ -8,7 +8,7 @@ import "github.com/zabkeeper/zabkeeper/internal/machine"
 // (design note "An upgrade keeps the default limits").
 func (n *Node) raiseLimitForLargeTree() {
 	bytes := n.state.Current().Tree.Bytes()
-	limit := limitForLargeTree(bytes, n.opt.TreeBytesMax, sharedMemory(machine.Memory()))
+	limit := limitForLargeTree(bytes, n.opt.TreeBytesMax, sharedMemory(resources.Memory()))
 	if limit <= n.opt.TreeBytesMax {
 		return
 	}

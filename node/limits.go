@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 )
 
@@ -25,16 +25,16 @@ func (n *Node) applyMachineLimits() {
 	if n.opt.HistoryBytes == 0 { // no connection can move without its events
 		n.opt.ResultHistoryBytes = 0
 	}
-	n.limitMemory(machine.Memory())
-	if limit := machine.FitClients(n.opt.ClientsMax, 1); limit != n.opt.ClientsMax {
+	n.limitMemory(resources.Memory())
+	if limit := resources.FitClients(n.opt.ClientsMax, 1); limit != n.opt.ClientsMax {
 		n.opt.ClientsMax = limit
-		n.log.Info().Int("clients", limit).Int("descriptors", machine.Descriptors()).
+		n.log.Info().Int("clients", limit).Int("descriptors", resources.Descriptors()).
 			Msg("the limit of open files (LimitNOFILE, ulimit -n) decides how many clients can connect")
 	}
 }
 
 // limitMemory derives the default limits from the server's memory, and logs them.
-func (n *Node) limitMemory(memory machine.MemoryLimit) {
+func (n *Node) limitMemory(memory resources.MemoryLimit) {
 	const advice = "set GOMEMLIMIT to the memory that this server may use"
 	if memory.Bytes == 0 {
 		n.log.Warn().Msg("cannot read how much memory this machine has, so tree, watches and sessions have no default limits; " + advice)
@@ -56,7 +56,7 @@ func (n *Node) limitMemory(memory machine.MemoryLimit) {
 
 func (n *Node) startsAlone() bool { return len(n.opt.Members) <= 1 && n.opt.Joining.ID == 0 }
 
-func (n *Node) limitHistory(bytes *int64, of, setting string, memory machine.MemoryLimit) {
+func (n *Node) limitHistory(bytes *int64, of, setting string, memory resources.MemoryLimit) {
 	if limit := memory.Bytes / historyShare; *bytes > limit {
 		n.log.Info().Int64("bytes", limit).Int64(setting, *bytes).
 			Msg("the history of " + of + " is smaller than its setting, because it may take only a sixteenth of the memory")
@@ -67,7 +67,7 @@ func (n *Node) limitHistory(bytes *int64, of, setting string, memory machine.Mem
 // setDefaultLimits sets the limits that the operator has not set
 // (design note "An upgrade keeps the default limits"). A follower holds two trees while it installs
 // a snapshot, but then has no clients. A server that is alone installs none.
-func setDefaultLimits(o *clients.Limits, memory machine.MemoryLimit, alone bool) {
+func setDefaultLimits(o *clients.Limits, memory resources.MemoryLimit, alone bool) {
 	shared := sharedMemory(memory)
 	switch {
 	case alone:
@@ -98,6 +98,6 @@ func withoutMargin(memory int64) int64 {
 
 // sharedMemory returns the amount of memory from which the default limits are computed. It includes what a soft limit
 // tolerates. Exceeding a soft limit can nearly stop a server, but stored trees rely on these defaults, so watchSoftLimit only warns.
-func sharedMemory(memory machine.MemoryLimit) int64 {
+func sharedMemory(memory resources.MemoryLimit) int64 {
 	return memory.Bytes + min(memory.Tolerated, memory.Bytes)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
-	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -27,7 +27,7 @@ func TestDefaultLimits(t *testing.T) {
 		{512, 128, 240, 240, 80},     // MemoryHigh=512M and MemoryMax=640M
 		{512, 10_000, 384, 384, 128}, // only MemoryHigh=512M
 	} {
-		memory := machine.MemoryLimit{Bytes: c.memoryMB << 20, Tolerated: c.toleratedMB << 20}
+		memory := resources.MemoryLimit{Bytes: c.memoryMB << 20, Tolerated: c.toleratedMB << 20}
 		for alone, treeMB := range map[bool]int64{false: c.treeMB, true: c.aloneMB} {
 			var l clients.Limits
 			setDefaultLimits(&l, memory, alone)
@@ -44,7 +44,7 @@ func TestDefaultLimits(t *testing.T) {
 func TestTreeLimitAllowsForHeapGapsUnderUlimit(t *testing.T) {
 	for memoryMB, treeMB := range map[int64]int64{128: 32, 256: 64, 512: 192, 2048: 768} {
 		var l clients.Limits
-		setDefaultLimits(&l, machine.MemoryLimit{Bytes: memoryMB << 20, Source: "ulimit -d"}, false)
+		setDefaultLimits(&l, resources.MemoryLimit{Bytes: memoryMB << 20, Source: "ulimit -d"}, false)
 		if got := l.TreeBytesMax >> 20; got != treeMB {
 			t.Errorf("with %d MiB, the tree may have %d, want %d", memoryMB, got, treeMB)
 		}
@@ -52,7 +52,7 @@ func TestTreeLimitAllowsForHeapGapsUnderUlimit(t *testing.T) {
 }
 
 func TestUnknownMemoryIsLogged(t *testing.T) {
-	for want, memory := range map[string]machine.MemoryLimit{
+	for want, memory := range map[string]resources.MemoryLimit{
 		"have no default limits":       {},
 		"this process's control group": {Bytes: 8 << 30, Source: "/proc/meminfo", GroupHidden: true},
 	} {
@@ -92,11 +92,11 @@ func TestTLSSessionsUseTheEstimatedMemory(t *testing.T) {
 		nc, err := certs.Dial(t.Context(), "tcp", n.SecureAddr().String())
 		require.NoError(t, err)
 		_ = nc.SetDeadline(time.Now().Add(time.Minute))
-		conn := frames.New(nc, 128)
+		conn := rawclient.New(nc, 128)
 		_, err = conn.Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)})
 		require.NoError(t, err)
 		path := append([]byte("/"), bytes.Repeat([]byte("x"), requestBytes)...)
-		_, err = conn.Write(frames.AppendRequest(nil, 1, wire.OpExists, &wire.PathWatchRequest{Path: path}))
+		_, err = conn.Write(rawclient.AppendRequest(nil, 1, wire.OpExists, &wire.PathWatchRequest{Path: path}))
 		require.NoError(t, err)
 		_, _, err = conn.Reply()
 		require.NoError(t, err)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -22,7 +22,7 @@ import (
 // rawClient sends and receives single frames, so that a test sees every reply and the end of a connection.
 type rawClient struct {
 	t  *testing.T
-	nc *frames.Conn
+	nc *rawclient.Conn
 }
 
 func dialRaw(t *testing.T, address string) *rawClient {
@@ -31,7 +31,7 @@ func dialRaw(t *testing.T, address string) *rawClient {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = nc.Close() })
 	_ = nc.SetDeadline(time.Now().Add(30 * time.Second))
-	return &rawClient{t, frames.New(nc, frames.BufferMin)}
+	return &rawClient{t, rawclient.New(nc, rawclient.BufferMin)}
 }
 
 // connect sends a connect request. ok is false if the server closes the connection without a reply.

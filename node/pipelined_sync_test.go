@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -24,8 +24,8 @@ func TestWritesAfterSync(t *testing.T) {
 	const rounds = 50
 	var out []byte
 	var want []wire.ErrorCode
-	add := func(op wire.OpCode, body frames.Record, code wire.ErrorCode) {
-		out = frames.AppendRequest(out, int32(len(want)+1), op, body)
+	add := func(op wire.OpCode, body rawclient.Record, code wire.ErrorCode) {
+		out = rawclient.AppendRequest(out, int32(len(want)+1), op, body)
 		want = append(want, code)
 	}
 	for i := range rounds {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/internal/network/socket"
+	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
 // TestClientsOfProxy: the server accepts the client addresses that a proxy names, also with TLS, and serves

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
-	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/internal/snapshotrule"
@@ -116,7 +116,7 @@ func (n *Node) createEngine(rec zab.Recovered) {
 		Replica: n.replicaOptions(random), SnapshotRecords: o.SnapshotRecords, SnapshotBytes: o.SnapshotBytes, Random: random,
 		Log: o.Log, Fail: n.fail, NoBootstrap: o.NoBootstrap, MinSession: time.Duration(o.MinSessionMs) * time.Millisecond}
 	_, logDir := n.disk.Dirs()
-	free, _ := machine.DiskSpace(logDir)
+	free, _ := resources.DiskSpace(logDir)
 	e.SnapshotStretch = o.snapshotStretch(free)
 	e.SnapshotRecordsSet = o.snapshotRecordsChosen()
 	if o.SnapshotBytes > snapshotrule.DefaultBytes {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -45,10 +45,10 @@ func TestCertificateIsIdentity(t *testing.T) {
 	nc := tls.Client(far, &tls.Config{Certificates: own, InsecureSkipVerify: true}) //nolint:gosec // only the client's certificate is under test
 	defer func() { _ = nc.Close() }()
 	_ = nc.SetDeadline(time.Now().Add(time.Minute))
-	conn := frames.New(nc, frames.BufferMin)
+	conn := rawclient.New(nc, rawclient.BufferMin)
 	_, err = conn.Connect(&wire.ConnectRequest{TimeoutMs: 10_000, Password: make([]byte, wire.PasswordBytes)})
 	require.NoError(t, err)
-	_, err = conn.Write(frames.AppendRequest(nil, 1, wire.OpWhoAmI, nil))
+	_, err = conn.Write(rawclient.AppendRequest(nil, 1, wire.OpWhoAmI, nil))
 	require.NoError(t, err)
 	h, body, err := conn.Reply()
 	require.NoError(t, err)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -24,15 +24,15 @@ func TestSendersKeepTheOrder(t *testing.T) {
 		require.NoError(t, conn.nc.SetDeadline(time.Now().Add(patientMs*time.Millisecond)))
 		_, ok := conn.connect(wire.ConnectRequest{TimeoutMs: patientMs})
 		require.True(t, ok)
-		_, err := conn.nc.Write(frames.AppendRequest(nil, 1, wire.OpAddWatch, &wire.PathModeRequest{Path: root}))
+		_, err := conn.nc.Write(rawclient.AppendRequest(nil, 1, wire.OpAddWatch, &wire.PathModeRequest{Path: root}))
 		require.NoError(t, err)
 		_, _, err = conn.nc.Reply()
 		require.NoError(t, err)
 		conns = append(conns, conn)
 	}
 	for xid := int32(2); xid < requests; xid += 2 {
-		out := frames.AppendRequest(nil, xid, wire.OpSetData, &wire.SetDataRequest{Path: root, Version: -1})
-		out = frames.AppendRequest(out, xid+1, wire.OpExists, &wire.PathWatchRequest{Path: root})
+		out := rawclient.AppendRequest(nil, xid, wire.OpSetData, &wire.SetDataRequest{Path: root, Version: -1})
+		out = rawclient.AppendRequest(out, xid+1, wire.OpExists, &wire.PathWatchRequest{Path: root})
 		for _, conn := range conns {
 			_, err := conn.nc.Write(out)
 			require.NoError(t, err)

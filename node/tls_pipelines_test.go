@@ -12,8 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/frames"
-	"github.com/zabkeeper/zabkeeper/node/internal/output"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -41,7 +40,7 @@ func TestPipelinedReadsWithTLS(t *testing.T) {
 	for range idleClients {
 		startRawSession(t, n.ConnectInternal())
 	}
-	var sessions []*frames.Conn
+	var sessions []*rawclient.Conn
 	for range readers {
 		nc, err := certs.Dial(t.Context(), "tcp", n.SecureAddr().String())
 		require.NoError(t, err)
@@ -66,21 +65,21 @@ func TestPipelinedReadsWithTLS(t *testing.T) {
 }
 
 // startRawSession starts a session on nc, and closes nc when the test ends.
-func startRawSession(t *testing.T, nc net.Conn) *frames.Conn {
+func startRawSession(t *testing.T, nc net.Conn) *rawclient.Conn {
 	t.Helper()
 	t.Cleanup(func() { _ = nc.Close() })
 	_ = nc.SetDeadline(time.Now().Add(patientMs * time.Millisecond))
-	session := frames.New(nc, frames.BufferMin)
+	session := rawclient.New(nc, rawclient.BufferMin)
 	_, err := session.Connect(&wire.ConnectRequest{TimeoutMs: patientMs, Password: make([]byte, wire.PasswordBytes)})
 	require.NoError(t, err)
 	return session
 }
 
 // readPipelined sends all reads at once, and checks the order and the values of their replies.
-func readPipelined(session *frames.Conn, reads int32, path string, value []byte) error {
+func readPipelined(session *rawclient.Conn, reads int32, path string, value []byte) error {
 	var requests []byte
 	for xid := int32(1); xid <= reads; xid++ {
-		requests = frames.AppendRequest(requests, xid, wire.OpGetData, &wire.PathWatchRequest{Path: []byte(path)})
+		requests = rawclient.AppendRequest(requests, xid, wire.OpGetData, &wire.PathWatchRequest{Path: []byte(path)})
 	}
 	go func() { _, _ = session.Write(requests) }() // a failure shows below
 	for xid := int32(1); xid <= reads; xid++ {
@@ -98,5 +97,6 @@ func readPipelined(session *frames.Conn, reads int32, path string, value []byte)
 // unreadBytes returns how much output the server counts as unread. It uses reflection, because no method or metric reports that.
 func unreadBytes(n *Node) int64 {
 	memory := reflect.ValueOf(n.clients).Elem().FieldByName("unread")
-	return (*output.Memory)(memory.UnsafePointer()).Bytes()
+	accessible := reflect.NewAt(memory.Type().Elem(), memory.UnsafePointer()).Interface()
+	return accessible.(interface{ Bytes() int64 }).Bytes()
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -22,11 +22,11 @@ func TestEachReplyHasItsOwnRecord(t *testing.T) {
 	require.NoError(t, err)
 	defer nc.Close()
 	_ = nc.SetDeadline(time.Now().Add(time.Minute))
-	_, err = frames.New(nc, frames.BufferMin).Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)})
+	_, err = rawclient.New(nc, rawclient.BufferMin).Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)})
 	require.NoError(t, err)
 	var requests []byte
 	for range pings {
-		requests = frames.AppendRequest(requests, wire.XidPing, wire.OpPing, nil)
+		requests = rawclient.AppendRequest(requests, wire.XidPing, wire.OpPing, nil)
 	}
 	go func() { _, _ = nc.Write(requests) }() // a failure shows below
 	b := make([]byte, 1000)

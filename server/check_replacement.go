@@ -14,9 +14,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/fit"
-	"github.com/zabkeeper/zabkeeper/internal/sasl/kerberos"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/preflight"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/kerberos"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 )
@@ -24,7 +24,7 @@ import (
 // replacementWarnings returns what the clients of a ZooKeeper could no longer do once this server has replaced it.
 func replacementWarnings(survey *replace.Survey) (warnings config.Problems) {
 	// The server has ZooKeeper's settings, and the survey has only the lists that exceed them.
-	demands := fit.Demands{Schemes: survey.Schemes, LongLists: survey.LongLists}
+	demands := preflight.Demands{Schemes: survey.Schemes, LongLists: survey.LongLists}
 	for _, w := range demands.Warnings(0, diagnosis.Limits{}) {
 		warnings = append(warnings, config.Problem{Value: w.Path, What: w.What, Fix: w.Fix})
 	}

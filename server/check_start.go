@@ -15,12 +15,12 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/errno"
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
 	"github.com/zabkeeper/zabkeeper/node/engine"
-	"github.com/zabkeeper/zabkeeper/server/internal/places"
+	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 )
 
 // checkMachine returns what keeps a server on this machine from starting, or its clients from connecting, although its
@@ -39,7 +39,7 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 	}
 	mistakes, warnings = p.rehearseTLS(ctx)
 	_, adminErr := files.https(&c.AdminTLS)
-	found, logErr := places.Predict(p.placeSettings())
+	found, logErr := datadirs.Predict(p.placeSettings())
 	for _, err := range []error{loginsErr, files.apply(&o, t), adminErr, logErr} {
 		if err != nil {
 			add(&mistakes, "", err, "")

@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
-	"github.com/zabkeeper/zabkeeper/server/internal/places"
+	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -43,13 +43,13 @@ func (p *Plan) prepare(ctx context.Context, o *node.Options, ports *ports) (io.C
 	if err == nil {
 		err = directoriesOf(c).NoteFounding()
 	}
-	o.BeforeServing = func() error { return places.CountStart(c.Data) }
+	o.BeforeServing = func() error { return datadirs.CountStart(c.Data) }
 	return lock, err
 }
 
 // placeSettings returns the settings that decide where the data and the log are.
-func (p *Plan) placeSettings() places.Settings {
-	s := places.Settings{
+func (p *Plan) placeSettings() datadirs.Settings {
+	s := datadirs.Settings{
 		Server:       zxid.ServerID(p.Config.ID),
 		Data:         p.Config.Data,
 		LogDir:       p.Config.DataLogDir,
@@ -62,9 +62,9 @@ func (p *Plan) placeSettings() places.Settings {
 	return s
 }
 
-// openPlaces sets up the log's place, and lets the server show it. It returns the lock of places.Open.
+// openPlaces sets up the log's place, and lets the server show it. It returns the lock of datadirs.Open.
 func (p *Plan) openPlaces(o *node.Options) (io.Closer, error) {
-	found, lock, err := places.Open(p.placeSettings())
+	found, lock, err := datadirs.Open(p.placeSettings())
 	if err != nil {
 		return nil, fmt.Errorf("the server cannot start: %w", withChownAdvice(err, o.DataDir))
 	}

@@ -8,9 +8,9 @@ import (
 	"strconv"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/ospath"
+	"github.com/zabkeeper/zabkeeper/internal/files/ospath"
 	"github.com/zabkeeper/zabkeeper/migration/files"
-	"github.com/zabkeeper/zabkeeper/server/internal/places"
+	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 )
 
 // startKind is what decides the default of the data directory. Servers have their data in each default, so none can change.
@@ -44,14 +44,14 @@ func defaultDirectory(kind startKind, id uint32) (string, error) {
 }
 
 // alternativeDirectories returns where the server's data may be, if its settings leave room for doubt. Call it before makeAbsolute.
-func (p *Plan) alternativeDirectories() (all []places.Alternative) {
+func (p *Plan) alternativeDirectories() (all []datadirs.Alternative) {
 	c := p.Config
 	isNamed := c.DataSet || p.ZooCfg != ""
 	switch {
 	case p.Data != "":
 		return nil
 	case isNamed && !filepath.IsAbs(c.Data): // an earlier start may have had another working directory
-		return []places.Alternative{{Dir: filepath.Join(filepath.Dir(cmp.Or(p.ZooCfg, p.Settings)), c.Data)}}
+		return []datadirs.Alternative{{Dir: filepath.Join(filepath.Dir(cmp.Or(p.ZooCfg, p.Settings)), c.Data)}}
 	case isNamed && c.Data != config.DefaultData: // a copy of the sample names the default
 		return nil
 	}
@@ -66,13 +66,13 @@ func (p *Plan) alternativeDirectories() (all []places.Alternative) {
 		if err != nil {
 			continue
 		}
-		other := places.Alternative{Dir: dir, Then: places.Warn}
+		other := datadirs.Alternative{Dir: dir, Then: datadirs.Warn}
 		switch {
 		case isNamed, own == joined:
 		case p.Settings != "" && kind == own: // the same start with a first settings file
-			other.Then = places.Continue
+			other.Then = datadirs.Continue
 		case own == withTable && kind == withSettings: // the dropped file may have protected the data
-			other.Then = places.Refuse
+			other.Then = datadirs.Refuse
 		}
 		all = append(all, other)
 	}
@@ -82,7 +82,7 @@ func (p *Plan) alternativeDirectories() (all []places.Alternative) {
 // keepDataDirectory lets a server stay with its data when a first settings file changes the default. It also sets the flag, so that
 // a reload resolves to the same directory.
 func (p *Plan) keepDataDirectory() {
-	if dir := places.DataDirectory(p.placeSettings()); dir != p.Config.Data {
+	if dir := datadirs.DataDirectory(p.placeSettings()); dir != p.Config.Data {
 		p.Data = dir
 		p.Config.Data = dir
 	}
@@ -96,7 +96,7 @@ func (p *Plan) keepMisplacedData() {
 		return
 	}
 	earlier, err := ospath.BelowWorkingDirectory(c.Data)
-	if err != nil || !places.HasServed(earlier) {
+	if err != nil || !datadirs.HasServed(earlier) {
 		return
 	}
 	meant, err := ospath.Absolute(c.Data)

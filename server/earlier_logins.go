@@ -7,8 +7,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/sasl/authtolocal"
-	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/authtolocal"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"

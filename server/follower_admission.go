@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/sasl/peerlogin"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/peerlogin"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 

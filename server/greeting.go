@@ -9,7 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/zabkeeper/zabkeeper/internal/serverzero"
+	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 )
 
 // greet tells a person at a terminal where the server is, and returns a log that leaves out the routine of its start.

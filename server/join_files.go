@@ -6,8 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/zabkeeper/zabkeeper/internal/durable"
-	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/files/atomicfile"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 )
 
 // joinedFile is a file that a joined server needs for its next start. It is in the data directory, which may be all that a
@@ -40,12 +40,12 @@ func (j joinedFile) write(data string, text []byte) error {
 	}
 	err := os.MkdirAll(data, 0o700)
 	if err == nil {
-		err = durable.WriteFile(j.pathInDataDir(data), text, j.mode)
+		err = atomicfile.WriteFile(j.pathInDataDir(data), text, j.mode)
 	}
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	_ = durable.WriteFile(j.pathNextToDataDir(data), text, j.mode) // the parent of a volume need not be writable
+	_ = atomicfile.WriteFile(j.pathNextToDataDir(data), text, j.mode) // the parent of a volume need not be writable
 	return nil
 }
 
@@ -55,6 +55,6 @@ func (j joinedFile) copyInside(data string) {
 		return
 	}
 	if text, err := textfile.ReadBytes(j.pathNextToDataDir(data), textfile.BytesMax); err == nil && os.MkdirAll(data, 0o700) == nil {
-		_ = durable.WriteFile(j.pathInDataDir(data), text, j.mode) // the server reports a directory that it cannot use
+		_ = atomicfile.WriteFile(j.pathInDataDir(data), text, j.mode) // the server reports a directory that it cannot use
 	}
 }

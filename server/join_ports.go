@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
-	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/network/socket"
 	"github.com/zabkeeper/zabkeeper/node"
 )
 

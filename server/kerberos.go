@@ -6,9 +6,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/sasl/authtolocal"
-	"github.com/zabkeeper/zabkeeper/internal/sasl/kerberos"
-	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/authtolocal"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/kerberos"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 )

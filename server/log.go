@@ -14,8 +14,8 @@ import (
 	"github.com/rs/zerolog/diode"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/logqueue"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/system/logqueue"
 )
 
 // NewLogQueue returns a writer that passes log lines to out in the background. If too many lines wait, it drops the

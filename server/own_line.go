@@ -9,8 +9,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/durable"
-	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/files/atomicfile"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -80,7 +80,7 @@ func (p *Plan) learnAddress(err error, log zerolog.Logger) bool {
 	p.learnedAddress = true
 	log.Info().Str("line", own.Server().Line()).Str("listening", c.LeaderAddress+" "+c.ServerAddress).
 		Msg("the other servers have another line for this one, as behind NAT; using theirs, and listening as zoo.cfg says")
-	if err := durable.WriteFile(filepath.Join(c.Data, ownLineFile), []byte(p.ownLineAddresses), 0o644); err != nil {
+	if err := atomicfile.WriteFile(filepath.Join(c.Data, ownLineFile), []byte(p.ownLineAddresses), 0o644); err != nil {
 		log.Warn().Err(err).Msg("after a restart, this server will take the difference for a move")
 	}
 	return true

@@ -10,10 +10,10 @@ import (
 	"syscall"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/errno"
-	"github.com/zabkeeper/zabkeeper/internal/remedy"
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
-	"github.com/zabkeeper/zabkeeper/internal/serverzero"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
+	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

@@ -16,9 +16,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/reload"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/settings/reload"
 	"github.com/zabkeeper/zabkeeper/node"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/reload"
+	"github.com/zabkeeper/zabkeeper/internal/settings/reload"
 )
 
 // startedWith returns the reloader of a server that has started with these flags.

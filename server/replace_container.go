@@ -9,8 +9,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/zabkeeper/zabkeeper/internal/durable"
-	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
+	"github.com/zabkeeper/zabkeeper/internal/files/atomicfile"
+	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 )
 
@@ -46,7 +46,7 @@ func (p *Plan) openAfterRehearsal(log zerolog.Logger, openPorts func() error) fu
 		for _, warning := range replacementWarnings(survey) {
 			log.Warn().Msg(warning.String())
 		}
-		if err := durable.WriteFile(p.rehearsedFile(), nil, 0o644); err != nil {
+		if err := atomicfile.WriteFile(p.rehearsedFile(), nil, 0o644); err != nil {
 			return err
 		}
 		return openPorts()

@@ -12,14 +12,14 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
-	"github.com/zabkeeper/zabkeeper/server/internal/places"
+	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -38,7 +38,7 @@ func PlanRestore(f Flags) (*Plan, error) {
 	if p.Table != nil && p.own() != nil && p.own().Observer {
 		return nil, fmt.Errorf("server %d is an observer; restore on a voter", p.own().Number())
 	}
-	return p, places.CheckEmpty(p.placeSettings())
+	return p, datadirs.CheckEmpty(p.placeSettings())
 }
 
 func resolveToRestore(f Flags) (*Plan, error) {
@@ -113,7 +113,7 @@ func (p *Plan) markRestoring() (io.Closer, error) {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	defer serverLock.Close() //nolint:errcheck // the mark takes its place
-	if err := places.CheckEmpty(p.placeSettings()); err != nil {
+	if err := datadirs.CheckEmpty(p.placeSettings()); err != nil {
 		return nil, err
 	}
 	mark := filepath.Join(data, datadir.RestoringDir)
@@ -141,7 +141,7 @@ func (p *Plan) restoreMarked(fill func(dial func(context.Context) (*client.Clien
 			return fmt.Errorf("dataLogDir: %w", err)
 		}
 	}
-	_, logLock, err := places.Open(settings)
+	_, logLock, err := datadirs.Open(settings)
 	if err != nil {
 		return err
 	}

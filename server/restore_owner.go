@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/zabkeeper/zabkeeper/internal/machine"
-	"github.com/zabkeeper/zabkeeper/server/internal/places"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
+	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 )
 
 // futureOwner returns a function that gives the data directory to the user of its server, if root restores it. Call it before the
@@ -22,7 +22,7 @@ func (p *Plan) futureOwner() (handOver func() error) {
 		if os.Geteuid() != 0 || !found {
 			return nil
 		}
-		if err := places.HandOver(data, uid, gid); err != nil {
+		if err := datadirs.HandOver(data, uid, gid); err != nil {
 			return fmt.Errorf("give %s to the server's user: %w", data, err)
 		}
 		return nil
@@ -37,7 +37,7 @@ func (p *Plan) serversUser() (uid, gid int, found bool) {
 		info, err = os.Stat(filepath.Dir(p.Config.Data))
 	}
 	if err == nil {
-		if uid, gid := machine.Owner(info); uid > 0 {
+		if uid, gid := resources.Owner(info); uid > 0 {
 			return uid, gid, true
 		}
 	}

@@ -17,12 +17,12 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/collector"
-	"github.com/zabkeeper/zabkeeper/internal/logqueue"
-	"github.com/zabkeeper/zabkeeper/internal/machine"
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
-	"github.com/zabkeeper/zabkeeper/internal/serverzero"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
+	"github.com/zabkeeper/zabkeeper/internal/system/gctune"
+	"github.com/zabkeeper/zabkeeper/internal/system/logqueue"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/audit"
 	"github.com/zabkeeper/zabkeeper/node/clients"
@@ -168,8 +168,8 @@ func start(ctx context.Context, resolved *Plan, log zerolog.Logger) error {
 	}
 	log.Info().Str("version", p.Version).Str("data", o.DataDir).Str("clients", o.ClientAddress).
 		Int("servers", len(o.Members)).Msg("starting")
-	collector.Limit(machine.Memory().Bytes)
-	collector.Tighten()
+	gctune.Limit(resources.Memory().Bytes)
+	gctune.Tighten()
 	AwaitOwnName(ctx, listensOn(o.Own()), resolver.LookupHost, log)
 	if host := listensOn(o.Own()); host != "" && os.Getenv(kubernetesHostVariable) != "" {
 		awaitPodAddress(ctx, host, isElsewhere, log)
@@ -247,7 +247,7 @@ func (p *Plan) startBackgroundTasks(n *node.Node, o *node.Options, ports *ports)
 		return err
 	}
 	go func() { <-n.Done(); ports.close() }()
-	go collector.Pace(machine.Memory().Bytes, n.Done())
+	go gctune.Pace(resources.Memory().Bytes, n.Done())
 	go reportToSystemd(n)
 	if p.inContainer() {
 		go announcePorts(n, o)

@@ -12,8 +12,8 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
 // --tls names files and turns TLS on, before the settings are validated. The settings decide the

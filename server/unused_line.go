@@ -9,9 +9,9 @@ import (
 	"syscall"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/durable"
-	"github.com/zabkeeper/zabkeeper/internal/errno"
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/files/atomicfile"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 )
 
 // A standalone ZooKeeper never listens at the host in its only server line, so many such lines name
@@ -62,5 +62,5 @@ func noteUnusedLine(dir string, skipped bool) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	return durable.WriteFile(file, nil, 0o644)
+	return atomicfile.WriteFile(file, nil, 0o644)
 }

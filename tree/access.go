@@ -1,7 +1,7 @@
 package tree
 
 import (
-	"github.com/zabkeeper/zabkeeper/internal/access"
+	"github.com/zabkeeper/zabkeeper/internal/security/access"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

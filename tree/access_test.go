@@ -3,7 +3,7 @@ package tree
 import (
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/internal/access"
+	"github.com/zabkeeper/zabkeeper/internal/security/access"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

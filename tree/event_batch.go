@@ -4,7 +4,7 @@ import (
 	"container/heap"
 	"iter"
 
-	"github.com/zabkeeper/zabkeeper/internal/access"
+	"github.com/zabkeeper/zabkeeper/internal/security/access"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/internal/allocation"
-	"github.com/zabkeeper/zabkeeper/internal/formats"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/formats"
+	"github.com/zabkeeper/zabkeeper/internal/testkit/allocation"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/internal/allocation"
 	"github.com/zabkeeper/zabkeeper/internal/longtests"
+	"github.com/zabkeeper/zabkeeper/internal/testkit/allocation"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

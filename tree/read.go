@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/access"
+	"github.com/zabkeeper/zabkeeper/internal/security/access"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/internal/allocation"
+	"github.com/zabkeeper/zabkeeper/internal/testkit/allocation"
 )
 
 func TestEnsembleServer(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/deviation"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/deviation"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 

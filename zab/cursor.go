@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/deviation"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/deviation"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )

@@ -3,8 +3,8 @@ package zab
 import (
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/deviation"
-	"github.com/zabkeeper/zabkeeper/internal/formats"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/deviation"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/formats"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
-	"github.com/zabkeeper/zabkeeper/internal/deviation"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/deviation"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 

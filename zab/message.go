@@ -2,7 +2,7 @@ package zab
 
 import (
 	"github.com/zabkeeper/zabkeeper/internal/clock"
-	"github.com/zabkeeper/zabkeeper/internal/leaderport"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/leaderport"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )

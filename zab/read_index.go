@@ -3,7 +3,7 @@ package zab
 import (
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/deviation"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/deviation"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/deviation"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/internal/longtests"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/deviation"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 

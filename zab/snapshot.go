@@ -3,8 +3,8 @@ package zab
 import (
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/deviation"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/deviation"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )

@@ -73,7 +73,7 @@ jobs:
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@v5
-        with: {fetch-depth: 0} # chores begin with earlier releases
+        with: {fetch-depth: 0} # the maintenance tests begin with earlier releases
       - uses: actions/setup-go@v6
         with: {go-version-file: go.mod}
       - run: make explore

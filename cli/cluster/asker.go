@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 

@@ -20,10 +20,10 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/connectstring"
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
-	"github.com/zabkeeper/zabkeeper/internal/variables"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
+	"github.com/zabkeeper/zabkeeper/internal/settings/envvars"
 )
 
 // Help returns the text of 'zabkeeper help clusters', which explains how to name a cluster.
@@ -176,7 +176,7 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 	if strings.HasPrefix(address, "/") { // below the root of the cluster that the flags name
 		subPath, address = strings.TrimSuffix(address, "/"), ""
 	}
-	given := cmp.Or(address, f.server, p.Servers, variables.Read().Servers)
+	given := cmp.Or(address, f.server, p.Servers, envvars.Read().Servers)
 	c := &Cluster{autodetected: given == "", warnings: f.warnings}
 	defaultTLS := f.Defaults.TLS
 	if given == "" {
@@ -218,7 +218,7 @@ func (f *Flags) secure(c *Cluster, p profile, defaultTLS *certificates.Options) 
 	if f.plain {
 		return nil
 	}
-	auth := cmp.Or(f.auth, p.Auth, variables.Read().Auth, f.Defaults.Auth)
+	auth := cmp.Or(f.auth, p.Auth, envvars.Read().Auth, f.Defaults.Auth)
 	if c.scheme, c.credentials, err = splitAuth(auth); err != nil {
 		return err
 	}
@@ -309,7 +309,7 @@ func splitAuth(auth string) (scheme, credentials string, err error) {
 
 // encrypt loads the certificates if the user has asked for encryption.
 func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
-	env := variables.Read()
+	env := envvars.Read()
 	o := certificates.Options{
 		Trusted:         cmp.Or(f.ca, p.CA, env.CA),
 		Certificate:     cmp.Or(f.cert, p.Cert, env.Cert),

@@ -14,8 +14,8 @@ import (
 	"github.com/BurntSushi/toml"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/internal/textfile"
-	"github.com/zabkeeper/zabkeeper/internal/tomldepth"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/settings/tomldepth"
 )
 
 // profile is one entry of clusters.toml.

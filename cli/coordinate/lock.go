@@ -17,14 +17,14 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/cli/coordinate/internal/holder"
+	"github.com/zabkeeper/zabkeeper/cli/coordinate/internal/sessionholder"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/internal/usershell"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // The exit statuses of lock and elect, in addition to the command's own. All but the
@@ -52,7 +52,7 @@ type lockFlags struct {
 }
 
 func (f *lockFlags) add(cmd *cobra.Command) {
-	if holder.IsCurrent() { // its supervisor has printed the warnings
+	if sessionholder.IsCurrent() { // its supervisor has printed the warnings
 		flagcheck.Skip(cmd)
 	}
 	flags := cmd.Flags()
@@ -148,11 +148,11 @@ func withoutDashes(args []string) []string {
 }
 
 // runLocked calls run in this process, unless job control (Ctrl-Z) could stop it. In that case this process only supervises a copy
-// of itself, the holder process, which calls run and holds the lock. See package holder.
+// of itself, the holder process, which calls run and holds the lock. See package sessionholder.
 func runLocked(cmd *cobra.Command, env *cluster.Environment, f *lockFlags, args []string, run func(*lockedCommand, context.Context) error) error {
-	h := holder.Current()
-	if h == nil && process.CanReexec && holder.IsNeeded() {
-		status, err := holder.Supervise()
+	h := sessionholder.Current()
+	if h == nil && process.CanReexec && sessionholder.IsNeeded() {
+		status, err := sessionholder.Supervise()
 		if err != nil {
 			status = statusLockError
 		}
@@ -191,7 +191,7 @@ type lockedCommand struct {
 	cluster     *cluster.Cluster
 	path        string
 	args        []string
-	holder      *holder.Holder // nil unless this is a holder process; see runLocked
+	holder      *sessionholder.Holder // nil unless this is a holder process; see runLocked
 	signals     chan os.Signal
 	isElection  bool      // the command is elect, not lock
 	graceWarned bool      // checkGrace has warned that --grace does not fit the session timeout
@@ -213,10 +213,10 @@ func (l *lockedCommand) runOnce(ctx context.Context) error {
 // stop is called: they end the waiting, or are passed on to the command.
 func (l *lockedCommand) catchSignals() (stop func()) {
 	l.signals = make(chan os.Signal, 4)
-	holder.Catch(l.signals, holder.EndSignals...)
+	sessionholder.Catch(l.signals, sessionholder.EndSignals...)
 	l.holder.Relay(l.signals)
 	brokenPipes := make(chan os.Signal, 1) // writing a message to a closed pipe must not kill this process
-	holder.Catch(brokenPipes, syscall.SIGPIPE)
+	sessionholder.Catch(brokenPipes, syscall.SIGPIPE)
 	return func() {
 		signal.Stop(l.signals)
 		signal.Stop(brokenPipes)
@@ -330,7 +330,7 @@ func (l *lockedCommand) withExitStatus(err error) error {
 	var unreachable *cluster.UnreachableError
 	switch {
 	case l.stopSignal != nil:
-		return console.Exit(128+int(holder.Number(l.stopSignal)), nil)
+		return console.Exit(128+int(sessionholder.Number(l.stopSignal)), nil)
 	case errors.As(err, &unreachable):
 		return console.Exit(statusLockError, err)
 	case errors.Is(err, client.ErrInvalidACL):

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/cli/coordinate/internal/holder"
+	"github.com/zabkeeper/zabkeeper/cli/coordinate/internal/sessionholder"
 	"github.com/zabkeeper/zabkeeper/cli/coordinate/job"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
@@ -86,8 +86,8 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 			status, err := commandStatus(err)
 			return status, false, err
 		case s := <-l.signals:
-			forwarded[holder.Number(s)] = true
-			if holder.Number(s) == syscall.SIGTERM {
+			forwarded[sessionholder.Number(s)] = true
+			if sessionholder.Number(s) == syscall.SIGTERM {
 				l.stopSignal = s
 			}
 			l.holder.Forward(s, j, cmd.Process)
@@ -128,7 +128,7 @@ func (l *lockedCommand) start(held *recipes.Held, args []string) (*exec.Cmd, *jo
 func (l *lockedCommand) end(j *job.Job, held *recipes.Held, timeout time.Duration, why string) (ended bool) {
 	j.Signal(syscall.SIGTERM)
 	if isStillExclusive(held) {
-		holder.Resume(j)
+		sessionholder.Resume(j)
 	}
 	var reporter sync.WaitGroup
 	defer reporter.Wait()

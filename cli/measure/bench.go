@@ -17,7 +17,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/measure/load"
-	"github.com/zabkeeper/zabkeeper/internal/collector"
+	"github.com/zabkeeper/zabkeeper/internal/system/gctune"
 )
 
 func newBenchCommand(env *cluster.Environment) *cobra.Command {
@@ -110,7 +110,7 @@ func onWorkloads(names string) flagcheck.Rule {
 func runBench(ctx context.Context, env *cluster.Environment, o load.Options, format console.Format) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	collector.Relax()
+	gctune.Relax()
 	done := func() {}
 	if line := console.NewProgressLine(env.Stderr); line != nil {
 		o.Progress, done = func(progress load.Progress) { line.Show(benchProgress(progress)) }, line.Clear

@@ -8,9 +8,9 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/fit"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/preflight"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
 // targetLimits are the answers of the servers that get an import.
@@ -31,7 +31,7 @@ func askLimits(ctx context.Context, target *cluster.Cluster) (limits targetLimit
 }
 
 // warnings returns what applications could not do with a tree at one of the servers.
-func (l targetLimits) warnings(demands fit.Demands) (all []string) {
+func (l targetLimits) warnings(demands preflight.Demands) (all []string) {
 	for _, self := range l {
 		for _, w := range demands.Warnings(self.TreeBytesMax, self.Limits) {
 			problem := config.Problem{Value: w.Path, What: w.What, Fix: w.Fix}

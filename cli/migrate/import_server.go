@@ -16,7 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/migrate/internal/census"
 	"github.com/zabkeeper/zabkeeper/cli/migrate/internal/source"
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/wire"

@@ -12,8 +12,8 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/cli/internal/importkind"
 	"github.com/zabkeeper/zabkeeper/cli/migrate/internal/census"
+	"github.com/zabkeeper/zabkeeper/cli/migrate/internal/importkind"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/migration/standin"

@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
-	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/server"
@@ -121,7 +121,7 @@ func (r *restorer) run(ctx context.Context, given func(flag string) bool, args [
 		return console.Exit(console.StatusUsage, fmt.Errorf("--at: %w", err))
 	}
 	load := func() (backup.Loaded, error) {
-		state, err := readUntilShort(machine.Shortage(), func() (backup.Loaded, error) { return r.read(ctx, args[0], until, last) })
+		state, err := readUntilShort(resources.Shortage(), func() (backup.Loaded, error) { return r.read(ctx, args[0], until, last) })
 		if err != nil {
 			return state, err
 		}

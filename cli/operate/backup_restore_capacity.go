@@ -9,14 +9,14 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/internal/collector"
-	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/system/gctune"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// What a process needs besides its tree, as package collector paces the garbage collector.
+// What a process needs besides its tree, as package gctune paces the garbage collector.
 const (
 	processBytes     = 24 << 20 // the program and its buffers
 	serverSlackBytes = 96 << 20 // how far a server lets its heap grow between collections, unless the tree is smaller
@@ -34,8 +34,8 @@ var errMemoryShort = errors.New("too little memory is free for the backup's tree
 
 // spareMemory keeps this process close to the size of its tree, and within its own limit.
 func spareMemory() {
-	collector.Tighten()
-	collector.Limit(machine.Memory().Bytes)
+	gctune.Tighten()
+	gctune.Limit(resources.Memory().Bytes)
 }
 
 // readUntilShort gives up when memory runs short, before the kernel kills a server beside this command. The size of a tree is known
@@ -74,7 +74,7 @@ func checkCapacity(ctx context.Context, members []*remote.Self, treeBytes int64)
 			local++
 		}
 	}
-	return checkSharedMemory(treeBytes, local, machine.SharedMemory())
+	return checkSharedMemory(treeBytes, local, resources.SharedMemory())
 }
 
 // checkTreeLimit refuses a tree that exceeds a server's limit, which is 0 if it is unknown.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/server"
@@ -78,7 +78,7 @@ func (r *restorer) loadFor(plan *server.Plan, load func() (backup.Loaded, error)
 	if err := checkTreeLimit(state.Tree.Bytes(), plan.Config.TreeBytesMax, "this server"); err != nil {
 		return state, err
 	}
-	if checkSharedMemory(state.Tree.Bytes(), 1, machine.SharedMemory()) != nil {
+	if checkSharedMemory(state.Tree.Bytes(), 1, resources.SharedMemory()) != nil {
 		return state, fmt.Errorf("the restore holds the backup's tree of %s twice, and this machine lacks the memory for that; "+
 			"run it on a larger machine, and copy the directory here", console.ByteText(state.Tree.Bytes()))
 	}

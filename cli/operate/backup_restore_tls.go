@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
 // addCertificateDirectory adds --tls-dir. The chart needs it, because it does not know the names of the files in the servers' secret.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/service"
-	"github.com/zabkeeper/zabkeeper/internal/logqueue"
+	"github.com/zabkeeper/zabkeeper/internal/system/logqueue"
 )
 
 // asService treats the output of a repeating 'backup create' as a log, for which no backup waits.

@@ -15,15 +15,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/cli/serve"
-	"github.com/zabkeeper/zabkeeper/internal/collector"
-	"github.com/zabkeeper/zabkeeper/internal/remedy"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
+	"github.com/zabkeeper/zabkeeper/internal/system/gctune"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
 // load returns the newest state of the cluster, or of the data directory.
 func (m *backupMaker) load(ctx context.Context) (state backup.Loaded, err error) {
-	collector.Tighten() // the command may share a container's memory with a server
+	gctune.Tighten() // the command may share a container's memory with a server
 	if m.dataDir != "" {
 		if state, err = backup.Load(m.dataDir, time.Time{}); err != nil {
 			if hasOnlyZooKeepersFiles(m.dataDir) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
@@ -30,7 +30,7 @@ func (m *backupMaker) explainSpace(ctx context.Context, err error) error {
 		return err
 	}
 	dir := m.folder.WorkDir()
-	free, _ := machine.DiskSpace(dir)
+	free, _ := resources.DiskSpace(dir)
 	return fmt.Errorf("no space left for the backup in %s: it needs up to %s there, and the disk has %s free; "+
 		"enlarge the disk or its quota, or remove other files from it", dir, m.spaceNeeded(ctx), console.ByteText(free))
 }

@@ -21,10 +21,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/serve"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/logqueue"
-	"github.com/zabkeeper/zabkeeper/internal/machine"
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/system/logqueue"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -152,9 +152,9 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	if f.jaas != "" {
 		o.Login = func() (user, password string) { return login.current(log) }
 	}
-	if limit := machine.FitClients(o.ClientsMax, 2); limit != o.ClientsMax { // each has a connection to a server, too
+	if limit := resources.FitClients(o.ClientsMax, 2); limit != o.ClientsMax { // each has a connection to a server, too
 		o.ClientsMax = limit
-		log.Info().Int("clients", limit).Int("descriptors", machine.Descriptors()).
+		log.Info().Int("clients", limit).Int("descriptors", resources.Descriptors()).
 			Msg("the limit of open files (LimitNOFILE, ulimit -n) decides how many clients can connect")
 	}
 	b, err := balancer.New(o)

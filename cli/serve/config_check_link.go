@@ -10,7 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/serve/internal/jvm"
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
+	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
 )
 

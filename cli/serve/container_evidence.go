@@ -10,8 +10,8 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/textfile"
-	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
+	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
+	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 )
 
 // TestScriptsForANamedFile: with a path on its command line, the link drops no login, and refuses no option that does no harm.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // aclAttemptsMax limits how often setAcl -R sends one change whose answers are lost.

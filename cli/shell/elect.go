@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
-	"github.com/zabkeeper/zabkeeper/internal/role"
-	"github.com/zabkeeper/zabkeeper/internal/serverzero"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
+	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 

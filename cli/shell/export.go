@@ -15,7 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/treesession"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
 func newExportCommand(env *cluster.Environment) *cobra.Command {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/interrupt"
-	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 )
 
 // Ctrl-C also ends the program that writes into a pipe, so the end of an input does not prove that it is complete.

@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
 // warnOfLostQuotes warns if DATA loses quotation marks that were probably a part of it, as in "{"a": 1}". line is what follows the

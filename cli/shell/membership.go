@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
-	"github.com/zabkeeper/zabkeeper/internal/textfile"
 )
 
 func membershipCommands() []*command {

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
 // catchUp reads all nodes and shows how they differ from what has been shown. A node that the client

@@ -15,8 +15,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/zkscripts"
+	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 )
 
 // link has what applies only under the name zkCli.sh, where scripts expect ZooKeeper's behaviour.

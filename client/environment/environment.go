@@ -12,10 +12,10 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/connectstring"
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
-	"github.com/zabkeeper/zabkeeper/internal/variables"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
+	"github.com/zabkeeper/zabkeeper/internal/settings/envvars"
 )
 
 // Options returns the options that these variables describe. A program can set further ones before it dials.
@@ -34,7 +34,7 @@ import (
 //
 // Every error names its variable and wraps client.ErrOptions. None contains a password.
 func Options() (client.Options, error) {
-	v := variables.Read()
+	v := envvars.Read()
 	var o client.Options
 	var err error
 	o.Servers, o.Chroot, err = client.ParseConnectString(connectstring.Normalize(cmp.Or(v.Servers, "localhost")))
@@ -66,7 +66,7 @@ func addLogin(o *client.Options, auth string) error {
 	return nil
 }
 
-func addEncryption(o *client.Options, v variables.Values) error {
+func addEncryption(o *client.Options, v envvars.Values) error {
 	if v.Key != "" && v.Cert == "" {
 		return fmt.Errorf("%w: ZABKEEPER_KEY is set, but ZABKEEPER_CERT does not name its certificate", client.ErrOptions)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/environment"
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
 // optionsFor returns the options of an environment that has only these variables, each as NAME=VALUE without ZABKEEPER_.

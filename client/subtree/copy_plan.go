@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // copyPlan has the znodes that Copy or Move creates, parents first.

@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // Export calls fn for each node of the subtree at root, parents first. It calls denied for nodes

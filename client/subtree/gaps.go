@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
 // hiddenDigests collects the znodes whose digests the servers have hidden.

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
 )
 
 // ErrExposure means that an import would store a protected value where everyone can read it.

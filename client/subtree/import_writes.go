@@ -6,7 +6,7 @@ import (
 	"path"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
 // Apply is like the function Apply, and calls made for each change that it has made. It goes on

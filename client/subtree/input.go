@@ -9,7 +9,7 @@ import (
 	"io"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/spool"
+	"github.com/zabkeeper/zabkeeper/client/subtree/internal/spool"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 )
 
 var runbook = regexp.MustCompile(`(?m)^ +runbook_url: https://github\.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting\.md#(\S+)$`)

@@ -43,7 +43,7 @@ func TestWrappersNameTheirConnection(t *testing.T) {
 	}
 	for _, wrapper := range wrappers {
 		if !hasNetConn[wrapper] {
-			t.Errorf("%s embeds a connection, and needs a method NetConn; see internal/socket", wrapper)
+			t.Errorf("%s embeds a connection, and needs a method NetConn; see internal/network/socket", wrapper)
 		}
 	}
 }
@@ -51,6 +51,11 @@ func TestWrappersNameTheirConnection(t *testing.T) {
 // forbidOutside fails for each name or type assertion that matches a pattern, except in its owner's
 // package and in the given files.
 func forbidOutside(t *testing.T, owner, pattern string, exceptions ...string) {
+	for _, name := range append(exceptions, owner) {
+		if !slices.ContainsFunc(sources(), func(s source) bool { return s.name == name || s.dir == name }) {
+			t.Errorf("%s does not exist; correct this test", name)
+		}
+	}
 	forbidden := regexp.MustCompile(pattern)
 	for _, s := range productSources() {
 		if s.dir == owner || slices.Contains(exceptions, s.name) {
@@ -68,13 +73,13 @@ func forbidOutside(t *testing.T, owner, pattern string, exceptions ...string) {
 }
 
 func TestOnlySocketLooksBelowAConnection(t *testing.T) {
-	forbidOutside(t, "internal/socket",
+	forbidOutside(t, "internal/network/socket",
 		`^tls\.(Client|Server|Dial\w*|Listen|NewListener)$|\.\((\*tls\.Conn|\*net\.TCPConn|syscall\.Conn|interface\{CloseWrite.*)\)$`,
 		// The library also compiles for systems that package socket does not support.
 		"client/tls.go",
-		"internal/vouch/vouch_linux.go",
+		"internal/network/localauth/localauth_linux.go",
 		// These only make a handshake in memory, or ask this machine's server one question.
-		"internal/certificates/rehearsal.go",
+		"internal/security/certificates/rehearsal.go",
 		"cli/serve/zookeeper_status.go",
 		"server/check.go",
 	)
@@ -82,11 +87,11 @@ func TestOnlySocketLooksBelowAConnection(t *testing.T) {
 
 // Any other lookup fails or waits while a name server is silent.
 func TestOnlyResolverLooksUpNames(t *testing.T) {
-	forbidOutside(t, "internal/resolver",
+	forbidOutside(t, "internal/network/resolver",
 		`^net\.(Dial|DialTimeout|Dialer|Listen|ListenConfig|Lookup\w+|Resolve\w+|DefaultResolver)$`,
 		// These pass options to the resolver.
 		"cli/measure/load/connection.go",
-		"internal/socket/listener.go",
+		"internal/network/socket/listener.go",
 		// These only listen at 127.0.0.1.
 		"client/clienttest/server.go",
 		"internal/process/ports.go",

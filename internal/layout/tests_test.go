@@ -66,20 +66,20 @@ func TestLongTestsBeginWithTheirMark(t *testing.T) {
 }
 
 func TestPropertyTestsAreSeeded(t *testing.T) {
-	drawing, seeded := map[string]bool{}, map[string]bool{"internal/seeded": true}
+	drawing, seeded := map[string]bool{}, map[string]bool{"internal/testkit/seeded": true}
 	for _, s := range sources() {
 		for _, spec := range s.file.Imports {
 			switch strings.Trim(spec.Path.Value, `"`) {
 			case "pgregory.net/rapid":
 				drawing[s.dir] = true
-			case module + "internal/seeded":
+			case module + "internal/testkit/seeded":
 				seeded[s.dir] = true
 			}
 		}
 	}
 	for dir := range drawing {
 		if !seeded[dir] {
-			t.Errorf("%s has property-based tests, so one of its tests must import internal/seeded", dir)
+			t.Errorf("%s has property-based tests, so one of its tests must import internal/testkit/seeded", dir)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -119,7 +119,7 @@ func isOwnDirectory(dir string) bool {
 	if err != nil || !info.IsDir() {
 		return false
 	}
-	user, _ := machine.Owner(info)
+	user, _ := resources.Owner(info)
 	return user == os.Getuid()
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/stamps"
+	"github.com/zabkeeper/zabkeeper/internal/files/dirowner"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -50,7 +50,7 @@ func Salvage(dir string) (Loaded, *Loss, error) {
 	if !IsState(dir) {
 		return Loaded{}, nil, fmt.Errorf("%s is not the data directory of a server", dir)
 	}
-	if err := stamps.CheckLog(dir); err != nil {
+	if err := dirowner.CheckLog(dir); err != nil {
 		return Loaded{}, nil, err
 	}
 	c, found, err := disk.Salvage(vfs.OS{}, dir)

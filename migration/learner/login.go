@@ -6,8 +6,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/sasl"
-	"github.com/zabkeeper/zabkeeper/internal/sasl/peerlogin"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/peerlogin"
 )
 
 // logIn logs in to a server of the ensemble, if a user is set.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
@@ -70,5 +70,5 @@ func ownerOf(folder string) (user, group int) {
 	if err != nil {
 		return -1, -1
 	}
-	return machine.Owner(info)
+	return resources.Owner(info)
 }

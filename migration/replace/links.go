@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/election"
-	"github.com/zabkeeper/zabkeeper/internal/leaderport"
-	"github.com/zabkeeper/zabkeeper/internal/refusal"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/leaderport"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/zabkeeper/zabkeeper/internal/sasl/peerlogin"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/peerlogin"
 )
 
 // loginLog logs each kind of failed login once a minute, so that strangers can neither flood the log nor hide that

@@ -9,7 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/zabkeeper/zabkeeper/internal/fit"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/preflight"
 	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -58,7 +58,7 @@ func (r *reader) Node(n *wire.MirrorNode) error {
 		r.stamp = membersStamp{exists: true, zxid: zxid.Zxid(n.Mzxid), time: n.Mtime}
 	}
 	r.survey.noteData(n.Path, n.Data)
-	fit.NoteSchemes(r.survey.schemes, n.Path, n.ACL)
+	preflight.NoteSchemes(r.survey.schemes, n.Path, n.ACL)
 	if n.ACL.Len() > tree.ACLEntriesMax {
 		r.survey.longACL = string(n.Path)
 	}
@@ -89,7 +89,7 @@ func (s *compatibilityScanner) note(entry []byte) {
 		if c.Op != wire.OpSetACL && c.Op != wire.OpCheck {
 			s.noteData(c.Path, c.Data)
 		}
-		fit.NoteSchemes(s.schemes, c.Path, c.ACL)
+		preflight.NoteSchemes(s.schemes, c.Path, c.ACL)
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/logqueue"
+	"github.com/zabkeeper/zabkeeper/internal/system/logqueue"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 )
 

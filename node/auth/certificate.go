@@ -3,7 +3,7 @@ package auth
 import (
 	"fmt"
 
-	"github.com/zabkeeper/zabkeeper/internal/policy"
+	"github.com/zabkeeper/zabkeeper/internal/security/policy"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 

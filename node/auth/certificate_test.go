@@ -17,7 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/allocation"
+	"github.com/zabkeeper/zabkeeper/internal/testkit/allocation"
 )
 
 var (

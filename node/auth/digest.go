@@ -9,7 +9,7 @@ import (
 	"hash"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/policy"
+	"github.com/zabkeeper/zabkeeper/internal/security/policy"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 

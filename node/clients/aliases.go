@@ -1,17 +1,17 @@
 package clients
 
 import (
-	"github.com/zabkeeper/zabkeeper/node/internal/admission"
-	"github.com/zabkeeper/zabkeeper/node/internal/audittrail"
-	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/admission"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/audittrail"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/handshake"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/slowdown"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/stats"
 	"github.com/zabkeeper/zabkeeper/node/internal/counters"
-	"github.com/zabkeeper/zabkeeper/node/internal/handshake"
-	"github.com/zabkeeper/zabkeeper/node/internal/slowdown"
-	"github.com/zabkeeper/zabkeeper/node/internal/stats"
 	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 )
 
-// These types belong to packages below node/internal, whose comments describe their fields.
+// These types belong to internal packages, whose comments describe their fields.
 type (
 	// Activity is traffic of one client on one path.
 	Activity = stats.Activity

@@ -3,15 +3,15 @@ package clients
 import (
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
-	"github.com/zabkeeper/zabkeeper/node/internal/input"
-	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/input"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // A server under load refuses no request, unless a setting asks for that. It stops reading from the connection, so that further requests
-// wait in the client. Each such pause has one reason, and package flow has the table of reasons. This file has the only ways into a pause
+// wait in the client. Each such pause has one reason, and package flowcontrol has the table of reasons. This file has the only ways into a pause
 // and out of it, and the order in which a request is checked against the limits:
 //
 //	Question                                 Asked by         Reasons                                       Owner of the limit
@@ -34,7 +34,7 @@ import (
 const queueBytesMax = 4 << 20
 
 // pause ends the step, and parks the connection. mu is held.
-func (c *Conn) pause(reason flow.Reason) worker.State {
+func (c *Conn) pause(reason flowcontrol.Reason) worker.State {
 	c.flow.Pause(reason)
 	c.parked = true
 	if reason.Rule().Timed {
@@ -44,17 +44,17 @@ func (c *Conn) pause(reason flow.Reason) worker.State {
 }
 
 // deadlineOf returns when a pause for a timed reason ends at the latest. mu is held.
-func (c *Conn) deadlineOf(reason flow.Reason) time.Duration {
+func (c *Conn) deadlineOf(reason flowcontrol.Reason) time.Duration {
 	switch reason {
-	case flow.LoopStalled:
+	case flowcontrol.LoopStalled:
 		// This also covers a loop token that expired while the loop was renewing it. The loop then wakes no connection.
 		return c.s.host.Now() + c.s.loopToken.Grace()
-	case flow.Slowed:
+	case flowcontrol.Slowed:
 		return c.pace.Until()
-	case flow.UnreadOutput:
+	case flowcontrol.UnreadOutput:
 		return time.Duration(c.flow.ReaderDeadline())
 	default:
-		return c.s.host.Now() + flow.ReaderTimeout
+		return c.s.host.Now() + flowcontrol.ReaderTimeout
 	}
 }
 
@@ -68,14 +68,14 @@ func (c *Conn) endPause() {
 }
 
 // wake continues the connection if this event ends its pause. mu is held.
-func (c *Conn) wake(event flow.Event) {
+func (c *Conn) wake(event flowcontrol.Event) {
 	if c.flow.Wake(event) {
 		c.socket.Wake()
 	}
 }
 
 // notify is wake for a caller that does not hold mu.
-func (c *Conn) notify(event flow.Event) {
+func (c *Conn) notify(event flowcontrol.Event) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.wake(event)
@@ -84,12 +84,12 @@ func (c *Conn) notify(event flow.Event) {
 // noteProgress continues the connection if its backlog has shrunk enough. mu is held.
 func (c *Conn) noteProgress() {
 	if c.flow.AwaitsProgress() && c.flow.BelowLowWater(c.backlog()) {
-		c.wake(flow.Progress)
+		c.wake(flowcontrol.Progress)
 	}
 }
 
 // Paused returns why the connection is parked.
-func (c *Conn) Paused() flow.Reason {
+func (c *Conn) Paused() flowcontrol.Reason {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.flow.Paused()
@@ -109,41 +109,41 @@ func (c *Conn) sessionMustWait() bool {
 	}
 	slowed := c.pace.DelaysNewSession(wanted.TimeoutMs)
 	if slowed {
-		c.pause(flow.Slowed)
+		c.pause(flowcontrol.Slowed)
 	}
 	return slowed
 }
 
 // frameMustWait returns why the rest of a long frame cannot be received yet. Otherwise it has claimed its memory. mu is held.
-func (c *Conn) frameMustWait() flow.Reason {
+func (c *Conn) frameMustWait() flowcontrol.Reason {
 	if !c.frame.Begun() {
 		b := c.s.frames.Unauthenticated
 		if c.terms.established && c.who.LoggedIn() {
 			b = c.s.frames.Admitted
 		}
-		if reason := c.flow.BlocksLongFrame(c.observeBacklog(), b.HalfFull() || b.Contended()); reason != flow.None {
+		if reason := c.flow.BlocksLongFrame(c.observeBacklog(), b.HalfFull() || b.Contended()); reason != flowcontrol.None {
 			return reason
 		}
 		slowed := c.phase == inSession && c.pace.DelaysLongFrame(c.terms.timeoutMs)
 		if slowed {
-			return flow.Slowed
+			return flowcontrol.Slowed
 		}
 		c.frame.Begin(b, c.in.Need(), c.socket.Wake)
 	}
 	if !c.frame.Granted() {
-		return flow.FrameMemory
+		return flowcontrol.FrameMemory
 	}
-	return flow.None
+	return flowcontrol.None
 }
 
 // serverMustWait returns why the server accepts no step that begins with this request. Otherwise the admission has counted it if it
 // is a long write. mu is held.
-func (c *Conn) serverMustWait(payload []byte, tokenValid bool) flow.Reason {
+func (c *Conn) serverMustWait(payload []byte, tokenValid bool) flowcontrol.Reason {
 	if !tokenValid {
-		return flow.LoopStalled
+		return flowcontrol.LoopStalled
 	}
 	if !c.s.serving.State().Open() { // rule silent-without-a-leader
-		return flow.NoLeader
+		return flowcontrol.NoLeader
 	}
 	longBytes := 0
 	if len(payload) > input.ShortBytes && !readsState(payload) {
@@ -154,23 +154,23 @@ func (c *Conn) serverMustWait(payload []byte, tokenValid bool) flow.Reason {
 		c.s.Counters.ThrottleWaits.Add(1)
 	}
 	if !ok {
-		return flow.WritesInFlight
+		return flowcontrol.WritesInFlight
 	}
 	c.pending.counted += longBytes
-	return flow.None
+	return flowcontrol.None
 }
 
 // backlogBlocks returns why the connection must get rid of earlier requests or replies first. mu is held.
-func (c *Conn) backlogBlocks() flow.Reason {
+func (c *Conn) backlogBlocks() flowcontrol.Reason {
 	queueHasSpace := !c.queued.IsLong() && c.queue.Len() < c.s.opt.RequestsPerClient && c.queue.Bytes() < queueBytesMax
 	if queueHasSpace && !c.outputFull() {
-		return flow.None // the usual case, in which collecting a Backlog would take up to 2 % of a request's time
+		return flowcontrol.None // the usual case, in which collecting a Backlog would take up to 2 % of a request's time
 	}
 	return c.flow.Blocks(c.observeBacklog())
 }
 
 // observeBacklog is backlog for a connection that has a further request. mu is held.
-func (c *Conn) observeBacklog() flow.Backlog {
+func (c *Conn) observeBacklog() flowcontrol.Backlog {
 	b := c.backlog()
 	if b.OutputFull {
 		c.flow.NoteFullOutput(int64(c.s.host.Now()), b.AllQueuesFull)
@@ -178,8 +178,8 @@ func (c *Conn) observeBacklog() flow.Backlog {
 	return b
 }
 
-func (c *Conn) backlog() flow.Backlog {
-	return flow.Backlog{
+func (c *Conn) backlog() flowcontrol.Backlog {
+	return flowcontrol.Backlog{
 		Requests:       c.queue.Len(),
 		RequestsMax:    c.s.opt.RequestsPerClient,
 		Bytes:          c.queue.Bytes(),
@@ -192,30 +192,30 @@ func (c *Conn) backlog() flow.Backlog {
 }
 
 // requestMustWait returns why a complete request cannot begin yet. mu is held.
-func (c *Conn) requestMustWait(request []byte) flow.Reason {
+func (c *Conn) requestMustWait(request []byte) flowcontrol.Reason {
 	switch pipeline.OpOf(request).Class() {
 	case wire.ClassRead:
 		if c.pace.IgnoresReads() {
-			return flow.None
+			return flowcontrol.None
 		}
 	case wire.ClassWrite:
 		if c.window.Full() {
-			return flow.WriteWindow
+			return flowcontrol.WriteWindow
 		}
 	case wire.ClassWatch:
 		_, replays := c.feed.ReplayRequest(pipeline.OpOf(request), request[wire.RequestHeaderBytes:], c.terms.timeoutMs)
 		costly := replays || len(request) > c.s.thresholds.manyWatches
 		if costly && c.answersAtOnce() && !c.stepTurns.Has(c.s.renewals) {
 			c.stepTurns.Await(c.s.renewals, len(request))
-			return flow.WatchTurn
+			return flowcontrol.WatchTurn
 		}
 	default:
 	}
 	slowed := c.pace.DelaysRequest(request, c.frame.Begun(), c.terms.timeoutMs) // last, because it counts against the rate of a slowdown
 	if slowed {
-		return flow.Slowed
+		return flowcontrol.Slowed
 	}
-	return flow.None
+	return flowcontrol.None
 }
 
 // answersAtOnce reports whether the next request is answered in this step, unless it is a write or a sync. mu is held.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -43,7 +43,7 @@ func (p *peer) isShared(op wire.OpCode, path string) bool {
 	return p.srv.service.replyCache.Find(key) != nil
 }
 
-func wantPause(t *testing.T, client *peer, want flow.Reason) {
+func wantPause(t *testing.T, client *peer, want flowcontrol.Reason) {
 	t.Helper()
 	if got := client.conn.Paused(); got != want {
 		t.Errorf("the pause is %q, want %q", got, want)
@@ -56,7 +56,7 @@ func TestManyReadersShareOneReply(t *testing.T) {
 	writer := srv.connected()
 	writer.call(wire.OpCreate, create("/large", size))
 	for range 100 {
-		wantPause(t, srv.slowReader("/large"), flow.UnreadOutput)
+		wantPause(t, srv.slowReader("/large"), flowcontrol.UnreadOutput)
 	}
 	if unread := srv.service.unread.Bytes(); unread < 2*size || unread > 4*size {
 		t.Errorf("the replies take %d bytes, want two of their own and a shared one", unread)
@@ -164,7 +164,7 @@ func TestReadsOfDifferentLargeZnodesWaitForMemory(t *testing.T) {
 		srv.settle()
 		readers = append(readers, client)
 	}
-	wantPause(t, readers[2], flow.ReplyTurn)
+	wantPause(t, readers[2], flowcontrol.ReplyTurn)
 	if got := srv.clients[0].call(wire.OpGetData, get("/")); got != "0" {
 		t.Errorf("a short read got %q", got)
 	}
@@ -222,7 +222,7 @@ func TestManyWatchesNeedATurn(t *testing.T) {
 	renewing.write(1, wire.OpSetWatches, many)
 	srv.settle()
 	for _, client := range []*peer{leaving, aborted, renewing} {
-		wantPause(t, client, flow.WatchTurn)
+		wantPause(t, client, flowcontrol.WatchTurn)
 	}
 	if got := bystander.call(wire.OpSetWatches, renewal(1<<40, "/")); got != "0" {
 		t.Errorf("the renewal of one watch got %q", got)
@@ -252,7 +252,7 @@ func TestWindowHoldsBackAFlood(t *testing.T) {
 		srv.apply(-1)
 	}
 	srv.stepClients()
-	wantPause(t, flood, flow.WriteWindow)
+	wantPause(t, flood, flowcontrol.WriteWindow)
 	if inFlight := flood.conn.queue.Writes(); inFlight != 2 {
 		t.Errorf("%d slow writes are in flight, want as many as fill the narrowest window", inFlight)
 	}
@@ -287,7 +287,7 @@ func TestShortRepliesDoNotWaitForMemory(t *testing.T) {
 	}
 	client.write(1, wire.OpMultiRead, multiRead("/2"))
 	srv.settle()
-	wantPause(t, client, flow.ReplyTurn)
+	wantPause(t, client, flowcontrol.ReplyTurn)
 }
 
 func TestSlowWatcherLeavesMemoryForReplies(t *testing.T) {
@@ -319,7 +319,7 @@ func TestSlowWatcherLeavesMemoryForReplies(t *testing.T) {
 func TestWaitingKeepsNoDeadClientAlive(t *testing.T) {
 	srv, _, _ := withLowReplyMemory(t)
 	client := srv.slowReader("/2")
-	wantPause(t, client, flow.ReplyTurn)
+	wantPause(t, client, flowcontrol.ReplyTurn)
 	srv.sweep()
 	client.hungUp = true
 	if session, _ := client.conn.Session(); slices.Contains(srv.sweep(), session) {

@@ -1,7 +1,7 @@
 package clients
 
 import (
-	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

@@ -1,9 +1,9 @@
 package clients
 
 import (
-	"github.com/zabkeeper/zabkeeper/node/internal/delivery"
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
-	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/delivery"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
@@ -35,7 +35,7 @@ func (c *Conn) handOver() {
 	if c.out.Len() == 0 && !c.sending {
 		c.closeSendingSide()
 	}
-	c.wake(flow.Closed)
+	c.wake(flowcontrol.Closed)
 }
 
 // closeSendingSide ends the output. Input is still read for a while, so that no reset destroys the last reply.
@@ -49,7 +49,7 @@ func (c *Conn) closeSendingSide() {
 	c.delivery.NoteClose(now)
 	c.socket.CloseWrite()
 	c.deadline.Store(int64(now + delivery.LingerTimeout))
-	c.wake(flow.Closed)
+	c.wake(flowcontrol.Closed)
 }
 
 // abort closes the connection at once.
@@ -78,7 +78,7 @@ func (c *Conn) abortLocked() {
 	c.s.large.Release(&c.large)
 	c.s.writes.Leave(writes, bytes)
 	c.socket.Close()
-	c.wake(flow.Closed)
+	c.wake(flowcontrol.Closed)
 }
 
 // endInput drops all further input. Pending output is still sent.
@@ -98,7 +98,7 @@ func (c *Conn) linger() worker.State {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.stage != closed {
-		return c.pause(flow.Closing)
+		return c.pause(flowcontrol.Closing)
 	}
 	return worker.Input
 }

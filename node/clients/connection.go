@@ -5,23 +5,23 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/admission"
-	"github.com/zabkeeper/zabkeeper/node/internal/budget"
-	"github.com/zabkeeper/zabkeeper/node/internal/delivery"
-	"github.com/zabkeeper/zabkeeper/node/internal/dialect"
-	"github.com/zabkeeper/zabkeeper/node/internal/events"
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
-	"github.com/zabkeeper/zabkeeper/node/internal/handover"
-	"github.com/zabkeeper/zabkeeper/node/internal/handshake"
-	"github.com/zabkeeper/zabkeeper/node/internal/identity"
-	"github.com/zabkeeper/zabkeeper/node/internal/input"
-	"github.com/zabkeeper/zabkeeper/node/internal/lease"
-	"github.com/zabkeeper/zabkeeper/node/internal/output"
-	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
-	"github.com/zabkeeper/zabkeeper/node/internal/slowdown"
-	"github.com/zabkeeper/zabkeeper/node/internal/stats"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/admission"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/budget"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/delivery"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/dialect"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/events"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/handshake"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/identity"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/input"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/lease"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/sidecar"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/slowdown"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/stats"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/watches"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/node/internal/usage"
-	"github.com/zabkeeper/zabkeeper/node/internal/watches"
 	"github.com/zabkeeper/zabkeeper/node/internal/window"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -94,7 +94,7 @@ type Conn struct {
 	who     identity.Client
 	dialect dialect.Client
 	terms   sessionTerms
-	carried *handover.Conn // nil unless a balancer has offered to carry it to other servers
+	carried *sidecar.Conn // nil unless a balancer has offered to carry it to other servers
 
 	// Its requests:
 	frame          input.LongFrame
@@ -106,7 +106,7 @@ type Conn struct {
 	stepState
 
 	// What makes them wait:
-	flow      flow.State
+	flow      flowcontrol.State
 	tokenWait lease.TokenWait
 	pace      slowdown.Pace
 	window    window.Window
@@ -300,7 +300,7 @@ func (c *Conn) moreOfLongFrame() worker.State {
 	if c.stage >= flushing {
 		return c.endInput()
 	}
-	if reason := c.frameMustWait(); reason != flow.None {
+	if reason := c.frameMustWait(); reason != flowcontrol.None {
 		return c.pause(reason)
 	}
 	c.frame.AwaitClient(c.s.host.Now())

@@ -18,13 +18,13 @@
 //
 // A Conn reads a request (requests.go), orders it (writes.go), answers it (answers.go, read.go), and sends the reply (sending.go). It
 // pauses if the client must read first, or if this server is busy; backpressure.go lists every reason, and the owner of each limit.
-// All other state belongs to the packages below node/internal, whose types are the fields of Conn and Service.
+// All other state belongs to the internal packages, whose types are the fields of Conn and Service.
 //
 // The event loop calls Reply, WatchEvent, SessionMoved and SessionClosed with the state write-locked,
 // ReadIndexReached with the state read-locked, and Flush, Hold and SetMode without a lock.
 //
 // Which clients are served is the state in package serving. SetMode and Hold change it, on the event loop's decision.
 //
-// Locks are taken in this order: the state, Conn.mu, the watches. Code that holds the lock of a package below node/internal takes no
+// Locks are taken in this order: the state, Conn.mu, the watches. Code that holds the lock of an internal package takes no
 // other, unless that package says so.
 package clients

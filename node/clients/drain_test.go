@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/delivery"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/delivery"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -29,7 +29,7 @@ func TestEveryLongReplyNeedsATurn(t *testing.T) {
 		received := client.conn.Info().Received
 		client.write(1, op, body)
 		srv.settle()
-		wantPause(t, client, flow.ReplyTurn)
+		wantPause(t, client, flowcontrol.ReplyTurn)
 		require.Zero(t, client.conn.out.Len())
 		other.Release()
 		srv.settle()
@@ -48,7 +48,7 @@ func TestSmallerRepliesPassSlowReaders(t *testing.T) {
 		healthy.call(wire.OpCreate, create(fmt.Sprint("/", i), 900_000))
 		last = srv.slowReader(fmt.Sprint("/", i))
 	}
-	wantPause(t, last, flow.ReplyTurn)
+	wantPause(t, last, flowcontrol.ReplyTurn)
 	healthy.write(1, wire.OpGetData, get("/medium"))
 	healthy.write(2, wire.OpSetData, set("/"))
 	healthy.write(3, wire.OpMultiRead, wire.AppendMultiEnd(append(wire.AppendMultiOp(nil, wire.OpGetData), get("/medium")...)))
@@ -112,7 +112,7 @@ func besideSlowReaders(t *testing.T, size int) (*server, *peer) {
 	for i := 0; ; i++ {
 		path := fmt.Sprint("/", i)
 		healthy.call(wire.OpCreate, create(path, size))
-		if srv.slowReader(path).conn.Paused() == flow.ReplyTurn {
+		if srv.slowReader(path).conn.Paused() == flowcontrol.ReplyTurn {
 			return srv, healthy
 		}
 	}
@@ -126,7 +126,7 @@ func TestClientThatCatchesUpPassesSlowReaders(t *testing.T) {
 		c.write(int32(i+1), wire.OpGetData, get("/short"))
 	}
 	srv.settle()
-	require.Equal(t, flow.ReplyTurn, c.conn.Paused())
+	require.Equal(t, flowcontrol.ReplyTurn, c.conn.Paused())
 
 	c.undelivered = 0
 	srv.service.Sweep(time.Second)

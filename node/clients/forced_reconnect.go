@@ -1,7 +1,7 @@
 package clients
 
 import (
-	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 )
 

@@ -3,7 +3,7 @@ package clients
 import (
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 

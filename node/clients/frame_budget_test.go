@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
-	"github.com/zabkeeper/zabkeeper/node/internal/budget"
-	"github.com/zabkeeper/zabkeeper/node/internal/input"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/budget"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/input"
 	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"

@@ -3,7 +3,7 @@ package clients
 import (
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/internal/allocation"
+	"github.com/zabkeeper/zabkeeper/internal/testkit/allocation"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

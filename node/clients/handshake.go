@@ -1,9 +1,9 @@
 package clients
 
 import (
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
-	"github.com/zabkeeper/zabkeeper/node/internal/handshake"
-	"github.com/zabkeeper/zabkeeper/node/internal/localsession"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/handshake"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/localsession"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -64,14 +64,14 @@ func (c *Conn) awaitLeader() worker.State {
 	case c.s.state.Mode() != state.Closed:
 		return worker.Again
 	}
-	return c.pause(flow.AwaitingLeader)
+	return c.pause(flowcontrol.AwaitingLeader)
 }
 
 // retryConnect wakes a client that waits in awaitLeader, so that its request is handled again.
 func (c *Conn) retryConnect() {
 	waited := c.awaitsLeader.Swap(false)
 	if waited {
-		c.notify(flow.LeaderFound)
+		c.notify(flowcontrol.LeaderFound)
 	}
 }
 
@@ -102,7 +102,7 @@ func (c *Conn) attach() worker.State {
 		return worker.Again
 	}
 	if !c.terms.established {
-		return c.pause(flow.AwaitingSession)
+		return c.pause(flowcontrol.AwaitingSession)
 	}
 	c.phase = inSession
 	return worker.Again
@@ -141,7 +141,7 @@ func (c *Conn) requestSession() {
 // onStaleAttach handles an attach that the leader has refused, because another one was ordered first. mu is held.
 func (c *Conn) onStaleAttach() {
 	if repeat := c.attempt.NoteOvertaken(c.s.host.Now()); repeat {
-		c.wake(flow.SessionDecided)
+		c.wake(flowcontrol.SessionDecided)
 	} else {
 		c.closeWhenSent()
 	}
@@ -183,5 +183,5 @@ func (c *Conn) answerConnect(s *tree.Session) {
 	c.terms.established = true
 	c.active.Store(true) // report the session soon, because its lease has been running since the request
 	c.s.logClient(c, "client connected")
-	c.wake(flow.SessionDecided)
+	c.wake(flowcontrol.SessionDecided)
 }

@@ -3,7 +3,7 @@ package clients
 import (
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
@@ -27,7 +27,7 @@ func (s *Service) endHold() {
 	s.serving.Become(serving.ReadWrite)
 	for _, c := range s.directory.All() {
 		c.awaitsLeader.Store(false)
-		c.notify(flow.LeaderFound)
+		c.notify(flowcontrol.LeaderFound)
 	}
 }
 

@@ -3,8 +3,8 @@ package clients
 import (
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 )
 
 // LeaseStart returns the earliest time from which any leader can be counting the session's timeout; 0 without a global
@@ -90,7 +90,7 @@ func (s *Service) renewLoopToken(now, period time.Duration) {
 	}
 	s.loopToken.Renew(now, period)
 	for _, c := range conns {
-		c.notify(flow.LeasesChecked)
+		c.notify(flowcontrol.LeasesChecked)
 	}
 }
 

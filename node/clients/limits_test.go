@@ -2,7 +2,7 @@ package clients
 
 import "time"
 
-// The limits of the packages below node/internal, as the manual and their contracts state them.
+// The limits of the internal packages, as the manual and their contracts state them.
 const (
 	catchUpTime        = 2 * time.Second
 	leaderWaitMax      = time.Second

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -155,7 +155,7 @@ func TestQueuedReadsDoNotOutlastTheLease(t *testing.T) {
 		client.write(xid, wire.OpGetData, get("/large"))
 	}
 	srv.service.EndLeases(125 * time.Millisecond)
-	srv.advanceTime(2 * flow.ReaderTimeout)
+	srv.advanceTime(2 * flowcontrol.ReaderTimeout)
 	for second := 1; second <= 9; second++ {
 		client.allowOutput(310_000)
 		srv.advanceTime(time.Second)

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/internal/memberlist"
-	"github.com/zabkeeper/zabkeeper/node/internal/dialect"
-	"github.com/zabkeeper/zabkeeper/node/internal/identity"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/dialect"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/identity"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )

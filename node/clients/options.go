@@ -5,9 +5,9 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/zabkeeper/zabkeeper/internal/memberlist"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/node/auth"
-	"github.com/zabkeeper/zabkeeper/node/internal/localsession"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/localsession"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )

@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
-	"github.com/zabkeeper/zabkeeper/node/internal/input"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/input"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -90,7 +90,7 @@ func TestPipelinesTakeTurnsOnlyInACrowd(t *testing.T) {
 		p.conn.ReleaseBuffer() // as an idle connection does
 		p.pipeline(reads, "/")
 		p.step()
-		wantPause(t, p, flow.ReplyTurn)
+		wantPause(t, p, flowcontrol.ReplyTurn)
 	}
 	if !first.awake || second.awake {
 		t.Errorf("the first has a permit: %v, the second: %v; want only the first, so that a processor stays free", first.awake, second.awake)
@@ -118,7 +118,7 @@ func TestPipelinesThatAreNotReadMakeRoom(t *testing.T) {
 	}
 	reader.pipeline(reads, "/a")
 	srv.settle()
-	wantPause(t, reader, flow.ReplyTurn)
+	wantPause(t, reader, flowcontrol.ReplyTurn)
 	for range 10 { // the frozen clients that are ahead in the line take the memory first
 		srv.service.relieveReplies(srv.now)
 		srv.now += stalledAfter

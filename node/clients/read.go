@@ -3,11 +3,11 @@ package clients
 import (
 	"math"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/budget"
-	"github.com/zabkeeper/zabkeeper/node/internal/dialect"
-	"github.com/zabkeeper/zabkeeper/node/internal/output"
-	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
-	"github.com/zabkeeper/zabkeeper/node/internal/replycache"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/budget"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/dialect"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/replycache"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/catchup"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/watchreplay"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -27,14 +27,14 @@ func renewalOfRoot(seen int64) []byte {
 	return (&wire.SetWatches{RelativeZxid: seen, Recursive: wire.NewStrings("/")}).AppendPersistent(nil)
 }
 
-func exactRenewalOfRoot(seen int64) []byte { return catchup.Append(renewalOfRoot(seen), seen) }
+func exactRenewalOfRoot(seen int64) []byte { return watchreplay.Append(renewalOfRoot(seen), seen) }
 
 // renew returns how many events come before the reply to a setWatches2, and whether that says "complete".
 func (p *peer) renew(body []byte) (events int, complete bool) {
 	p.srv.t.Helper()
 	p.write(1, wire.OpSetWatches2, body)
 	p.srv.settle()
-	complete = bytes.HasSuffix(p.out, []byte(catchup.Complete))
+	complete = bytes.HasSuffix(p.out, []byte(watchreplay.Complete))
 	got := p.replies()
 	if slices.Index(got, "1:0") != len(got)-1 || len(got) == 0 {
 		p.srv.t.Fatalf("got %v, want events and then the reply", got)
@@ -74,7 +74,7 @@ func TestWhoGetsMissedEvents(t *testing.T) {
 		"what is left":            {setting: true, historyBytes: 4000, body: renewalOfRoot, events: 2, short: 1},
 		"all or nothing":          {setting: true, historyBytes: 4000, body: exactRenewalOfRoot, short: 1},
 		"without a history":       {body: exactRenewalOfRoot, short: 1},
-		"a request for no events": {setting: true, historyBytes: 1 << 20, body: func(z int64) []byte { return catchup.Append(renewalOfRoot(z), 0) }},
+		"a request for no events": {setting: true, historyBytes: 1 << 20, body: func(z int64) []byte { return watchreplay.Append(renewalOfRoot(z), 0) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var log bytes.Buffer
@@ -192,7 +192,7 @@ func TestStalledReplaysCountAsUnreadOutput(t *testing.T) {
 	writer.causeEvents(500)
 	for _, client := range []*peer{first, second} {
 		client.sendSpace = 0
-		client.write(1, wire.OpSetWatches2, catchup.Append(
+		client.write(1, wire.OpSetWatches2, watchreplay.Append(
 			(&wire.SetWatches{Persistent: wire.NewStrings("/" + strings.Repeat("x", 1000))}).AppendPersistent(nil), seen))
 	}
 	srv.settle()

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/admission"
-	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
-	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/admission"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -88,7 +88,7 @@ func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
 	if c.stage >= flushing {
 		return true, false // let it end
 	}
-	if reason := c.serverMustWait(payload, tokenValid); reason != flow.None {
+	if reason := c.serverMustWait(payload, tokenValid); reason != flowcontrol.None {
 		c.pause(reason)
 		return false, false
 	}
@@ -115,7 +115,7 @@ func (c *Conn) requests() worker.State {
 		if c.stage >= flushing {
 			return c.endInput()
 		}
-		if reason := c.backlogBlocks(); reason != flow.None {
+		if reason := c.backlogBlocks(); reason != flowcontrol.None {
 			if c.frame.Begun() && c.outputFull() {
 				c.frame.AwaitClient(c.s.host.Now())
 			}
@@ -140,7 +140,7 @@ func (c *Conn) requests() worker.State {
 			return c.endRequests()
 		}
 		if !c.repeatsRead {
-			if reason := c.requestMustWait(payload); reason != flow.None {
+			if reason := c.requestMustWait(payload); reason != flowcontrol.None {
 				return c.pause(reason)
 			}
 			if c.stage != leaving {
@@ -149,7 +149,7 @@ func (c *Conn) requests() worker.State {
 		}
 		c.repeatsRead = !c.request(payload)
 		if c.repeatsRead {
-			return c.pause(flow.ReplyTurn)
+			return c.pause(flowcontrol.ReplyTurn)
 		}
 		c.in.Skip(c.in.Need())
 		c.s.large.Release(&c.large)

@@ -3,8 +3,8 @@ package clients
 import (
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/audittrail"
-	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/audittrail"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/node/internal/counters"
 	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 	"github.com/zabkeeper/zabkeeper/node/latency"

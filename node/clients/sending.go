@@ -1,8 +1,8 @@
 package clients
 
 import (
-	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
-	"github.com/zabkeeper/zabkeeper/node/internal/sender"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/sender"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 

@@ -6,30 +6,30 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/policy"
+	"github.com/zabkeeper/zabkeeper/internal/security/policy"
 	"github.com/zabkeeper/zabkeeper/node/auth"
-	"github.com/zabkeeper/zabkeeper/node/internal/admission"
-	"github.com/zabkeeper/zabkeeper/node/internal/audittrail"
-	"github.com/zabkeeper/zabkeeper/node/internal/budget"
-	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/admission"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/audittrail"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/budget"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/conntable"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/delivery"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/dialect"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/events"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/handshake"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/identity"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/input"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/lease"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/localsession"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/replycache"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/slowdown"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/stats"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/watches"
 	"github.com/zabkeeper/zabkeeper/node/internal/counters"
-	"github.com/zabkeeper/zabkeeper/node/internal/delivery"
-	"github.com/zabkeeper/zabkeeper/node/internal/dialect"
-	"github.com/zabkeeper/zabkeeper/node/internal/directory"
-	"github.com/zabkeeper/zabkeeper/node/internal/events"
-	"github.com/zabkeeper/zabkeeper/node/internal/handshake"
-	"github.com/zabkeeper/zabkeeper/node/internal/identity"
-	"github.com/zabkeeper/zabkeeper/node/internal/input"
-	"github.com/zabkeeper/zabkeeper/node/internal/lease"
-	"github.com/zabkeeper/zabkeeper/node/internal/localsession"
-	"github.com/zabkeeper/zabkeeper/node/internal/output"
-	"github.com/zabkeeper/zabkeeper/node/internal/replycache"
-	"github.com/zabkeeper/zabkeeper/node/internal/results"
+	"github.com/zabkeeper/zabkeeper/node/internal/resulthistory"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
-	"github.com/zabkeeper/zabkeeper/node/internal/slowdown"
-	"github.com/zabkeeper/zabkeeper/node/internal/stats"
 	"github.com/zabkeeper/zabkeeper/node/internal/usage"
-	"github.com/zabkeeper/zabkeeper/node/internal/watches"
 	"github.com/zabkeeper/zabkeeper/node/internal/window"
 	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/node/worker"
@@ -60,7 +60,7 @@ type Service struct {
 	host       worker.Host
 
 	// Who is connected:
-	directory *directory.Directory[*Conn]
+	directory *conntable.Directory[*Conn]
 	locals    *localsession.Table[*Conn]
 	door      *handshake.Door
 	gate      *identity.Gate
@@ -118,7 +118,7 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 	s.sampler.Rotate(host.Now())
 	s.batch.writtenBytes = counters.NewWriteTally(&s.Counters.Namespaces)
 
-	s.directory = directory.New[*Conn](host, s.serving, o.ClientsPerHost, o.ClientsMax)
+	s.directory = conntable.New[*Conn](host, s.serving, o.ClientsPerHost, o.ClientsMax)
 	s.locals = localsession.New(o.IDs, shared, host, (*Conn).closeGracefully)
 	s.door = handshake.NewDoor(handshake.Options{
 		Throttle:         o.ConnectionThrottle,
@@ -130,7 +130,7 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 	s.dialects = dialect.Settings{FrameBytesMax: o.FrameBytesMax, ReplyBytesMax: o.ReplyBytesMax, ServerZero: o.ServerZero,
 		MemberList: o.MemberList, Log: s.log}
 
-	shared.Current().Results = results.New(o.ResultHistoryBytes, shared.Current().Zxid)
+	shared.Current().Results = resulthistory.New(o.ResultHistoryBytes, shared.Current().Zxid)
 	if o.CheapResults {
 		shared.Current().Results.CopyRequests()
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
 )
 
 // stalledAfter is how long a client may neither send nor read while others wait for its memory.

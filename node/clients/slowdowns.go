@@ -3,8 +3,8 @@ package clients
 import (
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/clientlog"
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 )
 
 // Slow puts a slowdown in force, in place of one with the same name.
@@ -32,6 +32,6 @@ func (s *Service) endSlowdowns(now time.Duration) {
 // wakeSlowed makes waiting connections look at the slowdowns again.
 func (s *Service) wakeSlowed() {
 	for _, c := range s.directory.All() {
-		c.notify(flow.SlowdownChanged)
+		c.notify(flowcontrol.SlowdownChanged)
 	}
 }

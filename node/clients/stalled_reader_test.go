@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -30,7 +30,7 @@ func TestClientThatReadsOnlyAfterSending(t *testing.T) {
 				client.write(xid, wire.OpSync, syncOf("/"))
 			}
 			want = append(want, fmt.Sprint(xid, ":0"))
-			srv.advanceTime(2 * flow.ReaderTimeout)
+			srv.advanceTime(2 * flowcontrol.ReaderTimeout)
 		}
 		if len(client.in) > 0 {
 			t.Fatalf("%s: the client cannot send the last %d bytes", ops, len(client.in))
@@ -60,7 +60,7 @@ func TestStalledReadersStayWithinTheQueues(t *testing.T) {
 		client.write(2, wire.OpSetData, setTo(size))
 	}
 	before := srv.zxid
-	srv.advanceTime(2 * flow.ReaderTimeout)
+	srv.advanceTime(2 * flowcontrol.ReaderTimeout)
 	if queued := srv.service.queues.Bytes(); queued == 0 || queued > 2*writeBytes+size {
 		t.Errorf("the queues have %d bytes", queued)
 	}
@@ -88,7 +88,7 @@ func TestStalledReadersDoNotBlockLongWrites(t *testing.T) {
 		client.write(2, wire.OpSetData, setTo(200_000))
 		srv.settle()
 	}
-	srv.advanceTime(2 * flow.ReaderTimeout)
+	srv.advanceTime(2 * flowcontrol.ReaderTimeout)
 	quick.write(1, wire.OpSetData, setTo(200_000))
 	srv.settle()
 	expect(t, quick, "1:0")
@@ -111,9 +111,9 @@ func TestStalledReaderIsReadOnceQueuesHaveSpace(t *testing.T) {
 	stalled.sendSpace = 0
 	stalled.write(1, wire.OpGetData, get("/large"))
 	stalled.write(2, wire.OpSetData, setTo(200_000))
-	srv.advanceTime(2 * flow.ReaderTimeout)
+	srv.advanceTime(2 * flowcontrol.ReaderTimeout)
 	other.in = rest
-	srv.advanceTime(2 * flow.ReaderTimeout)
+	srv.advanceTime(2 * flowcontrol.ReaderTimeout)
 	if len(stalled.in) > 0 {
 		t.Errorf("the client cannot send the last %d bytes", len(stalled.in))
 	}
@@ -133,7 +133,7 @@ func TestSlowReaderCountsAsActive(t *testing.T) {
 				client.write(int32(i), wire.OpSetData, set("/"))
 			}
 		}
-		srv.advanceTime(2 * flow.ReaderTimeout)
+		srv.advanceTime(2 * flowcontrol.ReaderTimeout)
 		srv.sweep()
 		for read := range 3 {
 			if active := srv.sweep(); len(active) != 1 {

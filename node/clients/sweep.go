@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
-	"github.com/zabkeeper/zabkeeper/node/internal/localsession"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/localsession"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 

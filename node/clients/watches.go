@@ -1,8 +1,8 @@
 package clients
 
 import (
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
-	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -101,7 +101,7 @@ func (c *Conn) dropWatches() worker.State {
 	if peak > c.s.thresholds.manyWatches && !c.stepTurns.Has(c.s.drops) {
 		defer c.mu.Unlock()
 		c.stepTurns.Await(c.s.drops, peak)
-		return c.pause(flow.WatchTurn)
+		return c.pause(flowcontrol.WatchTurn)
 	}
 	c.mu.Unlock()
 	c.watcher.DropAll()

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
-	"github.com/zabkeeper/zabkeeper/node/internal/input"
-	"github.com/zabkeeper/zabkeeper/node/internal/output"
-	"github.com/zabkeeper/zabkeeper/node/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/input"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/refusal"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/zab"

@@ -3,7 +3,7 @@ package engine
 import (
 	"fmt"
 
-	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 )
 

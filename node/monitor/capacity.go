@@ -8,8 +8,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/internal/counters"
 )
@@ -130,7 +130,7 @@ func (g *spaceGauge) measure(snapshots, log string) []diskSpace {
 	go func() {
 		list := []diskSpace{{usedFor: "snapshots"}, {usedFor: "log"}}
 		for i, dir := range []string{snapshots, log} {
-			list[i].free, list[i].size = machine.DiskSpace(dir)
+			list[i].free, list[i].size = resources.DiskSpace(dir)
 		}
 		g.busy.Unlock()
 		done <- list

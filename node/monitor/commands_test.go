@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/memberlist"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/node/state"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/machine"
-	"github.com/zabkeeper/zabkeeper/internal/role"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/internal/counters"
 	"github.com/zabkeeper/zabkeeper/node/latency"
@@ -137,7 +137,7 @@ func (m *Monitor) measurements() (list measurements) {
 	m.countState(&list)
 	m.countMemory(&list)
 	list.gauge("open_file_descriptor_count", openFiles())
-	list.gauge("max_file_descriptor_count", uint64(machine.Descriptors()))
+	list.gauge("max_file_descriptor_count", uint64(resources.Descriptors()))
 	countTraffic(&list, &requests)
 	m.countClients(&list)
 	m.countDeclared(&list)

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/machine"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/faults"
 	"github.com/zabkeeper/zabkeeper/node/state"
@@ -149,7 +149,7 @@ func (m *Monitor) observeSpace(found *observations) {
 
 // observeFiles counts connections instead of open files, because listing those for every status request would take too long.
 func (m *Monitor) observeFiles(found *observations) {
-	limit := machine.FitClients(0, 1)
+	limit := resources.FitClients(0, 1)
 	if open := m.clients.Count(); limit > 0 && open*100 > limit*filesLowPercent {
 		found.add(diagnosis.FilesLow, "%d connections are open, and the limit of open files allows %d", open, limit)
 	}

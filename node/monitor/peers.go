@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/role"
-	"github.com/zabkeeper/zabkeeper/node/internal/succession"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
+	"github.com/zabkeeper/zabkeeper/node/internal/linkprobe"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/state"
@@ -54,7 +54,7 @@ func (m *Monitor) WatchPeers(t *peer.Transport) {
 		if m.role() != role.Leader {
 			continue
 		}
-		var due []*succession.Link
+		var due []*linkprobe.Link
 		m.runInLoop(func(r *replica.Replica) { due = r.Succession().Begin() })
 		for _, l := range due {
 			trials.Go(func() {

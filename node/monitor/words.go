@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/memberlist"
-	"github.com/zabkeeper/zabkeeper/internal/role"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
 	"github.com/zabkeeper/zabkeeper/node/audit"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/replica"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/election"
-	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/internal/network/socket"
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 

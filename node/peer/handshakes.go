@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/internal/network/socket"
 )
 
 // handshakes holds the accepted connections without a hello, oldest first. If there are too many, one is

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/formats"
-	"github.com/zabkeeper/zabkeeper/internal/refusal"
-	"github.com/zabkeeper/zabkeeper/internal/sasl/realms"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/formats"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )

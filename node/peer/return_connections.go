@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/internal/network/socket"
 )
 
 // A command such as 'backup create' may run where no server can call it. So it also opens the

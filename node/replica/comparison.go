@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
-	"github.com/zabkeeper/zabkeeper/internal/leaderport"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/leaderport"
 	"github.com/zabkeeper/zabkeeper/node/internal/digests"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"

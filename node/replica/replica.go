@@ -5,7 +5,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/clock"
-	"github.com/zabkeeper/zabkeeper/node/internal/succession"
+	"github.com/zabkeeper/zabkeeper/node/internal/linkprobe"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -95,7 +95,7 @@ type Replica struct {
 	// guests are the servers that get heartbeats although they are not members; see SetGuests.
 	guests []zxid.ServerID
 	// succession only informs Margin.
-	succession succession.Links
+	succession linkprobe.Links
 	// handOverPending is set if a hand-over has made the broadcast lead or follow without the election's advice. The broadcast
 	// then has more outputs, which exchange must fetch.
 	handOverPending bool

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/formats"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
-	"github.com/zabkeeper/zabkeeper/node/internal/results"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/formats"
+	"github.com/zabkeeper/zabkeeper/node/internal/resulthistory"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -30,7 +30,7 @@ type State struct {
 	// Watches is notified while transactions are applied; nil for no watches.
 	Watches *tree.WatchRegistry
 	// Results remembers the replies to writes; nil for none.
-	Results *results.History
+	Results *resulthistory.History
 	// ZooKeeper is told what each record has done, as a ZooKeeper's log has it; may be nil.
 	ZooKeeper func(after *State, entry []byte)
 

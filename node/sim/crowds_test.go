@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/internal/catchup"
 	"github.com/zabkeeper/zabkeeper/internal/longtests"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/watchreplay"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -249,10 +249,10 @@ func startReplays(t *testing.T, w *World, s *server, r *rand.Rand) {
 	for _, c := range movers {
 		renewal := wire.SetWatches{RelativeZxid: int64(since), Persistent: wire.NewStrings("/topic")}
 		c.send(&call{kind: "setWatches2", answer: func(_ *call, _ wire.ReplyHeader, r *wire.Reader) {
-			if string(r.Rest()) != catchup.Complete {
+			if string(r.Rest()) != watchreplay.Complete {
 				w.fail("client %d gets no replay", c.n)
 			}
-		}}, wire.OpSetWatches2, catchup.Append(renewal.AppendPersistent(nil), int64(since)))
+		}}, wire.OpSetWatches2, watchreplay.Append(renewal.AppendPersistent(nil), int64(since)))
 	}
 }
 

@@ -3,7 +3,7 @@ package sim
 import (
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/catchup"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/watchreplay"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -135,11 +135,11 @@ func (l *listener) askForEarlierEvents() {
 	body := (&wire.SetWatches{RelativeZxid: int64(l.c.lastZxid), Recursive: wire.NewStrings("/")}).AppendPersistent(nil)
 	l.c.send(&call{kind: renewal, answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		l.c.expect()(q, h, r)
-		if string(r.Rest()) == catchup.Complete {
+		if string(r.Rest()) == watchreplay.Complete {
 			l.c.w.fail("client %d is given the events after %s, but its session began later (replay-equals-live)", l.c.n, since)
 		}
 		l.c.disconnect()
-	}}, wire.OpSetWatches2, catchup.Append(body, int64(since)))
+	}}, wire.OpSetWatches2, watchreplay.Append(body, int64(since)))
 }
 
 func (l *listener) addWatch(s *stream) {
@@ -188,11 +188,11 @@ func (l *listener) sendRenewal(streams []*stream) {
 	body := (&wire.SetWatches{RelativeZxid: int64(l.c.lastZxid), Persistent: wire.NewStrings(paths[wire.WatchPersistent]...),
 		Recursive: wire.NewStrings(paths[wire.WatchRecursive]...)}).AppendPersistent(nil)
 	if l.exactlyOnce {
-		body = catchup.Append(body, int64(l.since))
+		body = watchreplay.Append(body, int64(l.since))
 	}
 	l.c.send(&call{kind: renewal, answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		l.c.expect()(q, h, r)
-		complete := string(r.Rest()) == catchup.Complete
+		complete := string(r.Rest()) == watchreplay.Complete
 		for _, s := range streams {
 			l.renewed(s, complete)
 		}

@@ -1,21 +1,21 @@
 package sim
 
 import (
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Connections must pause as the table in package flow says (rule every-pause-ends).
+// Connections must pause as the table in package flowcontrol says (rule every-pause-ends).
 
 // pauses counts the steps of connections by the reason of the pause before them, and that of the pause after them.
-type pauses [flow.Reasons][flow.Reasons]int
+type pauses [flowcontrol.Reasons][flowcontrol.Reasons]int
 
 // notePause checks how a step of the connection has ended.
 func (sock *socket) notePause(next worker.Next) {
 	w := sock.c.w
 	reason := sock.conn.Paused()
-	if (next.State == worker.Parked) != (reason != flow.None) || (next.At != 0) != reason.Rule().Timed {
+	if (next.State == worker.Parked) != (reason != flowcontrol.None) || (next.At != 0) != reason.Rule().Timed {
 		w.fail("the connection of client %d ends a step with %+v, but its pause is %q (every-pause-ends)", sock.c.n, next, reason)
 	}
 	w.pauses[sock.pause][reason]++
@@ -35,7 +35,7 @@ func (ch *checker) checkPausesEnd() {
 			continue
 		}
 		for _, sock := range s.sockets {
-			if sock.pause != flow.None && w.sched.now-max(sock.pausedAt, w.faultFreeSince) > pauseUsMax {
+			if sock.pause != flowcontrol.None && w.sched.now-max(sock.pausedAt, w.faultFreeSince) > pauseUsMax {
 				w.fail("server %d has paused client %d for %q since %.3f s, although nothing is broken (every-pause-ends)",
 					s.id, sock.c.n, sock.pause, float64(sock.pausedAt)/1e6)
 			}

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/ledger"
+	"github.com/zabkeeper/zabkeeper/internal/sidecar/conntrack"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -13,9 +13,9 @@ import (
 type sidecar struct {
 	c       *client
 	request wire.ConnectRequest
-	ledger  *ledger.Ledger // nil until the server has answered, and if that takes no part
-	sock    *socket        // to the server that has the session, or is asked for it; nil between two
-	search  *search        // nil unless it looks for another server
+	ledger  *conntrack.Ledger // nil until the server has answered, and if that takes no part
+	sock    *socket           // to the server that has the session, or is asked for it; nil between two
+	search  *search           // nil unless it looks for another server
 	ended   bool
 
 	answer  []byte // the beginning of the answer to a connect request
@@ -39,7 +39,7 @@ const searchPauseUs = 40_000
 // sidecarMemoryBytes is more than the ledger of a simulated client needs.
 const sidecarMemoryBytes = 1 << 20
 
-// ledgerMemory implements ledger.Memory.
+// ledgerMemory implements conntrack.Memory.
 type ledgerMemory struct{ bytes int }
 
 func (m *ledgerMemory) Add(bytes int) (fits bool) {
@@ -47,8 +47,8 @@ func (m *ledgerMemory) Add(bytes int) (fits bool) {
 	return m.bytes <= sidecarMemoryBytes
 }
 
-func (c *client) ledgerOptions() ledger.Options {
-	o := ledger.Options{Memory: &ledgerMemory{}, PipelineWrites: c.w.params.sidecars.pipelineWrites}
+func (c *client) ledgerOptions() conntrack.Options {
+	o := conntrack.Options{Memory: &ledgerMemory{}, PipelineWrites: c.w.params.sidecars.pipelineWrites}
 	if t, isTenant := c.user.(*tenant); isTenant {
 		o.Credentials = credentialsOf(t.team)
 	}
@@ -59,7 +59,7 @@ func (c *client) ledgerOptions() ledger.Options {
 func (c *client) offer(request wire.ConnectRequest) {
 	sc := &sidecar{c: c, request: request, breaksIn: c.w.bytesUntilBreak()}
 	c.sidecar = sc
-	sc.use(c.conn, ledger.Offer(request))
+	sc.use(c.conn, conntrack.Offer(request))
 }
 
 func (sc *sidecar) use(sock *socket, hello []byte) {
@@ -136,7 +136,7 @@ func (sc *sidecar) onBytes(sock *socket, b []byte) {
 // open handles the answer to the client's connect request. If the server takes no part, the client gets the socket for itself.
 func (sc *sidecar) open(frame, rest []byte) {
 	c := sc.c
-	l, answer := ledger.Open(sc.request, frame, c.ledgerOptions(), sc.nowMs())
+	l, answer := conntrack.Open(sc.request, frame, c.ledgerOptions(), sc.nowMs())
 	if l == nil {
 		sc.sock.reader = c
 		sc.sock = nil
@@ -157,13 +157,13 @@ func (sc *sidecar) relayAnswers(b []byte) {
 		n := copy(sc.ledger.Space(), b)
 		b = b[n:]
 		answers, why := sc.ledger.FromServer(n)
-		if wasMoving && !sc.ledger.Moving() && why == ledger.None {
+		if wasMoving && !sc.ledger.Moving() && why == conntrack.None {
 			sc.checkMove()
 		}
 		if sc.hasClient() {
 			sc.c.onBytes(sc.c.conn, answers)
 		}
-		if why != ledger.None {
+		if why != conntrack.None {
 			sc.giveUp(why)
 		}
 	}
@@ -211,7 +211,7 @@ func (sc *sidecar) release() {
 func (sc *sidecar) move() {
 	w := sc.c.w
 	untilMs, why := sc.ledger.Lose(sc.nowMs())
-	if why != ledger.None {
+	if why != conntrack.None {
 		sc.giveUp(why)
 		return
 	}
@@ -220,7 +220,7 @@ func (sc *sidecar) move() {
 	sc.search = s
 	w.sched.after(untilMs*1000-w.sched.now, func() {
 		if sc.search == s {
-			sc.giveUp(ledger.NoServer)
+			sc.giveUp(conntrack.NoServer)
 		}
 	})
 	sc.askNextServer()
@@ -236,7 +236,7 @@ func (sc *sidecar) askNextServer() {
 		}
 	}
 	if len(s.tried) == 0 && len(s.refused) > 0 {
-		sc.giveUp(ledger.Refused)
+		sc.giveUp(conntrack.Refused)
 		return
 	}
 	s.tried = nil
@@ -279,7 +279,7 @@ func (sc *sidecar) greet(frame []byte) {
 }
 
 // giveUp disconnects the client.
-func (sc *sidecar) giveUp(why ledger.Reason) {
+func (sc *sidecar) giveUp(why conntrack.Reason) {
 	if sc.ended {
 		return
 	}

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/ledger"
+	"github.com/zabkeeper/zabkeeper/internal/sidecar/conntrack"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -147,13 +147,13 @@ func (c *client) checkOnlyHolder() {
 }
 
 // checkGivingUp checks why a sidecar disconnects its client.
-func (sc *sidecar) checkGivingUp(why ledger.Reason) {
+func (sc *sidecar) checkGivingUp(why conntrack.Reason) {
 	c := sc.c
 	switch {
 	case c.closing:
-	case why == ledger.Limit, why == ledger.LoginRefused, (why == ledger.AccessRule || why == ledger.SASL) && !c.tenancy().trespasses:
+	case why == conntrack.Limit, why == conntrack.LoginRefused, (why == conntrack.AccessRule || why == conntrack.SASL) && !c.tenancy().trespasses:
 		c.w.fail("client %d has given no cause, but is disconnected, because %s (moves-are-invisible)", c.n, why)
-	case why == ledger.OutOfStep:
+	case why == conntrack.OutOfStep:
 		orderly := sc.mustLast && sc.lostByDrain
 		mayHaveOvertaken := c.w.params.sidecars.pipelineWrites && !orderly
 		if !c.mayHaveRefusedWrite() && !mayHaveOvertaken {

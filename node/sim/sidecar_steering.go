@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/steering"
+	"github.com/zabkeeper/zabkeeper/internal/sidecar/steering"
 )
 
 // course is what a sidecar tells package steering about its connection.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/longtests"
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 )
 
 const defaultSeeds = 6
@@ -86,8 +86,8 @@ func (p *pauses) add(other *pauses) {
 
 // log shows which pauses the runs have reached, and in which order.
 func (p *pauses) log(t *testing.T) {
-	for before := range flow.Reasons {
-		for after := flow.None + 1; after < flow.Reasons; after++ {
+	for before := range flowcontrol.Reasons {
+		for after := flowcontrol.None + 1; after < flowcontrol.Reasons; after++ {
 			if count := p[before][after]; count > 0 {
 				t.Logf("%d pauses for %q after %q", count, after, before)
 			}

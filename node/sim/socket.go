@@ -7,7 +7,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/clients"
-	"github.com/zabkeeper/zabkeeper/node/internal/flow"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
@@ -40,7 +40,7 @@ type socket struct {
 	undelivered  int    // bytes that the server's system has accepted, and the client has not got
 	reset        bool   // a reset of the connection has discarded those bytes
 
-	pause    flow.Reason // after the last step
+	pause    flowcontrol.Reason // after the last step
 	pausedAt int64
 
 	// Reasons why the server may be late, or may close the connection:

@@ -5,9 +5,9 @@ import (
 	"encoding/base64"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/access"
-	"github.com/zabkeeper/zabkeeper/internal/policy"
-	"github.com/zabkeeper/zabkeeper/internal/sasl"
+	"github.com/zabkeeper/zabkeeper/internal/security/access"
+	"github.com/zabkeeper/zabkeeper/internal/security/policy"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/tree"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/tracing"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/tracing"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 

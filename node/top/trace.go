@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/zabkeeper/zabkeeper/internal/tracing"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/tracing"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )

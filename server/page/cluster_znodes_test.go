@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 )
 
 func TestViewOfTheClusterNamesNoZnode(t *testing.T) {

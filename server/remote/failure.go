@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/errno"
-	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/network/socket"
+	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 )
 
 var (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 )
 
 // AskTime is how long a nearby server may take to accept a connection, and then to answer a question.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 )
 
 // selfOf returns the answer of a server that has answered the word self.

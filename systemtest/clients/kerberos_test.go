@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
-	"github.com/zabkeeper/zabkeeper/internal/sasl"
-	"github.com/zabkeeper/zabkeeper/internal/sasl/kerberos"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/kerberos"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )

@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -13,7 +13,7 @@ import (
 const replyTimeout = 15 * time.Second
 
 // RawConn is a connection that sends and reads only what it is told to.
-type RawConn struct{ nc *frames.Conn }
+type RawConn struct{ nc *rawclient.Conn }
 
 // Dial opens a connection and sends nothing.
 func Dial(address string) (*RawConn, error) {
@@ -21,7 +21,7 @@ func Dial(address string) (*RawConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &RawConn{frames.New(nc, frames.BufferMin)}, nil
+	return &RawConn{rawclient.New(nc, rawclient.BufferMin)}, nil
 }
 
 // Close closes the connection without closing its session.
@@ -49,7 +49,7 @@ func (b encoded) Append(dst []byte) []byte { return append(dst, b...) }
 
 // AppendRequest appends a request as a frame.
 func AppendRequest(dst []byte, xid int32, op wire.OpCode, body []byte) []byte {
-	return frames.AppendRequest(dst, xid, op, encoded(body))
+	return rawclient.AppendRequest(dst, xid, op, encoded(body))
 }
 
 // ReadFrame returns the payload of the next frame.
@@ -75,7 +75,7 @@ func (c *RawConn) ReadReply() (Reply, error) { return c.ReadReplyWithin(replyTim
 func (c *RawConn) ReadReplyWithin(d time.Duration) (reply Reply, err error) {
 	b, err := c.ReadFrameWithin(d)
 	if err == nil {
-		reply.ReplyHeader, reply.Body, err = frames.DecodeReply(b)
+		reply.ReplyHeader, reply.Body, err = rawclient.DecodeReply(b)
 	}
 	return reply, err
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -31,12 +31,12 @@ func TestDrainEnds(t *testing.T) {
 			require.NoError(t, err)
 			defer nc.Close()
 			_ = nc.SetDeadline(time.Now().Add(time.Minute))
-			conn := frames.New(nc, frames.BufferMin)
+			conn := rawclient.New(nc, rawclient.BufferMin)
 			_, err = conn.Connect(&wire.ConnectRequest{TimeoutMs: 40_000, Password: make([]byte, wire.PasswordBytes)})
 			require.NoError(t, err)
 			cluster.Followers()[0].Signal(syscall.SIGSTOP)
 			processes.Eventually(t, "a write waits", func() bool {
-				_, err := conn.Write(frames.AppendRequest(nil, 1, wire.OpSetData, &wire.SetDataRequest{Path: []byte("/"), Version: -1}))
+				_, err := conn.Write(rawclient.AppendRequest(nil, 1, wire.OpSetData, &wire.SetDataRequest{Path: []byte("/"), Version: -1}))
 				return err == nil && len(processes.Status(leader.Client, "Outstanding")) > 1
 			})
 			leader.Signal(syscall.SIGTERM)

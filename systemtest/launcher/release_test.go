@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/remedy"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 )
 

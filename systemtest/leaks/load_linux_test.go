@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -254,7 +254,7 @@ type writer struct {
 	load         *load
 	from, server string
 	random       *rand.Rand
-	conn         *frames.Conn // nil while it is not connected
+	conn         *rawclient.Conn // nil while it is not connected
 	session      wire.ConnectResponse
 	batch        []byte
 	requests     int
@@ -264,9 +264,9 @@ func (w *writer) value(s sizes) []byte {
 	return w.load.value[w.random.IntN(allSizes.most):][:min(s.random(w.random), allSizes.most)]
 }
 
-func (w *writer) add(op wire.OpCode, body frames.Record) {
+func (w *writer) add(op wire.OpCode, body rawclient.Record) {
 	w.requests++
-	w.batch = frames.AppendRequest(w.batch, int32(w.requests), op, body)
+	w.batch = rawclient.AppendRequest(w.batch, int32(w.requests), op, body)
 }
 
 func (w *writer) hasBatch() bool { return w.requests >= batchRequests || len(w.batch) >= batchBytes }
@@ -336,7 +336,7 @@ func (w *writer) connect() error {
 	if w.load.secure != nil {
 		nc = tls.Client(nc, w.load.secure)
 	}
-	w.conn = frames.New(nc, 4096)
+	w.conn = rawclient.New(nc, 4096)
 	_ = nc.SetDeadline(time.Now().Add(sessionTimeout))
 	answer, err := w.conn.Connect(&wire.ConnectRequest{TimeoutMs: int32(sessionTimeout.Milliseconds()),
 		SessionID: w.session.SessionID, Password: w.session.Password[:]})

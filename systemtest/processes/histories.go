@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 )
 
 // History returns what "zabkeeper history" prints for a server, line by line. The flag chooses the format.

@@ -19,6 +19,19 @@ git archive "$commit" | tar -x -C "$work"
 # Of internal packages, only the types that the release exports by an alias count. apidiff writes them as pkg.Type or pkg.(*Type).
 find "$work" -name internal -prune -o -name '*.go' ! -name '*_test.go' -exec \
   sed -nE 's#^(.*type |[[:space:]])[A-Z][[:alnum:]]* += ([a-z0-9]+)\.([A-Z][[:alnum:]]*).*#/\2([.][(*]*\3[).:]|: removed)#p' {} + >"$work/aliased"
+
+# apidiff reports an internal package that has moved as removed. Compare it with the package that has its name now, if there is one.
+go list ./... | grep /internal/ >"$work/packages"
+for old in $(sed -nE 's#^- package (.*/internal/.*): removed$#\1#p' "$work/all"); do
+  name=${old##*/}
+  [ "$(grep -c "/$name\$" "$work/packages")" = 1 ] || continue
+  new=$(grep "/$name\$" "$work/packages")
+  sed -i "\#^- package $old: removed\$#d" "$work/all"
+  grep -q "^/$name(" "$work/aliased" || continue
+  (cd "$work" && "$apidiff" -w moved "$old")
+  "$apidiff" -allow-internal "$work/moved" "$new" | sed "s#^- #- ./${new#"$module"/}.#" >>"$work/all"
+done
+
 awk 'FILENAME == ARGV[1] { aliased[$0]; next }
   !/^- (package )?[^ ]*\/internal[\/.:]/ { print; next }
   { for (type in aliased) if ($0 ~ "^[^:]*" type) { print; next } }' "$work/aliased" "$work/all" >"$work/changes"
@@ -26,9 +39,14 @@ awk 'FILENAME == ARGV[1] { aliased[$0]; next }
 # section HEADING prints the changes below one of apidiff's two headings.
 section() { awk -v heading="$1" '!/^- / { inside = ($0 == heading); next } inside { print substr($0, 3) }' "$work/changes"; }
 
-# No program can import a command, so the project's own tools may go.
-for tool in $(go list -C "$work" -f '{{if eq .Name "main"}}{{.ImportPath}}{{end}}' ./tools/...); do
-  sed -i "\#^- package $tool: removed\$#d" "$work/changes"
+# No program can import a command, or a folder that has only tests. So the project's own tools may go, and such folders may come and go.
+tools=$(go list -C "$work" -f '{{if eq .Name "main"}}{{.ImportPath}}{{end}}' ./tools/...)
+only_tests() { go list -C "$1" -f '{{if not .GoFiles}}{{.ImportPath}}{{end}}' ./systemtest/...; }
+for package in $tools $(only_tests "$work"); do
+  sed -i "\#^- package $package: removed\$#d" "$work/changes"
+done
+for package in $(only_tests .); do
+  sed -i "\#^- package $package: added\$#d" "$work/changes"
 done
 
 status=0

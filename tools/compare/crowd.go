@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/certificates"
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
+	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -31,7 +31,7 @@ var crowdSettings = fmt.Sprintf("clientPortListenBacklog=4096\nmaxSessionTimeout
 type crowdClient struct {
 	address   string
 	tlsConfig *tls.Config // nil without TLS
-	conn      *frames.Conn
+	conn      *rawclient.Conn
 	session   wire.ConnectResponse
 }
 
@@ -61,7 +61,7 @@ func (m *crowdClient) connectOnce(ctx context.Context) error {
 	if m.tlsConfig != nil {
 		conn = tls.Client(socket, m.tlsConfig)
 	}
-	m.conn = frames.New(conn, frames.BufferMin)
+	m.conn = rawclient.New(conn, rawclient.BufferMin)
 	_ = conn.SetDeadline(time.Now().Add(crowdTimeout))
 	session, err := m.conn.Connect(&wire.ConnectRequest{TimeoutMs: int32(crowdTimeout.Milliseconds()),
 		SessionID: m.session.SessionID, Password: m.session.Password[:]})
@@ -82,15 +82,15 @@ func (m *crowdClient) disconnect() {
 }
 
 // call sends a request, and waits for its reply.
-func (m *crowdClient) call(op wire.OpCode, body frames.Record) error {
+func (m *crowdClient) call(op wire.OpCode, body rawclient.Record) error {
 	if err := m.send(op, body); err != nil {
 		return err
 	}
 	return m.awaitReply()
 }
 
-func (m *crowdClient) send(op wire.OpCode, body frames.Record) error {
-	_, err := m.conn.Write(frames.AppendRequest(nil, 1, op, body))
+func (m *crowdClient) send(op wire.OpCode, body rawclient.Record) error {
+	_, err := m.conn.Write(rawclient.AppendRequest(nil, 1, op, body))
 	return err
 }
 

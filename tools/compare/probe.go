@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -20,7 +20,7 @@ func probeZooKeeper(s *processes.Server) error {
 	}
 	defer func() { _ = nc.Close() }()
 	_ = nc.SetDeadline(time.Now().Add(queryTimeout))
-	conn := frames.New(nc, frames.BufferMin)
+	conn := rawclient.New(nc, rawclient.BufferMin)
 	response, err := conn.Connect(&wire.ConnectRequest{TimeoutMs: 10_000, Password: make([]byte, wire.PasswordBytes)})
 	if err == nil && response.TimeoutMs <= 0 {
 		err = errors.New("the server did not open a session")
@@ -28,8 +28,8 @@ func probeZooKeeper(s *processes.Server) error {
 	if err != nil {
 		return err
 	}
-	requests := frames.AppendRequest(nil, 1, wire.OpSetData, &wire.SetDataRequest{Path: []byte("/"), Version: -1})
-	if _, err := conn.Write(frames.AppendRequest(requests, 2, wire.OpCloseSession, nil)); err != nil {
+	requests := rawclient.AppendRequest(nil, 1, wire.OpSetData, &wire.SetDataRequest{Path: []byte("/"), Version: -1})
+	if _, err := conn.Write(rawclient.AppendRequest(requests, 2, wire.OpCloseSession, nil)); err != nil {
 		return err
 	}
 	h, _, err := conn.Reply()

@@ -1,3 +1,3 @@
 package main
 
-import _ "github.com/zabkeeper/zabkeeper/internal/seeded"
+import _ "github.com/zabkeeper/zabkeeper/internal/testkit/seeded"

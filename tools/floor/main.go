@@ -20,8 +20,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
-	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/internal/network/socket"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -46,7 +46,7 @@ type member struct {
 
 // client is a connection of the load generator.
 type client struct {
-	*frames.Conn
+	*rawclient.Conn
 	mu         sync.Mutex
 	out        []byte
 	hasAnswers bool // the current batch has answers for it
@@ -97,7 +97,7 @@ func (m *member) accept(address string) error {
 }
 
 // framed reads and writes with zabkeeper's system calls, which are cheaper than those of package net.
-func framed(nc net.Conn) *frames.Conn { return frames.New(socket.NewConn(nc), 64<<10) }
+func framed(nc net.Conn) *rawclient.Conn { return rawclient.New(socket.NewConn(nc), 64<<10) }
 
 // takeBatch waits for records, and returns them as a frame. The buffer spare collects the next batch.
 func (m *member) takeBatch(spare []byte) []byte {
@@ -151,7 +151,7 @@ func (m *member) lead(address string) error {
 }
 
 // receiveFromFollower receives what a follower sends to the leader.
-func (m *member) receiveFromFollower(follower int, c *frames.Conn) {
+func (m *member) receiveFromFollower(follower int, c *rawclient.Conn) {
 	for {
 		frame, err := c.Next()
 		if err != nil {

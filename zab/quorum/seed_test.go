@@ -1,3 +1,3 @@
 package quorum
 
-import _ "github.com/zabkeeper/zabkeeper/internal/seeded"
+import _ "github.com/zabkeeper/zabkeeper/internal/testkit/seeded"

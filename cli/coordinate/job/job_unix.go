@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/zabkeeper/zabkeeper/cli/coordinate/internal/sidecar"
+	"github.com/zabkeeper/zabkeeper/cli/coordinate/internal/shellhelper"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 )
 
@@ -19,8 +19,8 @@ type Job struct {
 	o          Options
 	command    *os.Process    // the command's own process
 	startTimes map[int]uint64 // start times of the job's processes as last listed, by PID; they guard against reused PIDs
-	watchdog   *sidecar.Shell
-	witness    sidecar.Witness // only on a terminal
+	watchdog   *shellhelper.Shell
+	witness    shellhelper.Witness // only on a terminal
 
 	// Where this process was when the command started. It may have left since.
 	group   int
@@ -33,7 +33,7 @@ type Job struct {
 
 // Start starts cmd. The caller waits for it, and closes the Job.
 func Start(cmd *exec.Cmd, o Options) (*Job, error) {
-	if sidecar.HasTerminal() { // the command may open it, as ssh does for a password
+	if shellhelper.HasTerminal() { // the command may open it, as ssh does for a password
 		o.OnTerminal = true
 	}
 	j := &Job{o: o, events: make(chan os.Signal, 16), group: syscall.Getpgrp()}
@@ -43,7 +43,7 @@ func Start(cmd *exec.Cmd, o Options) (*Job, error) {
 	j.watchdog = startWatchdog(o)
 	if o.OnTerminal {
 		j.adoptOrphans()
-		j.witness = sidecar.StartWitness()
+		j.witness = shellhelper.StartWitness()
 	}
 	if err := cmd.Start(); err != nil {
 		j.Close()

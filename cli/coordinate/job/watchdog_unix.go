@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/zabkeeper/zabkeeper/cli/coordinate/internal/sidecar"
+	"github.com/zabkeeper/zabkeeper/cli/coordinate/internal/shellhelper"
 )
 
 // The parts of a watchdog's script.
@@ -33,9 +33,9 @@ done`
 
 // startWatchdog starts a shell that kills the job if this process dies. Send it the command's process id. A signal to the group of this
 // process does not reach it.
-func startWatchdog(o Options) *sidecar.Shell {
+func startWatchdog(o Options) *shellhelper.Shell {
 	if o.OnTerminal {
-		return sidecar.Start(true, awaitDeath+killGroup+killMarked, o.Mark, strconv.Itoa(syscall.Getpgrp()))
+		return shellhelper.Start(true, awaitDeath+killGroup+killMarked, o.Mark, strconv.Itoa(syscall.Getpgrp()))
 	}
-	return sidecar.Start(true, awaitDeath+killGroup)
+	return shellhelper.Start(true, awaitDeath+killGroup)
 }

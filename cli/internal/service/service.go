@@ -13,8 +13,8 @@ import (
 	"syscall"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/internal/errno"
-	"github.com/zabkeeper/zabkeeper/internal/logqueue"
+	"github.com/zabkeeper/zabkeeper/internal/system/errno"
+	"github.com/zabkeeper/zabkeeper/internal/system/logqueue"
 )
 
 // brokenPipes is never read. The signal is caught, because children would inherit an ignored one.

@@ -7,9 +7,9 @@ import (
 	"net"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
-	"github.com/zabkeeper/zabkeeper/internal/socket"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/network/socket"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -26,7 +26,7 @@ const (
 
 // connection is a client connection with its session.
 type connection struct {
-	*frames.Conn
+	*rawclient.Conn
 	address  string
 	timeout  time.Duration // of the session, as granted
 	session  int64
@@ -52,11 +52,11 @@ func dial(ctx context.Context, address string, o *Options, resume *connection) (
 	if err != nil {
 		return nil, err
 	}
-	buffer := frames.BufferMin
+	buffer := rawclient.BufferMin
 	if o.Workload == Sessions {
 		buffer = readBufferIdle
 	}
-	c := &connection{Conn: frames.New(socket.NewConn(nc), buffer), address: address, replyTimeout: o.RequestTimeout}
+	c := &connection{Conn: rawclient.New(socket.NewConn(nc), buffer), address: address, replyTimeout: o.RequestTimeout}
 	hello := wire.ConnectRequest{TimeoutMs: int32(o.SessionTimeout / time.Millisecond), HasReadOnly: true}
 	if resume != nil {
 		c.session, c.password, c.zxid = resume.session, resume.password, resume.zxid
@@ -112,8 +112,8 @@ func dialAny(ctx context.Context, o *Options) (*connection, error) {
 func (o *Options) server(i int) string { return o.Servers[i%len(o.Servers)] }
 
 // call sends one request and waits for its reply. The body is valid until the next call.
-func (c *connection) call(op wire.OpCode, record frames.Record) (body []byte, err error) {
-	err = c.pipeline(1, op, func(int) frames.Record { return record }, func(_ int, code wire.ErrorCode, b []byte) error {
+func (c *connection) call(op wire.OpCode, record rawclient.Record) (body []byte, err error) {
+	err = c.pipeline(1, op, func(int) rawclient.Record { return record }, func(_ int, code wire.ErrorCode, b []byte) error {
 		body = b
 		return code.Err()
 	})
@@ -124,14 +124,14 @@ func (c *connection) call(op wire.OpCode, record frames.Record) (body []byte, er
 const pipelineDepth = 256
 
 // pipeline sends n requests, pipelined, and calls onReply with every reply in order. It skips replies to pings and events.
-func (c *connection) pipeline(n int, op wire.OpCode, request func(i int) frames.Record,
+func (c *connection) pipeline(n int, op wire.OpCode, request func(i int) rawclient.Record,
 	onReply func(i int, code wire.ErrorCode, body []byte) error) error {
 	sent := 0
 	for done := 0; done < n; {
 		if done == sent {
 			c.out = c.out[:0]
 			for ; sent < min(n, done+pipelineDepth); sent++ {
-				c.out = frames.AppendRequest(c.out, c.xid+int32(sent-done)+1, op, request(sent))
+				c.out = rawclient.AppendRequest(c.out, c.xid+int32(sent-done)+1, op, request(sent))
 			}
 			_ = c.SetDeadline(time.Now().Add(c.replyTimeout))
 			if _, err := c.Write(c.out); err != nil {
@@ -147,7 +147,7 @@ func (c *connection) pipeline(n int, op wire.OpCode, request func(i int) frames.
 			continue
 		}
 		if c.xid++; h.Xid != c.xid {
-			return fmt.Errorf("%w: %s answered request %d, not %d", frames.ErrProtocol, c.address, h.Xid, c.xid)
+			return fmt.Errorf("%w: %s answered request %d, not %d", rawclient.ErrProtocol, c.address, h.Xid, c.xid)
 		}
 		if err := onReply(done, h.Err, body); err != nil {
 			return err
@@ -158,8 +158,8 @@ func (c *connection) pipeline(n int, op wire.OpCode, request func(i int) frames.
 }
 
 var (
-	pingFrame  = frames.AppendRequest(nil, wire.XidPing, wire.OpPing, nil)
-	closeFrame = frames.AppendRequest(nil, 1, wire.OpCloseSession, nil)
+	pingFrame  = rawclient.AppendRequest(nil, wire.XidPing, wire.OpPing, nil)
+	closeFrame = rawclient.AppendRequest(nil, 1, wire.OpCloseSession, nil)
 )
 
 // close closes the session on the server and hangs up.

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/errno"
+	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 )
 
 // errHostLimit is the likely reason why a server hangs up on a new connection.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -49,7 +49,7 @@ func prepare(ctx context.Context, o *Options) (data *dataset, err error) {
 	created.Decode(&r)
 	data.root = string(created.Path)
 	if !r.OK() || data.root == "" {
-		return data, fmt.Errorf("%w: the reply to a create has no path", frames.ErrProtocol)
+		return data, fmt.Errorf("%w: the reply to a create has no path", rawclient.ErrProtocol)
 	}
 	return data, data.fill(c)
 }
@@ -81,7 +81,7 @@ func (g *dataset) fill(c *connection) error {
 func (g *dataset) directory(i int) string { return fmt.Sprintf("%s/d%05d", g.root, i) }
 
 func (g *dataset) createAll(c *connection, n int, data *values, path func(i int) string) error {
-	return c.pipeline(n, wire.OpCreate, func(i int) frames.Record {
+	return c.pipeline(n, wire.OpCreate, func(i int) rawclient.Record {
 		return &wire.CreateRequest{Path: []byte(path(i)), Data: data.next(), ACL: openACL}
 	}, func(i int, code wire.ErrorCode, _ []byte) error {
 		if code != wire.OK {

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -149,7 +149,7 @@ func countMissing(ctx context.Context, o *Options, address string, writers []*wr
 		return 0, fmt.Errorf("%s: sync: %w", address, err)
 	}
 	for _, w := range writers {
-		err := c.pipeline(len(w.acked), wire.OpExists, func(k int) frames.Record {
+		err := c.pipeline(len(w.acked), wire.OpExists, func(k int) rawclient.Record {
 			return &wire.PathWatchRequest{Path: w.path(w.acked[k])}
 		}, func(_ int, code wire.ErrorCode, _ []byte) error {
 			if code == wire.ErrNoNode {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
-	"github.com/zabkeeper/zabkeeper/internal/sasl"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -44,8 +44,8 @@ func (c *connection) logInWithSASL(user, password string) error {
 }
 
 // askToLogIn sends one step of a login, and returns the body of its reply.
-func (c *connection) askToLogIn(xid int32, op wire.OpCode, record frames.Record) ([]byte, error) {
-	if _, err := c.Write(frames.AppendRequest(nil, xid, op, record)); err != nil {
+func (c *connection) askToLogIn(xid int32, op wire.OpCode, record rawclient.Record) ([]byte, error) {
+	if _, err := c.Write(rawclient.AppendRequest(nil, xid, op, record)); err != nil {
 		return nil, err
 	}
 	h, body, err := c.Reply()

@@ -9,7 +9,7 @@ import (
 
 	"github.com/HdrHistogram/hdrhistogram-go"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -40,7 +40,7 @@ func runWatch(ctx context.Context, data *dataset, res *Result) error {
 	defer trigger.close()
 	w := &watchers{conns: conns, arrivedAt: make([]int64, len(conns)), allDone: make(chan struct{}, 1),
 		failed: make(chan error, len(conns)+1)}
-	w.setWatchFrame = frames.AppendRequest(nil, 1, wire.OpGetData, &wire.PathWatchRequest{Path: []byte(data.root), Watch: true})
+	w.setWatchFrame = rawclient.AppendRequest(nil, 1, wire.OpGetData, &wire.PathWatchRequest{Path: []byte(data.root), Watch: true})
 	var readers sync.WaitGroup
 	for i := range conns {
 		readers.Go(func() { w.listen(i) })

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -215,7 +215,7 @@ func (w *worker) read() (err error) {
 
 // handleFrame handles one frame that arrived at time t. The caller holds the shard's lock.
 func (w *worker) handleFrame(payload []byte, t int64, done, pongs uint64) (uint64, uint64, error) {
-	h, _, err := frames.DecodeReply(payload)
+	h, _, err := rawclient.DecodeReply(payload)
 	switch {
 	case err != nil:
 		return done, pongs, err
@@ -224,7 +224,7 @@ func (w *worker) handleFrame(payload []byte, t int64, done, pongs uint64) (uint6
 	case h.Xid < 0:
 		return done, pongs, nil
 	case done == w.sent.Load() || h.Xid != xidOf(done):
-		return done, pongs, fmt.Errorf("%w: an answer to request %d, not %d", frames.ErrProtocol, h.Xid, xidOf(done))
+		return done, pongs, fmt.Errorf("%w: an answer to request %d, not %d", rawclient.ErrProtocol, h.Xid, xidOf(done))
 	}
 	s := w.ring[done&uint64(len(w.ring)-1)]
 	counts := w.window.has(t)

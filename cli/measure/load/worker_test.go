@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/allocation"
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
+	"github.com/zabkeeper/zabkeeper/internal/testkit/allocation"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -25,7 +25,7 @@ func testDataset(w Workload) *dataset {
 }
 
 func testWorker(workload Workload, in []byte, chunk int) *worker {
-	c := &connection{Conn: frames.New(&scriptedConn{in: in, chunk: chunk}, 64), timeout: time.Hour}
+	c := &connection{Conn: rawclient.New(&scriptedConn{in: in, chunk: chunk}, 64), timeout: time.Hour}
 	l := newWorker(c, newGenerator(testDataset(workload), 1), 8, false)
 	l.shard, l.total = newRecorder().shard(0), new(atomic.Int64)
 	l.window = window{from: 0, to: 1 << 62}
@@ -153,7 +153,7 @@ func FuzzReplies(f *testing.F) {
 		l.sent.Store(3)
 		l.writerEnded.Store(true)
 		var err error
-		if n := allocation.Bytes(func() { err = l.read() }); n > uint64(8*len(in)+4*frames.BufferMin+64<<10) {
+		if n := allocation.Bytes(func() { err = l.read() }); n > uint64(8*len(in)+4*rawclient.BufferMin+64<<10) {
 			t.Errorf("%d bytes allocated for an input of %d", n, len(in))
 		}
 		if err == nil && l.done.Load() != 3 {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/operate/balancer/routes"
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/ledger"
+	"github.com/zabkeeper/zabkeeper/internal/sidecar/conntrack"
 )
 
 var (
@@ -97,7 +97,7 @@ type Balancer struct {
 	refused  uint64 // connections that could not be routed
 	counts   moveCounts
 	random   *rand.Rand
-	warnedAt [ledger.Reasons]time.Time // of a client that cannot move
+	warnedAt [conntrack.Reasons]time.Time // of a client that cannot move
 }
 
 // New checks o and starts to probe the servers.

@@ -16,7 +16,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/carry"
+	"github.com/zabkeeper/zabkeeper/internal/sidecar/resume"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -62,9 +62,9 @@ func (s *pipeServer) serve(nc net.Conn, number int) {
 			return
 		case word == wire.Routed:
 			answer := wire.ConnectResponse{TimeoutMs: int32(fleetTimeout.Milliseconds()), SessionID: 1, HasReadOnly: true}
-			nc.Write(wire.EndFrame(carry.Terms{}.Append(answer.Append(wire.BeginFrame(nil))), 0))
+			nc.Write(wire.EndFrame(resume.Terms{}.Append(answer.Append(wire.BeginFrame(nil))), 0))
 		default:
-			nc.Write(carry.AppendNotice(nil, wire.XidPing, 0))
+			nc.Write(resume.AppendNotice(nil, wire.XidPing, 0))
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/cli/operate/balancer"
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -40,7 +40,7 @@ func TestRefusedClientGetsTheNextServer(t *testing.T) {
 		defer nc.Close()
 		_ = nc.SetDeadline(time.Now().Add(time.Minute))
 		request := wire.ConnectRequest{TimeoutMs: 30_000, Password: make([]byte, wire.PasswordBytes)}
-		_, err = frames.New(nc, frames.BufferMin).Connect(&request)
+		_, err = rawclient.New(nc, rawclient.BufferMin).Connect(&request)
 		require.NoError(t, err)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/errno"
+	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 )
 
 // This file decides when a server is probed. There may be hundreds of sidecars, so they probe rarely, and ask again before they rely on a

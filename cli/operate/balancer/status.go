@@ -1,6 +1,6 @@
 package balancer
 
-import "github.com/zabkeeper/zabkeeper/internal/ledger"
+import "github.com/zabkeeper/zabkeeper/internal/sidecar/conntrack"
 
 // ServerStatus is the status of one server.
 type ServerStatus struct {
@@ -69,7 +69,7 @@ func (b *Balancer) countStaying() map[string]int {
 	counts := map[string]int{}
 	for _, s := range b.backends {
 		for r := range s.conns {
-			if r.stays != ledger.None {
+			if r.stays != conntrack.None {
 				counts[r.stays.Name()]++
 			}
 		}

@@ -16,8 +16,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/zabkeeper/zabkeeper/internal/ledger"
-	"github.com/zabkeeper/zabkeeper/internal/serverzero"
+	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
+	"github.com/zabkeeper/zabkeeper/internal/sidecar/conntrack"
 )
 
 const (
@@ -83,7 +83,7 @@ func writeText(out io.Writer, st Status) {
 	} else {
 		_, _ = fmt.Fprintln(out, "No leader is known.")
 	}
-	for why := range ledger.Reasons {
+	for why := range conntrack.Reasons {
 		if n := st.CannotMove[why.Name()]; n > 0 {
 			_, _ = fmt.Fprintf(out, "Clients that cannot move: %d. For each, %s.\n", n, why)
 		}
@@ -187,7 +187,7 @@ func (b *Balancer) collectMoves(metrics chan<- prometheus.Metric) {
 	add(counter, "moves_total", "Connections that have continued on a server, unnoticed by their clients.", counts.moves, nil)
 	add(counter, "not_kept_total", "Connections that could not move from the start.", counts.notKept, nil)
 	add(gauge, "ledger_bytes", "Memory for the watches, logins and long frames of connections.", uint64(b.ledgers.bytes.Load()), nil)
-	for why := ledger.SessionClosed + 1; why < ledger.Reasons; why++ {
+	for why := conntrack.SessionClosed + 1; why < conntrack.Reasons; why++ {
 		add(counter, "disconnects_total", "Clients that were disconnected instead of moved.", counts.disconnects[why],
 			prometheus.Labels{"reason": why.Name()})
 	}

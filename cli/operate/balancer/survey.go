@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/ledger"
-	"github.com/zabkeeper/zabkeeper/internal/steering"
+	"github.com/zabkeeper/zabkeeper/internal/sidecar/conntrack"
+	"github.com/zabkeeper/zabkeeper/internal/sidecar/steering"
 )
 
 // This file collects what package steering needs to decide whether a connection leaves its server.
@@ -206,7 +206,7 @@ type away struct {
 // absence describes a connection to s. It is empty unless the connection could go back. The caller holds Balancer.mu.
 func (r *relay) absence(s *backend, now time.Time) steering.Absence {
 	home := r.away.home
-	if home == nil || !home.healthy || home.draining || !home.keepsResults || r.stays != ledger.None {
+	if home == nil || !home.healthy || home.draining || !home.keepsResults || r.stays != conntrack.None {
 		return steering.Absence{}
 	}
 	return steering.Absence{

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 )
 
 // TestTimeoutAdaptsToTheServer: a far server is healthy, a near one that freezes is noticed soon, and one that has become far

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/formats"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/formats"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"github.com/zabkeeper/zabkeeper/internal/durable"
+	"github.com/zabkeeper/zabkeeper/internal/files/atomicfile"
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/disks"
 )
 
@@ -103,7 +103,7 @@ func TestPowerCutKeepsSyncedNames(t *testing.T) {
 		require.NoError(t, WriteFile(OS{}, file, syncedContent))
 	}))
 	require.True(t, survivesPowerCut(t, func(file string) {
-		require.NoError(t, durable.WriteFile(file, syncedContent, 0o600))
+		require.NoError(t, atomicfile.WriteFile(file, syncedContent, 0o600))
 	}))
 	require.True(t, survivesPowerCut(t, func(file string) {
 		require.NoError(t, WriteFile(OS{}, file+".old", syncedContent))

@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/durable"
+	"github.com/zabkeeper/zabkeeper/internal/files/atomicfile"
 )
 
 // ErrLocked reports a lock file that another process holds.
@@ -73,7 +73,7 @@ type FS interface {
 
 // WriteFile durably writes data to name, or leaves the old content. It uses a temporary file
 // name+".tmp", which a crash may leave behind.
-func WriteFile(fsys FS, name string, data []byte) error { return durable.WriteIn(fsys, name, data) }
+func WriteFile(fsys FS, name string, data []byte) error { return atomicfile.WriteIn(fsys, name, data) }
 
 // ReadFile returns the content of a small file. It refuses a file longer than limit.
 func ReadFile(fsys FS, name string, limit int64) (data []byte, err error) {

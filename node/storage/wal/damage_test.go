@@ -3,7 +3,7 @@ package wal
 import (
 	"testing"
 
-	"github.com/zabkeeper/zabkeeper/internal/allocation"
+	"github.com/zabkeeper/zabkeeper/internal/testkit/allocation"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -26,13 +26,13 @@ func (o *operation) Append(dst []byte) []byte {
 	if o.linearizable {
 		dst = wire.AppendInt(dst, int32(opCodes[o.kind]))
 	}
-	create := func(path, value string) frames.Record {
+	create := func(path, value string) rawclient.Record {
 		return &wire.CreateRequest{Path: []byte(path), Data: []byte(value), ACL: openACL, Flags: o.flags}
 	}
-	set := func(path, value string, version int32) frames.Record {
+	set := func(path, value string, version int32) rawclient.Record {
 		return &wire.SetDataRequest{Path: []byte(path), Data: []byte(value), Version: version}
 	}
-	get := func(path string) frames.Record { return &wire.PathWatchRequest{Path: []byte(path), Watch: o.watch} }
+	get := func(path string) rawclient.Record { return &wire.PathWatchRequest{Path: []byte(path), Watch: o.watch} }
 	switch o.kind {
 	case kindCreate, kindSequence:
 		return create(o.path, o.value).Append(dst)
@@ -56,7 +56,7 @@ func (o *operation) Append(dst []byte) []byte {
 }
 
 // appendBoth appends the body of a multi.
-func appendBoth(dst []byte, op wire.OpCode, body frames.Record, op2 wire.OpCode, body2 frames.Record) []byte {
+func appendBoth(dst []byte, op wire.OpCode, body rawclient.Record, op2 wire.OpCode, body2 rawclient.Record) []byte {
 	dst = body.Append(wire.AppendMultiOp(dst, op))
 	return wire.AppendMultiEnd(body2.Append(wire.AppendMultiOp(dst, op2)))
 }
@@ -148,7 +148,7 @@ func decodeMulti(op *operation, body []byte) error {
 		return err
 	}
 	if len(results) != 2 {
-		return fmt.Errorf("%w: a multi with two operations has %d results", frames.ErrProtocol, len(results))
+		return fmt.Errorf("%w: a multi with two operations has %d results", rawclient.ErrProtocol, len(results))
 	}
 	if op.kind == kindPair {
 		if op.got, op.got2 = results[0], results[1]; refusal != wire.OK && refusal != wire.ErrNoNode {

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/frames"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -32,7 +32,7 @@ type session struct {
 	timeout  time.Duration
 	zxid     int64 // the highest in a reply
 
-	nc          *frames.Conn
+	nc          *rawclient.Conn
 	server      string
 	xid         int32
 	failures    int
@@ -96,7 +96,7 @@ func (s *session) dial(ctx context.Context, address string, remember bool) error
 	if err != nil {
 		return err
 	}
-	s.nc, s.server, s.xid = frames.New(nc, frames.BufferMin), address, 0
+	s.nc, s.server, s.xid = rawclient.New(nc, rawclient.BufferMin), address, 0
 	if err := nc.SetDeadline(time.Now().Add(s.replyTimeout())); err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (s *session) dial(ctx context.Context, address string, remember bool) error
 	}
 	if welcome.SessionID == 0 {
 		if s.id == 0 {
-			return fmt.Errorf("%w: %s refused a new session", frames.ErrProtocol, address)
+			return fmt.Errorf("%w: %s refused a new session", rawclient.ErrProtocol, address)
 		}
 		return errExpired
 	}
@@ -128,7 +128,7 @@ func (s *session) established(remember bool) error {
 	}
 	again := wire.SetWatches{RelativeZxid: s.zxid, Data: stringsOf(s.watches.data), Exist: stringsOf(s.watches.absent),
 		Child: stringsOf(s.watches.child)}
-	if _, err := s.nc.Write(frames.AppendRequest(nil, wire.XidSetWatches, wire.OpSetWatches, &again)); err != nil {
+	if _, err := s.nc.Write(rawclient.AppendRequest(nil, wire.XidSetWatches, wire.OpSetWatches, &again)); err != nil {
 		return err
 	}
 	_, _, err := s.reply(wire.XidSetWatches)
@@ -157,7 +157,7 @@ func (s *session) reply(xid int32) (wire.ReplyHeader, []byte, error) {
 		case header.Xid == wire.XidEvent:
 			s.event(body, header.Zxid)
 		case header.Xid != xid:
-			return header, nil, fmt.Errorf("%w: %s answered request %d, not %d", frames.ErrProtocol, s.server, header.Xid, xid)
+			return header, nil, fmt.Errorf("%w: %s answered request %d, not %d", rawclient.ErrProtocol, s.server, header.Xid, xid)
 		default:
 			s.lastContact = s.load.now()
 			s.zxid = max(s.zxid, header.Zxid)
@@ -208,14 +208,14 @@ func (s *session) exchange(o *operation) error {
 	var out []byte
 	if o.synced && !o.linearizable {
 		s.xid++
-		out = frames.AppendRequest(out, s.xid, wire.OpSync, &wire.PathRequest{Path: []byte(o.path)})
+		out = rawclient.AppendRequest(out, s.xid, wire.OpSync, &wire.PathRequest{Path: []byte(o.path)})
 	}
 	s.xid++
 	op := opCodes[o.kind]
 	if o.linearizable {
 		op = wire.OpLinearizable
 	}
-	if _, err := s.nc.Write(frames.AppendRequest(out, s.xid, op, o)); err != nil {
+	if _, err := s.nc.Write(rawclient.AppendRequest(out, s.xid, op, o)); err != nil {
 		return err
 	}
 	if o.synced && !o.linearizable {
@@ -271,7 +271,7 @@ func (s *session) close(ctx context.Context) {
 		}
 		s.xid++
 		_ = s.nc.SetDeadline(time.Now().Add(s.replyTimeout()))
-		if _, err := s.nc.Write(frames.AppendRequest(nil, s.xid, wire.OpCloseSession, nil)); err == nil {
+		if _, err := s.nc.Write(rawclient.AppendRequest(nil, s.xid, wire.OpCloseSession, nil)); err == nil {
 			if h, _, err := s.reply(s.xid); err == nil && h.Err == wire.OK {
 				s.drop()
 				s.ended(kindClosed)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/internal/allocation"
+	"github.com/zabkeeper/zabkeeper/internal/testkit/allocation"
 )
 
 // introduction is the first frame of server 2.

@@ -7,7 +7,7 @@ import (
 	"bytes"
 	"hash/maphash"
 
-	"github.com/zabkeeper/zabkeeper/internal/fit"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/preflight"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
@@ -27,7 +27,7 @@ const (
 // Census is a zookeeper.Receiver that finds the Demands of a tree.
 type Census struct {
 	zookeeper.Discard
-	fit.Demands
+	preflight.Demands
 
 	// The keys are hashes of paths, which take far less memory.
 	seed      maphash.Seed
@@ -38,7 +38,7 @@ type Census struct {
 // New returns the Census of an empty tree.
 func New() *Census {
 	return &Census{
-		Demands:   fit.Demands{Schemes: map[string]string{}, LongLists: map[string]int{}, LongWrites: map[string]int{}},
+		Demands:   preflight.Demands{Schemes: map[string]string{}, LongLists: map[string]int{}, LongWrites: map[string]int{}},
 		seed:      maphash.MakeSeed(),
 		dataBytes: map[uint64]int{},
 		nameBytes: map[uint64]int{},
@@ -48,7 +48,7 @@ func New() *Census {
 // Node implements zookeeper.Receiver.
 func (c *Census) Node(n *wire.MirrorNode) error {
 	c.store(n.Path, len(n.Data))
-	fit.NoteSchemes(c.Schemes, n.Path, n.ACL)
+	preflight.NoteSchemes(c.Schemes, n.Path, n.ACL)
 	return nil
 }
 
@@ -65,7 +65,7 @@ func (c *Census) Transaction(_ int64, entry []byte) error {
 		case wire.OpDelete, wire.OpDeleteContainer:
 			c.remove(change.Path)
 		}
-		fit.NoteSchemes(c.Schemes, change.Path, change.ACL)
+		preflight.NoteSchemes(c.Schemes, change.Path, change.ACL)
 	}
 	return nil
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/remedy"
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 )
 
 // local refuses a table that cannot be meant for this machine.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/config"
-	"github.com/zabkeeper/zabkeeper/internal/errno"
-	"github.com/zabkeeper/zabkeeper/internal/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 

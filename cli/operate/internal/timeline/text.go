@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/leaderport"
-	"github.com/zabkeeper/zabkeeper/internal/serverzero"
-	"github.com/zabkeeper/zabkeeper/internal/tracing"
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/tracing"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/leaderport"
+	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 

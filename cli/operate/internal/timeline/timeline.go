@@ -12,8 +12,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/leaderport"
-	"github.com/zabkeeper/zabkeeper/internal/tracing"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/tracing"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/leaderport"
 )
 
 // Timeline takes the batches of all servers, round by round. Its zero value is ready.

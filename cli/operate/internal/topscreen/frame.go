@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/wording"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 

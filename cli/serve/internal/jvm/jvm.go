@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/machine"
-	"github.com/zabkeeper/zabkeeper/internal/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 )
 
 // Process is a running ZooKeeper.
@@ -66,7 +66,7 @@ func describe(dir string, options []string) *Process {
 	}
 	p := &Process{Options: map[string]string{}}
 	p.ID, _ = strconv.Atoi(filepath.Base(dir))
-	p.User, _ = machine.Owner(info)
+	p.User, _ = resources.Owner(info)
 	p.Directory, _ = os.Readlink(dir + "/cwd")
 	for _, variable := range readList(dir + "/environ") {
 		switch name, value, _ := strings.Cut(variable, "="); name {

@@ -1,0 +1,64 @@
+//go:build unix
+
+package shellhelper
+
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// Witness is a helper process in this process's group that only SIGINT ends. Go does not report who sent a signal, but
+// Ctrl-C goes to the whole group, so the witness receives it too. The zero value has seen nothing.
+type Witness struct{ *Shell }
+
+// StartWitness starts a Witness. The caller must stop it.
+func StartWitness() Witness { return Witness{Start(false, `trap '' HUP QUIT TERM; exec cat`)} }
+
+// WasInterrupted ends the witness, and reports whether it has received SIGINT.
+func (w *Witness) WasInterrupted() bool {
+	s := w.Shell
+	if s == nil {
+		return false
+	}
+	w.Shell = nil
+	_ = s.input.Close()
+	_ = s.cmd.Process.Signal(syscall.SIGCONT) // it may have been stopped with the group
+	_ = s.cmd.Wait()
+	if s.cmd.ProcessState == nil {
+		return false
+	}
+	status, ok := s.cmd.ProcessState.Sys().(syscall.WaitStatus)
+	return ok && status.Signal() == syscall.SIGINT
+}
+
+// SentToGroup reports whether the whole group of this process has received a signal that this process has just received.
+func (w *Witness) SentToGroup(s syscall.Signal) bool {
+	if s == syscall.SIGINT && w.Shell != nil {
+		used := *w
+		*w = StartWitness()
+		return used.WasInterrupted()
+	}
+	if s != syscall.SIGINT && s != syscall.SIGQUIT {
+		return false
+	}
+	group, hasTerminal := foregroundGroup()
+	return hasTerminal && group == syscall.Getpgrp()
+}
+
+// HasTerminal reports whether this process has a controlling terminal.
+func HasTerminal() bool {
+	_, has := foregroundGroup()
+	return has
+}
+
+// foregroundGroup returns the process group that gets the keys of this process's controlling terminal, if it has one.
+func foregroundGroup() (group int, hasTerminal bool) {
+	terminal, err := unix.Open("/dev/tty", unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return 0, false
+	}
+	defer func() { _ = unix.Close(terminal) }()
+	group, err = unix.IoctlGetInt(terminal, unix.TIOCGPGRP)
+	return group, err == nil
+}

@@ -1,0 +1,108 @@
+// Package spool lets a program read a stream more than once.
+//
+// Contract. A Spool keeps little in memory, and the rest in a temporary file that only its user can
+// read, and that has no name on systems that allow this. If no such file can be created, as in a
+// read-only container, it keeps everything in memory. If the disk fills up, the rest stays in
+// memory. If that runs short too, the stream ends with ErrNoRoom.
+package spool
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"os"
+
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
+)
+
+// memoryBytesMax is how much a Spool keeps before it creates its file.
+const memoryBytesMax = 256 << 10
+
+// Without room on disk, a Spool keeps up to a share of the machine's memory. The collector lets the
+// heap grow to twice that.
+const (
+	memoryShare        = 3
+	assumedMemoryBytes = 8 << 30 // if the system does not tell
+)
+
+// ErrNoRoom ends a stream that cannot be kept.
+var ErrNoRoom = errors.New("the input fits neither into a temporary file nor into memory; set TMPDIR to a folder with more room")
+
+// Spool is a reader that keeps what it has read. Create it with New, and close it.
+type Spool struct {
+	source io.Reader
+	err    error // that has ended source
+
+	memory    bytes.Buffer
+	triedFile bool
+	file      *os.File // has what follows memory; nil for none
+	fileBytes int64
+	overflow  [][]byte // has the rest, once the file has failed; one buffer would be copied as it grows
+	room      int64    // how many more bytes overflow may take
+}
+
+// New returns a Spool that reads source.
+func New(source io.Reader) *Spool {
+	return &Spool{source: source, room: cmp.Or(resources.Memory().Bytes, assumedMemoryBytes) / memoryShare}
+}
+
+// Read repeats an error, so that each reading ends like the first.
+func (s *Spool) Read(p []byte) (n int, _ error) {
+	if s.err != nil {
+		return 0, s.err
+	}
+	n, s.err = s.source.Read(p)
+	s.keep(p[:n])
+	if s.err == nil && s.room < 0 {
+		s.err = ErrNoRoom
+	}
+	return n, s.err
+}
+
+func (s *Spool) keep(p []byte) {
+	if !s.triedFile && s.memory.Len()+len(p) > memoryBytesMax {
+		s.triedFile = true
+		if file, err := os.CreateTemp("", "zabkeeper-input-"); err == nil {
+			s.file = file
+			_ = os.Remove(file.Name()) // on Windows, Close does it
+		}
+	}
+	if !s.triedFile {
+		s.memory.Write(p)
+		return
+	}
+	if s.file != nil && len(s.overflow) == 0 {
+		n, _ := s.file.Write(p) // overflow takes the rest
+		s.fileBytes += int64(n)
+		p = p[n:]
+	}
+	if len(p) > 0 {
+		s.overflow = append(s.overflow, bytes.Clone(p))
+		s.room -= int64(len(p))
+	}
+}
+
+// Err returns what has ended the stream; nil before its end.
+func (s *Spool) Err() error { return s.err }
+
+// Again returns the whole stream from its start, including what has not been read yet. Earlier
+// readers must not be used afterwards.
+func (s *Spool) Again() io.Reader {
+	parts := []io.Reader{bytes.NewReader(s.memory.Bytes())}
+	if s.file != nil {
+		parts = append(parts, io.NewSectionReader(s.file, 0, s.fileBytes))
+	}
+	for _, chunk := range s.overflow {
+		parts = append(parts, bytes.NewReader(chunk))
+	}
+	return io.MultiReader(append(parts, s)...)
+}
+
+// Close removes the temporary file.
+func (s *Spool) Close() {
+	if s.file != nil {
+		_ = s.file.Close() // its data is no longer needed
+		_ = os.Remove(s.file.Name())
+	}
+}

@@ -1,0 +1,198 @@
+package diagnosis
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Observation is a problem with its evidence. It has no advice, so what a server sends cannot put a link on an operator's page.
+type Observation struct {
+	Code     Code   `json:"code"`
+	Evidence string `json:"evidence"`
+}
+
+// Self is a server's answer to the four-letter commands self and roll. Clients need no login for them, so it must name no
+// client, and no znode that the caller could not list.
+type Self struct {
+	wire.ServerStatus
+	Observations []Observation `json:"observations,omitempty"`
+	// Figures is nil if the server makes no observations: it is older than 0.5.0, or stands in for a ZooKeeper.
+	Figures *Figures `json:"figures,omitempty"`
+	// Limits are zero before 0.9.0.
+	Limits Limits `json:"limits,omitzero"`
+	// Untested is set in an answer to roll if no new write has tested the voters' disks.
+	Untested bool `json:"untested,omitempty"`
+	// TimeMs is the server's wall clock, in milliseconds since 1970; 0 before 0.7.0.
+	TimeMs int64 `json:"time_ms,omitempty"`
+	// Realms is how the server treats Kerberos principals; nil if it has no rules for them, and before 0.9.0.
+	Realms *realms.Mode `json:"realms,omitempty"`
+	// RealmsDecideNames is realms.Choice.DecidesNames; false before 0.10.0.
+	RealmsDecideNames bool `json:"realms_decide_names,omitempty"`
+	// NextFormat is nil unless the server leads, and knows a later data format than the cluster's.
+	NextFormat *NextFormat `json:"next_format,omitempty"`
+	// Srvr is the same server's answer to srvr; "" before 0.10.0. Through a load balancer, a second connection may reach another server.
+	Srvr string `json:"srvr,omitempty"`
+	// Reload is nil before 0.14.0.
+	Reload *Reload `json:"reload,omitempty"`
+}
+
+// NextFormat is a data format that an operator can turn on, once nothing prevents that.
+type NextFormat struct {
+	Number    int      `json:"number"`
+	Obstacles []string `json:"obstacles,omitempty"`
+}
+
+// Figures describe a server's size and load. Counters begin at its start, and the four-letter command srst resets them.
+type Figures struct {
+	UptimeMs  int64    `json:"uptime_ms"`
+	Sessions  int64    `json:"sessions"`
+	Watches   int64    `json:"watches"`
+	DataBytes int64    `json:"data_bytes"`
+	Reads     int64    `json:"reads"`
+	Writes    int64    `json:"writes"`
+	ReadMs    float64  `json:"read_ms"` // the time of all reads together
+	WriteMs   float64  `json:"write_ms"`
+	Memory    []Memory `json:"memory"`
+}
+
+// Memory is the memory of the tree, the watches or the sessions.
+type Memory struct {
+	Part  string `json:"part"`
+	Bytes int64  `json:"bytes"`
+	Max   int64  `json:"max"` // 0 for no limit
+}
+
+// The roles of servers that report none.
+const (
+	NotServing role.Role = "not serving"
+	Down       role.Role = "down"    // it does not answer
+	Unknown    role.Role = "unknown" // it cannot be asked from here, and may be healthy
+)
+
+// Server holds what one server has answered, or why it has not. It may be a ZooKeeper.
+type Server struct {
+	Number  uint32 // 0 if unknown
+	IsZero  bool   // the caller's node table calls it 0
+	Address string
+	Role    role.Role
+	Member  *wire.EnsembleServer // nil if no server has listed it
+
+	// From the answer to srvr:
+	Version     string
+	Zxid        string // "" if it has none
+	Connections int
+	Znodes      int
+	Received    int64  // packets from clients
+	Waits       string // what it waits for, although it may serve clients
+	Problem     string // its warning, or why it does not serve clients
+
+	Self       *Self    // nil if it has not answered self
+	OutOfReach bool     // its address is only valid on its own machine, so it was not asked
+	Failure    *Finding // why it has not answered
+
+	NoConnection bool   // it has not answered because connecting has failed
+	Advertised   bool   // its address comes from its cluster, and not from the user
+	Foreign      bool   // another server has answered at that address, and the answers are that one's
+	Unreached    string // why that address is of no use here, although the server may be healthy
+
+	Clock  *Clock   // nil if it has not told its time
+	Guests []Server // of a leader: the servers that follow it without being members, if they were asked
+}
+
+// Answered reports whether the server could be asked.
+func (s *Server) Answered() bool { return s.Role != Down && s.Role != Unknown }
+
+// Reload returns what the server's last reload has left undone, or nil if that is unknown.
+func (s *Server) Reload() *Reload {
+	if s.Self == nil || s.Foreign {
+		return nil
+	}
+	return s.Self.Reload
+}
+
+// Release returns the version of the server's program: "0.1.0", or "ZooKeeper 3.8.4".
+func (s *Server) Release() string {
+	version, _, _ := strings.Cut(s.Version, ", built on ")
+	if _, own, is := strings.Cut(version, "-zabkeeper-"); is {
+		return own
+	}
+	version, _, _ = strings.Cut(version, "-") // the commit follows the hyphen
+	if version == "" {
+		return ""
+	}
+	return "ZooKeeper " + version
+}
+
+// IsZooKeeper reports whether the server has said that it is a ZooKeeper.
+func (s *Server) IsZooKeeper() bool { return strings.HasPrefix(s.Release(), "ZooKeeper ") }
+
+// Epoch returns the epoch of the server's last transaction.
+func (s *Server) Epoch() int64 { return int64(s.zxid() >> 32) }
+
+// Counter returns the number of the server's last transaction within its epoch.
+func (s *Server) Counter() int64 { return int64(uint32(s.zxid())) }
+
+func (s *Server) zxid() uint64 {
+	z, _ := strconv.ParseUint(s.Zxid, 0, 64) // 0 if there is none
+	return z
+}
+
+// Leader returns the server that leads, or nil. For a moment two may claim to; then the one with the newer epoch is right.
+func Leader(servers []Server) (leader *Server) {
+	for i := range servers {
+		s := &servers[i]
+		if !s.Role.Leads() || s.Foreign {
+			continue
+		}
+		if leader == nil || s.Epoch() > leader.Epoch() {
+			leader = s
+		}
+	}
+	return leader
+}
+
+// Followed returns the number of the leader that one of the servers follows, or 0.
+func Followed(servers []Server) uint32 {
+	for i := range servers {
+		if s := &servers[i]; s.Role.Follows() && s.Self != nil && !s.Foreign {
+			return s.Self.Leader
+		}
+	}
+	return 0
+}
+
+// Follower returns what a leader knows about one of its followers, or nil. s may be nil.
+func (s *Server) Follower(number uint32) *wire.FollowerStatus {
+	if s == nil || s.Self == nil {
+		return nil
+	}
+	for i := range s.Self.Followers {
+		if f := &s.Self.Followers[i]; f.Number == number {
+			return f
+		}
+	}
+	return nil
+}
+
+// Margin returns a leader's report on which servers can stop without losing the quorum, or nil. s may be nil.
+func (s *Server) Margin() *wire.Margin {
+	if s == nil || s.Self == nil {
+		return nil
+	}
+	return s.Self.Margin
+}
+
+// Doubt returns why a leader does not count another server as healthy, such as "is catching up", or "". s may be nil.
+func (s *Server) Doubt(number uint32) string {
+	if v := s.Margin().Of(number); v != nil && v.Doubt != "" {
+		return v.Doubt
+	}
+	if f := s.Follower(number); f != nil && !f.UpToDate {
+		return "is not in sync"
+	}
+	return ""
+}

@@ -1,0 +1,104 @@
+// Package preflight says what the clients of a tree could no longer do if other servers took it over, by an import or a replacement.
+//
+// Contract. It only warns, and does no I/O.
+package preflight
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Demands are what a tree needs of its servers.
+type Demands struct {
+	TreeBytes  int64             // its estimated memory
+	Schemes    map[string]string // for each scheme, a znode whose ACL has or had it
+	LongLists  map[string]int    // the bytes of the lists of children above the default limit, by parent
+	LongWrites map[string]int    // the bytes of the requests that set large znodes, by path
+}
+
+// NoteSchemes adds the schemes of a znode's ACL to a map like Demands.Schemes.
+func NoteSchemes(schemes map[string]string, path []byte, list wire.ACLs) {
+	const schemesMax = 100
+	for e := range list.All {
+		if schemes[string(e.Scheme)] == "" && len(schemes) < schemesMax {
+			schemes[string(e.Scheme)] = string(path)
+		}
+	}
+}
+
+// Warning says what does not fit, and what to do. Path is "" for the whole tree.
+type Warning struct{ Path, What, Fix string }
+
+var knownSchemes = []string{"world", "digest", "ip", "sasl", "x509"}
+
+// Warnings compares the demands with a server's limits, of which those that are 0 are unknown.
+func (d Demands) Warnings(treeBytesMax int64, limits diagnosis.Limits) []Warning {
+	return slices.Concat(
+		d.checkMemory(treeBytesMax),
+		d.checkSchemes(limits.DisabledSchemes),
+		d.checkLists(limits.ReadBytesMax),
+		d.checkWrites(limits.FrameBytesMax),
+	)
+}
+
+// checkMemory warns a tenth below the limit, because the size is an estimate, and applications need room.
+func (d Demands) checkMemory(limit int64) []Warning {
+	if limit == 0 || d.TreeBytes < limit-limit/10 {
+		return nil
+	}
+	return []Warning{{
+		What: fmt.Sprintf("the tree takes about %.1f MB of memory, and the server refuses growth at %.1f MB", float64(d.TreeBytes)/1e6, float64(limit)/1e6),
+		Fix:  "give the servers more memory, or raise tree_bytes_max",
+	}}
+}
+
+func (d Demands) checkSchemes(disabled []string) (warnings []Warning) {
+	for _, scheme := range slices.Sorted(maps.Keys(d.Schemes)) {
+		fix := "set ACLs with other schemes first"
+		if slices.Contains(disabled, scheme) {
+			fix = "give the new servers the old ones' settings for " + scheme
+		} else if slices.Contains(knownSchemes, scheme) {
+			continue
+		}
+		warnings = append(warnings, Warning{
+			Path: d.Schemes[scheme],
+			What: fmt.Sprintf("its ACL, and maybe others, has the scheme %q, with which no client can log in here", scheme),
+			Fix:  fix,
+		})
+	}
+	return warnings
+}
+
+func (d Demands) checkLists(readBytesMax int) (warnings []Warning) {
+	for _, path := range slices.Sorted(maps.Keys(d.LongLists)) {
+		if bytes := d.LongLists[path]; bytes > readBytesMax-wire.StatBytes {
+			warnings = append(warnings, Warning{
+				Path: path,
+				What: fmt.Sprintf("its list of children has %d bytes, so this server would not let ZooKeeper's clients read it", bytes),
+				Fix:  "delete children, or set this server's jute.maxbuffer to more than that (read_bytes_max in TOML)",
+			})
+		}
+	}
+	return warnings
+}
+
+func (d Demands) checkWrites(limit int) []Warning {
+	largest := ""
+	for _, path := range slices.Sorted(maps.Keys(d.LongWrites)) {
+		if d.LongWrites[path] > d.LongWrites[largest] {
+			largest = path
+		}
+	}
+	if limit == 0 || d.LongWrites[largest] <= limit {
+		return nil
+	}
+	return []Warning{{
+		Path: largest,
+		What: fmt.Sprintf("a write of this znode, the largest, takes %d bytes, but the server accepts only %d", d.LongWrites[largest], limit),
+		Fix:  "raise frame_bytes_max (jute.maxbuffer)",
+	}}
+}

@@ -1,0 +1,102 @@
+// Package dirowner keeps the files that say to which data directory a linked folder belongs
+// (design note "Records decide where the log is").
+//
+// Contract. A stamp that is missing or damaged proves nothing, and so causes no error.
+package dirowner
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/files/atomicfile"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+)
+
+// File has the same content in a data directory and in the folders to which it links. Versions before 0.8.0 ignore it.
+const File = "used-by"
+
+const bytesMax = 16 << 10
+
+// Stamp says which start of which data directory has used a folder last. The zero value is a missing stamp.
+type Stamp struct {
+	Directory string `json:"directory"`
+	Former    string `json:"former,omitempty"` // the directory from which Directory has taken the log over
+	Series    string `json:"series"`           // random; copies and moves of a directory keep it
+	Start     uint64 `json:"start"`            // counts only the starts that write a stamp, so a rollback outdates none
+}
+
+// Read returns the stamp in a folder.
+func Read(dir string) Stamp {
+	var s Stamp
+	text, err := textfile.ReadBytes(filepath.Join(dir, File), bytesMax)
+	if err != nil || json.Unmarshal(text, &s) != nil {
+		return Stamp{}
+	}
+	return s
+}
+
+// Write stamps a data directory and its folders, of which the first is the log, and adds starts to their count. It skips those that do not
+// exist yet. If it fails, it puts the earlier stamps back as far as it can.
+func Write(data string, folders []string, starts uint64) error {
+	own, ofLog := Read(data), Read(folders[0])
+	next := Stamp{
+		Directory: data,
+		Former:    ofLog.Former,
+		Series:    cmp.Or(own.Series, ofLog.Series, rand.Text()),
+		Start:     max(own.Start, ofLog.Start) + starts,
+	}
+	if ofLog.Directory != data {
+		next.Former = ofLog.Directory
+	}
+	earlier := map[string]Stamp{}
+	for _, dir := range slices.Concat(folders, []string{data}) { // the data directory comes last, or a crash would make its log look outdated
+		before := Read(dir)
+		if before == next {
+			continue
+		}
+		if err := next.write(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if Read(data) != next { // otherwise only the last sync has failed
+				for dir, stamp := range earlier {
+					_ = stamp.write(dir) // a folder that stays ahead causes no refusal
+				}
+			}
+			return err
+		}
+		earlier[dir] = before
+	}
+	return nil
+}
+
+func (s Stamp) write(dir string) error {
+	if s == (Stamp{}) {
+		return os.Remove(filepath.Join(dir, File))
+	}
+	text, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	return atomicfile.WriteFile(filepath.Join(dir, File), append(text, '\n'), 0o600)
+}
+
+// IsUnrelatedTo reports whether two stamps are known to be those of different servers.
+func (s Stamp) IsUnrelatedTo(other Stamp) bool {
+	return s.Series != "" && other.Series != "" && s.Series != other.Series
+}
+
+// CheckLog returns an error if a data directory links to another server's log. One that was moved aside links to its successor's.
+func CheckLog(data string) error {
+	link := filepath.Join(data, "log")
+	ofLog := Read(link)
+	if !ofLog.IsUnrelatedTo(Read(data)) {
+		return nil
+	}
+	return fmt.Errorf("%s leads to the log of another data directory, %s. If you have moved this one's dataLogDir to KEPT, "+
+		"correct the link with 'ln -sfn KEPT/zabkeeper/log %[1]s'; if its log is lost, remove the link", link, ofLog.Directory)
+}

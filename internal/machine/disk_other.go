@@ -1,6 +1,0 @@
-//go:build !linux && !darwin && !freebsd
-
-package machine
-
-// DiskSpace returns zeros, because the space is unknown on this system.
-func DiskSpace(string) (free, size int64) { return 0, 0 }

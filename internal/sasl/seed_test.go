@@ -1,3 +1,0 @@
-package sasl
-
-import _ "github.com/zabkeeper/zabkeeper/internal/seeded"

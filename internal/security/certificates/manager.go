@@ -1,0 +1,311 @@
+package certificates
+
+import (
+	"cmp"
+	"context"
+	"crypto"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+)
+
+// Options name the files and set the rules for handshakes.
+type Options struct {
+	// Certificate is the file with the program's own certificate, its key and the chain of authorities. Key
+	// is a PEM file with the key if it is separate. Password opens PKCS12 and JKS files.
+	Certificate, Key, Password string
+	// Trusted is the file with the trusted authorities; empty for the system's.
+	Trusted, TrustedPassword string
+
+	// ClientAuth says whether servers require client certificates.
+	ClientAuth tls.ClientAuthType
+	// CheckClient checks a client after its certificate was verified; nil to accept all.
+	CheckClient func(c *x509.Certificate, address string) error
+	// AnyHost trusts every server with a certificate of a trusted authority. Otherwise the certificate must be
+	// valid for the host that the program connects to.
+	AnyHost bool
+	// AlsoValid lets Dial accept a verified certificate at a host for which it is not valid; may be nil.
+	AlsoValid func(c *x509.Certificate, host string) bool
+	// ByAddress also accepts a certificate for the address that Dial has reached, or for a name of that address, as ZooKeeper does.
+	ByAddress  bool
+	VersionMin uint16   // 0 for TLS 1.2
+	Ciphers    []uint16 // for TLS 1.2; nil for Go's defaults
+
+	// RehearseRenewals keeps the certificate in use if it passes Rehearse for one of the hosts
+	// from DialledAs, and a renewed one does not. DialledAs may block.
+	RehearseRenewals bool
+	DialledAs        func() []string
+
+	// Expired is called if the program's own certificate has expired when New reads it; nil to return an error.
+	Expired func(err error)
+	// Skipped is called for each certificate of the trust store that cannot be read or is only in a key's chain, and so is not trusted.
+	// It is also called with ErrRevocationList. It may be nil.
+	Skipped func(err error)
+	// Changed is called after changed files were read, with an error if they cannot be used, but not twice with the same; may be nil.
+	Changed func(err error)
+}
+
+// Manager holds the certificates in use. It is safe for concurrent use.
+type Manager struct {
+	options    Options
+	sharedHost string // with FromSecret, the host name in the certificates of all servers; otherwise empty
+
+	mu           sync.Mutex
+	lastCheck    time.Time // when the files were last checked
+	fileVersions string    // identifies the versions of the files at the last try
+	failure      string    // why the changed files could not be used at the last try; "" if they could
+	server       *tls.Config
+	own          *tls.Certificate // this program's certificate and key; nil for none
+	roots        *x509.CertPool   // nil for the system's
+	trusted      []*x509.Certificate
+
+	trustedAsOf string          // the fileVersions with which the trust store was read
+	rehearsal   context.Context // of a renewal; ends when handshakes stop waiting for it; nil if none runs
+	rejection   *rejection      // nil unless the certificate in the files has failed its rehearsal
+}
+
+// checkEvery is how often the files are checked for changes, at most.
+const checkEvery = time.Second
+
+// New reads the files.
+func New(o Options) (*Manager, error) {
+	m := &Manager{options: o, lastCheck: time.Now(), fileVersions: o.fileVersions()}
+	return m, m.load()
+}
+
+// load reads the files and starts using them, or starts the rehearsal of a renewed certificate.
+// Trusted authorities take effect whatever becomes of that, because they shut out a leaked key.
+func (m *Manager) load() error {
+	if m.sharedHost != "" {
+		return m.loadSecrets()
+	}
+	own, err := m.readOwn()
+	trustErr := m.loadTrusted()
+	if err != nil {
+		return fmt.Errorf("certificate: %w", err)
+	}
+	if trustErr != nil {
+		return trustErr
+	}
+	if m.options.RehearseRenewals && m.own != nil && !sameChain(own, m.own) {
+		m.startRehearsal(own)
+	} else {
+		m.use(own)
+	}
+	return nil
+}
+
+// loadTrusted starts using the trust store, unless it was read since the last change of the files.
+func (m *Manager) loadTrusted() error {
+	if m.server != nil && m.trustedAsOf == m.fileVersions {
+		return nil
+	}
+	var roots *x509.CertPool
+	var trusted []*x509.Certificate
+	if m.options.Trusted != "" {
+		s, err := readStore(m.options.Trusted, m.options.TrustedPassword)
+		if err != nil {
+			return fmt.Errorf("trusted certificates: %w", err)
+		}
+		for _, why := range s.unreadable {
+			if m.options.Skipped != nil {
+				m.options.Skipped(fmt.Errorf("%s: %w", m.options.Trusted, why))
+			}
+		}
+		if s.hasRevocationList && m.options.Skipped != nil {
+			m.options.Skipped(fmt.Errorf("%s: %w", m.options.Trusted, ErrRevocationList))
+		}
+		roots = x509.NewCertPool()
+		trusted = s.trusted()
+		for _, c := range trusted {
+			roots.AddCert(c)
+		}
+		if err := s.checkIssuers(roots); err != nil && m.options.Skipped != nil {
+			m.options.Skipped(fmt.Errorf("%s: %w", m.options.Trusted, err))
+		}
+	}
+	m.roots, m.trusted = roots, trusted
+	m.trustedAsOf = m.fileVersions
+	m.use(m.own)
+	return nil
+}
+
+// use makes further handshakes use a certificate, which may be nil, and the current authorities.
+func (m *Manager) use(own *tls.Certificate) {
+	server := &tls.Config{MinVersion: max(m.options.VersionMin, tls.VersionTLS12), CipherSuites: m.options.Ciphers,
+		ClientAuth: m.options.ClientAuth, ClientCAs: m.roots}
+	if own != nil {
+		server.Certificates = []tls.Certificate{*own}
+	}
+	m.own, m.server = own, server
+}
+
+func (m *Manager) readOwn() (*tls.Certificate, error) {
+	o := &m.options
+	if o.Certificate == "" {
+		return nil, nil //nolint:nilnil // there need not be one
+	}
+	s, err := readStore(o.Certificate, o.Password)
+	if err != nil {
+		return nil, err
+	}
+	own := s.own
+	if o.Key != "" {
+		b, err := readFile(o.Key)
+		if err != nil {
+			return nil, err
+		}
+		key, err := decodePEM(textfile.Decode(b), o.Password)
+		if err != nil || key.own == nil {
+			return nil, fmt.Errorf("%s: %w", o.Key, errors.Join(err, errNoKey))
+		}
+		own = chainOf(key.own.PrivateKey, s.certificates)
+	}
+	if own == nil {
+		return nil, fmt.Errorf("%s: %w", o.Certificate, errNoKey)
+	}
+	if len(own.Certificate) == 0 {
+		return nil, fmt.Errorf("%s: %w", o.Certificate, errNoCertificate)
+	}
+	if own.Leaf, err = x509.ParseCertificate(own.Certificate[0]); err != nil {
+		return nil, err
+	}
+	if !isPair(own) {
+		return nil, fmt.Errorf("%s: %w", o.Certificate, errors.Join(append(s.unreadable, errOtherKey)...))
+	}
+	if time.Now().After(own.Leaf.NotAfter) {
+		err := fmt.Errorf("%s: it expired on %s", o.Certificate, own.Leaf.NotAfter.Format(time.DateOnly))
+		if o.Expired == nil || m.server != nil { // keep the certificate in use
+			return nil, err
+		}
+		o.Expired(err)
+	}
+	return own, nil
+}
+
+var (
+	errNoKey    = errors.New("it contains no private key")
+	errOtherKey = errors.New("the private key does not belong to the first certificate in it")
+)
+
+// isPair reports whether certificate and key belong together. They may not while both files are being
+// replaced.
+func isPair(c *tls.Certificate) bool {
+	key, ok := c.PrivateKey.(crypto.Signer)
+	if !ok {
+		return false
+	}
+	public, ok := key.Public().(interface{ Equal(crypto.PublicKey) bool })
+	return ok && public.Equal(c.Leaf.PublicKey)
+}
+
+// fileVersions returns a text that changes with the files.
+func (o *Options) fileVersions() string {
+	var b strings.Builder
+	for _, path := range []string{o.Certificate, o.Key, o.Trusted} {
+		if s, err := os.Stat(path); path != "" && err == nil {
+			fmt.Fprintf(&b, "%d %d,", s.ModTime().UnixNano(), s.Size())
+		}
+	}
+	return b.String()
+}
+
+// refresh reads changed files, and gives the rehearsal of a renewal a moment. mu is not held.
+func (m *Manager) refresh() {
+	m.mu.Lock()
+	m.reload()
+	rehearsal := m.rehearsal
+	m.mu.Unlock()
+	if rehearsal != nil {
+		<-rehearsal.Done()
+	}
+}
+
+// reload reads changed files. After a failure it tries again, because permissions or the clock may have been corrected. mu is held.
+func (m *Manager) reload() {
+	if time.Since(m.lastCheck) < checkEvery {
+		return
+	}
+	m.lastCheck = time.Now()
+	versions := m.options.fileVersions()
+	unchanged := versions == m.fileVersions
+	reconsider := m.rehearsal == nil && m.rejection.isOutdated()
+	if unchanged && m.failure == "" && !reconsider {
+		return
+	}
+	m.fileVersions = versions
+	m.rehearsal = nil
+	err := m.load()
+	if !unchanged || m.rehearsal == nil { // otherwise it stands until that rehearsal ends
+		m.rejection = nil
+	}
+	isRepeated := err != nil && err.Error() == m.failure && unchanged
+	m.failure = ""
+	if err != nil {
+		m.failure = err.Error()
+	}
+	if m.options.Changed != nil && !isRepeated && m.rehearsal == nil {
+		m.options.Changed(err)
+	}
+}
+
+// Server returns a configuration for accepting connections. It always uses the latest files.
+func (m *Manager) Server() *tls.Config {
+	return &tls.Config{MinVersion: tls.VersionTLS12,
+		GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
+			m.refresh()
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			if m.options.CheckClient == nil {
+				return m.server, nil
+			}
+			c := m.server.Clone()
+			address := h.Conn.RemoteAddr().String()
+			c.VerifyConnection = func(s tls.ConnectionState) error {
+				if len(s.PeerCertificates) == 0 {
+					return nil // ClientAuth allows it
+				}
+				return m.options.CheckClient(s.PeerCertificates[0], address)
+			}
+			return c, nil
+		}}
+}
+
+// Client returns a configuration for connecting to host with the current files.
+func (m *Manager) Client(host string) *tls.Config {
+	host = cmp.Or(m.sharedHost, host)
+	return m.clientFor(host, func(c *x509.Certificate) error { return ValidFor(c, host) })
+}
+
+// clientFor is Client with another check of the names in the server's certificate.
+func (m *Manager) clientFor(host string, checkNames func(*x509.Certificate) error) *tls.Config {
+	m.refresh()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	roots, anyHost := m.roots, m.options.AnyHost
+	c := &tls.Config{MinVersion: m.server.MinVersion, CipherSuites: m.options.Ciphers, ServerName: host,
+		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies the certificate
+		VerifyConnection: func(s tls.ConnectionState) error {
+			err := verifyChain(s.PeerCertificates, roots)
+			if err == nil && !anyHost {
+				err = checkNames(s.PeerCertificates[0])
+			}
+			if err != nil {
+				return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
+			}
+			return nil
+		}}
+	if m.own != nil {
+		own := m.own
+		// Send the certificate even if the server does not list its authority.
+		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
+	}
+	return c
+}

@@ -1,0 +1,139 @@
+package certificates
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+)
+
+// rehearsalTimeout bounds a handshake in this process, which may look up names.
+const rehearsalTimeout = 30 * time.Second
+
+// ErrNotTrusted means that a program's own certificate is not from an authority that it trusts.
+var ErrNotTrusted = errors.New("it is not signed by one of the trusted certificates; an intermediate authority may be missing from its file")
+
+// Rehearse tests the files with an in-memory handshake, in which they serve both the dialing and the accepting side. host
+// is the name by which other servers dial this one, or "" if that is unknown.
+func (m *Manager) Rehearse(ctx context.Context, host string) error {
+	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
+	defer cancel()
+	server := m.server.Clone() // CheckClient needs a real connection, and accepts every certificate that is valid for host
+	return m.rehearse(ctx, server, m.clientFor(host, func(c *x509.Certificate) error {
+		if host == "" {
+			return nil
+		}
+		return m.validAs(ctx, c, host)
+	}))
+}
+
+// validAs checks a certificate's names as Dial does, trying every address of the host.
+func (m *Manager) validAs(ctx context.Context, c *x509.Certificate, host string) error {
+	err := ValidFor(c, host)
+	if err == nil || !m.options.ByAddress {
+		return err
+	}
+	addresses, _ := resolver.LookupHost(ctx, host) // without any, only the name counts
+	for _, address := range addresses {
+		if ValidAt(ctx, c, address) {
+			return nil
+		}
+	}
+	return err
+}
+
+// RehearseWithClient tests the files with an in-memory handshake with a client that trusts this program's certificate. Real
+// clients have their own trust stores and certificates, so those are not tried.
+func (m *Manager) RehearseWithClient(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
+	defer cancel()
+	if m.own == nil {
+		return errNoKey
+	}
+	roots := x509.NewCertPool()
+	roots.AddCert(m.own.Leaf)
+	server := m.server.Clone()
+	server.ClientAuth = tls.NoClientCert
+	return m.rehearse(ctx, server, &tls.Config{MinVersion: server.MinVersion,
+		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies the certificate
+		VerifyConnection:   func(s tls.ConnectionState) error { return verifyChain(s.PeerCertificates, roots) }})
+}
+
+func (m *Manager) rehearse(ctx context.Context, server, client *tls.Config) error {
+	clientEnd, serverEnd := bufferedPipe()
+	server.SessionTicketsDisabled = true
+	serverDone := make(chan error, 1)
+	go func() {
+		err := tls.Server(serverEnd, server).HandshakeContext(ctx)
+		_ = serverEnd.Close()
+		serverDone <- err
+	}()
+	clientErr := tls.Client(clientEnd, client).HandshakeContext(ctx)
+	_ = clientEnd.Close()
+	serverErr := <-serverDone
+	if op, is := errors.AsType[*net.OpError](clientErr); clientErr != nil && (!is || op.Op != "remote error") {
+		return fmt.Errorf("the certificate %s does not work for accepting connections: %w", m.options.Certificate, cause(clientErr))
+	}
+	if err := cmp.Or(serverErr, clientErr); err != nil {
+		return fmt.Errorf("the certificate %s does not work for connecting to other servers: %w", m.options.Certificate, cause(err))
+	}
+	return nil
+}
+
+// bufferedPipe is net.Pipe, but a write does not wait for the other end. TLS needs that: one side may send an alert while the
+// other one writes.
+func bufferedPipe() (a, b net.Conn) {
+	a, nearA := net.Pipe()
+	b, nearB := net.Pipe()
+	relay := func(to, from net.Conn) {
+		queue := make(chan []byte, 1024) // far more than the records of a handshake
+		go func() {
+			for piece := range queue {
+				_, _ = to.Write(piece) // the reader may have ended
+			}
+			_ = to.Close()
+		}()
+		defer close(queue)
+		for {
+			piece := make([]byte, 16<<10)
+			n, err := from.Read(piece)
+			if err != nil {
+				return
+			}
+			queue <- piece[:n]
+		}
+	}
+	go relay(nearB, nearA)
+	go relay(nearA, nearB)
+	return a, b
+}
+
+// cause returns why a handshake has failed, in words for operators.
+func cause(err error) error {
+	if failed, is := errors.AsType[*tls.CertificateVerificationError](err); is {
+		err = failed.Err
+	}
+	if invalid, is := errors.AsType[x509.CertificateInvalidError](err); is && invalid.Reason == x509.IncompatibleUsage {
+		return errors.New("its extended key usage does not allow that; between servers it needs both serverAuth and clientAuth")
+	}
+	if isWeaklySigned(err) {
+		return errWeakSignature
+	}
+	if _, is := errors.AsType[x509.UnknownAuthorityError](err); is {
+		return ErrNotTrusted
+	}
+	return err
+}
+
+// MayTrustOthersOnly reports whether the files look as if each of a number of servers had signed its own certificate, and trusted
+// those of the others.
+func (m *Manager) MayTrustOthersOnly(servers int) bool {
+	return m.own != nil && bytes.Equal(m.own.Leaf.RawIssuer, m.own.Leaf.RawSubject) && len(m.trusted) >= servers-1
+}

@@ -1,0 +1,292 @@
+package certificates
+
+import (
+	"bytes"
+	"cmp"
+	"crypto"
+	"crypto/sha1" //nolint:gosec // for the checksum of JKS files
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pavlo-v-chernykh/keystore-go/v4"
+	"software.sslmate.com/src/go-pkcs12"
+
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+)
+
+// storeBytesMax is the maximum size of a file.
+const storeBytesMax = 16 << 20
+
+// store is the content of a file.
+type store struct {
+	own          *tls.Certificate // nil for none
+	certificates []*x509.Certificate
+	unreadable   []error // why other certificates in the file were left out
+
+	hasRevocationList bool
+
+	// hasTrustEntries is set for a JKS or PKCS12 file that says which certificates are trusted, and trustEntries has the readable ones.
+	hasTrustEntries bool
+	trustEntries    []*x509.Certificate
+}
+
+// trusted returns the certificates that count if the file is a trust store. Like ZooKeeper, it does not trust an authority only
+// because that has signed a key in the same file. The key's own certificate counts, so servers that share the file admit each other.
+func (s *store) trusted() []*x509.Certificate {
+	if !s.hasTrustEntries {
+		return s.certificates
+	}
+	return slices.DeleteFunc(slices.Clone(s.certificates), func(c *x509.Certificate) bool {
+		return !slices.Contains(s.trustEntries, c) && !s.hasKeyOf(c)
+	})
+}
+
+// checkIssuers returns an error if the store has an authority that roots do not cover. Version 0.4.0 trusted such authorities.
+func (s *store) checkIssuers(roots *x509.CertPool) error {
+	for _, c := range s.certificates {
+		_, err := c.Verify(x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+		if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown && c.IsCA {
+			return fmt.Errorf("the authority %q is only in the chain of a key, so other certificates that it has signed are refused; "+
+				"to trust it, add it with 'keytool -importcert'", c.Subject)
+		}
+	}
+	return nil
+}
+
+func (s *store) hasKeyOf(c *x509.Certificate) bool {
+	return s.own != nil && isPair(&tls.Certificate{PrivateKey: s.own.PrivateKey, Leaf: c})
+}
+
+// ErrRevocationList is what Options.Skipped gets for a trust store with a revocation list.
+var ErrRevocationList = errors.New("revoked certificates are still accepted; if a key has leaked, replace the CA; " +
+	"see docs/operate/certificates.md")
+
+// errNoCertificate is returned for a file without certificates.
+var errNoCertificate = errors.New("it contains no certificate")
+
+func readFile(path string) ([]byte, error) { return textfile.ReadBytes(path, storeBytesMax) }
+
+// readStore reads a file. It recognizes the format by the content.
+func readStore(path, password string) (*store, error) {
+	b, err := readFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var s *store
+	switch text := textfile.Decode(b); {
+	case bytes.Contains(text, []byte("-----BEGIN ")):
+		s, err = decodePEM(text, password)
+	case bytes.HasPrefix(b, []byte{0xCE, 0xCE, 0xCE, 0xCE}):
+		err = errors.New("JCEKS files are not supported: convert it with 'keytool -importkeystore -deststoretype PKCS12'")
+	case bytes.HasPrefix(b, []byte{0xFE, 0xED, 0xFE, 0xED}):
+		s, err = decodeJKS(b, password)
+	default:
+		s, err = decodePKCS12(b, password)
+	}
+	if err == nil && len(s.certificates) == 0 {
+		err = errors.Join(append(s.unreadable, errNoCertificate)...)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return s, nil
+}
+
+// decodePEM reads certificates, and a key if there is one.
+func decodePEM(b []byte, password string) (*store, error) {
+	s := &store{}
+	var key crypto.PrivateKey
+	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
+		var err error
+		switch {
+		case block.Type == "CERTIFICATE":
+			s.addIfReadable(block.Bytes)
+		case block.Type == "X509 CRL":
+			s.hasRevocationList = true
+		case block.Type == "ENCRYPTED PRIVATE KEY":
+			key, err = decryptKey(block.Bytes, password)
+		case block.Headers["DEK-Info"] != "":
+			err = errKeyCipher
+		case strings.HasSuffix(block.Type, "PRIVATE KEY"):
+			key, err = parseKey(block.Bytes)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if key != nil {
+		s.own = chainOf(key, s.certificates)
+	}
+	return s, nil
+}
+
+func parseKey(der []byte) (crypto.PrivateKey, error) {
+	if k, err := x509.ParsePKCS8PrivateKey(der); err == nil {
+		return k, nil
+	}
+	if k, err := x509.ParseECPrivateKey(der); err == nil {
+		return k, nil
+	}
+	k, err := x509.ParsePKCS1PrivateKey(der)
+	if err != nil {
+		return nil, errors.New("unknown kind of private key")
+	}
+	return k, nil
+}
+
+func decodePKCS12(b []byte, password string) (*store, error) {
+	key, leaf, authorities, err := pkcs12.DecodeChain(b, password)
+	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
+		return nil, errors.New("wrong password")
+	}
+	if err == nil {
+		all := append([]*x509.Certificate{leaf}, authorities...)
+		s := &store{own: chainOf(key, all), certificates: all, trustEntries: markedAsTrusted(b, password, all)}
+		s.hasTrustEntries = len(s.trustEntries) > 0
+		if !isPair(&tls.Certificate{PrivateKey: key, Leaf: leaf}) { // the format prescribes no order
+			s.own = cmp.Or(chooseKey([]crypto.PrivateKey{key}, all), s.own)
+		}
+		return s, nil
+	}
+	trusted, trustStoreErr := pkcs12.DecodeTrustStore(b, password)
+	if trustStoreErr != nil { // since Java 18, cacerts has no password, and opens with any
+		trusted, trustStoreErr = pkcs12.DecodeTrustStore(b, "")
+	}
+	if trustStoreErr == nil {
+		return &store{certificates: trusted}, nil
+	}
+	// The file may come from openssl, whose certificates lack the mark that Java sets for trusted ones.
+	blocks, pemErr := pkcs12.ToPEM(b, password) //nolint:staticcheck // only its keys are invalid
+	if pemErr != nil {
+		return nil, fmt.Errorf("not a readable PEM, JKS or PKCS12 file: %w", err)
+	}
+	s := &store{}
+	var keys []crypto.PrivateKey
+	for _, block := range blocks {
+		if block.Type == "CERTIFICATE" {
+			s.addIfReadable(block.Bytes)
+		} else if key, err := parseKey(block.Bytes); err == nil {
+			keys = append(keys, key)
+		}
+	}
+	s.own = chooseKey(keys, s.certificates)
+	return s, nil
+}
+
+// chooseKey returns the first key whose certificate has not expired, with its chain; or else any that has a certificate; or nil.
+func chooseKey(keys []crypto.PrivateKey, all []*x509.Certificate) (expired *tls.Certificate) {
+	for _, key := range keys {
+		for _, c := range all {
+			if !isPair(&tls.Certificate{PrivateKey: key, Leaf: c}) {
+				continue
+			}
+			own := chainOf(key, withIssuers(c, all))
+			if time.Now().Before(c.NotAfter) {
+				return own
+			}
+			expired = own
+		}
+	}
+	return expired
+}
+
+// withIssuers returns a certificate, followed by those of its authorities that are among all.
+func withIssuers(c *x509.Certificate, all []*x509.Certificate) []*x509.Certificate {
+	chain := []*x509.Certificate{c}
+	for {
+		last := chain[len(chain)-1]
+		next := slices.IndexFunc(all, func(o *x509.Certificate) bool {
+			return !slices.ContainsFunc(chain, o.Equal) && bytes.Equal(o.RawSubject, last.RawIssuer) && last.CheckSignatureFrom(o) == nil
+		})
+		if next < 0 {
+			return chain
+		}
+		chain = append(chain, all[next])
+	}
+}
+
+func chainOf(key crypto.PrivateKey, all []*x509.Certificate) *tls.Certificate {
+	c := &tls.Certificate{PrivateKey: key}
+	for _, o := range all {
+		c.Certificate = append(c.Certificate, o.Raw)
+	}
+	return c
+}
+
+func decodeJKS(b []byte, password string) (*store, error) {
+	ks := keystore.New(keystore.WithOrderedAliases())
+	err := ks.Load(bytes.NewReader(b), []byte(password))
+	if err != nil && password == "" && loadWithoutPassword(ks, b) {
+		err = nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("wrong password, or a damaged JKS file: %w", err)
+	}
+	s := &store{}
+	expired := false // the certificate in s.own has expired
+	for _, alias := range ks.Aliases() {
+		if !ks.IsPrivateKeyEntry(alias) {
+			e, err := ks.GetTrustedCertificateEntry(alias)
+			if err != nil {
+				return nil, fmt.Errorf("entry %s: %w", alias, err)
+			}
+			before := len(s.certificates)
+			s.addIfReadable(e.Certificate.Content)
+			s.hasTrustEntries = true
+			s.trustEntries = append(s.trustEntries, s.certificates[before:]...)
+			continue
+		}
+		e, err := ks.GetPrivateKeyEntry(alias, []byte(password))
+		if err != nil {
+			return nil, fmt.Errorf("the password of key %s differs from that of the file: %w", alias, err)
+		}
+		first := len(s.certificates)
+		for _, c := range e.CertificateChain {
+			if err := s.add(c.Content); err != nil {
+				return nil, fmt.Errorf("entry %s: %w", alias, err)
+			}
+		}
+		key, err := parseKey(e.PrivateKey)
+		if err != nil {
+			return nil, fmt.Errorf("entry %s: %w", alias, err)
+		}
+		if len(e.CertificateChain) > 0 && (s.own == nil || expired) {
+			s.own = chainOf(key, s.certificates[first:])
+			expired = time.Now().After(s.certificates[first].NotAfter)
+		}
+	}
+	return s, nil
+}
+
+// loadWithoutPassword loads a JKS file that has only certificates, and reports whether it did. There the password only protects a
+// checksum, which Java does not verify if it has no password. The library always does, so it gets the one for the empty password.
+func loadWithoutPassword(ks keystore.KeyStore, b []byte) bool {
+	const salt = "Mighty Aphrodite" // the JKS format prescribes it
+	content := b[:max(len(b)-sha1.Size, 0)]
+	sum := sha1.Sum(slices.Concat([]byte(salt), content)) //nolint:gosec // the format prescribes it
+	if ks.Load(bytes.NewReader(slices.Concat(content, sum[:])), nil) != nil {
+		return false
+	}
+	return !slices.ContainsFunc(ks.Aliases(), ks.IsPrivateKeyEntry)
+}
+
+// addIfReadable leaves out a certificate that Go refuses. Bundles of authorities have old ones, which Java reads.
+func (s *store) addIfReadable(der []byte) {
+	if err := s.add(der); err != nil {
+		s.unreadable = append(s.unreadable, fmt.Errorf("certificate %d: %w", len(s.certificates)+len(s.unreadable)+1, err))
+	}
+}
+
+func (s *store) add(der []byte) error {
+	c, err := x509.ParseCertificate(der)
+	if err == nil {
+		s.certificates = append(s.certificates, c)
+	}
+	return err
+}

@@ -1,0 +1,116 @@
+// Package kerberos implements the server's side of the SASL mechanism GSSAPI with
+// Kerberos 5 (RFC 4752). It only computes tokens. The server never talks to a KDC, because
+// its key is in a keytab.
+//
+// A login has at least three tokens: the client's ticket, the server's offer of a security
+// layer (none, as nothing is signed or encrypted), and the client's choice. The server
+// refuses a ticket that it has seen before. It remembers tickets for as long as clocks may
+// differ, so the memory for them is limited by the tickets that the KDC issues in that time.
+//
+// The library gokrb5 has had no release since 2023, so this package adds the checks of realms and key types that it
+// lacks. The fork oiweiwei/gokrb5.fork is maintained, but it is made for clients, and adds single DES. The forks of go-krb5
+// and grafana have not been tried.
+package kerberos
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
+	"github.com/jcmturner/gokrb5/v8/iana/nametype"
+	"github.com/jcmturner/gokrb5/v8/keytab"
+	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/authtolocal"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
+)
+
+// ErrKeytab means that the keytab or the principal is unusable.
+var ErrKeytab = errors.New("keytab")
+
+// Options are the settings of the mechanism.
+type Options struct {
+	Keytab    string // name of the file
+	Principal string // of the server, such as zookeeper/host.example.org@EXAMPLE.ORG; the realm defaults to the one in the keytab
+	// RemoveHost and RemoveRealm shorten bob/host@REALM to bob@REALM and bob/host.
+	RemoveHost  bool
+	RemoveRealm bool
+	// Rules replace the first component of a name. Without rules, clients of other realms are refused.
+	Rules authtolocal.Rules
+	// Mode returns how far Rules apply to a login; nil for realms.Mapped.
+	Mode func() realms.Mode
+}
+
+// Mechanism logs in the clients of the server's realm, and of those that it trusts.
+type Mechanism struct {
+	opt   Options
+	name  types.PrincipalName
+	realm string
+	keys  atomic.Pointer[keytab.Keytab] // of the principal; Reload replaces them
+}
+
+// New reads the keytab, which must contain a key of the principal.
+func New(o Options) (*Mechanism, error) {
+	name, realm, hasRealm := strings.Cut(o.Principal, "@")
+	if name == "" || hasRealm && realm == "" {
+		return nil, fmt.Errorf("%w: principal %q must look like zookeeper/host.example.org@EXAMPLE.ORG", ErrKeytab,
+			o.Principal)
+	}
+	keys, err := readKeytab(o.Keytab)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrKeytab, err)
+	}
+	if !hasRealm {
+		if realm = onlyRealm(keys, name); realm == "" {
+			return nil, fmt.Errorf("%w: %s must have keys of %s in exactly one realm; write the principal like zookeeper/host.example.org@EXAMPLE.ORG",
+				ErrKeytab, o.Keytab, name)
+		}
+	}
+	m := &Mechanism{opt: o, name: types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, name), realm: realm}
+	if err := m.keepOwnKeys(keys); err != nil {
+		return nil, err
+	}
+	m.keys.Store(keys)
+	return m, nil
+}
+
+// CheckKeys returns an error if the server has no AES key. A KDC then usually issues tickets that the server refuses.
+func (m *Mechanism) CheckKeys() error {
+	entries := m.keys.Load().Entries
+	for _, e := range entries {
+		if checkKeyType(e.Key.KeyType) == nil {
+			return nil
+		}
+	}
+	return fmt.Errorf("the key of %s in %s has %w", m.opt.Principal, m.opt.Keytab, checkKeyType(entries[0].Key.KeyType))
+}
+
+// checkKeyType returns an error unless a key is for the tokens of RFC 4121. Older ciphers have other tokens.
+func checkKeyType(kind int32) error {
+	name := strconv.Itoa(int(kind))
+	switch kind {
+	case etypeID.AES128_CTS_HMAC_SHA1_96, etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.AES128_CTS_HMAC_SHA256_128,
+		etypeID.AES256_CTS_HMAC_SHA384_192:
+		return nil
+	case etypeID.RC4_HMAC:
+		name = "RC4"
+	case etypeID.DES3_CBC_SHA1_KD:
+		name = "triple DES"
+	case etypeID.CAMELLIA128_CTS_CMAC, etypeID.CAMELLIA256_CTS_CMAC:
+		name = "Camellia"
+	}
+	return fmt.Errorf("the encryption type %s, which is not supported; enable AES for the server's and the clients' principals, "+
+		"and create their keytabs again", name)
+}
+
+// gssTag is the first byte of the first token of every GSS-API conversation.
+const gssTag = 0x60
+
+// Takes reports whether a token begins a GSS-API conversation.
+func (*Mechanism) Takes(first []byte) bool { return len(first) > 0 && first[0] == gssTag }
+
+// Begin implements sasl.Mechanism.
+func (m *Mechanism) Begin() sasl.Conversation { return &conversation{mechanism: m} }

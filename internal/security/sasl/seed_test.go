@@ -1,0 +1,3 @@
+package sasl
+
+import _ "github.com/zabkeeper/zabkeeper/internal/testkit/seeded"

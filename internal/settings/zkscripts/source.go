@@ -1,0 +1,185 @@
+package zkscripts
+
+import (
+	"bytes"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
+)
+
+//go:embed source.sh
+var sourceScript string
+
+const (
+	sourceTimeout     = time.Minute
+	variablesBytesMax = 4 << 20
+)
+
+// ErrNotRun means that the files of a directory must be read instead: there is no bash, nothing for it to run, or a zkEnv.sh that
+// ignores --config, as Debian's does.
+var ErrNotRun = errors.New("no shell file was run")
+
+// ErrOtherUser means that a guarded Sourcing would have run what another user can change.
+var ErrOtherUser = errors.New("this check runs no files that another user can change")
+
+// Sourcing runs an installation's shell files as zkServer.sh does, to learn the variables that they set.
+type Sourcing struct {
+	Bin     string // the directory of the link zkServer.sh
+	Command string // the argument of zkServer.sh, such as "start"
+	// Config is set if the directory was given with --config, which is an argument for zkEnv.sh.
+	Config bool
+	// Guarded runs only files that only root and this process's user can change.
+	Guarded bool
+	Stderr  io.Writer // for what the files print
+}
+
+// Run returns the variables that concern ZooKeeper and Java. dir is the directory with the settings. Unless dirIsFixed is
+// set, as with --config, zkEnv.sh may choose another one. Without zkEnv.sh, the files in dir are run directly.
+func (s *Sourcing) Run(ctx context.Context, dir string, dirIsFixed bool) (map[string]string, error) {
+	files := shellFiles(dir)
+	zkEnv := Installation{s.Bin}.ZkEnv()
+	sourced := files
+	config := ""
+	if zkEnv != "" {
+		sourced = []string{zkEnv}
+		if s.Config {
+			config = dir
+		}
+	}
+	bash := findBash()
+	if bash == "" || len(sourced) == 0 {
+		return nil, ErrNotRun
+	}
+	if err := s.checkFiles(dir, slices.Concat(files, sourced)); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, bash, append([]string{"-c", sourceScript, s.Bin + "/zkServer.sh", config, s.Command}, sourced...)...)
+	cmd.Env = append(os.Environ(), "ZOOBIN="+s.Bin, "ZOOBINDIR="+s.Bin, fmt.Sprint("_guarded=", s.Guarded && os.Geteuid() == 0))
+	if dirIsFixed || zkEnv == "" {
+		cmd.Env = append(cmd.Env, "ZOOCFGDIR="+dir)
+	}
+	variables, err := s.readVariables(ctx, cmd, sourced[0])
+	if err == nil && zkEnv == "" {
+		variables["ZOOCFGDIR"] = dir // a copy of Debian's directory still names the original
+	}
+	return variables, err
+}
+
+// shellFiles returns those of the files that zkEnv.sh includes that a directory has; the last name is Debian's.
+func shellFiles(dir string) (files []string) {
+	dir, _ = filepath.Abs(dir) // bash looks for other names in $PATH
+	for _, name := range []string{"zookeeper-env.sh", "java.env", "environment"} {
+		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && !info.IsDir() || errors.Is(err, fs.ErrPermission) {
+			files = append(files, filepath.Join(dir, name))
+		}
+	}
+	return files
+}
+
+func (s *Sourcing) readVariables(ctx context.Context, cmd *exec.Cmd, file string) (map[string]string, error) {
+	var out limitedBuffer
+	cmd.Stdout = &out
+	cmd.Stderr = s.Stderr
+	cmd.WaitDelay = time.Second // the files may have started a program that keeps the pipes open
+	err := cmd.Run()
+	lines, complete := strings.CutSuffix(out.text.String(), "end\x00")
+	switch {
+	case complete:
+	case ctx.Err() != nil:
+		return nil, fmt.Errorf("%s has not finished within %v", file, sourceTimeout)
+	case lines == "config ignored":
+		return nil, ErrNotRun
+	case strings.HasPrefix(lines, "foreign "):
+		return nil, fmt.Errorf("%w, such as %s", ErrOtherUser, strings.TrimPrefix(lines, "foreign "))
+	case err != nil:
+		return nil, fmt.Errorf("%s ends the start script (%w), so ZooKeeper would not start either", file, err)
+	default:
+		return nil, fmt.Errorf("%s ends the start script, so ZooKeeper would not start either", file)
+	}
+	variables := map[string]string{}
+	for line := range strings.SplitSeq(lines, "\x00") {
+		if name, value, found := strings.Cut(line, "="); found {
+			variables[name] = value
+		}
+	}
+	return variables, nil
+}
+
+// limitedBuffer fails beyond variablesBytesMax.
+type limitedBuffer struct{ text bytes.Buffer }
+
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	if b.text.Len()+len(p) > variablesBytesMax {
+		return 0, errors.New("the variables are too long")
+	}
+	return b.text.Write(p)
+}
+
+func findBash() string {
+	if runtime.GOOS == "windows" {
+		return ""
+	}
+	for _, name := range []string{"bash", "/bin/bash"} {
+		if bash, err := exec.LookPath(name); err == nil {
+			return bash
+		}
+	}
+	return ""
+}
+
+// checkFiles returns an error if a file must not be run, or cannot be read: bash would continue without it, although it may
+// be the file that makes logins mandatory.
+func (s *Sourcing) checkFiles(dir string, files []string) error {
+	for _, file := range append(files, dir) {
+		if err := s.CheckOwner(file); err != nil {
+			return err
+		}
+	}
+	for _, file := range files {
+		f, err := os.Open(file)
+		if err != nil {
+			return fmt.Errorf("%w; make it readable for the server's user", err)
+		}
+		_ = f.Close() // nothing was written
+	}
+	return nil
+}
+
+// CheckOwner returns ErrOtherUser if s is guarded, and another user can change a file, or a directory that leads to it.
+func (s *Sourcing) CheckOwner(file string) error {
+	if !s.Guarded || runtime.GOOS == "windows" {
+		return nil
+	}
+	written, _ := filepath.Abs(file)
+	resolved, _ := filepath.EvalSymlinks(written) // a missing file runs nothing
+	for _, path := range []string{written, resolved} {
+		for ; path != "" && path != filepath.Dir(path); path = filepath.Dir(path) {
+			if info, err := os.Stat(path); err == nil && othersCanChange(info) {
+				return fmt.Errorf("%w, such as %s", ErrOtherUser, path)
+			}
+		}
+	}
+	return nil
+}
+
+func othersCanChange(info fs.FileInfo) bool {
+	user, group := resources.Owner(info)
+	otherUser := user != 0 && user != os.Geteuid()
+	otherGroup := group != 0 && group != os.Getegid()
+	writable := info.Mode()&0o002 != 0 || info.Mode()&0o020 != 0 && otherGroup
+	return otherUser || writable && info.Mode()&fs.ModeSticky == 0
+}

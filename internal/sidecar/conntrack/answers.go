@@ -1,0 +1,176 @@
+package conntrack
+
+import (
+	"encoding/binary"
+
+	"github.com/zabkeeper/zabkeeper/internal/sidecar/resume"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+const replyHeadBytes = wire.FrameHeaderBytes + wire.ReplyHeaderBytes
+
+// Space returns the buffer for the server's next bytes. The caller then calls FromServer.
+func (l *Ledger) Space() []byte {
+	space := l.input.space()
+	l.count()
+	return space
+}
+
+// FromServer takes n bytes that were read into Space, and returns what the client gets. That is valid until the next call of Space.
+// With a reason, the connection must end after these bytes.
+func (l *Ledger) FromServer(n int) (forClient []byte, end Reason) {
+	in := &l.input
+	in.received(n)
+	l.stalled = false
+	forClient = in.buf[:0] // what the client gets is never longer than what has arrived, so it can stay in the buffer
+	for end == None {
+		var used int
+		var part []byte
+		part, used, end = l.next(in.unhandled())
+		if used == 0 {
+			break
+		}
+		if len(forClient) == in.first && len(part) == used {
+			forClient = forClient[:in.first+used] // the usual case: it is in its place
+		} else {
+			forClient = append(forClient, part...)
+		}
+		in.first += used
+	}
+	return forClient, end
+}
+
+// next handles the beginning of b, and returns what the client gets for the bytes that it has used.
+func (l *Ledger) next(b []byte) (forClient []byte, used int, end Reason) {
+	in := &l.input
+	if in.streaming > 0 {
+		used = min(in.streaming, len(b))
+		in.streaming -= used
+		return b[:used], used, None
+	}
+	if len(b) < replyHeadBytes {
+		return nil, 0, None
+	}
+	length := frameBytes(b)
+	switch {
+	case length < replyHeadBytes:
+		return nil, 0, OutOfStep
+	case length <= len(b):
+		forClient, end = l.answer(b[:length])
+		return forClient, length, end
+	case length <= cap(in.buf) || l.mayHold(length):
+		return nil, 0, None
+	case l.Moving():
+		return nil, 0, OutOfMemory
+	case xidOf(b) == wire.XidEvent: // its path matters
+		l.stay(OutOfMemory)
+	}
+	in.streaming = length - len(b)
+	forClient, end = l.answer(b) // only the head of a reply matters
+	return forClient, len(b), end
+}
+
+// mayHold reports whether a long frame can wait in the buffer until it is complete. The next call of Space corrects the account.
+func (l *Ledger) mayHold(length int) bool {
+	return !l.passing && length <= frameBytesMax && l.memory.set(l.memory.bytes+length)
+}
+
+// answer handles a frame of the server.
+func (l *Ledger) answer(frame []byte) (forClient []byte, end Reason) {
+	var h wire.ReplyHeader
+	r := wire.NewReader(frame[wire.FrameHeaderBytes:])
+	h.Decode(&r)
+	switch {
+	case h.Xid == resume.XidStay:
+		l.stay(reasonFor(resume.Cause(h.Zxid)))
+		return nil, None
+	case h.Xid == resume.XidPosition:
+		return nil, l.advance(h.Zxid)
+	case l.passing:
+		return frame, None
+	case h.Xid == wire.XidEvent:
+		return l.event(h.Zxid, frame)
+	case h.Xid == resume.XidReceipt:
+		return l.receipt(h, frame)
+	case l.Moving():
+		return nil, l.ownReply(h, frame)
+	}
+	return l.reply(h, frame)
+}
+
+// reply handles the reply to the oldest request.
+func (l *Ledger) reply(h wire.ReplyHeader, frame []byte) (forClient []byte, end Reason) {
+	request := l.requests.oldest()
+	if request == nil || h.Xid != xidOf(request) && opOf(request) != wire.OpPing {
+		return nil, OutOfStep
+	}
+	if end := l.advance(h.Zxid); end != None {
+		return nil, end
+	}
+	l.requests.remove(request)
+	if opOf(request) == wire.OpSASL {
+		l.noteLogin(request, h.Err, frame)
+	} else {
+		l.noteEffects(request, h.Err)
+	}
+	l.renewing = false
+	return frame, None
+}
+
+// receipt turns a receipt into the reply to the oldest request.
+func (l *Ledger) receipt(h wire.ReplyHeader, frame []byte) (forClient []byte, end Reason) {
+	request := l.requests.oldest()
+	r := wire.NewReader(frame[replyHeadBytes:])
+	fingerprint := r.Long()
+	if request == nil || !r.OK() || fingerprint != resume.Fingerprint(opOf(request), request[requestHeadBytes:]) {
+		return nil, OutOfStep
+	}
+	h.Xid = xidOf(request)
+	frame = frame[resume.FingerprintBytes:] // the new head ends where the fingerprint did
+	h.Append(binary.BigEndian.AppendUint32(frame[:0], uint32(len(frame)-wire.FrameHeaderBytes)))
+	return l.reply(h, frame)
+}
+
+// event handles a watch event.
+func (l *Ledger) event(z int64, frame []byte) (forClient []byte, end Reason) {
+	var ev wire.WatcherEvent
+	r := wire.NewReader(frame[replyHeadBytes:])
+	ev.Decode(&r)
+	if z <= l.progress.position { // the client's own setWatches has found it, and the reply to that follows
+		if request := l.requests.oldest(); request != nil && isRenewal(opOf(request)) {
+			l.noteRenewal(request)
+			l.renewing = true
+		}
+		l.watches.fire(&ev)
+		l.watches.commit()
+		return frame, None
+	}
+	if end := l.advance(z - 1); end != None {
+		return nil, end
+	}
+	// A server that has continued the connection keeps a watch on a missing znode, even if the replay has fired it.
+	if l.move.count > 0 && ev.Type == wire.EventNodeCreated && !l.watches.seesCreation(ev.Path) {
+		return nil, None
+	}
+	l.watches.fire(&ev)
+	switch l.progress.addEvent(frame) {
+	case repeated:
+		return nil, None
+	case different:
+		return nil, OutOfStep
+	case unseen:
+	}
+	return frame, None
+}
+
+// advance notes that the server has sent everything up to z.
+func (l *Ledger) advance(z int64) (end Reason) {
+	if z <= l.progress.position {
+		return None
+	}
+	if !l.progress.advance(z) {
+		return OutOfStep
+	}
+	l.watches.commit()
+	return None
+}

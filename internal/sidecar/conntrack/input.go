@@ -1,0 +1,33 @@
+package conntrack
+
+// input holds the server's bytes until their frame is complete, so that the loss of a server leaves the client with whole frames.
+type input struct {
+	buf   []byte
+	first int // the bytes before this are handled
+
+	// streaming is how many bytes are missing of a reply that goes to the client as it arrives, because there was no memory for it.
+	streaming int
+}
+
+func (in *input) unhandled() []byte { return in.buf[in.first:] }
+
+func (in *input) memory() int { return max(0, cap(in.buf)-bufferBytes) }
+
+// space returns the free part of the buffer, which is large enough for the frame that has begun.
+func (in *input) space() []byte {
+	rest := in.unhandled()
+	size := bufferBytes
+	if len(rest) >= replyHeadBytes {
+		size = max(size, frameBytes(rest))
+	}
+	switch {
+	case size != cap(in.buf):
+		in.buf = append(make([]byte, 0, size), rest...)
+	case in.first > 0:
+		in.buf = append(in.buf[:0], rest...)
+	}
+	in.first = 0
+	return in.buf[len(in.buf):cap(in.buf)]
+}
+
+func (in *input) received(n int) { in.buf = in.buf[:len(in.buf)+n] }

@@ -1,0 +1,31 @@
+package conntrack
+
+// Memory counts what the ledgers of a balancer hold, besides their small buffers.
+type Memory interface {
+	// Add adds bytes, which may be negative, and reports whether the sum is within its limit.
+	Add(bytes int) (fits bool)
+}
+
+// bufferBytes is the size of the buffers that a ledger keeps while its connection is idle.
+const bufferBytes = 8 << 10
+
+// account is one ledger's part of the Memory.
+type account struct {
+	shared Memory // nil after close
+	bytes  int
+}
+
+// set notes what the ledger holds. It returns false if that has grown, and the sum is beyond its limit.
+func (a *account) set(bytes int) (fits bool) {
+	more := bytes - a.bytes
+	if more == 0 || a.shared == nil {
+		return true
+	}
+	a.bytes = bytes
+	return a.shared.Add(more) || more < 0
+}
+
+func (a *account) close() {
+	a.set(0)
+	a.shared = nil
+}

@@ -1,0 +1,161 @@
+package conntrack
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+const (
+	requestHeadBytes = wire.FrameHeaderBytes + wire.RequestHeaderBytes
+
+	// requestsBytesMax is the length of the unanswered requests above which further ones wait.
+	requestsBytesMax = 4 << 20
+	// frameBytesMax is the length of the longest frame that a ledger holds.
+	frameBytesMax = 32 << 20
+)
+
+// FromClient takes bytes of the client, and returns how many. The caller offers the rest again: with more bytes, or, if waits is set,
+// after it has sent Unsent and the server has answered.
+func (l *Ledger) FromClient(b []byte, nowMs int64) (n int, waits bool) {
+	l.heardMs = nowMs
+	if l.Moving() {
+		return 0, true
+	}
+	q := &l.requests
+	for n < len(b) && !l.passing {
+		if q.missing == 0 {
+			if len(b)-n < requestHeadBytes {
+				break
+			}
+			if waits = !l.beginRequest(b[n:], q.len()+n); waits {
+				break
+			}
+		}
+		part := min(q.missing, len(b)-n)
+		q.missing -= part
+		n += part
+	}
+	if l.passing {
+		n = len(b)
+	}
+	q.add(b[:n])
+	if !l.count() {
+		l.stay(OutOfMemory)
+	}
+	return n, waits
+}
+
+// beginRequest notes the head of a request, unless that must wait. held is the length of the unanswered requests before it.
+func (l *Ledger) beginRequest(head []byte, held int) (begun bool) {
+	q := &l.requests
+	length, ok := wire.FrameLength([wire.FrameHeaderBytes]byte(head), frameBytesMax)
+	op := opOf(head)
+	switch {
+	case op == wire.OpSASL && l.options.Credentials == nil:
+		l.stay(SASL)
+	case !ok, length < wire.RequestHeaderBytes, !known(op):
+		l.stay(Operation)
+	case held > requestsBytesMax && !l.stalled:
+		return false
+	case op.Class() != wire.ClassWrite:
+		q.reads++
+	case l.options.PipelineWrites:
+	case q.reads > 0 && !l.stalled: // another server could not repeat them after this write, so a move would fail
+		return false
+	}
+	q.missing = wire.FrameHeaderBytes + length
+	return true
+}
+
+// NoteStall notes that the client has stopped reading. Some clients, such as kazoo, read nothing until they have sent all their requests.
+// So no request waits for answers until the client reads again.
+func (l *Ledger) NoteStall() { l.stalled = true }
+
+// Unsent returns the bytes that the caller must send to the server now. They are valid until the next call of FromClient.
+func (l *Ledger) Unsent() []byte {
+	if l.Moving() {
+		own := l.move.unsent
+		l.move.unsent = nil
+		return own
+	}
+	unsent := l.requests.takeUnsent()
+	if l.passing {
+		l.requests.dropSent()
+	}
+	return unsent
+}
+
+func opOf(request []byte) wire.OpCode {
+	return wire.OpCode(int32(binary.BigEndian.Uint32(request[requestHeadBytes-4:])))
+}
+
+func xidOf(frame []byte) int32 { return int32(binary.BigEndian.Uint32(frame[wire.FrameHeaderBytes:])) }
+
+// frameBytes returns the length of the frame that b begins with.
+func frameBytes(b []byte) int { return wire.FrameHeaderBytes + int(binary.BigEndian.Uint32(b)) }
+
+// requests holds the frames that are not answered yet. The newest may be incomplete.
+type requests struct {
+	buf     []byte
+	first   int // where the oldest begins
+	sent    int // the present server has the bytes before this
+	missing int // bytes of the newest
+	reads   int // how many are not writes
+}
+
+func (q *requests) len() int { return len(q.buf) - q.first }
+
+func (q *requests) memory() int { return max(0, cap(q.buf)-bufferBytes) }
+
+func (q *requests) add(b []byte) {
+	if q.first >= q.len() { // moving them costs no more than adding the answered ones did
+		q.buf = slices.Delete(q.buf, 0, q.first)
+		q.sent -= q.first
+		q.first = 0
+	}
+	q.buf = append(q.buf, b...)
+}
+
+// oldest returns the oldest request; nil unless there is a complete one.
+func (q *requests) oldest() []byte {
+	b := q.buf[q.first:]
+	if len(b) < requestHeadBytes || len(b) < frameBytes(b) {
+		return nil
+	}
+	return b[:frameBytes(b)]
+}
+
+// remove removes the result of oldest.
+func (q *requests) remove(oldest []byte) {
+	if opOf(oldest).Class() != wire.ClassWrite {
+		q.reads--
+	}
+	q.first += len(oldest)
+	q.sent = max(q.sent, q.first)
+	q.shrink()
+}
+
+func (q *requests) takeUnsent() []byte {
+	unsent := q.buf[q.sent:]
+	q.sent = len(q.buf)
+	return unsent
+}
+
+// sendAgain marks all requests as unsent.
+func (q *requests) sendAgain() { q.sent = q.first }
+
+func (q *requests) dropSent() {
+	q.first = q.sent
+	q.shrink()
+}
+
+// shrink drops an empty buffer that has grown. It must not change the bytes, which the caller may still be sending.
+func (q *requests) shrink() {
+	if q.len() == 0 && cap(q.buf) > bufferBytes {
+		q.buf = nil
+		q.first = 0
+		q.sent = 0
+	}
+}

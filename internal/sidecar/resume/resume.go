@@ -1,0 +1,104 @@
+// Package resume is the extension of the client protocol with which a balancer carries a connection
+// to another server, unnoticed by its client
+// (design note "A sidecar moves connections between servers").
+//
+// Contract.
+//
+//   - The balancer appends a Place to each connect request; an empty one for a client that has just connected. A server that takes
+//     part appends its Terms to its answer. Other servers ignore the appended bytes.
+//   - A server that cannot continue from a Place answers as if the session had expired, and leaves the session where it is.
+//   - Otherwise the balancer repeats the client's logins, and sends one setWatches2 with the watches that the client had at the Place.
+//     Before its reply, the server sends the events and the receipts that the client lacks, in their order.
+//   - A write without a receipt was not carried out, and never will be, because the session has moved.
+//   - A server sends XidStay before anything that gives the connection state which no other server knows. If the notice is lost, so is
+//     its cause.
+//   - Only a connection whose answer had Terms gets frames with the xids of this package.
+package resume
+
+import (
+	"bytes"
+	"hash/crc32"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// The frames that are meant for the balancer. Each has the header of a reply.
+const (
+	XidReceipt  int32 = -20 // the reply to a write of an earlier connection; its body begins with the write's Fingerprint
+	XidPosition int32 = -21 // all replies to writes and all events up to its zxid have been sent
+	XidStay     int32 = -22 // the client must learn of the end of this connection; the place of the zxid has the Cause
+)
+
+// Cause says why a connection must stay on its server. Balancers take one that they do not know for Closing.
+type Cause int64
+
+// The causes. After a refusal, the server closes the connection once the client can succeed, so that its recipes start again.
+const (
+	Closing Cause = iota
+	RefusedByRule
+	RefusedAtLimit
+)
+
+// Place says where a connection is in the history of the cluster.
+type Place struct {
+	Position int64 // the client has the replies to its writes and its events up to this zxid
+	Attached int64 // the zxid that gave the session to the balancer's latest connection
+}
+
+const tag = "carry"
+
+// Append appends the place to a connect request or to its answer. Both must end with the read-only byte.
+func (p Place) Append(dst []byte) []byte {
+	dst = append(dst, tag...)
+	return wire.AppendLong(wire.AppendLong(dst, p.Position), p.Attached)
+}
+
+// Decode reads the bytes after the read-only byte.
+func Decode(rest []byte) (p Place, found bool) {
+	rest, found = bytes.CutPrefix(rest, []byte(tag))
+	if !found {
+		return Place{}, false
+	}
+	r := wire.NewReader(rest)
+	p.Position = r.Long()
+	p.Attached = r.Long()
+	return p, r.OK()
+}
+
+// Terms is what a server that takes part appends to its answer.
+type Terms struct {
+	Place
+	// NamesState is false for servers of 0.7.0, which send XidStay only when they close the connection.
+	NamesState bool
+	// Heartbeats is true for servers from 0.9.0 on, which send XidPosition about every two seconds even if nothing has changed.
+	Heartbeats bool
+}
+
+// Append appends the terms to the answer to a connect request.
+func (t Terms) Append(dst []byte) []byte {
+	dst = wire.AppendBool(t.Place.Append(dst), t.NamesState)
+	return wire.AppendBool(dst, t.Heartbeats)
+}
+
+// DecodeTerms reads the bytes after the read-only byte of an answer.
+func DecodeTerms(rest []byte) (t Terms, found bool) {
+	const placeBytes = len(tag) + 16
+	t.Place, found = Decode(rest)
+	t.NamesState = found && len(rest) > placeBytes && rest[placeBytes] != 0
+	t.Heartbeats = found && len(rest) > placeBytes+1 && rest[placeBytes+1] != 0
+	return t, found
+}
+
+// AppendNotice appends a frame that has only a header.
+func AppendNotice(dst []byte, xid int32, z int64) []byte {
+	return wire.EndFrame(wire.ReplyHeader{Xid: xid, Zxid: z}.Append(wire.BeginFrame(dst)), len(dst))
+}
+
+// FingerprintBytes is the length of an encoded Fingerprint.
+const FingerprintBytes = 8
+
+// Fingerprint identifies the write of a receipt. Counting would not do: a server refuses some writes without a transaction, and
+// those leave no receipt.
+func Fingerprint(op wire.OpCode, body []byte) int64 {
+	return int64(op)<<32 | int64(crc32.ChecksumIEEE(body))
+}

@@ -1,8 +1,0 @@
-package socket
-
-// Program is what the system knows about the program at the other end of a connection.
-type Program struct {
-	Found   bool // on this machine
-	Trusted bool // it runs as root or as this program's user
-	Vouches bool // it is the author of what it sends, and not a forwarder; see package vouch
-}

@@ -1,0 +1,20 @@
+//go:build linux || darwin || freebsd
+
+package resources
+
+import "syscall"
+
+// DiskSpace returns the size of the file system that has dir, and how much of it an ordinary user can still fill. It may wait
+// as long as the disk does.
+func DiskSpace(dir string) (free, size int64) {
+	var s syscall.Statfs_t
+	if syscall.Statfs(dir, &s) != nil {
+		return 0, 0
+	}
+	return blockBytes(s.Bavail, s.Bsize), blockBytes(s.Blocks, s.Bsize)
+}
+
+// blockBytes multiplies fields whose types differ between systems.
+func blockBytes[N, S int32 | uint32 | int64 | uint64](blocks N, size S) int64 {
+	return max(0, int64(blocks)) * int64(size)
+}

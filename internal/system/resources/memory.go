@@ -1,0 +1,100 @@
+package resources
+
+import (
+	"io/fs"
+	"math"
+	"os"
+	"path"
+	"runtime/debug"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// MemoryLimit is how much memory the process may use.
+type MemoryLimit struct {
+	Bytes  int64  // 0 if no limit can be read
+	Source string // the file or setting that has the limit
+	// Tolerated is how much more the process can take before it is killed. It is 0 unless Bytes is a soft limit (memory.high),
+	// beyond which the kernel makes the process sleep when it takes more.
+	Tolerated int64
+	// WithSockets is the lowest limit that also counts the buffers of sockets, as version 2 of control groups does; 0 for none.
+	WithSockets int64
+	// GroupHidden is set if Bytes is the memory of the whole machine, but the process is in a control group whose limits it
+	// cannot read.
+	GroupHidden bool
+}
+
+const dataLimit = "ulimit -d"
+
+// CountsGaps reports whether the limit also counts the gaps in the heap, which the process has given back to the system.
+func (m MemoryLimit) CountsGaps() bool { return m.Source == dataLimit }
+
+// Memory returns the lowest of the machine's memory, the limits of the process's control groups, which a container has, ulimit -d,
+// and GOMEMLIMIT. It caches its first result, from which a server derives the collector's limit.
+func Memory() MemoryLimit { return cachedMemory() }
+
+var cachedMemory = sync.OnceValue(func() MemoryLimit { return memory(os.DirFS("/"), debug.SetMemoryLimit(-1)) })
+
+// runtimeMappedBytes is what Go's runtime maps and hardly uses. Only ulimit -d counts it.
+const runtimeMappedBytes = 68 << 20
+
+// unlimitedMin is the lowest number that stands for "unlimited". Version 1 of control groups rounds that down to whole pages.
+const unlimitedMin = math.MaxInt64 / 2
+
+// memory is Memory with the root of the file system and the limit of Go's runtime.
+func memory(root fs.FS, runtimeLimit int64) (lowest MemoryLimit) {
+	hard := int64(unlimitedMin)
+	consider := func(bytes int64, source string) {
+		if bytes <= 0 || bytes >= unlimitedMin {
+			return
+		}
+		if path.Base(source) != softLimitFile {
+			hard = min(hard, bytes)
+		}
+		if lowest.Bytes == 0 || bytes < lowest.Bytes {
+			lowest.Bytes, lowest.Source = bytes, source
+		}
+		if countsSockets(source) && (lowest.WithSockets == 0 || bytes < lowest.WithSockets) {
+			lowest.WithSockets = bytes
+		}
+	}
+	const meminfo = "/proc/meminfo"
+	consider(number(field(read(root, meminfo), "MemTotal:"))<<10, meminfo)
+	consider(number(field(read(root, "/proc/self/limits"), "Max data size"))-runtimeMappedBytes, dataLimit)
+	consider(runtimeLimit, "GOMEMLIMIT")
+	readable := groupLimits(root, consider)
+	lowest.GroupHidden = !readable && lowest.Source == meminfo
+	if lowest.Bytes > 0 {
+		lowest.Tolerated = hard - lowest.Bytes
+	}
+	return lowest
+}
+
+// read returns the text of a file, which is empty if the file cannot be read.
+func read(root fs.FS, file string) string {
+	b, _ := fs.ReadFile(root, strings.TrimPrefix(file, "/"))
+	return strings.TrimSpace(string(b))
+}
+
+func exists(root fs.FS, file string) bool {
+	_, err := fs.Stat(root, strings.TrimPrefix(file, "/"))
+	return err == nil
+}
+
+// field returns the first word after name, in the line that begins with it.
+func field(text, name string) string {
+	for line := range strings.Lines(text) {
+		if rest, ok := strings.CutPrefix(line, name); ok {
+			word, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
+			return word
+		}
+	}
+	return ""
+}
+
+// number returns 0 for a text like "max".
+func number(s string) int64 {
+	n, _ := strconv.ParseInt(s, 10, 64)
+	return n
+}

@@ -1,8 +1,0 @@
-//go:build !linux
-
-package vouch
-
-import "net"
-
-// For does nothing on this system.
-func For(net.Conn) (withdraw func()) { return func() {} }

@@ -1,0 +1,76 @@
+package admission
+
+import (
+	"cmp"
+	"sync/atomic"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/identity"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Throttle sets when requests wait and when they are refused.
+type Throttle struct {
+	// Requests is the number of writes in flight above which all connections wait, even those without a
+	// write; 0 for no limit.
+	Requests int
+	// RefuseWait is how long a request may wait before it is handled. After that it gets an error and is not
+	// executed. 0 for no limit.
+	RefuseWait time.Duration
+	// Requests of more than LargeThreshold bytes are large. LargeBytesMax limits the bytes of all large
+	// requests together. 0 for no limit. Those of more than FrameBytesMax, which only some clients may send, always are.
+	LargeThreshold int
+	LargeBytesMax  int
+}
+
+// NeverRefused reports whether op is exempt from RefuseWait. Libraries send these requests by themselves, and do not repeat them.
+func NeverRefused(op wire.OpCode) bool {
+	return op == wire.OpPing || op == wire.OpCloseSession || pipeline.IsLogin(op) || pipeline.IsRenewal(op)
+}
+
+// Large counts the large requests, from their first bytes until they are answered.
+type Large struct {
+	threshold int
+	bytesMax  int64
+	bytes     atomic.Int64
+}
+
+// NewLarge returns the limit of a server whose frames may usually have this many bytes.
+func NewLarge(t Throttle, frameBytesMax int) *Large {
+	return &Large{threshold: min(cmp.Or(t.LargeThreshold, frameBytesMax), frameBytesMax), bytesMax: int64(t.LargeBytesMax)}
+}
+
+// IsLarge reports whether a request of n bytes counts.
+func (l *Large) IsLarge(n int) bool { return n > l.threshold }
+
+// Reserve counts a request of n bytes in share, unless it is small or counted already. At the limit, it reports that the client is refused.
+func (l *Large) Reserve(share *int, n int, who *identity.Client) (fits bool) {
+	if !l.IsLarge(n) || *share > 0 {
+		return true
+	}
+	return l.reserve(share, n, who)
+}
+
+func (l *Large) reserve(share *int, n int, who *identity.Client) bool {
+	reserved := l.bytes.Add(int64(n))
+	if l.bytesMax > 0 && reserved > l.bytesMax {
+		l.bytes.Add(-int64(n))
+		who.Refuse(clientlog.NoRoomForRequest, clientlog.Details{Size: int64(n), Limit: l.bytesMax})
+		return false
+	}
+	*share = n
+	return true
+}
+
+// Release ends a reservation, if there is one.
+func (l *Large) Release(share *int) {
+	if *share > 0 {
+		l.bytes.Add(-int64(*share))
+		*share = 0
+	}
+}
+
+// Bytes returns what is reserved.
+func (l *Large) Bytes() int64 { return l.bytes.Load() }

@@ -1,0 +1,139 @@
+package clientlog
+
+import (
+	"cmp"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/node/internal/counters"
+)
+
+// Interval is how often each line is logged.
+const Interval = time.Minute
+
+// Log counts refusals, and collects their lines.
+type Log struct {
+	logger   *zerolog.Logger
+	counters *counters.Counters
+	now      func() time.Duration
+
+	mu           sync.Mutex
+	refusals     throttle
+	notices      throttle
+	longMessages []LongMessage // the oldest first
+}
+
+// New returns an empty log.
+func New(logger *zerolog.Logger, c *counters.Counters, now func() time.Duration) *Log {
+	return &Log{logger: logger, counters: c, now: now}
+}
+
+// Counters returns the counters of the refusals.
+func (l *Log) Counters() *counters.Counters { return l.counters }
+
+// Details describe one refusal. Zero values are left out.
+type Details struct {
+	Subject string // completes the message
+	Path    string
+	Size    int64
+	Limit   int64
+	Setting string // if the Refusal has none
+	Cause   error
+
+	code diagnosis.Code
+}
+
+// Count counts a refusal that is not worth a line.
+func (l *Log) Count(r *Refusal) {
+	if r.metric.Of != nil {
+		r.metric.Of(l.counters).Add(1)
+	}
+}
+
+// Refuse counts a refusal of the client with this address, and logs it unless its message has appeared in the last minute.
+func (l *Log) Refuse(r *Refusal, client string, d Details) {
+	l.Count(r)
+	message := strings.Replace(r.message, "%s", d.Subject, 1)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.refusals.add(Notice{Message: message}, l.now(), func(e *zerolog.Event) {
+		e.Str("client", client).EmbedObject(cmp.Or(r.code, d.code))
+		if d.Cause != nil {
+			e.Err(d.Cause)
+		}
+		if d.Path != "" {
+			e.Str("path", PrintablePath(d.Path))
+		}
+		if d.Size > 0 {
+			e.Int64("size", d.Size)
+		}
+		if d.Limit > 0 {
+			e.Int64("limit", d.Limit)
+		}
+		if setting := cmp.Or(r.setting, d.Setting); setting != "" {
+			e.Str("setting", setting)
+		}
+		if r.metric.Name == "" {
+			e.Msg(message + "; further ones are not logged for a minute")
+			return
+		}
+		e.Str("metric", r.metric.Name).Msg(message + "; for a minute, further ones are only counted")
+	})
+}
+
+// Notice is a line that is logged once a minute for each client's identities, and not once for all clients. An operator who introduces
+// rules or changes a password needs the list of all that are affected.
+type Notice struct {
+	Message string
+	Who     string // the client's identities
+	Rule    string // the path of an access rule; "" for none
+	Needs   string // "read" or "write": the rule's list that would admit the client; or "admin rights"
+	Command string // a word or an admin command that needs those
+}
+
+// Request is the first request that has caused a notice.
+type Request struct {
+	Client, Operation, Path string
+}
+
+// Notify reports whether the notice will be logged.
+func (l *Log) Notify(n Notice, first Request) (logged bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.notices.add(n, l.now(), func(e *zerolog.Event) {
+		e.Str("client", first.Client).Str("identities", PrintablePath(n.Who))
+		if n.Rule != "" {
+			e.Str("operation", first.Operation).Str("path", PrintablePath(first.Path)).Str("rule", n.Rule).Str("needs", n.Needs)
+		} else if n.Command != "" {
+			e.Str("operation", n.Command).Str("needs", n.Needs)
+		}
+		e.Msg(n.Message)
+	})
+}
+
+// ForgetNotices lets all notices be logged again.
+func (l *Log) ForgetNotices() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.notices.loggedAt = nil
+}
+
+// Flush writes the waiting lines.
+func (l *Log) Flush() {
+	now := l.now()
+	l.mu.Lock()
+	refusals, _ := l.refusals.take(now)
+	notices, omitted := l.notices.take(now)
+	l.mu.Unlock()
+	for _, write := range append(refusals, notices...) {
+		write(l.logger.Warn()) //nolint:zerologlint // write sends the message
+	}
+	if omitted {
+		l.logger.Warn().Int("limit", linesMax).Msg("too many warnings about access rules or old passwords " +
+			"in one minute; further ones were suppressed")
+	}
+}

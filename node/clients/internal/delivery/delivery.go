@@ -1,0 +1,134 @@
+// Package delivery tracks the answers to a connection's writes on their way to the client. A server that stops must not destroy
+// one, because the client could not tell whether its write was carried out (rule drain-leaves-no-doubt).
+//
+// Contract. The caller guards a Tracker with the lock of its output. HungUp and NoteInputDropped need none.
+package delivery
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/output"
+)
+
+// Inspector is a socket that can ask the system about its other end.
+type Inspector interface {
+	HungUp() bool
+	Undelivered() int
+}
+
+const (
+	// checkEvery is the shortest time between two checks of an open connection.
+	checkEvery = time.Second
+	// LingerTimeout is how long the input of a closed connection is still read.
+	LingerTimeout = time.Second
+	// lingerMax is the limit for that while the answer to a write may still be on its way. It is longer than any drain.
+	lingerMax = 10 * time.Second
+)
+
+// Tracker follows the output of one connection.
+type Tracker struct {
+	out    *output.Output
+	socket Inspector // nil if the socket cannot tell
+
+	// answered is set by the first answer to a write, and stays set: the protocol never tells the server that the
+	// client has read an answer.
+	answered bool
+
+	// inTransit is set by every answer to a write, and cleared once the system reports that the client's machine has
+	// received all output. Later output that does not arrive, such as watch events or the end of a TLS stream, leaves
+	// no write in doubt.
+	inTransit bool
+
+	// checkAt is the earliest time at which input from the client makes the connection ask the system. Every write
+	// postpones it, so a client that keeps writing causes no system call.
+	checkAt time.Duration
+
+	// lost is set if the connection was aborted with writes in flight, or during a drain with an answer in transit.
+	lost bool
+
+	// closedAt is when the sending side was closed after the last reply; 0 before that, and after an abort.
+	closedAt time.Duration
+
+	// droppedAt is when input last arrived after the connection began to end. It shows that the client has not yet read
+	// the end of the stream.
+	droppedAt atomic.Int64
+}
+
+// Init prepares a tracker.
+func (t *Tracker) Init(out *output.Output, socket Inspector) {
+	t.out = out
+	t.socket = socket
+}
+
+// HungUp reports whether the client is known to have closed the connection.
+func (t *Tracker) HungUp() bool { return t.socket != nil && t.socket.HungUp() }
+
+// InSocket returns how many bytes the socket has accepted, and the client's machine has not received.
+func (t *Tracker) InSocket() int {
+	if t.socket == nil {
+		return 0
+	}
+	return t.socket.Undelivered()
+}
+
+func (t *Tracker) allArrived() bool { return t.out.Len()+t.InSocket() == 0 }
+
+// NoteAnswer records the answer to a write that was received at this time.
+func (t *Tracker) NoteAnswer(received time.Duration) {
+	t.answered = true
+	t.inTransit = true
+	t.checkAt = received + checkEvery
+}
+
+// NoteInput checks whether the answers have arrived, because the client has sent something at this time. That is the best moment: its
+// packet also acknowledges what it has received.
+func (t *Tracker) NoteInput(at time.Duration) {
+	if t.inTransit && at >= t.checkAt {
+		t.checkAt = at + checkEvery
+		t.check()
+	}
+}
+
+func (t *Tracker) check() {
+	if t.inTransit && t.allArrived() {
+		t.inTransit = false
+	}
+}
+
+// NoteInputDropped notes input that has arrived after the connection began to end.
+func (t *Tracker) NoteInputDropped(at time.Duration) { t.droppedAt.Store(int64(at)) }
+
+// NoteClose must be called before the sending side is closed, because with TLS the end of the stream is data, too.
+func (t *Tracker) NoteClose(now time.Duration) {
+	t.check()
+	t.closedAt = now
+}
+
+// NoteAbort must be called before the output is dropped. writes is the number of those in flight.
+func (t *Tracker) NoteAbort(writes int, serverStops bool) {
+	losesAnswers := serverStops && t.inTransit && !t.HungUp() && !t.allArrived()
+	if writes > 0 || losesAnswers {
+		t.lost = true
+	}
+	t.closedAt = 0
+}
+
+// Lost reports whether an abort has left the client without the answer to a write.
+func (t *Tracker) Lost() bool { return t.lost }
+
+// MustLinger reports whether closing the socket of a connection that has sent everything could still destroy the answer to a write.
+func (t *Tracker) MustLinger(now time.Duration) bool {
+	if !t.answered {
+		return false
+	}
+	if t.closedAt == 0 || now-t.closedAt >= lingerMax {
+		return false
+	}
+	// A client that still sends has not read to the end of the stream. It would get a reset, and discard what it has
+	// not read.
+	if now-time.Duration(t.droppedAt.Load()) < LingerTimeout {
+		return true
+	}
+	return t.inTransit && !t.allArrived()
+}

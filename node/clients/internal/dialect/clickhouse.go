@@ -1,0 +1,20 @@
+package dialect
+
+import (
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/output"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// All replicated tables of a ClickHouse share one session. ClickHouse ends it if the connection closes, or if the header of a reply has
+// ErrMarshalling. ErrBadArguments fails only one query.
+
+// SurvivesReconnect reports whether the client continues its session on a new connection.
+func (c *Client) SurvivesReconnect() bool { return !c.reader.Keeper }
+
+// Fail replaces a reply by an error, or by a similar one if the client would end its session at that.
+func (c *Client) Fail(reply output.Reply, code wire.ErrorCode) {
+	if c.reader.Keeper && code == wire.ErrMarshalling {
+		code = wire.ErrBadArguments
+	}
+	reply.Fail(code)
+}

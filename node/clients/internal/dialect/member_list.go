@@ -1,0 +1,82 @@
+package dialect
+
+import (
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/output"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// ConfigPath is the znode with the members. Not all clients get the same data from it.
+const ConfigPath = "/zookeeper/config"
+
+// callsServerZero reports whether the client knows the server wire.NumberOfZero as 0. Our own commands use its number
+// here.
+func (c *Client) callsServerZero() bool { return c.settings.ServerZero && !c.who.IsCommand() }
+
+// memberList returns the text of /zookeeper/config as this client gets it. zabkeeper's commands and Go programs of all releases
+// find the servers by the stored addresses.
+func (c *Client) memberList(stored []byte) []byte {
+	text := stored
+	if !c.who.IsCommand() && !c.reader.Native {
+		from := c.who.From()
+		client := memberlist.Client{Address: from.Address, Routed: from.Routed, TLS: from.TLS != nil}
+		text = []byte(c.settings.MemberList.Show(string(stored), client))
+	}
+	if c.callsServerZero() {
+		return wire.NameServerZero(text)
+	}
+	return text
+}
+
+// ShowMemberList changes a reply that has the data and the stat of /zookeeper/config.
+func (c *Client) ShowMemberList(reply output.Reply) {
+	config := c.shownConfig(reply.Body())
+	reply.Clear()
+	reply.Set(config.Append(reply.Buffer()))
+}
+
+// shownConfig decodes the body of a reply with /zookeeper/config, and changes it for this client.
+func (c *Client) shownConfig(body []byte) (config wire.DataResponse) {
+	r := wire.NewReader(body)
+	config.Decode(&r)
+	if len(config.Data) == 0 {
+		return config
+	}
+	config.Data = c.memberList(config.Data)
+	config.Stat.DataLength = int32(len(config.Data))
+	if len(config.Data) == 0 { // a standalone ZooKeeper never writes the znode
+		config.Stat.Version = 0
+		config.Stat.Mzxid = 0
+		config.Stat.Mtime = 0
+	}
+	return config
+}
+
+// ShowMemberListTo changes the reply to a read of /zookeeper/config. That to exists must agree with that to getData. The state is locked.
+func (c *Client) ShowMemberListTo(op wire.OpCode, request []byte, reply output.Reply, t *tree.Tree) {
+	if op == wire.OpGetData {
+		c.ShowMemberList(reply)
+	}
+	if op != wire.OpExists {
+		return
+	}
+	body, res := t.Read(wire.OpGetData, request, c.reader, nil)
+	if res.Err == wire.OK {
+		config := c.shownConfig(body)
+		reply.Clear()
+		reply.Set(config.Stat.Append(reply.Buffer()))
+	}
+}
+
+// TranslateReconfig returns a reconfig with the numbers that the servers use.
+func (c *Client) TranslateReconfig(body []byte) []byte {
+	var p wire.ReconfigRequest
+	r := wire.NewReader(body)
+	p.Decode(&r)
+	if !c.callsServerZero() || !r.OK() {
+		return body
+	}
+	p.NumberServerZero()
+	return p.Append(nil)
+}

@@ -1,0 +1,96 @@
+package dialect
+
+import (
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/identity"
+	"github.com/zabkeeper/zabkeeper/node/internal/counters"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// ErrNoAnswer is a result that makes the server close the connection instead of answering. Libraries retry after that, and their
+// recipes start again, but they take every error as final.
+const ErrNoAnswer = wire.ErrConnectionLoss
+
+// MemoryLimitCode returns the error for a request that a memory limit refuses.
+func (c *Client) MemoryLimitCode() wire.ErrorCode {
+	if c.reader.ReplyBytesMax == 0 {
+		return wire.ErrMarshalling // ZooKeeper's clients before 3.7 fail with an internal error at the other code
+	}
+	return wire.ErrQuotaExceeded
+}
+
+// ExplainFailure reports a write that has failed because of a limit, and gives the result an error that the client can handle. It
+// returns true if the client must reconnect once the tree has space again. The state is locked.
+func (c *Client) ExplainFailure(txn *tree.Transaction, res *tree.Result, t *tree.Tree) (reconnectLater bool) {
+	if res.Err == wire.ErrNoAuth && identity.ManagesMembers(txn.Op, txn.Body) {
+		_ = c.who.Require(auth.Manage) // logs why the client is no operator, so that the ACL had to decide
+	}
+	if why, refused := txn.Refused(); refused && res.Err == wire.ErrMarshalling {
+		c.explainLeader(why, res)
+		return why == tree.RefusedShare
+	}
+	index, failed := failedResult(res)
+	if failed.Err != wire.ErrQuotaExceeded && failed.Err != wire.ErrLimitExceeded {
+		return false
+	}
+	step, ok := stepAt(txn, index)
+	if !ok {
+		return false
+	}
+	if failed.Err == wire.ErrQuotaExceeded {
+		counters.CountQuotaExceeded(&c.settings.Log.Counters().Namespaces, step.Path)
+		c.who.Refuse(clientlog.QuotaExceeded, clientlog.Details{Path: string(step.Path), Size: int64(len(txn.Body))})
+		return false
+	}
+	if res.Cost > tree.TransactionCostMax {
+		c.who.Refuse(clientlog.TooCostly, clientlog.Details{Size: int64(res.Cost), Limit: tree.TransactionCostMax})
+	} else if step.Flags.Ephemeral() {
+		c.who.Refuse(clientlog.TooManyEphemerals, clientlog.Details{Limit: int64(t.EphemeralsOf(txn.Session))})
+	}
+	usesExtensions := c.reader.ReplyBytesMax > 0 || step.Op >= wire.OpDeleteRecursive
+	if !usesExtensions {
+		failed.Err = wire.ErrMarshalling // ZooKeeper's clients fail with an internal error if they do not know a code
+	}
+	return false
+}
+
+// explainLeader is ExplainFailure for a write that the leader has refused.
+func (c *Client) explainLeader(why tree.Refusal, res *tree.Result) {
+	switch why {
+	case tree.RefusedGrowth, tree.RefusedShare:
+		c.who.Refuse(clientlog.TreeFull, clientlog.Details{})
+		res.Err = c.MemoryLimitCode()
+	case tree.RefusedReserve:
+		c.who.Refuse(clientlog.ReserveUsedUp, clientlog.Details{})
+		if c.SurvivesReconnect() {
+			res.Err = ErrNoAnswer
+		}
+	case tree.RefusedWrap:
+		c.who.Refuse(clientlog.VersionWraps, clientlog.Details{})
+	case tree.RefusedTooLong:
+		c.who.Refuse(clientlog.TooLongForLog, clientlog.Details{})
+	case tree.RefusedOvertaken: // never a write
+	}
+}
+
+// failedResult returns the result of the step at which a transaction has failed, and its index.
+func failedResult(res *tree.Result) (int, *tree.OpResult) {
+	for i := range res.Multi {
+		if res.Multi[i].Err != wire.OK {
+			return i, &res.Multi[i]
+		}
+	}
+	return 0, &res.OpResult
+}
+
+func stepAt(txn *tree.Transaction, index int) (_ tree.Step, ok bool) {
+	for s := range txn.Steps {
+		if index == 0 {
+			return *s, true
+		}
+		index--
+	}
+	return tree.Step{}, false
+}

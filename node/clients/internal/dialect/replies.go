@@ -1,0 +1,113 @@
+package dialect
+
+import (
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/output"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// SetReplyLimit stores the largest reply that this client accepts.
+func (c *Client) SetReplyLimit(request []byte, reply output.Reply) {
+	var limit wire.ReplyLimit
+	body := wire.NewReader(request)
+	limit.Decode(&body)
+	switch {
+	case !body.OK():
+		reply.Fail(wire.ErrMarshalling)
+	case limit.Bytes != 0 && limit.Bytes < wire.ReplyLimitMin:
+		reply.Fail(wire.ErrBadArguments)
+	default:
+		c.reader.ReplyBytesMax = int(limit.Bytes)
+		reply.Set(limit.Append(reply.Buffer()))
+	}
+}
+
+// replyLimit returns the client's own limit, or the default if it has set none.
+func (c *Client) replyLimit() int {
+	if c.reader.ReplyBytesMax > 0 {
+		return c.reader.ReplyBytesMax
+	}
+	return c.settings.ReplyBytesMax
+}
+
+// HasReplyLimit reports whether LimitReadReply can refuse anything.
+func (c *Client) HasReplyLimit() bool { return c.replyLimit() > 0 }
+
+// Accepts reports whether a body of this length is within the client's limits.
+func (c *Client) Accepts(bodyBytes int) bool {
+	if limit := c.replyLimit(); limit > 0 && wire.ReplyHeaderBytes+bodyBytes > limit {
+		return false
+	}
+	return bodyBytes <= c.reader.BytesMax()
+}
+
+// LimitWriteReply replaces a reply that is too long for the client by an error code which says that the write
+// has succeeded. A client that has set no limit would read any code as a failure, so it gets the full reply.
+func (c *Client) LimitWriteReply(r *pipeline.Request, reply output.Reply) {
+	if limit := c.reader.ReplyBytesMax; limit > 0 && reply.PayloadBytes() > limit {
+		c.refuseReply(r, reply, limit, wire.ErrDoneReplyTooLarge)
+	}
+}
+
+// LimitReadReply replaces a reply that is too long for the client by an error, and reports whether it did.
+func (c *Client) LimitReadReply(r *pipeline.Request, reply output.Reply) (refused bool) {
+	limit := c.replyLimit()
+	if limit == 0 || reply.PayloadBytes() <= limit {
+		return false
+	}
+	code := wire.ErrReplyTooLarge
+	if c.reader.ReplyBytesMax == 0 {
+		code = wire.ErrMarshalling // a code that ZooKeeper's clients know
+	}
+	c.refuseReply(r, reply, limit, code)
+	return true
+}
+
+// refuseReply replaces the reply by an error, and reports it.
+func (c *Client) refuseReply(r *pipeline.Request, reply output.Reply, limit int, code wire.ErrorCode) {
+	size := reply.PayloadBytes()
+	c.Fail(reply, code)
+	c.who.Refuse(clientlog.ReplyTooLong,
+		clientlog.Details{Subject: r.Op.String(), Path: string(pipeline.PathOf(r.Op, r.Body)), Size: int64(size), Limit: int64(limit)})
+}
+
+// RefuseLongRead reports a read that has exceeded its budget. A client that has combined several reads loses its connection, as
+// it does with ZooKeeper when the reply exceeds its own limit: Pulsar then repeats them one at a time, but takes an error as final.
+// zabkeeper's own client and ClickHouse get the error.
+func (c *Client) RefuseLongRead(op wire.OpCode, body, path []byte) (disconnect bool) {
+	limit := int64(c.reader.BytesMax())
+	if op == wire.OpMultiRead && !c.reader.Native && !c.reader.Keeper && hasSeveralReads(body) {
+		c.who.Refuse(clientlog.MultiReadTooLong, clientlog.Details{Limit: limit})
+		return true
+	}
+	c.reportLong("reply", clientlog.ReadTooLong, clientlog.Details{Subject: op.String(), Path: string(path), Limit: limit})
+	return false
+}
+
+func hasSeveralReads(multiRead []byte) bool {
+	m := wire.NewMultiReader(multiRead)
+	m.Next()
+	new(wire.PathWatchRequest).Decode(&m.Reader)
+	_, more := m.Next()
+	return more
+}
+
+// NoteReply warns of a reply that is, or will soon be, too long for a client with the same limit as the server. A multiRead
+// is long because of its client's batch, not because of one znode.
+func (c *Client) NoteReply(op wire.OpCode, path []byte, size int) {
+	if size > c.settings.FrameBytesMax/2 { // small enough to be inlined
+		c.noteLongReply(op, path, size)
+	}
+}
+
+func (c *Client) noteLongReply(op wire.OpCode, path []byte, size int) {
+	if !c.nearsFrameLimit(size) || op == wire.OpMultiRead || c.reader.Native {
+		return
+	}
+	r := clientlog.LongReply
+	if size > c.settings.FrameBytesMax {
+		r = clientlog.OverlongReply
+	}
+	c.reportLong("reply", r, clientlog.Details{Path: string(path), Size: int64(size), Limit: int64(c.settings.FrameBytesMax)})
+}

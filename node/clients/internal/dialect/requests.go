@@ -1,0 +1,90 @@
+package dialect
+
+import (
+	"encoding/binary"
+
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/input"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+const (
+	// keeperFrameBytesMax limits a multiRead of ClickHouse, which reads all entries of a table's queue at once.
+	keeperFrameBytesMax = 15 << 20
+	// setWatchesBytesMax limits a setWatches. Some clients renew all their watches in one, and could otherwise never reconnect.
+	setWatchesBytesMax = 8 << 20
+	// mirrorFrameBytesMax limits requests that copy another cluster. That cluster may have accepted longer requests than
+	// this one does, and its transactions can be longer than the requests that caused them.
+	mirrorFrameBytesMax = 15<<20 + 64<<10
+
+	// headersBytes is the length of a request's frame before its body.
+	headersBytes = wire.FrameHeaderBytes + wire.RequestHeaderBytes
+)
+
+// AllowCopies raises the limit for the requests of an operator who copies another cluster.
+func (c *Client) AllowCopies() { c.frameBytesMax = mirrorFrameBytesMax }
+
+// NoteLibrary raises the limit if the client has turned out to be ClickHouse.
+func (c *Client) NoteLibrary() {
+	if c.reader.Keeper {
+		c.frameBytesMax = max(c.frameBytesMax, keeperFrameBytesMax)
+	}
+}
+
+// NextRequest is Buffer.Frame with the limit for the request's operation. Only the goroutine that steps the connection calls it, and
+// needs no lock.
+func (c *Client) NextRequest(in *input.Buffer) (payload []byte, ok bool) {
+	if payload, ok = in.Frame(c.settings.FrameBytesMax); ok {
+		return payload, true
+	}
+	b := in.Bytes()
+	if len(b) >= headersBytes {
+		return in.Frame(c.requestLimit(pipeline.OpOf(b[wire.FrameHeaderBytes:])))
+	}
+	in.Expect(headersBytes)
+	_, ok = wire.FrameLength([4]byte(b), max(c.frameBytesMax, setWatchesBytesMax))
+	return nil, ok
+}
+
+func (c *Client) requestLimit(op wire.OpCode) int {
+	switch {
+	case pipeline.IsRenewal(op):
+		return max(c.settings.FrameBytesMax, setWatchesBytesMax)
+	case c.frameBytesMax == keeperFrameBytesMax && op != wire.OpMultiRead:
+		return c.settings.FrameBytesMax
+	}
+	return c.frameBytesMax
+}
+
+// RefuseFrame reports a frame that is too long or has no valid length. In a session, its first bytes usually have the path.
+func (c *Client) RefuseFrame(b []byte, inSession bool) {
+	const tlsHandshake, tlsMajorVersion = 0x16, 3
+	if !inSession && b[0] == tlsHandshake && b[1] == tlsMajorVersion {
+		c.who.Refuse(clientlog.TLSAtPlainPort, clientlog.Details{})
+		return
+	}
+	d := clientlog.Details{Size: int64(binary.BigEndian.Uint32(b)), Limit: int64(c.frameBytesMax)}
+	if inSession && len(b) >= headersBytes {
+		op := pipeline.OpOf(b[wire.FrameHeaderBytes:])
+		d.Limit = int64(c.requestLimit(op))
+		d.Path = string(pipeline.PathOf(op, b[headersBytes:]))
+	}
+	c.reportLong("request", clientlog.RequestTooLong, d)
+}
+
+// nearsFrameLimit reports whether a message is long enough to warn of. ClickHouse has no such limit.
+func (c *Client) nearsFrameLimit(bytes int) bool {
+	return bytes > c.settings.FrameBytesMax/4*3 && !c.reader.Keeper
+}
+
+// NoteWrite warns of a write that will soon be refused if it grows. zabkeeper's own commands fill their multis on purpose,
+// and so does a live migration with the batches that it copies (OpMirror).
+func (c *Client) NoteWrite(op wire.OpCode, body []byte) {
+	size := wire.RequestHeaderBytes + len(body)
+	if !c.nearsFrameLimit(size) || op == wire.OpMirror || op == wire.OpMulti && c.reader.Native {
+		return
+	}
+	c.reportLong("request", clientlog.LongWrite,
+		clientlog.Details{Path: string(pipeline.PathOf(op, body)), Size: int64(size), Limit: int64(c.settings.FrameBytesMax)})
+}

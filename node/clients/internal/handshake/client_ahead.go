@@ -1,0 +1,50 @@
+package handshake
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/identity"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// catchUpTime is how long a server that only lags may need to apply what a client has seen on another one.
+const catchUpTime = 2 * time.Second
+
+// missingZxid is a zxid that a client has seen and this server had not applied, and when that client connected.
+type missingZxid struct {
+	seen zxid.Zxid
+	at   time.Duration
+}
+
+// isAhead reports whether a client has seen a transaction that this server has not applied, so that it must be refused.
+func (d *Door) isAhead(seen zxid.Zxid, who *identity.Client) bool {
+	applied := d.state.Applied()
+	if seen <= applied {
+		return false
+	}
+	if d.mayOnlyLag(seen, applied) {
+		d.log.Count(clientlog.ClientAhead)
+		return true
+	}
+	cause := fmt.Errorf("the client has seen %s, and this server %s; unless this server only lags, the cluster has lost data: "+
+		"see 'zabkeeper backup restore --help'", seen, applied)
+	who.Refuse(clientlog.ClientAhead, clientlog.Details{Cause: cause})
+	return true
+}
+
+// mayOnlyLag reports whether the usual lag can explain that a client is ahead. Every follower of a healthy cluster is a few
+// transactions behind at times, so that is worth a warning only once the server has failed to catch up.
+func (d *Door) mayOnlyLag(seen, applied zxid.Zxid) bool {
+	if seen.Epoch() != applied.Epoch() {
+		return false
+	}
+	now := d.host.Now()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if applied >= d.missingZxid.seen {
+		d.missingZxid = missingZxid{seen, now}
+	}
+	return now-d.missingZxid.at < catchUpTime
+}

@@ -1,0 +1,151 @@
+// Package handshake decides whether a client that asks for a session is served here, and follows its request until it has one.
+//
+// Contract. A client that is turned away gets no answer, so that it tries its next server. Door has its own locks, and Decide locks the
+// state, so its caller holds none. Only the goroutine that steps a connection changes its Attempt, unless a method says otherwise.
+package handshake
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/identity"
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/node/worker"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Options are the settings of a Door.
+type Options struct {
+	Throttle         ConnectionThrottle
+	LocalSessions    bool  // new sessions are local ones
+	SessionsBytesMax int64 // 0 for no limit
+	SessionsBytes    func() int64
+}
+
+// Door admits the clients of a server.
+type Door struct {
+	opt   Options
+	state *state.Shared
+	host  worker.Host
+	log   *clientlog.Log
+
+	bucket          tokenBucket
+	sessionRequests sessionRequests
+
+	// leaderUntil is the time until which a closed server lets new clients wait for a leader, instead of turning them away.
+	leaderUntil atomic.Int64
+
+	mu          sync.Mutex
+	missingZxid missingZxid // the oldest one that this server has not caught up with
+}
+
+// NewDoor returns the door of a server that has just started.
+func NewDoor(o Options, shared *state.Shared, host worker.Host, log *clientlog.Log) *Door {
+	d := &Door{opt: o, state: shared, host: host, log: log}
+	d.bucket.init(o.Throttle, host.Now())
+	d.ExpectLeader()
+	return d
+}
+
+// leaderWaitMax is how long new clients may wait after this server has started or lost its leader. An election usually
+// takes a fraction of it.
+const leaderWaitMax = time.Second
+
+// ExpectLeader lets new clients wait for a leader during the next moments. Many clients pause for up to a second before they
+// connect again.
+func (d *Door) ExpectLeader() { d.leaderUntil.Store(int64(d.host.Now() + leaderWaitMax)) }
+
+// ExpectsLeader reports whether they still may.
+func (d *Door) ExpectsLeader() bool { return int64(d.host.Now()) < d.leaderUntil.Load() }
+
+// NewSessionsAreLocal reports whether a client that asks for a new session in this mode gets a local one.
+func (d *Door) NewSessionsAreLocal(mode state.Mode) bool {
+	return mode == state.ReadOnly || d.opt.LocalSessions
+}
+
+// Verdict says what happens to a connect request.
+type Verdict uint8
+
+// The verdicts.
+const (
+	Accept      Verdict = iota
+	TurnAway            // close the connection without an answer
+	AwaitLeader         // decide again after the election
+	Forward             // the tree is a hidden copy of another cluster, which serves the client
+)
+
+// Decide judges a connect request while the server is in this mode. It counts and logs refusals.
+func (d *Door) Decide(req *wire.ConnectRequest, who *identity.Client, mode state.Mode) Verdict {
+	if mode == state.Closed && d.ExpectsLeader() {
+		return AwaitLeader
+	}
+	if !d.modeAdmits(req, who, mode) {
+		if mode == state.Hidden {
+			return Forward
+		}
+		return TurnAway
+	}
+	if d.isAhead(zxid.Zxid(req.LastZxidSeen), who) {
+		return TurnAway
+	}
+	if !d.admitsSession(req, who) {
+		return TurnAway
+	}
+	if d.state.Serving().Stopping() {
+		return TurnAway
+	}
+	// The throttle comes last, so that only a client that gets its session uses up tokens.
+	gotTokens := d.takeTokens(who, req.SessionID != 0, d.NewSessionsAreLocal(mode))
+	if !gotTokens {
+		return TurnAway
+	}
+	return Accept
+}
+
+// modeAdmits reports whether a server in this mode serves the client that sent req.
+func (d *Door) modeAdmits(req *wire.ConnectRequest, who *identity.Client, mode state.Mode) bool {
+	switch mode {
+	case state.ReadWrite:
+		return true
+	case state.ReadOnly:
+		return req.ReadOnly
+	case state.Hidden, state.Mirrored:
+		return d.seesMirror(req, who, mode)
+	default:
+		return false
+	}
+}
+
+// seesMirror reports whether a client may connect while the tree is a copy of another cluster'd.
+func (d *Door) seesMirror(req *wire.ConnectRequest, who *identity.Client, mode state.Mode) bool {
+	if !d.beganHere(uint64(req.SessionID)) {
+		return false // sessions of that cluster must stay there
+	}
+	if mode == state.Mirrored {
+		return true
+	}
+	// A hidden copy is only for operators. Our own commands say that they are, and may still have to log in; see
+	// identity.Client.Check.
+	if req.Operator {
+		return true
+	}
+	// Other tools must ask for a read-only session, which distinguishes them from ordinary clients on an operator's
+	// machine.
+	return req.ReadOnly && who.May(auth.Manage)
+}
+
+// beganHere reports whether a session began in this cluster. Here the first byte of its id is 0, except for local
+// sessions. In ZooKeeper it is the number of a server, which can be 0 too.
+func (d *Door) beganHere(session uint64) bool {
+	if !tree.IsLocalSession(session) && session>>56 != 0 {
+		return false
+	}
+	d.state.RLock()
+	defer d.state.RUnlock()
+	return !d.state.Current().Tree.FromOriginal(session)
+}

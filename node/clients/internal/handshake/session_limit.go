@@ -1,0 +1,80 @@
+package handshake
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/identity"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// admitsSession reports whether the client may have the session that it asks for. One that exists is never refused. Beyond the
+// limit, there is a reserve for addresses that ask for few sessions, and a further one for operators.
+func (d *Door) admitsSession(req *wire.ConnectRequest, who *identity.Client) bool {
+	limit := d.opt.SessionsBytesMax
+	if req.SessionID != 0 || limit == 0 {
+		return true
+	}
+	bytes := d.opt.SessionsBytes()
+	if bytes <= limit/2 {
+		return true
+	}
+	askedForFew := d.sessionRequests.add(who.Address(), d.host.Now())
+	if bytes <= limit {
+		return true
+	}
+	if askedForFew && bytes <= limit+limit/8 {
+		return true
+	}
+	if bytes <= limit+limit/4 && (req.Operator || who.May(auth.Manage)) {
+		return true
+	}
+	who.Refuse(clientlog.SessionsFull, clientlog.Details{Limit: limit})
+	return false
+}
+
+// sessionRequests counts how often each address has asked for a new session in the current period. An address that leaks sessions
+// may have no connection left.
+type sessionRequests struct {
+	mu     sync.Mutex
+	since  time.Duration
+	counts map[string]int
+}
+
+const (
+	sessionRequestsPeriod    = time.Minute
+	sessionRequestsAllowance = 20
+	sessionRequestsMax       = 4096 // addresses
+)
+
+// add counts a request, and reports whether the address is still within its allowance.
+func (n *sessionRequests) add(address string, now time.Duration) (few bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.counts == nil || now-n.since >= sessionRequestsPeriod {
+		// Addresses that asked for many start with their allowance used up, or they would take the reserve again.
+		next := map[string]int{}
+		for address, count := range n.counts {
+			if count > 2*sessionRequestsAllowance && now-n.since < 2*sessionRequestsPeriod {
+				next[address] = sessionRequestsAllowance
+			}
+		}
+		n.since = now
+		n.counts = next
+	}
+	if len(n.counts) < sessionRequestsMax || n.counts[address] > 0 {
+		n.counts[address]++
+	}
+	return n.counts[address] <= sessionRequestsAllowance
+}
+
+// SessionRequests returns how many new sessions each address has asked for lately, while they were near their limit.
+func (d *Door) SessionRequests() map[string]int {
+	n := &d.sessionRequests
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return maps.Clone(n.counts)
+}

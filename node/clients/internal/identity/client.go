@@ -1,0 +1,153 @@
+package identity
+
+import (
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/audittrail"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Client is the party at the other end of a connection.
+type Client struct {
+	gate   *Gate
+	from   auth.Connection
+	remote string // with the port
+
+	list     []tree.Identity
+	reader   tree.Reader
+	sasl     auth.Login
+	admitted bool // authentication is not enforced, or has succeeded
+	access   accessState
+
+	command  bool // it says that it manages the cluster
+	hidden   bool // it has connected while only operators were served
+	readOnly bool // it has connected while there was no leader
+}
+
+// Init prepares a new client, whose only identity is its address. reader has the server's settings.
+func (c *Client) Init(g *Gate, from auth.Connection, remote string, reader tree.Reader) error {
+	*c = Client{gate: g, from: from, remote: remote, reader: reader}
+	return c.add([]tree.Identity{{Scheme: "ip", ID: from.Address}})
+}
+
+// Remote returns the client's address with its port.
+func (c *Client) Remote() string { return c.remote }
+
+// Address returns it without the port.
+func (c *Client) Address() string { return c.from.Address }
+
+// From describes the connection.
+func (c *Client) From() *auth.Connection { return &c.from }
+
+// Reader returns the client as the tree knows it.
+func (c *Client) Reader() *tree.Reader { return &c.reader }
+
+// Session returns its session; 0 before it has one.
+func (c *Client) Session() uint64 { return c.reader.Session }
+
+// List returns its identities.
+func (c *Client) List() []tree.Identity { return c.list }
+
+// IsCommand reports whether it says that it is one of zabkeeper's commands for operators.
+func (c *Client) IsCommand() bool { return c.command }
+
+// Introduce notes what the connect request says, and in which mode the server has accepted it.
+func (c *Client) Introduce(command bool, mode state.Mode) {
+	c.command = command
+	c.hidden = mode == state.Hidden
+	c.readOnly = mode == state.ReadOnly
+}
+
+// ReadOnly reports whether its session may only read.
+func (c *Client) ReadOnly() bool { return c.readOnly }
+
+// Refuse counts and logs a refusal of the client.
+func (c *Client) Refuse(r *clientlog.Refusal, d clientlog.Details) { c.gate.log.Refuse(r, c.remote, d) }
+
+// May reports whether the gate admits the client.
+func (c *Client) May(need auth.Need) bool { return c.gate.admit(need, &c.from, c.list) == nil }
+
+// Require is May, but logs and returns the refusal.
+func (c *Client) Require(need auth.Need) *auth.RefusalError {
+	return c.gate.logRefusal(c.gate.admit(need, &c.from, c.list), c.remote)
+}
+
+// LoggedIn reports whether the client has all logins that the server demands.
+func (c *Client) LoggedIn() bool { return c.admitted || c.May(auth.UseTree) }
+
+// Check returns the error with which a request is refused before its body is read, or wire.OK.
+func (c *Client) Check(op wire.OpCode) wire.ErrorCode {
+	if c.admitted && !c.hidden && !c.readOnly {
+		return wire.OK
+	}
+	return c.checkRestricted(op)
+}
+
+func (c *Client) checkRestricted(op wire.OpCode) wire.ErrorCode {
+	if op == wire.OpAuth || op == wire.OpSASL {
+		return wire.OK
+	}
+	if !c.admitted && c.Require(auth.UseTree) != nil {
+		return wire.ErrSessionClosedRequireSASLAuth
+	}
+	if c.hidden && op != wire.OpPing && op != wire.OpCloseSession && c.Require(auth.Manage) != nil {
+		return wire.ErrNoAuth
+	}
+	if c.readOnly && refusedReadOnly(op) {
+		return wire.ErrNotReadOnly
+	}
+	return wire.OK
+}
+
+// refusedReadOnly reports whether a server without a leader refuses this operation.
+func refusedReadOnly(op wire.OpCode) bool {
+	switch op.Class() {
+	case wire.ClassWrite:
+		return op != wire.OpCloseSession
+	case wire.ClassReconfig, wire.ClassSync:
+		return true
+	case wire.ClassUnknown:
+		return op == wire.OpCheck
+	}
+	return false
+}
+
+// MayNotOperate returns why the client may not manage the cluster, or "" if it may.
+func (c *Client) MayNotOperate() string { return explain(c.Require(auth.Manage), &c.from) }
+
+// explain returns the cause of a refusal for the client; "" for nil.
+func explain(refusal *auth.RefusalError, from *auth.Connection) string {
+	switch refusal {
+	case nil:
+		return ""
+	case auth.ErrAddress:
+		return from.Address + wording.NotInOperators
+	default:
+		return refusal.Cause
+	}
+}
+
+// Users returns the client's identities without hashes of passwords.
+func (c *Client) Users() (users []wire.ID) {
+	for _, id := range c.list {
+		if id.Scheme == tree.SchemeAnyUser {
+			continue
+		}
+		user := id.ID
+		if id.Scheme == "digest" {
+			user, _, _ = strings.Cut(user, ":")
+		}
+		users = append(users, wire.ID{Scheme: id.Scheme, ID: user})
+	}
+	return users
+}
+
+// Actor returns the client as the audit log names it.
+func (c *Client) Actor() audittrail.Actor {
+	return audittrail.Actor{Session: c.reader.Session, Users: c.Users(), Address: c.from.Address}
+}

@@ -1,0 +1,146 @@
+package identity
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/internal/security/access"
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Govern returns an error unless a client with these credentials is an operator, or owns the root znode and has these permissions
+// everywhere. With access rules in force, it must be an operator.
+func (g *Gate) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
+	ids, err := g.providers.Identify(scheme, credentials, from)
+	if err != nil {
+		g.logFailedLogin(remote, err)
+		return err
+	}
+	if refusal := g.admitToCommands(from, ids); refusal != nil {
+		return g.logRefusal(refusal, remote)
+	}
+	switch {
+	case g.admit(auth.Manage, from, ids) == nil:
+		return nil
+	case g.Rules().Enforced(): // the ACLs no longer say who may see everything
+		return g.logRefusal(errOnlyOperators, remote)
+	case !g.ownsTree(ids, everywhere):
+		return g.logRefusal(auth.ErrNotOwner, remote)
+	}
+	return nil
+}
+
+func (g *Gate) admitToCommands(from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
+	if auth.IsSuper(ids) { // a request has only one login, so it cannot also have a SASL login
+		return g.admit(auth.Connect, from, ids)
+	}
+	return g.admit(auth.UseTree, from, ids)
+}
+
+// AdmitCommand returns an error if the access rules keep a client with these credentials from an admin command that concerns all
+// znodes.
+func (g *Gate) AdmitCommand(name, scheme string, credentials []byte, from *auth.Connection, remote string) error {
+	verdict, hasRules := g.Rules().WholeTree()
+	if !hasRules {
+		return nil
+	}
+	ids, err := g.providers.Identify(scheme, credentials, from)
+	switch refusal := g.admitToCommands(from, ids); {
+	case err != nil:
+		if scheme != "" {
+			g.logFailedLogin(remote, err)
+		}
+	case refusal != nil:
+		err = refusal
+	case g.admit(auth.Manage, from, ids) != nil:
+		err = errOnlyOperators
+	default:
+		return nil
+	}
+	if scheme != "ip" {
+		ids = append([]tree.Identity{{Scheme: "ip", ID: from.Address}}, ids...)
+	}
+	return g.refuseWholeTree(verdict, err, publicNames(ids), clientlog.Request{Client: remote, Operation: name})
+}
+
+// refuseWholeTree reports a refusal, and returns its cause unless the rules are on trial.
+func (g *Gate) refuseWholeTree(verdict access.Refusal, cause error, who string, first clientlog.Request) error {
+	g.reportRefusal(verdict, who, first)
+	if verdict.Trial {
+		return nil
+	}
+	return cause
+}
+
+// ownsTree reports whether these identities own the root znode, and have these permissions on all znodes.
+func (g *Gate) ownsTree(ids []tree.Identity, everywhere wire.Perms) bool {
+	g.state.RLock()
+	defer g.state.RUnlock()
+	t := g.state.Current().Tree
+	anyone := &tree.Reader{Settings: g.settings}
+	if t.Governs(anyone) {
+		return false // an open root has no owner
+	}
+	who := &tree.Reader{Identities: tree.NewIdentities(ids), Settings: g.settings}
+	return t.Governs(who) && t.AllowsEverywhere(who, everywhere)
+}
+
+var errOnlyOperators = &auth.RefusalError{Cause: "this server has access rules, so only the super user and operators may do that",
+	Setting: "super_digest"}
+
+func (g *Gate) logFailedLogin(remote string, err error) {
+	g.log.Refuse(clientlog.AdminLoginFailed, remote, clientlog.Details{Cause: fmt.Errorf("%.100s", err.Error())})
+}
+
+// AdmitWord is Gate.AdmitCommand for a four-letter word.
+func (c *Client) AdmitWord(word string) error {
+	verdict, hasRules := c.gate.Rules().WholeTree()
+	refusal := c.gate.admit(auth.Manage, &c.from, c.list)
+	if !hasRules || refusal == nil {
+		return nil
+	}
+	first := clientlog.Request{Client: c.remote, Operation: word}
+	return c.gate.refuseWholeTree(verdict, errors.New(explain(refusal, &c.from)), c.names(), first)
+}
+
+// Viewer is what a client that has sent a four-letter word, and so has no login, may know of paths.
+type Viewer struct {
+	gate                *Gate
+	isOperator, mayRead bool
+	reader              tree.Reader
+}
+
+// Viewer returns the client's view, which needs no lock of the connection.
+func (c *Client) Viewer() Viewer {
+	return Viewer{
+		gate:       c.gate,
+		isOperator: c.May(auth.Manage),
+		mayRead:    c.May(auth.UseTree) && c.gate.state.Mode() == state.ReadWrite,
+		reader:     tree.Reader{Identities: c.reader.Identities, Settings: c.reader.Settings},
+	}
+}
+
+// Show returns a path in which the names that the client could not list itself are replaced by an ellipsis, unless it is an operator.
+// Names that the access rules hide from anonymous clients are always replaced, because the web page asks as an operator. It locks the state.
+func (v Viewer) Show(path string) string {
+	anonymous := v.gate.Rules().Guard(nil)
+	v.gate.state.RLock()
+	defer v.gate.state.RUnlock()
+	t := v.gate.state.Current().Tree
+	for end := range len(path) {
+		if path[end] != '/' {
+			continue
+		}
+		parent := wire.PathWatchRequest{Path: []byte(path[:max(end, 1)])}
+		_, res := t.Read(wire.OpExists, parent.Append(nil), &v.reader, nil)
+		mayList := v.isOperator || v.mayRead && res.Err == wire.OK
+		if !mayList || !anonymous.Allows(parent.Path, access.Read) {
+			return clientlog.PrintablePath(path[:end+1]) + "…"
+		}
+	}
+	return clientlog.PrintablePath(path)
+}

@@ -1,0 +1,67 @@
+package identity
+
+import (
+	"github.com/zabkeeper/zabkeeper/internal/security/access"
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/audittrail"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/tree"
+)
+
+// Gate is what the clients of a server share: its ways to log in, its operators and its access rules.
+type Gate struct {
+	providers *auth.Providers
+	operators auth.Operators
+	settings  tree.Settings
+	state     *state.Shared
+	log       *clientlog.Log
+	audit     *audittrail.Trail // nil for none
+}
+
+// NewGate returns the gate of a server.
+func NewGate(providers *auth.Providers, operators auth.Operators, settings tree.Settings, shared *state.Shared, log *clientlog.Log,
+	audit *audittrail.Trail,
+) *Gate {
+	return &Gate{providers, operators, settings, shared, log, audit}
+}
+
+// Rules returns the access rules in force; nil for none.
+func (g *Gate) Rules() *access.Rules { return g.providers.Policy().Rules }
+
+func (g *Gate) admit(need auth.Need, from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
+	gate := auth.Gate{Logins: g.providers, Operators: g.operators}
+	return gate.Admit(need, from, ids)
+}
+
+// Admit returns and logs the refusal of a client without a login, or returns nil.
+func (g *Gate) Admit(need auth.Need, from *auth.Connection, remote string) *auth.RefusalError {
+	return g.logRefusal(g.admit(need, from, nil), remote)
+}
+
+// logRefusal logs and returns r, which may be nil.
+func (g *Gate) logRefusal(r *auth.RefusalError, remote string) *auth.RefusalError {
+	if r != nil {
+		g.log.Refuse(clientlog.NotAdmitted, remote, clientlog.Details{Subject: r.Cause, Setting: r.Setting})
+	}
+	return r
+}
+
+// reportRefusal counts a refusal of the client with these identities, and reports whether it is logged.
+func (g *Gate) reportRefusal(r access.Refusal, who string, first clientlog.Request) (logged bool) {
+	n := clientlog.Notice{Message: "an access rule has refused a client", Who: who, Rule: r.Rule, Needs: "read"}
+	switch {
+	case r.Rule == "":
+		n.Needs = "admin rights"
+		n.Command = first.Operation
+	case r.Writes:
+		n.Needs = "write"
+	}
+	if r.Trial {
+		n.Message = "an access rule on trial would have refused a client"
+		g.log.Counters().AccessTrials.Add(1)
+	} else {
+		g.log.Counters().AccessRefused.Add(1)
+	}
+	return g.log.Notify(n, first)
+}

@@ -1,0 +1,47 @@
+package identity_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/identity/identitytest"
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+func login(user string) []byte {
+	return (&wire.AuthPacket{Scheme: []byte("digest"), Auth: []byte(user + ":secret")}).Append(nil)
+}
+
+func TestCheckFollowsLoginsAndTheMode(t *testing.T) {
+	who := identitytest.NewServer(t, auth.Options{Enforce: []string{"digest"}}).Client()
+	require.Equal(t, wire.ErrSessionClosedRequireSASLAuth, who.Check(wire.OpGetData))
+	require.Equal(t, wire.OK, who.Check(wire.OpAuth))
+	who.Authenticate(login("app"))
+	require.Equal(t, wire.OK, who.Check(wire.OpSetData))
+
+	who.Introduce(false, state.ReadOnly)
+	require.Equal(t, wire.OK, who.Check(wire.OpGetData))
+	require.Equal(t, wire.ErrNotReadOnly, who.Check(wire.OpSetData))
+
+	who.Introduce(true, state.Hidden)
+	require.Equal(t, wire.OK, who.Check(wire.OpPing))
+	require.Equal(t, wire.ErrNoAuth, who.Check(wire.OpGetData), "saying that it is a command makes no client an operator")
+}
+
+func TestAFailedLoginAddsNothingAndIsCounted(t *testing.T) {
+	s := identitytest.NewServer(t, auth.Options{})
+	who := s.Client()
+	code := wire.OK
+	for i := 0; code == wire.OK; i++ {
+		code, _ = who.Authenticate(login(fmt.Sprint("user", i)))
+	}
+	require.Equal(t, wire.ErrAuthFailed, code)
+	require.LessOrEqual(t, len(who.List()), tree.IdentitiesMax)
+	require.Equal(t, wire.ID{Scheme: "digest", ID: "user0"}, who.Users()[1])
+	require.EqualValues(t, 1, s.Log.Counters().AuthFailed.Load())
+}

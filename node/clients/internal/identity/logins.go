@@ -1,0 +1,161 @@
+package identity
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// errManyIdentities is returned if a connection would have too many identities.
+var errManyIdentities = fmt.Errorf("%w: a connection may have at most %d identities, and at most %d bytes of them",
+	auth.ErrRefused, tree.IdentitiesMax, tree.IdentitiesBytesMax)
+
+// add adds the identities that the connection does not have yet, either all or none.
+func (c *Client) add(ids []tree.Identity) error {
+	all := slices.Clip(c.list)
+	for _, id := range ids {
+		if !slices.Contains(all, id) {
+			all = append(all, id)
+		}
+	}
+	encoded, whole := tree.EncodeIdentities(all)
+	if !whole {
+		return errManyIdentities
+	}
+	c.list = all
+	c.reader.Identities = encoded
+	c.forgetGuard()
+	c.admitted = c.gate.providers.Admits(all)
+	return nil
+}
+
+// Authenticate handles an auth request. It returns answered false if the client should try another server.
+func (c *Client) Authenticate(body []byte) (code wire.ErrorCode, answered bool) {
+	var p wire.AuthPacket
+	r := wire.NewReader(body)
+	p.Decode(&r)
+	if !r.OK() {
+		return wire.ErrMarshalling, true
+	}
+	ids, err := c.identify(string(p.Scheme), p.Auth)
+	if string(p.Scheme) == "ensemble" {
+		c.gate.countEnsemble(p.Auth, err)
+	}
+	if err == nil {
+		err = c.add(ids)
+	}
+	if err != nil {
+		c.loginFailed(string(p.Scheme), err)
+		return wire.ErrAuthFailed, !errors.Is(err, auth.ErrElsewhere)
+	}
+	return wire.OK, true
+}
+
+// identify returns the identities that credentials prove. A command of an operator needs none to become the superuser.
+func (c *Client) identify(scheme string, credentials []byte) ([]tree.Identity, error) {
+	if scheme == wire.SchemeOperator && c.command && c.May(auth.Manage) {
+		return []tree.Identity{tree.Super}, nil
+	}
+	return c.gate.providers.Identify(scheme, credentials, &c.from)
+}
+
+// SASL handles a sasl request. Like ZooKeeper, it does not answer a request without a token.
+func (c *Client) SASL(body []byte) (token []byte, code wire.ErrorCode, answered bool) {
+	var p wire.SASLToken
+	r := wire.NewReader(body)
+	p.Decode(&r)
+	if !r.OK() || p.Token == nil {
+		return nil, wire.ErrMarshalling, false
+	}
+	token, ids, err := c.gate.providers.RespondFrom(&c.sasl, p.Token, &c.from)
+	if err == nil {
+		err = c.add(ids)
+	}
+	switch {
+	case err == nil:
+		if len(ids) > 0 {
+			c.ReportPassword()
+		}
+		return token, wire.OK, true
+	case c.gate.providers.Requires("sasl"):
+		code = wire.ErrSessionClosedRequireSASLAuth
+	default:
+		code = wire.ErrAuthFailed
+	}
+	c.loginFailed("sasl", err)
+	return token, code, !errors.Is(err, sasl.ErrUndecided) // after a refusal, Java's client would try no other server
+}
+
+// countEnsemble counts requests with the name of an ensemble.
+func (g *Gate) countEnsemble(name []byte, err error) {
+	switch n := &g.log.Counters().Ensemble; {
+	case errors.Is(err, auth.ErrElsewhere):
+		n.Wrong.Add(1)
+	case err != nil: // the scheme is off
+	case len(name) == 0 || g.providers.AnyEnsemble():
+		n.Any.Add(1)
+	default:
+		n.Right.Add(1)
+	}
+}
+
+func (c *Client) loginFailed(scheme string, err error) {
+	c.Refuse(clientlog.LoginFailed, clientlog.Details{Cause: fmt.Errorf("%.20s: %w", scheme, err)})
+}
+
+// Certificate checks the certificate of a connection that From shows as encrypted. That may take long, so it needs no lock. Pass
+// the results to Certify.
+func (c *Client) Certificate() ([]tree.Identity, error) { return c.gate.providers.Secured(&c.from) }
+
+// Certify adds the identities from a certificate, and reports whether the client may stay.
+func (c *Client) Certify(ids []tree.Identity, err error) bool {
+	if err == nil {
+		err = c.add(ids)
+	}
+	if err != nil {
+		c.loginFailed("x509", err)
+	}
+	return err == nil
+}
+
+// Operate logs in a client without a session, unless scheme is empty, and returns an error unless it may manage the
+// cluster. It logs a refusal, unless probing is set.
+func (c *Client) Operate(scheme string, credentials []byte, probing bool) error {
+	if scheme != "" {
+		ids, err := c.gate.providers.Identify(scheme, credentials, &c.from)
+		if err == nil {
+			err = c.add(ids)
+		}
+		if err != nil {
+			c.loginFailed(scheme, err)
+			return fmt.Errorf("the login with the scheme %.20q failed", scheme)
+		}
+	}
+	refusal := c.gate.admit(auth.Manage, &c.from, c.list)
+	if refusal == nil {
+		return nil
+	}
+	if !probing {
+		_ = c.gate.logRefusal(refusal, c.remote)
+	}
+	return refusal
+}
+
+// ReportPassword logs a client that has logged in with another password than its user's current one.
+func (c *Client) ReportPassword() {
+	outdated, accepted := c.gate.providers.Policy().Passwords.Outdated(c.sasl.Conversation())
+	if !outdated {
+		return
+	}
+	message := "a client still uses an old password"
+	if !accepted {
+		message = "a client is connected with a password that is no longer valid, so it cannot log in again"
+	}
+	c.gate.log.Notify(clientlog.Notice{Message: message, Who: c.names()}, clientlog.Request{Client: c.remote})
+}

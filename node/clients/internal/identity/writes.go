@@ -1,0 +1,112 @@
+package identity
+
+import (
+	"bytes"
+
+	"github.com/zabkeeper/zabkeeper/internal/security/access"
+	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Super are the identities of transactions that the server makes for operators.
+var Super = tree.NewIdentities([]tree.Identity{tree.Super})
+
+// Forbidden is a write that the access rules refuse, in force or on trial, until it is answered.
+type Forbidden struct {
+	refusal   access.Refusal
+	op        wire.OpCode
+	step      int32 // the index of the refused operation in a multi
+	mayExist  bool  // see tree.Forbidden
+	auditName string
+}
+
+// Enforced reports whether the write must not be proposed. It is false for nil.
+func (f *Forbidden) Enforced() bool { return f != nil && !f.refusal.Trial }
+
+// Step returns the index of the refused operation in a multi.
+func (f *Forbidden) Step() int32 { return f.step }
+
+// MayExist reports whether the result depends on whether the znode exists.
+func (f *Forbidden) MayExist() bool { return f.mayExist }
+
+// CheckWrite returns nil unless the access rules object to a well-formed write, and something is left to decide. A refusal is reported
+// at once, unless it depends on whether the znode exists.
+func (c *Client) CheckWrite(code wire.OpCode, body []byte) *Forbidden {
+	guard := c.Guard()
+	if guard == nil {
+		return nil
+	}
+	op, _ := tree.OpFor(code)
+	if ManagesMembers(op, body) && c.May(auth.Manage) {
+		return nil
+	}
+	step := tree.CheckAccess(guard, code, body)
+	if step == nil {
+		return nil
+	}
+	f := &Forbidden{refusal: guard.Take(), op: code, step: step.Index, mayExist: step.MayExist, auditName: op.AuditName()}
+	if f.mayExist {
+		return f
+	}
+	c.reportRefusal(code.String(), f.refusal)
+	if f.refusal.Trial {
+		return nil
+	}
+	return f
+}
+
+// Resolve ends a forbidden write once all earlier requests are answered. found tells whether its znode was there. It reports
+// whether the client only learns that.
+func (c *Client) Resolve(f *Forbidden, found bool) (exists bool) {
+	if f.mayExist && found {
+		return true
+	}
+	if f.mayExist {
+		c.reportRefusal(f.op.String(), f.refusal)
+	}
+	if !f.refusal.Trial {
+		c.auditRefusal(f.auditName, f.refusal)
+	}
+	return false
+}
+
+// ReportLateRefusal reports a createIfNotExists to which the access rules object, because its znode was missing. It returns true if
+// the audit log needs no other entry for the transaction.
+func (c *Client) ReportLateRefusal(txn *tree.Transaction, res *tree.Result) (audited bool) {
+	refusal, found := txn.LateRefusal(c.Guard(), res)
+	if !found {
+		return false
+	}
+	c.reportRefusal(txn.Op.String(), refusal)
+	if !refusal.Trial {
+		c.auditRefusal(txn.Op.AuditName(), refusal)
+	}
+	return !refusal.Trial
+}
+
+// Sign gives a transaction the client's session and identities. Operators copy clusters and invite servers as the super user.
+func (c *Client) Sign(txn *tree.Transaction) {
+	txn.Session = c.reader.Session
+	txn.Identities = c.reader.Identities
+	if txn.Op == tree.OpMirror || (isInvitation(txn.Op, txn.Body) && c.May(auth.Manage)) {
+		txn.Identities = Super
+	}
+	if txn.Op == tree.OpReconfig && c.May(auth.Manage) {
+		txn.Settings = tree.SettingOperator
+	}
+}
+
+// ManagesMembers reports whether a write changes the members or invites a server.
+func ManagesMembers(op tree.Op, body []byte) bool {
+	return op == tree.OpReconfig || isInvitation(op, body)
+}
+
+// isInvitation reports whether a write creates the znode that permits a new server to join the cluster.
+func isInvitation(op tree.Op, body []byte) bool {
+	if op != tree.OpCreateTTL && op != tree.OpCreate2 {
+		return false
+	}
+	r := wire.NewReader(body)
+	return bytes.HasPrefix(r.Buffer(), []byte(tree.PathInvitations))
+}

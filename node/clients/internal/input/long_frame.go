@@ -1,0 +1,65 @@
+package input
+
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/budget"
+)
+
+// unauthenticatedBytesMax is the budget for long frames of clients that have not logged in yet. Only a Kerberos ticket needs it.
+const unauthenticatedBytesMax = 256 << 10
+
+// Budgets are the memory for frames that do not fit into an ordinary buffer. A client needs to send
+// only four bytes to make a claim, so those without a session or a required login must not compete
+// with the others (design note "Memory is counted or given back").
+type Budgets struct {
+	Admitted, Unauthenticated *budget.Budget
+}
+
+// NewBudgets returns budgets with this many bytes for the longest frames, and a third more for shorter ones that pass them.
+func NewBudgets(bytes int64) Budgets {
+	return Budgets{
+		Admitted:        budget.New(budget.Limits{MainBytes: bytes, ReserveBytes: bytes / 3}),
+		Unauthenticated: budget.New(budget.Limits{MainBytes: unauthenticatedBytesMax}),
+	}
+}
+
+// LongFrame is a connection's claim on a budget, from the first bytes of a long frame until it is handled.
+type LongFrame struct {
+	claim       *budget.Claim // nil if there is no such frame
+	budget      *budget.Budget
+	bytes       int
+	silentSince time.Duration // since when it has waited for its client to send or to read; 0 while it does not
+}
+
+// Begin claims the memory. wake is as for Budget.Claim.
+func (f *LongFrame) Begin(b *budget.Budget, bytes int, wake func()) {
+	*f = LongFrame{claim: b.Claim(bytes, wake), budget: b, bytes: bytes}
+}
+
+// Begun reports whether there is a claim.
+func (f *LongFrame) Begun() bool { return f.claim != nil }
+
+// Granted reports whether the rest of the frame may be received.
+func (f *LongFrame) Granted() bool { return f.claim.Granted() }
+
+// AwaitClient notes that the frame keeps its memory until the client does something.
+func (f *LongFrame) AwaitClient(now time.Duration) { f.silentSince = max(now, 1) }
+
+// Continue notes that it has.
+func (f *LongFrame) Continue() { f.silentSince = 0 }
+
+// Blocks returns the frame's length if others wait for its memory, and its client has been silent since before a time. Otherwise it
+// returns 0.
+func (f *LongFrame) Blocks(silentBefore time.Duration) int {
+	if f.silentSince > 0 && f.silentSince <= silentBefore && f.budget.Contended() {
+		return f.bytes
+	}
+	return 0
+}
+
+// End releases the claim.
+func (f *LongFrame) End() {
+	f.claim.Release()
+	*f = LongFrame{}
+}

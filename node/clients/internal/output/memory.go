@@ -1,0 +1,84 @@
+package output
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/budget"
+)
+
+// Memory counts the unread output of all connections.
+type Memory struct {
+	limit    int64
+	total    atomic.Int64
+	budget   *budget.Budget
+	overflow func()
+}
+
+// NewMemory returns the memory for this many bytes; 0 for no limit. Replies may take five eighths of it. turns is as in
+// budget.Limits.Claims. overflow is called, with any lock held, when the output grows beyond the limit.
+func NewMemory(limit int64, turns func() int, overflow func()) *Memory {
+	limits := budget.Limits{MainBytes: limit / 2, ReserveBytes: limit / 8, Claims: turns}
+	return &Memory{limit: limit, budget: budget.New(limits), overflow: overflow}
+}
+
+// Budget returns the budget in which long replies take turns.
+func (m *Memory) Budget() *budget.Budget { return m.budget }
+
+// Bytes returns the unread output.
+func (m *Memory) Bytes() int64 { return m.total.Load() }
+
+// Overflows reports whether that is beyond the limit.
+func (m *Memory) Overflows() bool { return m.limit > 0 && m.Bytes() > m.limit }
+
+// shareMax is the most that one connection is charged, besides one reply that has had its turn. It can have more, because reads between
+// two writes cannot wait. If the rest counted too, one slow client could make all others wait.
+func (m *Memory) shareMax() int64 { return m.limit / 8 }
+
+func (m *Memory) add(bytes int64) {
+	m.total.Add(bytes)
+	if bytes > 0 && m.Overflows() {
+		m.overflow()
+	}
+}
+
+// Shared is memory that several connections hold. It counts once, while any of them does.
+type Shared struct {
+	bytes   int64
+	isReply bool
+	holders atomic.Int32
+}
+
+// SharedReply returns the account of a reply's body.
+func SharedReply(bytes int) *Shared { return &Shared{bytes: int64(bytes), isReply: true} }
+
+// SharedEvents returns the account of events.
+func SharedEvents(bytes int64) *Shared { return &Shared{bytes: bytes} }
+
+// Held reports whether any connection holds the memory.
+func (s *Shared) Held() bool { return s.holders.Load() > 0 }
+
+func (m *Memory) addShared(s *Shared, sign int64) {
+	m.add(sign * s.bytes)
+	if s.isReply {
+		m.budget.Charge(budget.Main, sign*s.bytes)
+	}
+}
+
+// BufferBytesMax is the size of the largest buffer that is reused, and up to which output counts as small.
+const BufferBytesMax = 64 << 10
+
+const bufferBytes = 4 << 10
+
+var buffers = sync.Pool{New: func() any { b := make([]byte, 0, bufferBytes); return &b }}
+
+// TakeBuffer returns an empty buffer.
+func TakeBuffer() []byte { return (*buffers.Get().(*[]byte))[:0] }
+
+// Recycle takes back a buffer, which may be nil.
+func Recycle(b []byte) {
+	if b != nil && cap(b) <= BufferBytesMax {
+		b = b[:0]
+		buffers.Put(&b)
+	}
+}

@@ -1,0 +1,317 @@
+package output
+
+import (
+	"iter"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/budget"
+)
+
+// Output is what one client has not received yet: the piece that the socket has, further pieces, and the open buffer.
+type Output struct {
+	memory *Memory
+
+	sending   piece // its bytes are nil if the socket has nothing
+	pieces    []piece
+	buf       []byte
+	bufEvents int // how much of buf is events
+
+	closed  sizes // the sum of sending and pieces
+	sources atomic.Int32
+
+	sends      uint64 // pieces that were passed to the socket
+	progress   progress
+	progressAt time.Duration // when progress last changed
+
+	// longestInTurn is the longest reply from a turn of the budget, until all replies are sent. Even small buffers count then.
+	longestInTurn int
+
+	pool    budget.Pool
+	charged int64        // to that pool
+	counted atomic.Int64 // its own part of Memory.total
+	pinned  atomic.Int64 // the shared memory that it keeps alive
+}
+
+// sizes are numbers of bytes.
+type sizes struct {
+	length  int // what the client will get; for a Source, an estimate
+	replies int // the part of length that is replies
+	own     int // the memory that no other connection holds
+	events  int // the part of own that is events
+}
+
+func (s *sizes) add(other sizes, sign int) {
+	s.length += sign * other.length
+	s.replies += sign * other.replies
+	s.own += sign * other.own
+	s.events += sign * other.events
+}
+
+// piece is a closed buffer, the body of a shared reply, or a Source.
+type piece struct {
+	sizes
+	bytes  []byte
+	source Source
+	pins   []*Shared
+}
+
+// Source makes events, which are encoded only when the socket is writable.
+type Source interface {
+	// Next appends some events to an empty buffer, perhaps none, and reports whether they were the last.
+	Next(dst []byte) (events []byte, done bool)
+}
+
+// Init prepares an empty output.
+func (o *Output) Init(m *Memory) { o.memory = m }
+
+// Len returns the bytes that the socket has not accepted yet.
+func (o *Output) Len() int { return o.closed.length + len(o.buf) }
+
+// ReplyBytes returns the part of Len that is replies.
+func (o *Output) ReplyBytes() int { return o.closed.replies + len(o.buf) - o.bufEvents }
+
+// Memory returns the bytes that the output keeps alive, as of the last Count.
+func (o *Output) Memory() int64 { return o.counted.Load() + o.pinned.Load() }
+
+// Write adds the answer to a four-letter word or to a connect request.
+func (o *Output) Write(b []byte) {
+	o.open()
+	o.buf = append(o.buf, b...)
+}
+
+// AddEvents adds the frames of events. It starts a new buffer rather than enlarge a long one. Many clients can get the same events,
+// and the event loop would have to copy all their buffers at once.
+func (o *Output) AddEvents(frames []byte) {
+	if len(o.buf)+len(frames) > BufferBytesMax {
+		o.closeBuffer()
+	}
+	o.Write(frames)
+	o.bufEvents += len(frames)
+}
+
+// AddSource adds events of about this length. They keep the shared memory alive, or else as much memory of their own if that is nil.
+func (o *Output) AddSource(s Source, length int, shared *Shared) {
+	p := piece{sizes: sizes{length: length}, source: s}
+	if shared == nil {
+		p.own, p.events = length, length
+	} else {
+		o.pin(&p, shared)
+	}
+	o.sources.Add(1)
+	o.push(p)
+}
+
+// HasSources reports whether a Source waits in the output.
+func (o *Output) HasSources() bool { return o.sources.Load() > 0 }
+
+// Sources returns the waiting sources, each with a function that makes it keep further shared memory alive.
+func (o *Output) Sources() iter.Seq2[Source, func(*Shared)] {
+	return func(yield func(Source, func(*Shared)) bool) {
+		for i := range o.pieces {
+			p := &o.pieces[i]
+			if p.source != nil && !yield(p.source, func(s *Shared) { o.pin(p, s) }) {
+				return
+			}
+		}
+	}
+}
+
+func (o *Output) open() {
+	if o.buf == nil {
+		o.buf = TakeBuffer()
+	}
+}
+
+func (o *Output) push(p piece) {
+	o.closeBuffer()
+	o.pieces = append(o.pieces, p)
+	o.closed.add(p.sizes, 1)
+}
+
+func (o *Output) closeBuffer() {
+	if len(o.buf) > 0 {
+		o.pieces = append(o.pieces, o.takeBuffer())
+	}
+}
+
+// takeBuffer turns the open buffer into a piece.
+func (o *Output) takeBuffer() piece {
+	n := len(o.buf)
+	p := piece{sizes: sizes{length: n, replies: n - o.bufEvents, own: n, events: o.bufEvents}, bytes: o.buf}
+	o.closed.add(p.sizes, 1)
+	o.buf = nil
+	o.bufEvents = 0
+	return p
+}
+
+// pop removes the first piece, but not its sizes.
+func (o *Output) pop() piece {
+	p := o.pieces[0]
+	o.pieces[0] = piece{}
+	o.pieces = o.pieces[1:]
+	return p
+}
+
+// forget releases what a piece has counted and pinned.
+func (o *Output) forget(p piece) {
+	o.closed.add(p.sizes, -1)
+	if p.source != nil {
+		o.sources.Add(-1)
+	}
+	for _, s := range p.pins {
+		o.pinned.Add(-s.bytes)
+		if s.holders.Add(-1) == 0 {
+			o.memory.addShared(s, -1)
+		}
+	}
+}
+
+func (o *Output) pin(p *piece, s *Shared) {
+	p.pins = append(p.pins, s)
+	o.pinned.Add(s.bytes)
+	if s.holders.Add(1) == 1 {
+		o.memory.addShared(s, 1)
+	}
+}
+
+// SourceIsNext reports whether Next must encode events.
+func (o *Output) SourceIsNext() bool { return len(o.pieces) > 0 && o.pieces[0].source != nil }
+
+// Next returns the next bytes for the socket, which a Source may leave empty. Call it only if Len is positive, and then call Accepted
+// until the socket has taken all of them.
+func (o *Output) Next() []byte {
+	switch {
+	case o.SourceIsNext():
+		b, done := o.pieces[0].source.Next(slices.Grow(TakeBuffer(), BufferBytesMax))
+		if done {
+			o.forget(o.pop())
+		}
+		o.sending = piece{sizes: sizes{length: len(b), own: len(b), events: len(b)}, bytes: b}
+		o.closed.add(o.sending.sizes, 1)
+	case len(o.pieces) > 0:
+		o.sending = o.pop()
+	default:
+		o.sending = o.takeBuffer()
+	}
+	if len(o.sending.bytes) > 0 {
+		o.sends++
+	}
+	return o.sending.bytes
+}
+
+// PutFirst inserts frames before the result of Next, and returns the new result. It cannot if that is the shared body of a reply.
+func (o *Output) PutFirst(frames []byte) (next []byte, inserted bool) {
+	p := &o.sending
+	if p.pins != nil {
+		return p.bytes, false
+	}
+	more := sizes{length: len(frames), own: len(frames), events: len(frames)}
+	p.add(more, 1)
+	o.closed.add(more, 1)
+	p.bytes = slices.Insert(p.bytes, 0, frames...)
+	return p.bytes, true
+}
+
+// Sending reports whether the socket has bytes from Next. That ends early if the output is dropped.
+func (o *Output) Sending() bool { return o.sending.bytes != nil }
+
+// Accepted notes that the socket has taken the first n bytes from Next at once, and reports whether those were all.
+func (o *Output) Accepted(n int) (all bool) {
+	p := &o.sending
+	if n < p.length {
+		taken := sizes{length: n, replies: max(0, p.replies-(p.length-n))}
+		p.add(taken, -1)
+		o.closed.add(taken, -1)
+		return false
+	}
+	if p.pins == nil {
+		Recycle(p.bytes)
+	}
+	o.AcceptedRest()
+	return true
+}
+
+// AcceptedRest notes that the socket has taken the rest of the bytes from Next.
+func (o *Output) AcceptedRest() {
+	o.forget(o.sending)
+	o.sending = piece{}
+}
+
+// Stalled returns for how long its calls have seen the client read nothing. inSocket is what the socket has yet to deliver.
+func (o *Output) Stalled(inSocket int, now time.Duration) time.Duration {
+	if seen := (progress{o.sends, inSocket}); seen != o.progress || !o.Sending() {
+		o.progress = seen
+		o.progressAt = now
+	}
+	return now - o.progressAt
+}
+
+// progress changes whenever a client reads.
+type progress struct {
+	sends    uint64
+	inSocket int
+}
+
+// Drop discards everything.
+func (o *Output) Drop() {
+	o.AcceptedRest()
+	for len(o.pieces) > 0 {
+		o.forget(o.pop())
+	}
+	o.buf = nil
+	o.bufEvents = 0
+	o.Count()
+}
+
+// ChargeTo notes that a turn from this pool has added a reply of this length.
+func (o *Output) ChargeTo(pool budget.Pool, replyBytes int) {
+	o.moveTo(pool)
+	o.longestInTurn = max(o.longestInTurn, replyBytes)
+}
+
+func (o *Output) moveTo(pool budget.Pool) {
+	if pool != o.pool {
+		o.charge(0)
+		o.pool = pool
+	}
+}
+
+// IsLarge reports whether additions need a Count at once. Otherwise one before each send is enough.
+func (o *Output) IsLarge() bool { return o.Len() > BufferBytesMax }
+
+// Count updates the Memory and its budget.
+func (o *Output) Count() {
+	own := o.closed.own + cap(o.buf)
+	if o.sending.pins == nil {
+		own += cap(o.sending.bytes) - len(o.sending.bytes)
+	}
+	if o.longestInTurn > 0 && o.ReplyBytes() == 0 {
+		o.moveTo(budget.Main)
+		o.longestInTurn = 0
+	}
+	hadTurn := o.longestInTurn > 0
+	if own <= BufferBytesMax && !hadTurn {
+		own = 0
+	}
+	counted := o.counted.Load()
+	if own == 0 && counted == 0 {
+		return // the usual case
+	}
+	o.counted.Store(int64(own))
+	o.memory.add(int64(own) - counted)
+
+	replies := max(0, own-o.closed.events-o.bufEvents)
+	if !hadTurn {
+		replies = min(replies, o.ReplyBytes()) // the free space of a watcher's buffers is no reason for others to wait
+	}
+	o.charge(min(int64(replies), int64(o.longestInTurn)+o.memory.shareMax()))
+}
+
+func (o *Output) charge(bytes int64) {
+	if bytes != o.charged {
+		o.memory.budget.Charge(o.pool, bytes-o.charged)
+		o.charged = bytes
+	}
+}

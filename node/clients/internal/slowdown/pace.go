@@ -1,0 +1,187 @@
+package slowdown
+
+import (
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/identity"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Pace says how a connection is slowed.
+type Pace struct {
+	table *Table
+	who   *identity.Client
+	now   func() time.Duration
+
+	// slowdown is the strictest one that matches the client; nil for none. It was chosen from the list chosenFrom, when the
+	// client had identityCount identities, and is chosen again if either changes.
+	slowdown      *slowdown
+	chosenFrom    *[]*slowdown
+	identityCount int
+	// changedAt is when slowdown last changed. Requests that had arrived by then may have waited for a slowdown.
+	changedAt time.Duration
+
+	due   time.Duration // when the next request may pass; 0 if it has not been given a turn yet
+	until time.Duration // when to look again, if the current step waits
+
+	// confirmedAt is when the client last asked the leader to confirm a lease; 0 if it never has.
+	confirmedAt time.Duration
+	// exempted counts the requests that have passed for the sake of a lease since exemptedSince.
+	exempted      int
+	exemptedSince time.Duration
+	// restoring is how many further requests pass, because the client continues a session and must restore its logins and watches.
+	restoring int
+}
+
+// A holder of a lock asks the leader eight times in a session timeout whether it still has it, and
+// gives the lock up if the answers are late
+// (design note "The leader confirms that a lock is still held"). So such a confirmation never
+// waits. When the next one is overdue, it is probably behind other requests of the connection, so
+// these pass, too. The times are in 32nds of the timeout.
+const (
+	confirmationPeriod  = 4
+	confirmationOverdue = 5
+	confirmationGivenUp = 7
+	// exemptedMax limits the requests that pass in this way in one period.
+	exemptedMax = 256
+	// restoringMax is enough for a login, the probe for extensions, and the watches.
+	restoringMax = 8
+)
+
+// NewPace returns the pace of a client.
+func NewPace(table *Table, who *identity.Client, now func() time.Duration) Pace {
+	return Pace{table: table, who: who, now: now}
+}
+
+// Until returns when to ask again after a delay.
+func (p *Pace) Until() time.Duration { return p.until }
+
+// Slowed reports whether a slowdown held at the last request, and when that last changed.
+func (p *Pace) Slowed() (slowed bool, changedAt time.Duration) { return p.slowdown != nil, p.changedAt }
+
+// DelaysRequest reports whether a request, which has at least a header, must wait. A long one has had its turn in DelaysLongFrame.
+func (p *Pace) DelaysRequest(request []byte, long bool, timeoutMs int32) bool {
+	op := pipeline.OpOf(request)
+	confirms := isConfirmation(op, request[wire.RequestHeaderBytes:])
+	if confirms {
+		p.confirmedAt = p.now()
+	}
+	if long {
+		return false
+	}
+	return p.waitsForTurn(op == wire.OpPing || op == wire.OpCloseSession, confirms, timeoutMs)
+}
+
+// IgnoresReads reports whether DelaysRequest need not see a plain read, because nobody is slowed and a read changes nothing here.
+func (p *Pace) IgnoresReads() bool {
+	return p.table.list.Load() == nil && p.chosenFrom == nil && p.restoring == 0
+}
+
+// DelaysLongFrame is DelaysRequest for a request that has yet to claim its memory. It waits now, because later it would
+// keep that memory from clients that are not slowed.
+func (p *Pace) DelaysLongFrame(timeoutMs int32) bool { return p.waitsForTurn(false, false, timeoutMs) }
+
+// DelaysNewSession is DelaysRequest for the request for a new session.
+func (p *Pace) DelaysNewSession(timeoutMs int32) bool {
+	return p.choose() != nil && p.awaitTurn(timeoutMs)
+}
+
+// Restore lets the first requests of a client pass that continues its session.
+func (p *Pace) Restore() { p.restoring = restoringMax }
+
+// waitsForTurn applies the slowdown to a request. neverSlowed is set for the kinds of request that always pass, and confirms
+// if it confirms a lease.
+func (p *Pace) waitsForTurn(neverSlowed, confirms bool, timeoutMs int32) bool {
+	if p.restoring > 0 {
+		p.restoring--
+		return false
+	}
+	if p.choose() == nil || neverSlowed {
+		return false
+	}
+
+	now := p.now()
+	unit := time.Duration(timeoutMs) * time.Millisecond / 32
+	if now-p.exemptedSince >= confirmationPeriod*unit {
+		p.exemptedSince = now
+		p.exempted = 0
+	}
+	holdsLease := p.confirmedAt != 0 && now < p.confirmedAt+confirmationGivenUp*unit
+	overdueAt := p.confirmedAt + confirmationOverdue*unit
+	exempt := confirms || (holdsLease && now >= overdueAt)
+	if exempt && p.exempted < exemptedMax {
+		p.exempted++
+		return false
+	}
+	waits := p.awaitTurn(timeoutMs)
+	if waits && holdsLease && now < overdueAt {
+		p.until = min(p.until, overdueAt)
+	}
+	return waits
+}
+
+// isConfirmation reports whether a request is one that client.Confirm sends: a linearizable exists without a watch, or a multi with
+// one check.
+func isConfirmation(op wire.OpCode, body []byte) bool {
+	switch op {
+	case wire.OpLinearizable:
+		r := wire.NewReader(body)
+		inner := wire.OpCode(r.Int())
+		var exists wire.PathWatchRequest
+		exists.Decode(&r)
+		return r.OK() && inner == wire.OpExists && !exists.Watch
+	case wire.OpMulti:
+		m := wire.NewMultiReader(body)
+		if first, _ := m.Next(); first != wire.OpCheck {
+			return false
+		}
+		var check wire.PathVersionRequest
+		check.Decode(&m.Reader)
+		_, more := m.Next()
+		return m.OK() && !more
+	}
+	return false
+}
+
+// awaitTurn takes a turn at the connection's slowdown, unless it has one. If the turn has not come, it sets p.until and returns
+// true. No turn is more than a fifth of the session's timeout away.
+func (p *Pace) awaitTurn(timeoutMs int32) (waits bool) {
+	now := p.now()
+	if p.due == 0 {
+		latest := now + time.Duration(timeoutMs)*time.Millisecond/5
+		p.due = p.table.takeTurn(p.slowdown, now, latest)
+	}
+	if now >= p.due {
+		p.due = 0
+		return false
+	}
+	p.until = p.due
+	return true
+}
+
+// choose returns the slowdown that holds for the client; nil for none.
+func (p *Pace) choose() *slowdown {
+	list := p.table.list.Load()
+	if list == p.chosenFrom && len(p.who.List()) == p.identityCount {
+		return p.slowdown
+	}
+	p.chosenFrom = list
+	p.identityCount = len(p.who.List())
+	var strictest *slowdown
+	if list != nil && !p.who.From().Internal {
+		client := tree.ClientOf(p.who.List())
+		for _, d := range *list {
+			if d.Matches(client) && (strictest == nil || d.Rate < strictest.Rate) {
+				strictest = d
+			}
+		}
+	}
+	if strictest != p.slowdown {
+		p.changedAt = p.now()
+		p.slowdown = strictest
+		p.due = 0
+	}
+	return p.slowdown
+}

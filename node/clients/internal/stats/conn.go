@@ -1,0 +1,155 @@
+package stats
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/identity"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/internal/counters"
+	"github.com/zabkeeper/zabkeeper/node/latency"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Latest is what the four-letter words report about a connection.
+type Latest struct {
+	Traffic      Traffic
+	LastOp       wire.OpCode
+	LastXid      int32
+	LastZxid     zxid.Zxid
+	LastResponse time.Duration // of the server's clock
+	LastLatency  time.Duration
+	Latency      latency.Sum
+}
+
+// Conn counts the traffic of one connection.
+type Conn struct {
+	counters *counters.Counters
+	sampler  *Sampler
+	who      *identity.Client
+	latest   Latest
+
+	// The reads that the shared counters do not have yet.
+	readLatency latency.Sum
+	readBytes   counters.Tally
+
+	random uint64 // the state of the connection's sequence of random numbers
+
+	// client is shared by the connection's samples. It was made when the connection had identityCount identities.
+	client        *tree.Client
+	identityCount int
+}
+
+// NewConn returns the statistics of the connection with this number.
+func NewConn(id uint64, who *identity.Client, c *counters.Counters, sampler *Sampler) Conn {
+	return Conn{counters: c, sampler: sampler, who: who, readBytes: counters.NewReadTally(&c.Namespaces), random: id * 0xd1b54a32d192ed03}
+}
+
+// Latest returns the connection's own figures.
+func (c *Conn) Latest() Latest { return c.latest }
+
+// AddTo adds its traffic to a sum.
+func (c *Conn) AddTo(sum *Traffic) { sum.add(&c.latest.Traffic) }
+
+// Word counts a four-letter word.
+func (c *Conn) Word() { c.latest.Traffic.Received++ }
+
+// Connect counts a connect request, and its answer of this length.
+func (c *Conn) Connect(answerBytes int, now time.Duration) {
+	c.latest.Traffic.Received++
+	c.latest.Traffic.addReply(answerBytes, int64(now))
+}
+
+// Request counts a request with a complete header.
+func (c *Conn) Request(payload []byte) {
+	op := pipeline.OpOf(payload)
+	size := wire.FrameHeaderBytes + len(payload)
+	c.latest.Traffic.Received++
+	c.latest.Traffic.BytesReceived += uint64(size)
+	sampled := c.shouldSample(requestWeight + size)
+	if op == wire.OpPing {
+		return
+	}
+	c.latest.LastXid = pipeline.XidOf(payload)
+	if sampled {
+		path := pipeline.PathOf(op, payload[wire.RequestHeaderBytes:])
+		c.sample(path, sample{bytes: uint32(size), request: true, write: op.Class() == wire.ClassWrite})
+	}
+}
+
+// Reply counts a reply of this many bytes, and returns how long its request took.
+func (c *Conn) Reply(r *pipeline.Request, z zxid.Zxid, bytes int, now time.Duration) time.Duration {
+	took := now - r.At
+	c.latest.Traffic.addReply(bytes, int64(now))
+	sampled := c.shouldSample(bytes)
+	if sampled && r.Op != wire.OpPing {
+		c.sample(pipeline.PathOf(r.Op, r.Body), sample{bytes: uint32(bytes)})
+	}
+	c.latest.LastOp = r.Op
+	c.latest.LastZxid = z
+	c.latest.LastLatency = took
+	c.latest.LastResponse = now
+	c.latest.Latency.Add(took)
+	return took
+}
+
+// ReadTook counts the latency of a request that was no transaction.
+func (c *Conn) ReadTook(took time.Duration) { c.readLatency.Add(took) }
+
+// ReadBytes counts the result of a read for its namespace.
+func (c *Conn) ReadBytes(path []byte, bytes int) { c.readBytes.Add(path, bytes) }
+
+// Event counts a single watch event.
+func (c *Conn) Event(path string, bytes int) {
+	sampled := c.shouldSample(bytes)
+	if sampled {
+		c.sample([]byte(path), sample{bytes: uint32(bytes)})
+	}
+	c.Events(1, bytes)
+}
+
+// Events counts a series of them.
+func (c *Conn) Events(count, bytes int) {
+	c.counters.WatchBytes.Add(uint64(bytes))
+	c.latest.Traffic.Sent += uint64(count)
+	c.latest.Traffic.BytesSent += uint64(bytes)
+}
+
+// Report adds the connection's reads to the shared counters.
+func (c *Conn) Report() {
+	if c.readLatency.Count > 0 {
+		c.counters.Reads.Merge(c.readLatency)
+		c.readLatency = latency.Sum{}
+	}
+	c.readBytes.Flush()
+}
+
+// shouldSample decides whether a frame of this weight is in the sample. It runs for every frame.
+func (c *Conn) shouldSample(weight int) bool {
+	c.random += 0x9e3779b97f4a7c15 // multiples of the golden ratio are spread evenly
+	return uint64(weight)<<randomBits >= c.currentRandom()*c.sampler.threshold.Load()
+}
+
+// currentRandom returns a number from 1 to 1<<randomBits.
+func (c *Conn) currentRandom() uint64 { return c.random>>(64-randomBits) + 1 }
+
+// sample adds a frame that shouldSample has chosen.
+func (c *Conn) sample(path []byte, s sample) {
+	if len(path) > samplePathBytesMax {
+		path = path[:max(1, bytes.LastIndexByte(path[:samplePathBytesMax+1], '/'))]
+	}
+	if ids := c.who.List(); c.identityCount != len(ids) {
+		client := tree.ClientOf(ids)
+		client.Identities = slices.Clone(client.Identities[:min(len(client.Identities), identitiesShownMax)])
+		c.client = &client
+		c.identityCount = len(ids)
+	}
+	s.session = c.who.Session()
+	s.client = c.client
+	s.path = string(path)
+	s.priority = (s.weight() << randomBits) / c.currentRandom()
+	c.sampler.add(s)
+}

@@ -1,0 +1,160 @@
+// Package watches sets and drops the watches of a connection, within the server's limit for their memory.
+//
+// Libraries take an error for a watch as final: a cache or an election that gets one stops until
+// its client reconnects. So at the limit, a server refuses only what has no other bound, ever more
+// watches on znodes that do not exist, and it makes that client reconnect when memory is free
+// again. For all other watches, it disconnects the largest watchers
+// (design note "Refusals suit the client libraries").
+//
+// Contract. The package locks the registry of watches itself. Unless a method says otherwise, the caller has locked the state for
+// reading, and guards the Watcher with the lock of its identity.
+package watches
+
+import (
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/clients/internal/identity"
+	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Limit is the limit for the watches of all connections.
+type Limit struct {
+	state    *state.Shared
+	bytesMax int64 // 0 for none
+	overflow func()
+}
+
+// NewLimit returns a limit. overflow is called, with locks held, when the watches are so far beyond it that clients must leave.
+func NewLimit(shared *state.Shared, bytesMax int64, overflow func()) *Limit {
+	return &Limit{shared, bytesMax, overflow}
+}
+
+// ResumeBytes returns the bytes below which watches are accepted again. The gap to the limit keeps the watches that fire from
+// counting as freed memory.
+func (l *Limit) ResumeBytes() int64 { return l.bytesMax - l.bytesMax/16 }
+
+// Overflows reports whether watches of this size are so far beyond their limit that clients must leave. The margin leaves space
+// for the clients that move here when another server fails.
+func (l *Limit) Overflows(bytes int64) bool { return l.bytesMax > 0 && bytes > l.bytesMax+l.bytesMax/2 }
+
+// Watcher is the owner of one connection's watches.
+type Watcher struct {
+	limit *Limit
+	id    tree.WatcherID
+	who   *identity.Client
+
+	// peak is the most that its watches have taken. It may always return to that, because watches that fire are set again.
+	peak int64
+	// borrowed is by how much it has raised peak since the watches were last below their limit; at most borrowedBytesMax.
+	borrowed int64
+}
+
+// borrowedBytesMax is enough for the recipes that a client starts while the watches are at their limit: about 25 watches.
+const borrowedBytesMax = 4 << 10
+
+// NewWatcher returns the watcher of a connection.
+func NewWatcher(limit *Limit, id tree.WatcherID, who *identity.Client) Watcher {
+	return Watcher{limit: limit, id: id, who: who}
+}
+
+// Peak returns the most memory that its watches have taken.
+func (w *Watcher) Peak() int64 { return w.peak }
+
+// Add sets the watch of a read, or reports that it is refused.
+func (w *Watcher) Add(res *tree.ReadResult) (added bool) {
+	limit := w.limit
+	limit.state.Watches.Lock()
+	defer limit.state.Watches.Unlock()
+	registry := limit.state.Current().Watches
+	if registry.Admits(w.id, res.Watch, res.Path, limit.bytesMax) {
+		if registry.Bytes() < limit.ResumeBytes() {
+			w.borrowed = 0
+		}
+	} else if res.Err == wire.ErrNoNode {
+		_, own := registry.Of(w.id)
+		beyondPeak := max(0, own+tree.WatchBytes(len(res.Path))-w.peak)
+		if w.borrowed+beyondPeak > borrowedBytesMax {
+			w.who.Refuse(clientlog.WatchesFull, clientlog.Details{Limit: limit.bytesMax})
+			return false
+		}
+		w.borrowed += beyondPeak
+	}
+	registry.Add(w.id, res.Watch, res.Path)
+	w.count(registry)
+	return true
+}
+
+// Request carries out an operation on watches, and appends the body of its reply. Events that a renewal finds go to sink.
+func (w *Watcher) Request(op wire.OpCode, body []byte, sink tree.EventSink, dst []byte) ([]byte, wire.ErrorCode) {
+	shared := w.limit.state
+	shared.Watches.Lock()
+	defer shared.Watches.Unlock()
+	current := shared.Current()
+	dst, code := current.Tree.WatchRequest(current.Watches, w.id, op, body, sink, dst)
+	w.count(current.Watches)
+	return dst, code
+}
+
+// Continue sets the watches that another connection of the session had, and returns the events that they have got since.
+func (w *Watcher) Continue(req *wire.SetWatches) *tree.MissedEvents {
+	shared := w.limit.state
+	shared.Watches.Lock()
+	defer shared.Watches.Unlock()
+	current := shared.Current()
+	missed := current.Tree.ContinueWatches(current.Watches, w.id, req)
+	w.count(current.Watches)
+	return missed
+}
+
+// count must be called when the watches change. They are locked.
+func (w *Watcher) count(registry *tree.WatchRegistry) {
+	_, own := registry.Of(w.id)
+	w.peak = max(w.peak, own)
+	if w.limit.Overflows(registry.Bytes()) {
+		w.limit.overflow()
+	}
+}
+
+// renewalBytesFree is the memory up to which the watches of a request are added without a check. Java clients stay below it with each
+// of their requests.
+const renewalBytesFree = 4 << 20
+
+// RefusesRenewal reports whether a setWatches would add so many watches that its client would be disconnected for them anyway. One
+// request can be several times the limit.
+func (w *Watcher) RefusesRenewal(op wire.OpCode, body []byte) bool {
+	var req wire.SetWatches
+	r := wire.NewReader(body)
+	if op == wire.OpSetWatches {
+		req.Decode(&r)
+	} else {
+		req.DecodePersistent(&r)
+	}
+	count := req.Data.Len() + req.Exist.Len() + req.Child.Len() + req.Persistent.Len() + req.Recursive.Len()
+	bytes := int64(count)*tree.WatchBytes(0) + int64(len(body))
+	if !r.OK() || bytes <= renewalBytesFree {
+		return false
+	}
+	shared := w.limit.state
+	shared.Watches.Lock()
+	used := shared.Current().Watches.Bytes()
+	shared.Watches.Unlock()
+	if !w.limit.Overflows(max(used, bytes)) { // not their sum, because other clients may watch the same paths
+		return false
+	}
+	w.who.Refuse(clientlog.RenewalTooLarge, clientlog.Details{Size: bytes, Limit: w.limit.bytesMax})
+	return true
+}
+
+// DropAll removes the watches of a connection that has ended. The caller holds no lock. The locks are released in between, so that other
+// clients need not wait until a million watches are removed.
+func (w *Watcher) DropAll() {
+	shared := w.limit.state
+	for more := true; more; {
+		shared.RLock()
+		shared.Watches.Lock()
+		more = shared.Current().Watches.RemoveSome(w.id)
+		shared.Watches.Unlock()
+		shared.RUnlock()
+	}
+}

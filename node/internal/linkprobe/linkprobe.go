@@ -1,0 +1,125 @@
+// Package linkprobe has what a leader knows about the links that its successor would need, and
+// decides when to try each of them (design note "The next election is tried in advance").
+//
+// Contract: it is pure, and only the event loop uses it. A link has at most one trial at a time.
+// It counts as good unless its last trial has named an obstacle.
+package linkprobe
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// The times between the beginnings of two trials of a link.
+const (
+	goodEvery    clock.Millis = 55_000 // the caller adds a few seconds
+	blockedEvery clock.Millis = 9_000
+	demandEvery  clock.Millis = 500 // any client can demand trials
+)
+
+// obstaclesShown keeps the description short in a large cluster.
+const obstaclesShown = 2
+
+// Pair is a voter, and another one to whose leader_port it may have to connect.
+type Pair struct{ Follower, Candidate zxid.ServerID }
+
+// Link is what is known about a Pair.
+type Link struct {
+	Pair
+	obstacle  string
+	began     clock.Millis // the last trial
+	running   bool
+	demanded  bool // a caller waits for a trial that has not begun
+	answering bool // a caller waits for the running trial
+}
+
+// Finish ends the trial that Links.Begin has begun. obstacle is "" if the follower has connected,
+// or could not be asked.
+func (l *Link) Finish(obstacle string) {
+	l.obstacle = obstacle
+	l.running = false
+	l.answering = false
+}
+
+// Blocked reports whether the last trial has failed.
+func (l *Link) Blocked() bool { return l.obstacle != "" }
+
+// Pending reports whether the link is new, or its result older than the last Links.Demand.
+func (l *Link) Pending() bool { return l.demanded || l.answering }
+
+func (l *Link) interval() clock.Millis {
+	switch {
+	case l.demanded:
+		return demandEvery
+	case l.Blocked():
+		return blockedEvery
+	}
+	return goodEvery
+}
+
+// Links has the links among a leader's voters. The zero value has none.
+type Links struct {
+	now    clock.Millis
+	epoch  zxid.Epoch
+	all    []*Link
+	byPair map[Pair]*Link
+}
+
+// Update sets the time, and the pairs that matter now. It forgets other pairs and epochs, along with
+// their running trials, so a server is not blamed for having been down.
+func (s *Links) Update(now clock.Millis, epoch zxid.Epoch, pairs []Pair) {
+	old := *s
+	*s = Links{now: now, epoch: epoch, byPair: map[Pair]*Link{}}
+	for _, pair := range pairs {
+		l := old.byPair[pair]
+		if l == nil || epoch != old.epoch {
+			l = &Link{Pair: pair, began: now - demandEvery, demanded: true}
+		}
+		s.all = append(s.all, l)
+		s.byPair[pair] = l
+	}
+}
+
+// Of returns a link, or nil if the last Update did not have it.
+func (s *Links) Of(follower, candidate zxid.ServerID) *Link {
+	return s.byPair[Pair{follower, candidate}]
+}
+
+// Demand asks for a new trial of every link.
+func (s *Links) Demand() {
+	for _, l := range s.all {
+		l.demanded = true
+	}
+}
+
+// Begin returns the links that the caller must try now, and then Finish.
+func (s *Links) Begin() (due []*Link) {
+	for _, l := range s.all {
+		if l.running || s.now-l.began < l.interval() {
+			continue
+		}
+		l.began = s.now
+		l.running = true
+		l.answering = l.demanded
+		l.demanded = false
+		due = append(due, l)
+	}
+	return due
+}
+
+// Obstacles describes the blocked links; "" for none.
+func (s *Links) Obstacles() string {
+	var texts []string
+	for _, l := range s.all {
+		if l.Blocked() {
+			texts = append(texts, fmt.Sprintf("server %d cannot connect to the leader_port of server %d %s", l.Follower, l.Candidate, l.obstacle))
+		}
+	}
+	if len(texts) > obstaclesShown {
+		texts = append(texts[:obstaclesShown], fmt.Sprintf("%d such connections fail in all", len(texts)))
+	}
+	return strings.Join(texts, "; ")
+}

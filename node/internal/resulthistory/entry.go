@@ -1,0 +1,88 @@
+package resulthistory
+
+import (
+	"encoding/binary"
+
+	"github.com/zabkeeper/zabkeeper/internal/sidecar/resume"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Every server adds an entry for every write, and hardly any is read. So an entry is written in place, and leaves all that can wait to its
+// reader. It has a head with these offsets, the writer's identities, the request, and the body of the reply.
+const (
+	atPreviousZxid = 0
+	atPrevious     = 8
+	atCode         = 16
+	atReplyBytes   = 20
+	atWriterBytes  = 24
+	atRequestBytes = 26
+	atOp           = 27
+	headBytes      = 28
+)
+
+// An entry that does not copy its request has the request's fingerprint instead, and no operation.
+const (
+	requestBytesMax         = 255
+	fingerprinted   tree.Op = 0
+)
+
+// stepBytesMax is more than the reply to one operation needs besides its path, also in a multi.
+const stepBytesMax = wire.StatBytes + 20
+
+var order = binary.LittleEndian
+
+// keep adds the entry for one of writes.
+func (h *History) keep(s *session, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
+	op, request := txn.Op, txn.Body
+	if len(request) > h.requestBytesMax {
+		request = wire.AppendLong(h.fingerprint[:0], resume.Fingerprint(writes[op], request))
+		op = fingerprinted
+	}
+	writer := txn.Identities.Encoded()
+	replyAt := headBytes + len(writer) + len(request)
+	room := replyAt + stepBytesMax + len(res.Path)
+	for i := range res.Multi {
+		room += stepBytesMax + len(res.Multi[i].Path)
+	}
+	if room > h.entryBytesMax || len(writer) > tree.IdentitiesBytesMax {
+		s.lastWrite = link{zxid: z, at: notKept}
+		return
+	}
+	if room > len(h.ring)-h.next {
+		h.lap += int64(len(h.ring))
+		h.next = 0
+	}
+
+	entry := h.ring[h.next:][:replyAt]
+	head := (*[headBytes]byte)(entry)
+	order.PutUint64(head[atPreviousZxid:], uint64(s.lastWrite.zxid))
+	order.PutUint64(head[atPrevious:], uint64(s.lastWrite.at))
+	order.PutUint32(head[atCode:], uint32(res.Err))
+	order.PutUint16(head[atWriterBytes:], uint16(len(writer)))
+	head[atRequestBytes] = byte(len(request))
+	head[atOp] = byte(op)
+	s.lastWrite = link{zxid: z, at: h.end()}
+	copy(entry[headBytes:], writer)
+	copy(entry[headBytes+len(writer):], request)
+	entry = res.AppendReply(entry, writes[txn.Op])
+	order.PutUint32(head[atReplyBytes:], uint32(len(entry)-replyAt))
+	h.next += len(entry)
+}
+
+// read decodes an entry that is still in the ring.
+func (h *History) read(l link) (r Receipt, previous link) {
+	head := h.ring[l.at%int64(len(h.ring)):]
+	requestAt := headBytes + int(order.Uint16(head[atWriterBytes:]))
+	replyAt := requestAt + int(head[atRequestBytes])
+	r = Receipt{
+		zxid:    l.zxid,
+		op:      tree.Op(head[atOp]),
+		code:    wire.ErrorCode(order.Uint32(head[atCode:])),
+		writer:  head[headBytes:requestAt],
+		request: head[requestAt:replyAt],
+		reply:   head[replyAt:][:order.Uint32(head[atReplyBytes:])],
+	}
+	return r, link{zxid: zxid.Zxid(order.Uint64(head[atPreviousZxid:])), at: int64(order.Uint64(head[atPrevious:]))}
+}

@@ -1,0 +1,88 @@
+package resulthistory
+
+import (
+	"bytes"
+	"net/netip"
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/sidecar/resume"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Receipt is the result of a write.
+type Receipt struct {
+	zxid    zxid.Zxid
+	op      tree.Op // or fingerprinted
+	code    wire.ErrorCode
+	writer  []byte // its encoded identities
+	request []byte
+	reply   []byte
+}
+
+// Frames returns the frames of the receipts, if the client has every identity that their writers had. ACLs and access rules have shown
+// those results to these identities, and not to whoever knows the session's password. The client may lack an address for which
+// hasRightsOf returns true.
+func Frames(receipts []Receipt, client tree.Identities, hasRightsOf func(netip.Addr) bool) (frames [][]byte, allowed bool) {
+	has := map[tree.Identity]bool{}
+	for _, id := range client.List() {
+		has[id] = true
+	}
+	lacks := func(id tree.Identity) bool {
+		if !has[id] && id.Scheme == "ip" {
+			address, err := netip.ParseAddr(id.ID)
+			has[id] = err == nil && hasRightsOf(address)
+		}
+		return !has[id]
+	}
+	checked := client.Encoded()
+	for _, r := range receipts {
+		if !bytes.Equal(r.writer, checked) {
+			writer, ok := tree.DecodeIdentities(r.writer)
+			if !ok || slices.ContainsFunc(writer.List(), lacks) {
+				return nil, false
+			}
+			checked = r.writer
+		}
+		frames = append(frames, r.frame())
+	}
+	return frames, true
+}
+
+// frame returns the receipt as the balancer gets it.
+func (r *Receipt) frame() []byte {
+	b := make([]byte, 0, wire.FrameHeaderBytes+wire.ReplyHeaderBytes+resume.FingerprintBytes+len(r.reply))
+	b = wire.ReplyHeader{Xid: resume.XidReceipt, Zxid: int64(r.zxid), Err: r.code}.Append(wire.BeginFrame(b))
+	if r.op == fingerprinted {
+		b = append(b, r.request...)
+	} else {
+		b = wire.AppendLong(b, resume.Fingerprint(writes[r.op], r.request))
+	}
+	return wire.EndFrame(append(b, r.reply...), 0)
+}
+
+// writes has the requests whose replies every server can compute, and 0 for the others. The result of any other prevents a move.
+var writes = byTransaction(wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateParents,
+	wire.OpDelete, wire.OpDeleteRecursive, wire.OpSetData, wire.OpSetACL, wire.OpMulti,
+	wire.OpKeeperCheckNotExists, wire.OpCreateIfNotExists, wire.OpRemoveRecursive, wire.OpCheckStat, wire.OpTryRemove)
+
+func byTransaction(requests ...wire.OpCode) (table [256]wire.OpCode) {
+	for _, request := range requests {
+		op, _ := tree.OpFor(request)
+		table[op] = request
+	}
+	return table
+}
+
+// dependsOnClient reports whether the client's own server would shape a failure for the client's library; see package dialect.
+func dependsOnClient(txn *tree.Transaction, res *tree.Result) bool {
+	if txn.Op == tree.OpMulti && res.Err != wire.OK {
+		return true
+	}
+	return atLimit(res.OpResult) || slices.ContainsFunc(res.Multi, atLimit)
+}
+
+func atLimit(r tree.OpResult) bool {
+	return r.Err == wire.ErrLimitExceeded || r.Err == wire.ErrMarshalling
+}

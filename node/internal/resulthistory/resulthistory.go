@@ -1,0 +1,169 @@
+// Package resulthistory remembers the replies to the latest writes of all sessions, and which connection has each session. Every server
+// computes both while it applies transactions. With them, any server can continue a connection of another one (package resume).
+//
+// Contract.
+//
+//   - A History is only in memory, and not part of the replicated state. It must be told of every transaction after its floor.
+//   - Receipts returns all results that are asked for, or none. Only Frames opens them, for a client that has the writer's identities.
+//   - A nil History remembers nothing. The lock of the state guards a History.
+package resulthistory
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/sidecar/resume"
+	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+const (
+	// receiptsBytesMax limits the receipts of one move, which are copied while the state is locked.
+	receiptsBytesMax = 4 << 20
+	sessionBytes     = 80
+)
+
+// History is a ring of entries. Each has a link to the previous entry of its session.
+type History struct {
+	floor    zxid.Zxid
+	sessions map[uint64]*session
+
+	ring          []byte
+	next          int   // where the next entry begins
+	lap           int64 // the position of the ring's first byte; positions count on when the ring wraps
+	entryBytesMax int   // one long reply must not push out those of all other sessions
+	fingerprint   [resume.FingerprintBytes]byte
+
+	requestBytesMax int // the longest request that is copied
+
+	// The writes of a session often come in a row.
+	latest   *session
+	latestID uint64 // 0 for none
+}
+
+func (h *History) end() int64 { return h.lap + int64(h.next) }
+
+// session is what has happened to a session after the floor; a zxid is 0 for what has not.
+type session struct {
+	attached       zxid.Zxid // gave it to its connection
+	attachedBefore zxid.Zxid // gave it to the previous one
+	lastWrite      link
+}
+
+// link points to the entry of a write.
+type link struct {
+	zxid zxid.Zxid
+	at   int64 // or notKept
+}
+
+const (
+	notKept = -1
+)
+
+// New returns a history of this size for the transactions after floor; nil if the size is 0.
+func New(bytes int64, floor zxid.Zxid) *History {
+	if bytes == 0 {
+		return nil
+	}
+	return &History{
+		floor:         floor,
+		sessions:      map[uint64]*session{},
+		ring:          make([]byte, bytes),
+		entryBytesMax: int(min(bytes, receiptsBytesMax) / 4),
+	}
+}
+
+// CopyRequests makes it copy short requests. That is far cheaper than computing their fingerprints, but about half as many results fit.
+func (h *History) CopyRequests() {
+	if h != nil {
+		h.requestBytesMax = requestBytesMax
+	}
+}
+
+// Bytes returns its memory.
+func (h *History) Bytes() int64 {
+	if h == nil {
+		return 0
+	}
+	return int64(len(h.ring) + sessionBytes*len(h.sessions))
+}
+
+// Forget drops everything. The history begins again after z.
+func (h *History) Forget(z zxid.Zxid) {
+	if h != nil {
+		h.floor = z
+		clear(h.sessions)
+		h.latestID = 0
+	}
+}
+
+// Note remembers the result of a transaction. h must not be nil.
+func (h *History) Note(z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
+	switch {
+	case txn.Op == tree.OpMirror: // a copy changes sessions, too
+		h.Forget(z)
+	case txn.Op == tree.OpCloseSession:
+		delete(h.sessions, txn.Session)
+		h.latestID = 0
+	case txn.Op == tree.OpCreateSession, txn.Op == tree.OpAttachSession:
+		if !res.Failed() {
+			s := h.session(res.Session.ID)
+			s.attachedBefore = s.attached
+			s.attached = z
+		}
+	case txn.Session == 0, txn.Settings&tree.SettingLocalSession != 0:
+	case res.Err == wire.ErrSessionMoved, res.Err == wire.ErrSessionExpired: // it came from a connection that no longer has the session
+	case writes[txn.Op] == 0, res.Failed() && dependsOnClient(txn, res):
+		h.session(txn.Session).lastWrite = link{zxid: z, at: notKept}
+	default:
+		h.keep(h.session(txn.Session), z, txn, res)
+	}
+}
+
+func (h *History) session(id uint64) *session {
+	if id != h.latestID {
+		h.lookUp(id)
+	}
+	return h.latest
+}
+
+func (h *History) lookUp(id uint64) {
+	h.latestID = id
+	h.latest = h.sessions[id]
+	if h.latest == nil {
+		h.latest = &session{}
+		h.sessions[id] = h.latest
+	}
+}
+
+// Attached returns the transactions that gave a session to its connection and to the previous one; 0 for those up to the floor.
+func (h *History) Attached(id uint64) (latest, before zxid.Zxid) {
+	if h == nil || h.sessions[id] == nil {
+		return 0, 0
+	}
+	return h.sessions[id].attached, h.sessions[id].attachedBefore
+}
+
+// Receipts returns the receipts for a session's writes after z, the oldest first. They are valid until the next call of Note.
+func (h *History) Receipts(id uint64, z zxid.Zxid) (receipts []Receipt, complete bool) {
+	if h == nil || z < h.floor {
+		return nil, false
+	}
+	s := h.sessions[id]
+	if s == nil {
+		return nil, true
+	}
+	size := int64(len(h.ring))
+	bytes := 0
+	for next := s.lastWrite; next.zxid > z; {
+		if next.at == notKept || h.end()-next.at > size || bytes > receiptsBytesMax {
+			return nil, false
+		}
+		var r Receipt
+		r, next = h.read(next)
+		receipts = append(receipts, r)
+		bytes += headBytes + len(r.reply)
+	}
+	slices.Reverse(receipts)
+	return receipts, true
+}

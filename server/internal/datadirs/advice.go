@@ -1,0 +1,137 @@
+package datadirs
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
+	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+// No command in these messages deletes a record. systemtest/maintenance runs them.
+
+// reportMisplaced says that the log is not where the settings say, and how to move it there.
+func (s *search) reportMisplaced(log string) {
+	const how = "To move the log, unless this server is only a trial on a copy, stop the server, and as its user run '%s'"
+	wanted := s.wanted()
+	switch {
+	case s.LogDir == "" && (!s.ZooCfg || logDirOf(log) == log):
+		// An operator has made the link, which is the only way without a zoo.cfg.
+	case wanted != "" && !mayLink():
+		s.caveat("the log is in %s, and not in dataLogDir, because this user may not create symbolic links; "+
+			"a new server uses dataLogDir if Windows is in Developer Mode", log)
+	case wanted == "":
+		s.caveat("the log is in %s, and not in dataDir. To keep it there, set dataLogDir=%s. "+how,
+			log, logDirOf(log), s.copyCommand(s.link, log))
+	case s.isUsedByAnother(wanted), s.isUnrelated(wanted):
+		s.caveat("the log is in %s, because dataLogDir has the log of another data directory; correct the setting", log)
+	case exists(wanted):
+		const replace = "test ! -e %[2]s && mv %[1]s %[2]s && mv %[3]s %[1]s && ln -sfn %[1]s %[4]s" // a second run does nothing
+		s.caveat("the log is in %s, and not in dataLogDir; the server does not use the files in %s. "+how,
+			log, wanted, remedy.Command(s.Data, replace, wanted, unusedName(wanted+".outdated"), log, s.link))
+	default:
+		const move = "test ! -e %[1]s && mkdir -p %[2]s && mv %[3]s %[1]s && ln -sfn %[1]s %[4]s"
+		s.caveat("the log is in %s, and not in dataLogDir. "+how,
+			log, remedy.Command(s.Data, move, wanted, filepath.Dir(wanted), log, s.link))
+	}
+}
+
+// missing refuses a start without the log.
+func (s *search) missing(log string) error {
+	elsewhere := s.aboutWanted()
+	if elsewhere == "" {
+		elsewhere = fmt.Sprintf(" If you moved it after the server ended, correct the link %s; an earlier copy would lack writes.", s.link)
+	}
+	return fmt.Errorf("%s, the log of this server, is missing: mount its volume, or bring it back.%s If it is lost: %s",
+		log, elsewhere, datadir.StartAgain(s.Data))
+}
+
+// lost refuses a log that is not the one which the server had.
+func (s *search) lost(log string, why error) error {
+	return fmt.Errorf("the log in %s cannot be used: %w. Bring back the log with which %s ran last.%s If it is lost: %s",
+		log, why, s.Data, s.aboutWanted(), datadir.StartAgain(s.Data))
+}
+
+// continuedBy refuses a copy of a data directory whose log has been used since.
+func (s *search) continuedBy(user, log string) error {
+	otherwise := s.aboutWanted()
+	if otherwise == "" {
+		otherwise = fmt.Sprintf(" To continue here with a copy of that log, including that server's writes, stop it, and run '%s'",
+			s.copyCommand(s.link, log))
+	}
+	return fmt.Errorf("%s is outdated: its log, %s, has since been used by %s. Use that server's data directory, "+
+		"or stop it and copy the directory again with 'cp -RLp', which includes the log.%s", s.Data, log, user, otherwise)
+}
+
+// sharedWith refuses a copy of a data directory that links to a folder of its original.
+func (s *search) sharedWith(owner, name string) error {
+	link := filepath.Join(s.Data, name)
+	folder := resolved(link)
+	copyAll, unlinkAll := s.copyCommand(link, folder), remedy.Command(owner, "unlink %s", filepath.Join(owner, name))
+	if snap := filepath.Join(s.Data, "snap"); link != snap && s.otherOwner(snap, "snap") == owner {
+		copyAll += " && " + s.copyCommand(snap, snap)
+		unlinkAll += " && " + remedy.Command(owner, "unlink %s", filepath.Join(owner, "snap"))
+	}
+	return fmt.Errorf("the link %s leads to %s, which belongs to the data directory %s, so this server would change that one's data. "+
+		"To give this copy its own files, run '%s'. If it replaces that directory for good, run '%s'", link, folder, owner, copyAll, unlinkAll)
+}
+
+// twoLogs refuses to choose between the linked log and that in dataLogDir. It offers a command only if that loses no write.
+func (s *search) twoLogs(how string) error {
+	linked, named := resolved(s.link), s.wanted()
+	advice := "move the first one away"
+	if s.end(named).Err != nil || s.isUsedByAnother(named) {
+		advice = "use the data directory with which it ran last"
+	} else if !s.end(linked).Contradicts(s.end(named)) {
+		advice = fmt.Sprintf("run '%s'", s.linkCommand())
+	}
+	return fmt.Errorf("two logs of this server %s: %s ends with %s, and %s with %s. The server has changed neither. "+
+		"To continue with the second one, %s. To go on without its writes, name an empty dataLogDir",
+		how, linked, lastWrite(linked), named, lastWrite(named), advice)
+}
+
+func lastWrite(log string) string { return disk.LastWrite(vfs.OS{}, log, math.MaxUint64) }
+
+// linkCommand returns the command that makes the server use the log in dataLogDir.
+func (s *search) linkCommand() string {
+	if exists(s.link) && linkTarget(s.link) == "" {
+		return remedy.Command(s.Data, "test ! -L %[2]s && mv %[2]s %[3]s && ln -s %[1]s %[2]s", s.wanted(), s.link, unusedName(s.link+".outdated"))
+	}
+	return remedy.Command(s.Data, "ln -sfn %s %s", s.wanted(), s.link)
+}
+
+// copyCommand returns the command that replaces a link by a copy of a folder. If the disk fills up, the link stays.
+func (s *search) copyCommand(link, folder string) string {
+	const replace = "test ! -e %[1]s -o -L %[1]s && test ! -e %[3]s && cp -Rp %[2]s %[3]s && rm -f %[1]s && mv %[3]s %[1]s"
+	return remedy.Command(s.Data, replace, link, resolved(folder), unusedName(link+".copy"))
+}
+
+// aboutWanted returns sentences on a log in dataLogDir that is not proven to be current; "" if there is none.
+func (s *search) aboutWanted() string {
+	wanted := s.wanted()
+	if !s.hasSecondLog() || s.isUsedByAnother(wanted) {
+		return ""
+	}
+	if _, why := s.ageOf(wanted); why != nil {
+		return fmt.Sprintf(" Do not use the log in dataLogDir instead, which would lose writes: %v.", why)
+	}
+	if s.is(s.link, ahead) {
+		return fmt.Sprintf(" The log in dataLogDir lacks the later writes. To go on without them, as for a trial, run '%s'.", s.linkCommand())
+	}
+	return fmt.Sprintf(" dataLogDir has a log too, which ends with %s. A copy from before the server ended lacks acknowledged writes. "+
+		"Only if you moved or copied it after that, run '%s'.", lastWrite(wanted), s.linkCommand())
+}
+
+func unusedName(prefix string) string {
+	name := prefix
+	for n := 2; ; n++ {
+		if _, err := os.Lstat(name); err != nil {
+			return name
+		}
+		name = fmt.Sprintf("%s-%d", prefix, n)
+	}
+}

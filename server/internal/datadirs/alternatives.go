@@ -1,0 +1,84 @@
+package datadirs
+
+import (
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+// Alternative is a data directory that a slightly different start would use.
+type Alternative struct {
+	Dir string
+	// Then says what a start does if Dir has its server's data, and its own directory has none.
+	Then Reaction
+}
+
+// Reaction is what a start does about data in an Alternative.
+type Reaction int
+
+// The reactions.
+const (
+	Warn Reaction = iota
+	Refuse
+	Continue // it uses that directory
+)
+
+// DataDirectory returns the directory with which a server starts, for Settings.Data. It chooses an alternative only if the
+// configured directory has never served, so no data is left behind.
+func DataDirectory(settings Settings) string {
+	s := newSearch(settings)
+	for _, other := range s.Alternatives {
+		// Choose it even if its server still runs, as during a restart. This start then fails at the lock, and serves no empty tree.
+		if other.Then == Continue && s.isUnused() && s.hasThisServer(other.Dir) {
+			return other.Dir
+		}
+	}
+	return s.Data
+}
+
+// isUnused reports whether the data directory has never served. A start that has failed at its ports may have created it.
+func (s *search) isUnused() bool { return isNew(s.Data) || s.dir != nil && s.dir.Fresh() }
+
+// HasServed reports whether a server has served from a data directory. A damaged one counts, so
+// that the node reports the damage.
+func HasServed(data string) bool { return !newSearch(Settings{Data: data}).isUnused() }
+
+// hasThisServer reports whether another directory has the data of a server with this number.
+func (s *search) hasThisServer(other string) bool {
+	dir, err := datadir.Inspect(vfs.OS{}, other)
+	if err != nil || dir.Fresh() || dir.Identity().Server != s.Server {
+		return false
+	}
+	return !files.Same(other, s.Data)
+}
+
+// checkAlternatives keeps a server from serving an empty tree in silence while its data is in another default directory.
+func (s *search) checkAlternatives() error {
+	const fix = "name the right directory with --data or the setting data (dataDir in a zoo.cfg)"
+	for _, other := range s.Alternatives {
+		fact := fmt.Sprintf("%s has the data of a server %d", other.Dir, s.Server)
+		switch {
+		case other.Then == Continue && other.Dir == s.Data:
+			s.warn("%s, so this server continues there, although --config has another default; %s", fact, fix)
+		case !s.hasThisServer(other.Dir), isRunning(other.Dir), s.isUnused() && !mayHaveZnodes(other.Dir):
+			// The other directory belongs to another server, is in use, or has no znodes that clients could miss.
+			continue
+		case !s.isUnused():
+			// Both have data. The server stays with the one that it has served from.
+			s.warn("%s too, but this server uses %s; %s, or move the other one aside", fact, s.Data, fix)
+		case other.Then == Refuse:
+			return fmt.Errorf("%s, but without --config it would begin with an empty tree in %s; %s", fact, s.Data, fix)
+		default:
+			s.caveat("%s, but this server begins without it in %s; if you meant to keep it, %s", fact, s.Data, fix)
+		}
+	}
+	return nil
+}
+
+func mayHaveZnodes(dir string) bool {
+	content, err := disk.Read(vfs.OS{}, dir, false)
+	return err != nil || disk.ClientNodes(content.Tree) > 0
+}

@@ -1,0 +1,161 @@
+// Package datadirs decides where a server's data and its log are.
+//
+// Every reader finds the log at "log" in the data directory, which may be a symbolic link. A copy
+// or a move of the directory keeps that link, so it can contradict the settings, or lead into
+// another server's files. Three rules settle that (design note "Records decide where the log is"):
+//
+//  1. The server switches to the log in dataLogDir only if that log is proven to have all of the server's records. Without that
+//     proof, the server keeps the linked log, and reports that it does. If the log in dataLogDir has later or different writes,
+//     either choice could lose some, so the server refuses to start. Different writes are no obstacle while another server is
+//     running with them, because they are that server's.
+//  2. A linked folder belongs to the data directory that used it last.
+//  3. A log that is known to lack this server's records is never used.
+//
+// The evidence is the records themselves, and stamps. A stamp is a small file in a data directory and in each linked folder. It names
+// the data directory that used the folder last, and counts that directory's starts. A run lasts from a server's start to its exit.
+//
+// A copy passes for a move if its original has been renamed since, or has the same path in another
+// container. After a crash, another copy's snapshot passes for the server's own if their epochs and
+// members agree, and the marks of their starts are missing.
+//
+// Contract: Find only reads, so 'config check' predicts a start, also beside a running server. Open changes only the link and the
+// stamps. Neither moves or deletes a record.
+package datadirs
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/zabkeeper/zabkeeper/internal/files/dirowner"
+	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/node/storage/wal"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// Settings are the places that an operator has named. All paths are absolute.
+type Settings struct {
+	Server zxid.ServerID
+	Data   string
+	LogDir string // dataLogDir; "" for none
+	// ZooCfg says that the settings could name a dataLogDir, so that its absence asks for a log in Data.
+	ZooCfg bool
+	// Alternatives are the other data directories that the operator may have meant.
+	Alternatives []Alternative
+	// Restores says that the caller is the restore that has marked Data.
+	Restores bool
+}
+
+// Found says where a server keeps its log.
+type Found struct {
+	// Target is the folder to which the link "log" leads, or will lead; "" if the log is in the data directory.
+	Target string
+	// Relink says that the link has yet to be created or changed, or removed if there is no Target.
+	Relink bool
+	// LogDir is the dataLogDir that is in effect.
+	LogDir string
+	// LockFile keeps two running servers from sharing Target; "" without one.
+	LockFile string
+	// Caveats say where the server does not do what its settings seem to ask for. They hold as long as it runs.
+	Caveats []string
+	// Warnings concern only this start.
+	Warnings []string
+}
+
+// search is the state of Find.
+type search struct {
+	Settings
+	found Found
+	link  string         // the path of "log" in the data directory
+	dir   *datadir.Dir   // nil for a new server, and if the directory cannot be read
+	stamp dirowner.Stamp // that of the data directory
+	ends  map[string]disk.LogEnd
+}
+
+// Find decides where a server keeps its log, or returns why it must not start.
+func Find(settings Settings) (Found, error) { return newSearch(settings).find() }
+
+func (s *search) find() (Found, error) {
+	for _, step := range []func() error{s.checkRestoring, s.checkNames, s.checkAlternatives, s.findLog, s.checkSnapshots} {
+		if err := step(); err != nil {
+			return Found{}, err
+		}
+	}
+	s.warnOfOtherFiles()
+	return s.found, nil
+}
+
+func newSearch(settings Settings) *search {
+	s := &search{Settings: settings, link: filepath.Join(settings.Data, "log"), ends: map[string]disk.LogEnd{}}
+	if dir, err := datadir.Inspect(vfs.OS{}, s.Data); err == nil { // the node reports damage
+		s.dir = dir
+		s.stamp = dirowner.Read(s.Data)
+	}
+	return s
+}
+
+// Predict is Find for a server that does not start now. It also reads the end of the log, to report what the node would refuse.
+func Predict(settings Settings) (Found, error) {
+	s := newSearch(settings)
+	found, err := s.find()
+	if err != nil || found.Relink || !s.hasHadLog() {
+		return found, err
+	}
+	if owner := s.dir.Identity().Server; owner != s.Server {
+		found.Warnings = append(found.Warnings, fmt.Sprintf("%s belongs to server %d, so server %d will not start with its data",
+			s.Data, owner, s.Server))
+	}
+	if disk.LooksComplete(vfs.OS{}, s.dir) {
+		return found, nil
+	}
+	switch err := s.end(s.link).Err; {
+	case errors.Is(err, disk.ErrTwoHistories):
+		return found, err
+	case errors.Is(err, wal.ErrForeign), errors.Is(err, wal.ErrCorrupt), errors.Is(err, wal.ErrMissing) && !errors.Is(err, fs.ErrPermission):
+		return found, s.lost(resolved(s.link), err)
+	}
+	return found, nil
+}
+
+func (s *search) warn(format string, args ...any) {
+	s.found.Warnings = append(s.found.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (s *search) caveat(format string, args ...any) {
+	s.found.Caveats = append(s.found.Caveats, fmt.Sprintf(format, args...))
+}
+
+func (s *search) checkRestoring() error {
+	if s.Restores {
+		return nil
+	}
+	return datadir.CheckRestoring(vfs.OS{}, s.Data)
+}
+
+// checkNames returns an error if something else has a name that the server needs.
+func (s *search) checkNames() error {
+	for _, name := range []string{"log", "snap", "meta", "lock", "format"} {
+		file := filepath.Join(s.Data, name)
+		isDir := name == "log" || name == "snap"
+		if info, err := os.Stat(file); err == nil && info.IsDir() != isDir {
+			return fmt.Errorf("the server needs the name %s for its own data; move what has it now to another place", file)
+		}
+	}
+	return nil
+}
+
+// warnOfOtherFiles warns if the log's directory has other files, because operators may mistake it for a directory of text logs.
+func (s *search) warnOfOtherFiles() {
+	entries, _ := os.ReadDir(s.link) // others report why it cannot be read
+	for _, e := range entries {
+		if name := e.Name(); e.Type().IsRegular() && name != "lock" && name != dirowner.File && !datadir.IsOwn(name) {
+			s.warn("%q: the server keeps its transactions here, beside other files such as %s; "+
+				"make sure that no clean-up of old logs deletes its files log.* and spare.*", s.link, name)
+			return
+		}
+	}
+}

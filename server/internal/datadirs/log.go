@@ -1,0 +1,204 @@
+package datadirs
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/files/dirowner"
+	"github.com/zabkeeper/zabkeeper/migration/files"
+)
+
+// inLogDir is the path of the log in a dataLogDir.
+var inLogDir = filepath.Join("zabkeeper", "log")
+
+// wanted returns where the settings put a new log; "" for the data directory.
+func (s *search) wanted() string {
+	if s.LogDir == "" || files.Same(s.LogDir, s.Data) || isBelow(s.LogDir, s.link) {
+		return ""
+	}
+	if files.Same(filepath.Join(s.LogDir, "zabkeeper"), s.Data) {
+		return ""
+	}
+	return filepath.Join(s.LogDir, inLogDir)
+}
+
+func (s *search) findLog() error {
+	s.found.Target = linkTarget(s.link)
+	if err := s.chooseLog(); err != nil {
+		return err
+	}
+	s.found.LockFile = s.lockFile()
+	log := cmp.Or(s.found.Target, s.link)
+	if err := s.checkLog(log); err != nil {
+		return err
+	}
+	if s.agrees(log) {
+		s.found.LogDir = cmp.Or(s.LogDir, s.Data)
+		return nil
+	}
+	s.found.LogDir = s.Data
+	if s.found.Target != "" {
+		s.found.LogDir = logDirOf(resolved(log))
+	}
+	s.reportMisplaced(resolved(log))
+	return nil
+}
+
+// chooseLog decides whether the link must change (rule 1).
+func (s *search) chooseLog() error {
+	wanted := s.wanted()
+	if s.found.Target == "" && !exists(s.link) && !s.hasHadLog() || s.hasUselessLink() {
+		// The server has never logged a record, so an empty log loses nothing.
+		return s.chooseNewLog(wanted)
+	}
+	if s.isSameByAnotherName(s.found.Target, wanted) {
+		// The files stay the same. Link to the path in the settings, because the operator may delete the old path.
+		s.linkTo(wanted)
+	} else if s.hasSecondLog() {
+		if err := s.chooseOfTwo(wanted); err != nil {
+			return err
+		}
+	}
+	if !s.found.Relink && !exists(s.link) {
+		// With an empty log, the server would vote as if it had never acknowledged its writes.
+		return s.missing(cmp.Or(s.found.Target, s.link))
+	}
+	return nil
+}
+
+func (s *search) linkTo(target string) {
+	s.found.Target = target
+	s.found.Relink = true
+}
+
+// hasSecondLog reports whether dataLogDir has a log of this server other than the linked one.
+func (s *search) hasSecondLog() bool {
+	wanted := s.wanted()
+	return s.dir != nil && holdsLog(wanted) && !files.Same(wanted, s.link) && !s.isUnrelated(wanted)
+}
+
+// chooseOfTwo compares the records of the linked log, which may be missing, with those in dataLogDir.
+func (s *search) chooseOfTwo(wanted string) error {
+	if s.found.Target == "" && !exists(s.link) {
+		// The data directory has neither a log nor a link, so the log in dataLogDir is the only candidate. If there is a sign
+		// that it lacks records, it stays unlinked, and chooseLog refuses the start.
+		if _, why := s.ageOf(wanted); why == nil {
+			s.linkTo(wanted)
+		}
+		return nil
+	}
+	linked, named := s.end(s.link), s.end(wanted)
+	if linked.Contradicts(named) {
+		if owner := s.otherOwner(wanted, "log"); owner != "" && isRunning(owner) {
+			// This directory is a copy whose settings still name the log of its running original. Each keeps its own log.
+			return nil
+		}
+		// Either choice would drop the other log's writes, so the operator must decide.
+		return s.twoLogs("have different writes")
+	}
+	continues := named.Last.Zxid > linked.Last.Zxid
+	isEqual := named.Last == linked.Last && named.Err == nil && !s.is(s.link, behind)
+	isProven := isEqual || named.Last.Zxid >= linked.Last.Zxid && s.is(wanted, current)
+	if isProven && s.found.Target != "" && !s.isUsedByAnother(wanted) {
+		// The new log has every record of the old one, and no other server writes to it. Only a link changes, so the old files stay.
+		s.warn("dataLogDir has changed: the server continues with the complete log in %s, and does not use %s any more", wanted, s.found.Target)
+		s.linkTo(wanted)
+	} else if continues && holdsLog(s.link) {
+		// The additional records may be acknowledged writes of this server, or those of a copy. Only the operator knows.
+		return s.twoLogs("differ, and dataLogDir has the longer one")
+	}
+	// Unless the link has changed above, the server keeps the log that it had, which checkLog still examines.
+	return nil
+}
+
+// chooseNewLog places the log of a server that has none. It refuses if it finds a server's files where a new server has none,
+// because a wrong or missing mount would otherwise give clients an empty tree.
+func (s *search) chooseNewLog(wanted string) error {
+	misplaced := filepath.Join(s.Data, inLogDir)
+	if isNew(s.Data) && (wanted != "" && !isNew(s.LogDir) || holdsLog(misplaced) && isNew(filepath.Dir(misplaced))) {
+		return fmt.Errorf("%s has no data of a server, and seems to be swapped with the folder for the log: correct the mounts, "+
+			"or dataDir and dataLogDir. For a new server, name empty folders", s.Data)
+	}
+	if isNew(s.Data) && holdsLog(wanted) {
+		// Refuse before linking. Otherwise an operator who empties the data directory would get the same old log at every start.
+		return fmt.Errorf("%s has the log of a server, but %s has none of that server's other data. If that is a disk of its own, "+
+			"mount it. To start without the data, move the content of %s away, too, and keep it: it may be the only copy of some writes. "+
+			"The old data can be read once its link 'log' leads there",
+			wanted, s.Data, s.LogDir)
+	}
+	if wanted != "" && !mayLink() {
+		wanted = "" // reportMisplaced says so
+	}
+	s.found.Target = wanted
+	s.found.Relink = wanted != "" || s.hasUselessLink()
+	return nil
+}
+
+// hasUselessLink recognizes the link that 0.2.0 and 0.3.0 made for a relative dataLogDir. It leads nowhere, so they did not start.
+func (s *search) hasUselessLink() bool {
+	text, _ := os.Readlink(s.link)
+	return strings.HasSuffix(text, inLogDir) && !filepath.IsAbs(text) && !exists(s.link) && isNew(s.Data)
+}
+
+// isSameByAnotherName reports whether the settings name the link's target by another path, which does not lead through the link.
+func (s *search) isSameByAnotherName(target, wanted string) bool {
+	return target != "" && target != wanted && exists(wanted) && linkTarget(wanted) == "" && files.Same(target, wanted)
+}
+
+// agrees reports whether a log is where the settings say.
+func (s *search) agrees(log string) bool {
+	wanted := s.wanted()
+	switch {
+	case wanted == "":
+		return s.found.Target == "" || s.LogDir != "" && isBelow(s.LogDir, log)
+	case files.Same(log, wanted):
+		return true
+	}
+	return !holdsLog(wanted) && isBelow(resolved(log), s.LogDir)
+}
+
+// logDirOf returns the dataLogDir that names a log.
+func logDirOf(log string) string {
+	return cmp.Or(strings.TrimSuffix(log, string(filepath.Separator)+inLogDir), log)
+}
+
+func (s *search) lockFile() string {
+	switch {
+	case s.found.Target == "":
+		return ""
+	case s.LogDir != "" && files.Same(s.link, s.LogDir): // the link was made for ZooKeeper, so use only its target, not the target's parent
+		return filepath.Join(s.found.Target, "lock")
+	}
+	return filepath.Join(filepath.Dir(s.found.Target), "lock")
+}
+
+// checkLog returns an error if a log is another server's (rule 2), or outdated (rule 3).
+func (s *search) checkLog(log string) error {
+	if s.dir == nil {
+		return nil // a new server has no records to lose, and the node refuses a directory that it cannot read
+	}
+	stamp := dirowner.Read(log)
+	if stamp.IsUnrelatedTo(s.stamp) {
+		return s.lost(log, fmt.Errorf("it is that of another server, whose data directory was %s", stamp.Directory))
+	}
+	if stamp.Start < s.stamp.Start && !s.found.Relink && s.hasHadLog() {
+		// The log's stamp has missed a start. That is only a suspicion, so read the records before refusing.
+		if age, why := s.ageOf(log); age == behind {
+			return s.lost(log, why)
+		}
+	}
+	if s.found.Target == "" {
+		return nil // a log inside the data directory is that directory's own
+	}
+	if err := s.checkOwner(log); err != nil {
+		return err
+	}
+	if isLocked(s.found.LockFile) && !isRunning(s.Data) {
+		// Another server holds the lock. Its data directory may be invisible from here, as in another container.
+		return s.continuedBy("a server that is running", log)
+	}
+	return nil
+}

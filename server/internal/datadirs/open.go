@@ -1,0 +1,101 @@
+package datadirs
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/zabkeeper/zabkeeper/internal/files/dirowner"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+// Open carries out what Find decides. The server holds the lock while it runs; it is nil if the log is in the data directory.
+func Open(s Settings) (found Found, lock io.Closer, err error) {
+	if !isNew(s.Data) {
+		// A server that still runs here could add a record after Find has compared the logs.
+		own, err := vfs.OS{}.Lock(filepath.Join(s.Data, "lock"))
+		if err != nil {
+			return found, nil, fmt.Errorf("data directory: %w", err)
+		}
+		defer own.Close() //nolint:errcheck // the node locks it again
+	}
+	if found, err = Find(s); err != nil {
+		return found, nil, err
+	}
+	if lock, err = found.lockLog(); err != nil {
+		return found, nil, fmt.Errorf("the log in %s cannot be used: %w", found.Target, err)
+	}
+	// Stamp before linking. In the other order, a crash could leave a link to a log whose stamp makes it look outdated.
+	err = stamp(s.Data, cmp.Or(found.Target, filepath.Join(s.Data, "log")), 0)
+	if err == nil && found.Relink {
+		err = relink(s.Data, found.Target)
+	}
+	if err != nil && lock != nil {
+		return found, nil, errors.Join(err, lock.Close())
+	}
+	return found, lock, err
+}
+
+func (f Found) lockLog() (io.Closer, error) {
+	if f.Target == "" {
+		return nil, nil
+	}
+	if f.Relink {
+		if err := os.MkdirAll(f.Target, 0o750); err != nil {
+			return nil, fmt.Errorf("dataLogDir: %w", err)
+		}
+	}
+	return vfs.OS{}.Lock(f.LockFile)
+}
+
+// relink replaces the link durably: if the old one returned after a power cut, it would lead to an outdated log.
+func relink(data, target string) error {
+	link := filepath.Join(data, "log")
+	if target == "" {
+		return os.Remove(link)
+	}
+	if err := os.MkdirAll(data, 0o750); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	for dir := target; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		_ = vfs.OS{}.SyncDir(filepath.Dir(dir)) // a parent that cannot be read or synced has existed before
+	}
+	temporary := link + ".new-link"
+	_ = os.Remove(temporary) // a crash may have left it
+	if err := os.Symlink(target, temporary); err != nil {
+		return fmt.Errorf("dataLogDir: %w", err)
+	}
+	if err := os.Rename(temporary, link); err != nil {
+		return fmt.Errorf("dataLogDir: %w", err)
+	}
+	return vfs.OS{}.SyncDir(data)
+}
+
+// CountStart raises the count in the stamps, so that a later start recognizes earlier copies of the log as outdated. Call it when the
+// start has succeeded, before the first record.
+func CountStart(data string) error { return stamp(data, filepath.Join(data, "log"), 1) }
+
+var writeStamps = dirowner.Write // a test cannot fill a disk without root
+
+// stamp records that the linked folders belong to the data directory. A directory that has never had a link needs no stamps.
+func stamp(data, log string, starts uint64) error {
+	if isNew(data) == holdsLog(log) {
+		// This is a log without its data directory, or the reverse. The node will refuse to start, and the stamps must still
+		// describe the real files when the operator has brought those back.
+		return nil
+	}
+	folders := []string{log}
+	if snap := filepath.Join(data, "snap"); linkTarget(snap) != "" {
+		folders = append(folders, snap)
+	} else if dirowner.Read(data).Start == 0 && resolved(log) == filepath.Join(resolved(data), "log") || !exists(log) {
+		return nil
+	}
+	err := writeStamps(resolved(data), folders, starts)
+	if err != nil && !vfs.LacksSpace(err) { // a server must start on a full disk
+		return fmt.Errorf("data directory: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,69 @@
+package datadirs
+
+import (
+	"io/fs"
+	"runtime"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestServerStartsOnAFullDisk(t *testing.T) {
+	m := newMachine(t)
+	m.do("run a")
+	original := writeStamps
+	defer func() { writeStamps = original }()
+	cause := syscall.ENOSPC
+	writeStamps = func(string, []string, uint64) error { return &fs.PathError{Op: "write", Err: cause} }
+	m.do("run b")
+
+	cause = syscall.EIO
+	require.ErrorIs(t, m.open(), cause)
+}
+
+func TestAllFoldersGetAStampOrNone(t *testing.T) {
+	m := newMachine(t)
+	m.do("run a; mkdir -p data/used-by.tmp/obstacle")
+	require.Error(t, CountStart(m.settings.Data))
+	m.do("cmp data/used-by data/log/used-by")
+}
+
+func TestCommandDoesNothingBesideARunningServer(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux has the program flock")
+	}
+	m := newMachine(t)
+	m.do("run a; dataLogDir txn2; start")
+	move := printedCommand.FindStringSubmatch(m.found.Caveats[0])[1]
+	require.ErrorContains(t, m.shell(move), ": stop the server first\n")
+	require.NoDirExists(t, m.settings.LogDir)
+	m.do("end")
+	require.NoError(t, m.shell(move))
+}
+
+func TestRefusalsNameBothHistories(t *testing.T) {
+	for steps, want := range map[string]string{
+		"run a; cp -RLp data saved; run b; rm -r data; mv saved data": `data/log ends with transaction 0x100000001 of 1970-01-01T00:00:01Z, ` +
+			`and \S+/txn/zabkeeper/log with transaction 0x200000001 of 1970-01-01T00:00:02Z`,
+		"run a; cp -RLp data saved; start; write b; snapshot; end; cp data/snap/* saved/snap; dataDir saved; dataLogDir none": `snapshot ends ` +
+			`with transaction 0x200000001 of 1970-01-01T00:00:02Z, and the log in \S+ with transaction 0x100000001 of 1970-01-01T00:00:01Z`,
+	} {
+		m := newMachine(t)
+		m.do(steps)
+		const sums = "find . -name 'log.*' -o -name 'snapshot.*' -o -name meta | sort | xargs cksum"
+		m.do(sums + " >before")
+		_, predicted := Predict(m.settings)
+		require.Regexp(t, want, predicted)
+		require.Regexp(t, want, m.open())
+		m.do(sums + " | cmp before -")
+	}
+}
+
+// A read of the whole log would find the damage.
+func TestPredictReadsOnlyTheEndOfALoneLog(t *testing.T) {
+	m := newMachine(t)
+	m.do("start; load; end; echo damaged >data/log/log.0000000000000000")
+	_, err := Predict(m.settings)
+	require.NoError(t, err)
+}

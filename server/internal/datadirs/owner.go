@@ -1,0 +1,81 @@
+package datadirs
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/zabkeeper/zabkeeper/internal/files/dirowner"
+	"github.com/zabkeeper/zabkeeper/migration/files"
+)
+
+// otherOwner returns the other data directory that has used a folder last, and still has it under that name; "" for none.
+func (s *search) otherOwner(folder, name string) string {
+	if owner := dirowner.Read(folder).Directory; s.isOtherUser(owner, folder, name) {
+		return owner
+	}
+	return ""
+}
+
+// isOtherUser reports whether dir is another data directory that has a folder under this name.
+func (s *search) isOtherUser(dir, folder, name string) bool {
+	return dir != "" && !files.Same(dir, s.Data) && !isNew(dir) && files.Same(filepath.Join(dir, name), folder)
+}
+
+func (s *search) isUsedByAnother(log string) bool {
+	return isLocked(filepath.Join(filepath.Dir(log), "lock")) || s.otherOwner(log, "log") != ""
+}
+
+// checkOwner applies rule 2 to a linked log. Settings that name the log can give it to a current copy of its data directory, because
+// that is how operators move only dataDir.
+func (s *search) checkOwner(log string) error {
+	stamp := dirowner.Read(log)
+	owner := s.otherOwner(log, "log")
+	isNamed := s.LogDir != "" && s.agrees(log) && !passesThrough(s.LogDir, s.link)
+	isSuspect := stamp.Start > s.stamp.Start || stamp.Start == 0 && !isNamed // otherwise the log need not be read
+	isAhead := isSuspect && !files.Same(stamp.Directory, s.Data) && s.is(log, ahead)
+	switch {
+	case owner != "" && (isAhead || isRunning(owner)):
+		// The owner has moved on since this copy was made, so this directory may lack the owner's later promises to leaders.
+		return s.continuedBy("the server of "+owner, log)
+	case owner != "" && !isNamed:
+		// Only a copied link leads to the log. A start would append to the original's log, which no setting asks for.
+		return s.sharedWith(owner, "log")
+	case owner != "":
+		// This is a move of dataDir: the owner has stopped, this copy is current, and the settings name the log.
+		s.warn("this data directory takes the log in %s over from %s, and so changes that one's data; "+
+			"for a trial, stop this server, and remove dataLogDir from its settings; after a move, remove the old link %s",
+			log, owner, filepath.Join(owner, "log"))
+	case isNamed && isAhead:
+		// The directory that added records no longer links to the log, and the settings name it. All records are kept.
+		s.caveat("the log in %s was last used with the data directory %s, so the tree has that server's writes", log, stamp.Directory)
+	case isNamed:
+	// The usual start: the settings name the log, and no other directory claims it.
+	case isAhead:
+		// Another directory has added records, and no setting says that this server should adopt them.
+		return s.continuedBy("the server of another data directory", log)
+	case s.isOtherUser(stamp.Former, log, "log"):
+		// This directory took the log over through dataLogDir, and that setting is gone. The former owner still links to the log.
+		return s.sharedWith(stamp.Former, "log")
+	case !files.Same(stamp.Directory, s.Data):
+		// The directory was probably renamed: no other owner is known, and the log has no later records. A copy whose original
+		// cannot be found looks the same, so warn.
+		s.warn("the log in %s belongs to %s from now on; if that directory is a copy, its server writes to the original's log", log, s.Data)
+	}
+	return nil
+}
+
+// checkSnapshots applies rule 2 to the snapshots, which only an operator links.
+func (s *search) checkSnapshots() error {
+	link := filepath.Join(s.Data, "snap")
+	target := linkTarget(link)
+	if target == "" {
+		return nil
+	}
+	if !exists(link) {
+		return fmt.Errorf("%s, which has this server's snapshots, is missing: mount its volume, or correct the link %s", target, link)
+	}
+	if owner := s.otherOwner(target, "snap"); owner != "" {
+		return s.sharedWith(owner, "snap")
+	}
+	return nil
+}

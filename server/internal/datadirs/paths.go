@@ -1,0 +1,82 @@
+package datadirs
+
+import (
+	"crypto/rand"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+// exists follows links. What this user may not see counts as existing, so that the node reports the missing permission.
+func exists(name string) bool {
+	_, err := os.Stat(name)
+	return err == nil || errors.Is(err, fs.ErrPermission)
+}
+
+// isNew reports whether no server has used a data directory.
+func isNew(data string) bool { return !exists(filepath.Join(data, datadir.IdentityFile)) }
+
+func isLocked(file string) bool { return vfs.OS{}.IsLocked(file) }
+
+func isRunning(data string) bool { return isLocked(filepath.Join(data, "lock")) }
+
+func holdsLog(dir string) bool {
+	entries, _ := os.ReadDir(dir) // others report why it cannot be read
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "log.") && datadir.IsOwn(e.Name()) })
+}
+
+// mayLink reports whether this process may create symbolic links. Windows allows that only to
+// administrators, or in Developer Mode. The trial leaves the server's directories alone.
+var mayLink = sync.OnceValue(func() bool {
+	if runtime.GOOS != "windows" {
+		return true
+	}
+	link := filepath.Join(os.TempDir(), "zabkeeper-link-"+rand.Text())
+	defer os.Remove(link) //nolint:errcheck // it may not exist
+	return os.Symlink("nowhere", link) == nil && linkTarget(link) != ""
+})
+
+// linkTarget returns the absolute path in a symbolic link; "" if name is no link.
+func linkTarget(name string) string {
+	target, err := os.Readlink(name)
+	switch {
+	case err != nil:
+		return ""
+	case filepath.IsAbs(target):
+		return target
+	}
+	return filepath.Join(resolved(filepath.Dir(name)), target)
+}
+
+// resolved returns a path without links, or name if it does not exist.
+func resolved(name string) string {
+	if path, err := filepath.EvalSymlinks(name); err == nil {
+		return path
+	}
+	return name
+}
+
+// isBelow reports whether a path is a directory or lies in it, under whatever name.
+func isBelow(path, dir string) bool {
+	for ; !files.Same(path, dir); path = filepath.Dir(path) {
+		if path == filepath.Dir(path) {
+			return false
+		}
+	}
+	return true
+}
+
+// passesThrough reports whether a path begins with another, as they are written.
+func passesThrough(path, dir string) bool {
+	rest, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(rest)
+}

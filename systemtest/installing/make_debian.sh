@@ -2,6 +2,9 @@
 # Prints the root directory of a minimal Debian, which it creates once. Needs root and debootstrap.
 set -euo pipefail
 kept=$(cd "$(dirname "$0")/../.." && pwd)/bin/debian
+mkdir -p "$(dirname "$kept")"
+exec 9>"$kept.lock" # parallel tests call this script at the same time
+flock 9
 if [ ! -e "$kept/usr/bin/sudo" ]; then
   rm -rf "$kept" "$kept.part"
   mkdir -p "$kept.part"

@@ -38,7 +38,7 @@ var ownVersion = regexp.MustCompile(`\s0\.[1-9]\d*\.\d+\b`)
 
 // TestPagesDescribeTheCurrentVersion keeps notes on other versions in the places where readers look for them.
 func TestPagesDescribeTheCurrentVersion(t *testing.T) {
-	historical := []string{"upgrading.md", "format.md", "extension-records.md", "benchmarks.md"}
+	historical := []string{"upgrading.md", "upgrading-older.md", "format.md", "extension-records.md", "benchmarks.md"}
 	for _, page := range readersPages(t) {
 		if slices.Contains(historical, path.Base(page)) {
 			continue

@@ -15,7 +15,7 @@ import (
 // TestExportIsConvertedForAnOldImport runs the manual's command that removes the field counter.
 func TestExportIsConvertedForAnOldImport(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/operate/upgrading.md")
+	page, err := os.ReadFile("../../docs/operate/upgrading-older.md")
 	require.NoError(t, err)
 	convert := regexp.MustCompile(`(sed .*"counter".*) tree\.jsonl`).FindStringSubmatch(string(page))
 	require.NotNil(t, convert)

@@ -9,7 +9,7 @@ import (
 )
 
 // What a server does about version 2 of control groups
-// (design note "Socket buffers are fixed in control groups").
+// (design note "Socket buffers are fixed in cgroups").
 
 const (
 	// socketShare lets 400 full buffers fit into the tenth of the memory that the collector leaves free.

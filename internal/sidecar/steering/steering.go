@@ -1,5 +1,5 @@
 // Package steering decides which server a balancer moves a connection to, and when it leaves one
-// (design note "A balancer judges servers by their answers"). It uses neither a clock nor sockets,
+// (design note "A balancer judges servers by their replies"). It uses neither a clock nor sockets,
 // so the simulator runs it.
 //
 // Contract.

@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/reflow"
 )
 
-// firstCommands ends the help, because a small screen only keeps the last lines.
+// firstCommands is printed at the end of the help, because a small screen shows only the last lines.
 const firstCommands = `
 To get started:
   zabkeeper serve                   Run a server on this machine
@@ -32,11 +32,11 @@ func fitHelp(root *cobra.Command) {
 		if c == root {
 			text.WriteString(firstCommands)
 		}
-		_, _ = io.WriteString(out, reflow.Help(text.String())) // Execute reports a lost output
+		_, _ = io.WriteString(out, reflow.Help(text.String())) // Execute reports a failed write
 	})
 }
 
-// newHelpCommand replaces that of cobra, which prints the whole help for an unknown command.
+// newHelpCommand replaces cobra's help command, which prints the whole help when it is asked about an unknown command.
 func newHelpCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "help [COMMAND]",

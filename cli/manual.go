@@ -13,7 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 )
 
-// newManualCommand writes the manual pages, for packages.
+// newManualCommand returns the hidden command that writes the man pages, which the release packages include.
 func newManualCommand(*cluster.Environment) *cobra.Command {
 	return &cobra.Command{
 		Use:    "manual DIRECTORY",

@@ -92,7 +92,7 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return failed.Status
 }
 
-// checkFlags runs before every command, and reports the flags that it would drop.
+// checkFlags runs before every command, and warns about flags that the command would silently ignore.
 func checkFlags(c *cobra.Command, words []string) error {
 	return flagcheck.Command(c.ErrOrStderr(), c, words, func(word string) bool { return shell.Command(word) != "" })
 }
@@ -170,7 +170,7 @@ line, 3 if no server could be reached. lock and elect have their own.`,
 
 // refuseUnknownCommands keeps cobra from answering a mistyped subcommand with the help text and status 0.
 func refuseUnknownCommands(c *cobra.Command) {
-	if c.HasSubCommands() && (!c.Runnable() || !c.HasParent()) { // without a subcommand, it prints its help
+	if c.HasSubCommands() && (!c.Runnable() || !c.HasParent()) { // the root, or a mere group of commands
 		c.Args = unknownCommand
 		c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 	}

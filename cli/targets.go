@@ -13,8 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 )
 
-// mutatingCommands are the commands that change a cluster. The commands of package shell are not listed, because they
-// handle that themselves.
+// mutatingCommands are the commands that change a cluster. checkTarget checks what they would write to. The commands of
+// package shell are not listed, because they make these checks themselves.
 var mutatingCommands = []string{"import", "backup restore", "migrate", "follow", "node add", "node remove", "node replace",
 	"top end", "top slow", "top release", "chat", "bench", "fault"}
 
@@ -36,7 +36,8 @@ func checkTarget(env *cluster.Environment, c *cobra.Command, args, line []string
 	return empty.WarnOrRefuse(env.Stderr)
 }
 
-// emptyTarget checks a command that may have the address of its cluster among its arguments.
+// emptyTarget looks for an empty name, as an unset shell variable leaves it, in a command whose arguments may include
+// the address of the cluster.
 func emptyTarget(c *cobra.Command, args []string) emptyname.Finding {
 	switch {
 	case slices.Contains(args, ""):
@@ -50,8 +51,9 @@ func emptyTarget(c *cobra.Command, args []string) emptyname.Finding {
 // containerFlag matches -c, also after other flags of create that take no value.
 var containerFlag = regexp.MustCompile(`^-[sep]*c$`)
 
-// checkContainerFlag refuses 'create -c NAME' if NAME is a cluster. Other commands choose the cluster like that, but create would
-// store the name in the default cluster.
+// checkContainerFlag refuses 'create -c NAME' if NAME is a cluster in clusters.toml. For other commands, -c NAME
+// selects the cluster. For create, -c means a container znode, so the command would write to the default cluster, and
+// take NAME as an argument.
 func checkContainerFlag(line []string) error {
 	start := slices.Index(line, "create")
 	if start < 0 {

@@ -5,10 +5,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// ServerSelf is a server's answer to the four-letter word self.
+// ServerSelf is a server's reply to the four-letter word self.
 type ServerSelf = remote.Self
 
-// Limits of package remote.
+// These limits are defined and explained in package remote.
 const (
 	AskTime               = remote.AskTime
 	OperatorFrameBytesMax = remote.OperatorFrameBytesMax
@@ -23,5 +23,6 @@ var (
 	ThisHost    = resolver.ThisHost
 )
 
-// Asker returns what asks the cluster's servers questions that need no session.
+// Asker returns a remote.Asker for the cluster's servers. It sends queries that need no session, such as four-letter
+// words.
 func (c *Cluster) Asker() remote.Asker { return remote.Asker{Dial: c.Dialer, Timeout: AskTime} }

@@ -23,7 +23,7 @@ func (c *Cluster) Connecting(ctx context.Context) (context.Context, context.Canc
 // Addresses returns c.Servers.
 func (c *Cluster) Addresses() []string { return c.Servers }
 
-// Connect is Dial within ConnectTime. For an operator, it chooses servers as AsOperator does.
+// Connect calls Dial with a timeout of ConnectTime. If o.Operator is set, it chooses the servers as AsOperator does.
 func (c *Cluster) Connect(ctx context.Context, o client.Options) (*client.Client, error) {
 	ctx, cancel := c.Connecting(ctx)
 	defer cancel()
@@ -40,7 +40,7 @@ func WholeCluster(env *Environment, args []string) (*Cluster, error) {
 		err = fmt.Errorf("%s: remove the path from the address, because this command works on whole clusters", c)
 	}
 	if err == nil {
-		c.Patient = true // keep retrying: the copier decides when to give up
+		c.Patient = true // keep retrying: the code that copies the tree decides when to give up
 	}
 	return c, err
 }
@@ -64,12 +64,14 @@ func DialOperator(c *Cluster) func(context.Context) (*client.Client, error) {
 			Close(zk)
 			return nil, client.ErrAuthRequired
 		}
-		return zk, nil // the copier repeats requests that failed for other reasons
+		// Other errors are ignored here, because the code that copies the tree retries its requests.
+		return zk, nil
 	}
 }
 
-// AsOperator prefers servers on this machine, because they accept this user as an operator. With a
-// login any server will do.
+// AsOperator returns a copy of c that connects to the given servers. If c has no login and some of the servers run on
+// this machine, the copy uses only the local ones, because they accept this user as an operator. With a login, any
+// server will do.
 func AsOperator(ctx context.Context, c *Cluster, servers []string) *Cluster {
 	if local := onThisHost(ctx, servers); !c.LogsIn() && len(local) > 0 {
 		servers = local

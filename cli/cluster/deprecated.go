@@ -11,14 +11,14 @@ import (
 // Except for Dial, the functions in this file get no Cluster, so they connect with
 // client.DefaultDialer. Commands use the methods of Cluster.
 
-// shareDialer makes dial that of the whole process, unless the flags are Isolated.
+// shareDialer makes dial the default dialer of the whole process, unless f.Isolated is set.
 func (f *Flags) shareDialer(dial client.Dialer) {
 	if !f.Isolated {
 		client.DefaultDialer = dial
 	}
 }
 
-// Questions that need no session. Word sends a four-letter word.
+// These functions send queries that need no session. Word sends a four-letter word.
 //
 // Deprecated: Use Cluster.Asker.
 var (
@@ -34,7 +34,7 @@ func Operate(ctx context.Context, address, command string) (string, error) {
 	return new(Cluster).Asker().Operate(ctx, address, command)
 }
 
-// AskServers fills in what the servers at these addresses answer. timeout is as for Word.
+// AskServers queries the server at each address in servers, and fills in its status. timeout is as for Word.
 //
 // Deprecated: Use the methods of Cluster.
 func AskServers(ctx context.Context, servers []ServerStatus, timeout time.Duration) {

@@ -37,7 +37,8 @@ type Cluster struct {
 	Dialer client.Dialer
 	// Patient makes Dial keep trying until its context ends, even if every server refuses connections.
 	Patient bool
-	// Outages, if it is set, is where the sessions of DialOperator say that they wait for a server.
+	// Outages, if it is set, receives a message when a session from DialOperator has lost its server and cannot
+	// reconnect.
 	Outages io.Writer
 
 	name                string
@@ -47,7 +48,8 @@ type Cluster struct {
 	warnings            io.Writer // may be nil
 }
 
-// Old returns the ZooKeeper ensemble from which a migration fills c. It has the encryption of c, but not the login.
+// Old returns the ZooKeeper ensemble at address, which a migration copies into c. The result uses c's TLS settings, but
+// not its login.
 func (c *Cluster) Old(ctx context.Context, address string) (*Cluster, error) {
 	servers, chroot, err := parse(address)
 	if err != nil {
@@ -141,7 +143,7 @@ const FrameVariable = "ZABKEEPER_FRAME_BYTES_MAX"
 func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, error) {
 	o.Servers, o.Chroot = c.Servers, c.Chroot
 	o.Dialer = c.sessionDialer(o)
-	if o.Logger == nil && c.warnings != nil { // Find has warned already, and OnState gets the rest
+	if o.Logger == nil && c.warnings != nil { // Find has already warned about the address, and OnState sees all other events
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	if o.FrameBytesMax == 0 {
@@ -248,7 +250,7 @@ func (a *connectAttempts) failure(ctx context.Context) *UnreachableError {
 	return c.unreachable(reasons, last)
 }
 
-// unreachable returns the error for servers that have failed with these causes.
+// unreachable builds the error for servers that could not be reached. Both maps are keyed by the server's address.
 func (c *Cluster) unreachable(reasons map[string]string, causes map[string]error) *UnreachableError {
 	refused := len(c.Servers) > 0 && errno.Is(causes[c.Servers[len(c.Servers)-1]], syscall.ECONNREFUSED)
 	return &UnreachableError{servers: c.Servers, reasons: reasons, ownIsDown: c.autodetected && refused}
@@ -267,8 +269,8 @@ func isHopeless(err error) bool {
 // Reason returns in a few words why a connection could not be made.
 func Reason(err error) string { return remote.Reason(err) }
 
-// Reason is the function Reason for a server that has hung up or stayed silent. It first checks whether the port accepts only TLS,
-// because such a port does one or the other to a plain connection.
+// Reason is like the function Reason, but for a server that has hung up or stayed silent. It first checks whether the
+// port accepts only TLS, because such a port treats a plaintext connection in one of these two ways.
 func (c *Cluster) Reason(ctx context.Context, server string, err error) string {
 	ctx, cancel := context.WithTimeout(ctx, AskTime)
 	defer cancel()

@@ -13,7 +13,8 @@ import (
 
 var errPlainLogin = errors.New("the connection is not encrypted, so the login is not sent")
 
-// sessionDialer returns the dialer for a session. A caller may bring its own, but that must not expose the login.
+// sessionDialer returns the dialer for a session. The caller may supply its own in o.Dialer. If c requires TLS and has
+// a login, that dialer is wrapped to refuse plaintext connections, so that the login is never sent in clear text.
 func (c *Cluster) sessionDialer(o client.Options) client.Dialer {
 	if o.Dialer == nil {
 		return c.Dialer
@@ -31,8 +32,8 @@ func (c *Cluster) sessionDialer(o client.Options) client.Dialer {
 	}
 }
 
-// WithoutTLS returns a copy of c that neither encrypts nor logs in, if c encrypts although its servers have no TLS. Otherwise it
-// returns nil. It is for commands that connect two clusters, and have only one set of certificates.
+// WithoutTLS returns a copy of c without TLS and without a login, if c is set up for TLS but its servers speak only
+// plaintext. Otherwise it returns nil. It is for commands that connect to two clusters with a single set of TLS flags.
 func (c *Cluster) WithoutTLS(ctx context.Context) *Cluster {
 	if c.Dialer == nil {
 		return nil
@@ -47,7 +48,8 @@ func (c *Cluster) WithoutTLS(ctx context.Context) *Cluster {
 		case speaks:
 			return nil
 		}
-		// A port with TLS also hangs up on a handshake, at its limit of connections.
+		// A failed handshake is no proof: a TLS port also hangs up when it is at its connection limit. So require a
+		// reply in plaintext.
 		if answer, _ := plain.Asker().Word(ctx, server, "srvr"); answer != "" {
 			return &plain
 		}

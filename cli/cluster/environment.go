@@ -20,7 +20,8 @@ func (e *Environment) SayTime(format string, args ...any) {
 	_, _ = fmt.Fprintf(e.Stderr, time.Now().Format(time.TimeOnly)+" "+format+"\n", args...)
 }
 
-// Connecting adds the flags that name the cluster to commands, or to their subcommands.
+// Connecting adds the connection flags (--server, --cluster and so on) to each command, or to its subcommands if it has
+// any. It returns commands.
 func (e *Environment) Connecting(commands ...*cobra.Command) []*cobra.Command {
 	e.Cluster.warnings = e.Stderr
 	for _, c := range commands {

@@ -36,7 +36,8 @@ func Help() string {
 // connectionFlagAnnotation is the annotation of the flags of this package, by which help texts recognize them.
 const connectionFlagAnnotation = "connects"
 
-// addTemplateFunction runs once because cobra keeps template functions for the whole process.
+// addTemplateFunction registers the template function ownFlags. It runs only once, because cobra keeps template
+// functions for the whole process.
 var addTemplateFunction = sync.OnceFunc(func() {
 	cobra.AddTemplateFunc("ownFlags", func(all *pflag.FlagSet) string {
 		own, others := pflag.NewFlagSet("", pflag.ContinueOnError), false
@@ -100,20 +101,23 @@ Commands that write warn of that. With ZABKEEPER_STRICT_NAMES=1 they refuse it.
 // Flags are the flags of commands that are clients. All commands of a command line share one value.
 type Flags struct {
 	Defaults Defaults
-	// Isolated confines the encryption to the clusters that Find returns. Without it, Find also assigns client.DefaultDialer, so that
-	// all later connections of the process are encrypted. Our own commands set it.
+	// Isolated makes the TLS settings apply only to the clusters that Find returns. If it is false, Find also sets
+	// client.DefaultDialer, so that all later connections of the process are encrypted. zabkeeper's own commands set
+	// it.
 	Isolated bool
 
 	server, name, auth string
 	tls                bool
 	ca, cert, key      string
-	dialer             *client.Dialer // of the cluster that Find has returned last; a pointer keeps Flags comparable
-	plain              bool           // see DropInheritedTLS
-	notice             autodetectNotice
-	warnings           io.Writer // for mistakes in addresses; Environment.Connecting sets it
+	// dialer is the TLS dialer of the cluster that Find returned last. It is a pointer so that Flags stays comparable.
+	dialer   *client.Dialer
+	plain    bool // see DropInheritedTLS
+	notice   autodetectNotice
+	warnings io.Writer // receives warnings about addresses; Environment.Connecting sets it
 }
 
-// Defaults are a login and encryption from ZooKeeper's settings. They apply unless flags, clusters.toml or variables name others.
+// Defaults are the login and TLS options found in ZooKeeper's settings. They apply unless flags, clusters.toml or
+// environment variables give other values.
 type Defaults struct {
 	Auth string // like --auth
 	TLS  *certificates.Options
@@ -183,7 +187,7 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 		own := findOwnServer()
 		given = own.address
 		c.table = own.table
-		if !f.tls && !p.TLS { // those ask for the system's CAs, and for no login by certificate
+		if !f.tls && !p.TLS { // an explicit --tls means the system's CAs, and no client certificate
 			defaultTLS = cmp.Or(defaultTLS, own.tls)
 		}
 	}
@@ -266,9 +270,9 @@ func (f *Flags) asksForTLS() bool { return f.tls || f.ca != "" || f.cert != "" |
 // InheritsTLS reports whether connections are encrypted only because the environment has asked for it.
 func (f *Flags) InheritsTLS() bool { return f.Encrypted() && !f.asksForTLS() }
 
-// DropInheritedTLS ends encryption if only the environment has asked for it, and reports whether it did. The variables may be
-// meant for other ports than those of a node table. Find then returns no login either, so that no password is sent in clear text.
-// Clusters that it has returned already keep both.
+// DropInheritedTLS turns TLS off if only the environment has asked for it, and reports whether it did. The variables
+// may be meant for other ports than those in a node table. From then on, Find also leaves out the login, so that no
+// password is sent in clear text. Clusters that Find has already returned keep their TLS settings and their login.
 func (f *Flags) DropInheritedTLS() bool {
 	if !f.InheritsTLS() {
 		return false

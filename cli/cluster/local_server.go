@@ -44,9 +44,10 @@ func findOwnServer() ownServer {
 	return awaitOwnServer(InstalledSettings, listening, func() bool { return acceptsSoon(defaultAddress) })
 }
 
-// awaitOwnServer is chooseOwnServer, but it tries localhost before it chooses another address. A script may have started a server
-// there a moment ago, and its writes must not go to the machine's real cluster. Also, the kernel's list lacks ports that a firewall
-// rule forwards, and only Linux has that list.
+// awaitOwnServer is like chooseOwnServer, but it tries to connect to localhost before it settles on another address. A
+// script may have started a server on localhost a moment ago, and the script's writes must not go to the machine's real
+// cluster. Also, the kernel's list of listening sockets lacks ports that a firewall rule forwards, and only Linux
+// provides that list.
 func awaitOwnServer(settings string, listening func() []netip.Addr, localhostAccepts func() bool) ownServer {
 	addresses := listening()
 	own := chooseOwnServer(settings, addresses)
@@ -77,8 +78,9 @@ func acceptsSoon(address string) bool {
 
 // chooseOwnServer returns this machine's server. listening has the addresses at which programs listen on the default port.
 //
-// A server at localhost comes first, because scripts rely on that default. The settings come next, because they also name a server
-// that is down. Users who may not read them still find a server that runs.
+// A server at localhost comes first, because scripts rely on that default. The settings come next, because they also
+// name a server that is down. The only address that listens on the default port comes last, so that users who cannot
+// read the settings still find a running server.
 func chooseOwnServer(settings string, listening []netip.Addr) ownServer {
 	localhost := ownServer{address: defaultAddress}
 	installed, isInstalled := readOwnServer(settings)
@@ -88,7 +90,8 @@ func chooseOwnServer(settings string, listening []netip.Addr) ownServer {
 		}
 		return localhost
 	}
-	isDefault := installed.address == localhost.address && installed.tls == nil // such settings are also on machines that only run commands
+	// Default settings prove nothing, because they are also installed on machines that only run client commands.
+	isDefault := installed.address == localhost.address && installed.tls == nil
 	if isInstalled && !isDefault {
 		return installed
 	}

@@ -27,7 +27,7 @@ type ServerStatus struct {
 	Version     string `json:"version,omitempty"`
 	Problem     string `json:"problem,omitempty"`
 
-	// As the leader sees this server; nil if it does not.
+	// RoundTripMs and LagMs are measured by the leader. They are nil if the leader has no figures for this server.
 	RoundTripMs *float64 `json:"round_trip_ms,omitempty"`
 	LagMs       *int64   `json:"lag_ms,omitempty"`
 }
@@ -38,7 +38,7 @@ func (s *ServerStatus) Release() string { return (&diagnosis.Server{Version: s.V
 // RoleDown is the role of a server that does not answer.
 const RoleDown = "down"
 
-// StatusOf returns a server's answers, and what its leader knows about it. leader may be nil.
+// StatusOf combines what server s reports about itself with what its leader knows about it. leader may be nil.
 func StatusOf(s, leader *diagnosis.Server) ServerStatus {
 	status := ServerStatus{Number: s.Number, Address: s.Address, Role: string(s.Role), Epoch: s.Epoch(), Counter: s.Counter(),
 		Zxid: s.Zxid, Connections: s.Connections, Version: s.Version}
@@ -59,7 +59,7 @@ func StatusOf(s, leader *diagnosis.Server) ServerStatus {
 	return status
 }
 
-// askServers fills in what the servers at these addresses answer.
+// askServers queries the server at each address in servers, and fills in its status.
 func askServers(ctx context.Context, asker remote.Asker, servers []ServerStatus) {
 	var named []diagnosis.Server
 	for _, s := range servers {
@@ -89,7 +89,8 @@ func (c *Cluster) Probe(ctx context.Context, out io.Writer) error {
 	defer cancel()
 	servers := []ServerStatus{{Address: address}}
 	askServers(ctx, remote.Asker{Dial: c.Dialer, Timeout: probeTimeout}, servers)
-	if s := &servers[0]; s.Role == RoleDown || s.Role == string(diagnosis.NotServing) { // a server whose tree is being replaced must not be restarted
+	// Every other role passes the probe. In particular, a server whose tree is being replaced must not be restarted.
+	if s := &servers[0]; s.Role == RoleDown || s.Role == string(diagnosis.NotServing) {
 		return console.Exit(console.StatusFailed, errors.New(wording.PrintableLine(s.Role+": "+s.Problem)))
 	}
 	_, err := fmt.Fprintf(out, "Mode: %s\n", wording.PrintableLine(servers[0].Role))

@@ -14,15 +14,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
-// Top sends a request about clients to the first server that accepts this user as an operator. So a server that
-// hangs causes little delay, and only one carries the request out.
+// Top sends a request about the cluster's clients. It first finds a server that accepts this user as an operator, and
+// then sends the request to that server alone. A server that hangs therefore causes little delay, and the request is
+// executed only once.
 func (c *Cluster) Top(ctx context.Context, r top.Request) (*top.Answer, error) {
 	r.Login = cmp.Or(c.topLogin(), r.Login)
 	server, err := c.topServer(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	steps := time.Duration(5) // each may take the timeout
+	// The server handles the request in several steps, and each of them may take the request's whole timeout.
+	steps := time.Duration(5)
 	if r.Op == top.OpEnd {
 		steps += top.EndTimeouts
 	}
@@ -59,14 +61,15 @@ func (c *Cluster) askTop(ctx context.Context, server string, r top.Request, time
 // hedgeDelay is how long a server may take before the next one is asked, too.
 const hedgeDelay = 250 * time.Millisecond
 
-// checkResult is a server's answer to top.OpCheck.
+// checkResult is a server's reply to top.OpCheck.
 type checkResult struct {
 	server string
 	err    error
 }
 
-// checkInTurn sends a check to one server after the other, until one accepts. It never interrupts a check, because servers before
-// 0.5.0 log a warning if a client abandons a TLS handshake.
+// checkInTurn sends the check to one server after another, until one accepts it. It moves on when a server fails, or
+// has not replied within hedgeDelay. It never cancels a check, because servers before 0.5.0 log a warning if a client
+// abandons a TLS handshake.
 func (c *Cluster) checkInTurn(ctx context.Context, check top.Request, timeout time.Duration) <-chan checkResult {
 	results := make(chan checkResult, len(c.Servers))
 	accepted := make(chan struct{}, len(c.Servers))
@@ -94,10 +97,10 @@ func (c *Cluster) checkInTurn(ctx context.Context, check top.Request, timeout ti
 }
 
 func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) {
-	// It is usual that all servers but the local one refuse, so they do not log it.
+	// Usually every server but the local one refuses the check. Quiet tells them not to log these refusals.
 	check := top.Request{Op: top.OpCheck, Login: r.Login, Quiet: true}
 	if r.Op == top.OpTrace {
-		check.Op = top.OpTrace // which a server also refuses if it is too old
+		check.Op = top.OpTrace // a server that is too old to trace then refuses the check, too
 	}
 	results := c.checkInTurn(ctx, check, max(AskTime, r.Timeout()))
 	reasons, refusing, unsupported := map[string]string{}, "", false

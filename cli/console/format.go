@@ -83,7 +83,7 @@ func Table(rows []string) []string {
 	_ = w.Flush() // to memory
 	lines := strings.Split(text.String(), "\n")
 	for i := range lines {
-		lines[i] = strings.TrimRight(lines[i], " ") // which would wrap on a narrow terminal
+		lines[i] = strings.TrimRight(lines[i], " ") // trailing spaces would wrap on a narrow terminal
 	}
 	return lines
 }

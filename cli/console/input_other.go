@@ -4,7 +4,8 @@ package console
 
 import "os"
 
-// unreadBytes relies on the BSDs and macOS, which give the bytes in a pipe as its size.
+// unreadBytes returns how many bytes are waiting in f. It relies on the BSDs and macOS reporting the number of bytes in
+// a pipe as the pipe's size.
 func unreadBytes(f *os.File) int64 {
 	info, err := f.Stat()
 	if err != nil {

@@ -94,7 +94,7 @@ func FlagMistake(err error, flags *pflag.FlagSet) error {
 // Plural returns a count of things, such as "1 node" or "2 nodes".
 func Plural(n int, thing string) string { return wording.Plural(n, thing) }
 
-// Copied says how much of a cluster was copied.
+// Copied describes the size of a copied tree, such as "5 nodes and 1 session".
 func Copied(nodes, sessions int64) string {
 	return Plural(int(nodes), "node") + " and " + Plural(int(sessions), "session")
 }
@@ -107,7 +107,7 @@ func Failed(err error) error {
 	return Exit(StatusFailed, err)
 }
 
-// PlainWords explains errors of the system that tell users too little.
+// PlainWords returns the text of err, with an explanation for operating system errors that tell users too little.
 func PlainWords(err error) string { return wording.Explain(err) }
 
 // ListenOnAll names the setting for servers that do not have the address at which others reach them.

@@ -10,13 +10,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// needsQuotes matches the strings that the YAML encoder would not quote although a reader can take them for something else:
-// the booleans, numbers in base 60 and special keys of YAML 1.1, and text with blanks or control characters that a block loses.
-// It also matches marks of direction, because only quoted strings can escape them.
+// needsQuotes matches strings that must be quoted, although the YAML encoder would not quote them. A YAML 1.1 reader
+// would take some for booleans, base-60 numbers or special keys. Others have blanks or control characters that a block
+// scalar would lose. The pattern also matches Unicode's bidirectional marks, because only a quoted string can escape
+// them.
 var needsQuotes = regexp.MustCompile(`^((?i:y|yes|n|no|on|off)|[-+]?\d[\d_]*(:[0-5]?\d)+(\.[\d_]*)?|=|<<)$|^\s|[\x00-\t\v-\x1f\x7f-\x9f\x{61c}\x{200e}\x{200f}\x{2028}-\x{202e}\x{2066}-\x{2069}]`)
 
-// toYAML converts one JSON value to a YAML document with the keys in the same order. It does not give the text to
-// the YAML parser, which refuses or changes characters that JSON allows.
+// toYAML converts one JSON value to a YAML document with the keys in the same order. It does not read the JSON with the
+// YAML parser, because that parser refuses or changes characters that JSON allows.
 func toYAML(text []byte) ([]byte, error) {
 	tokens := json.NewDecoder(bytes.NewReader(text))
 	tokens.UseNumber()

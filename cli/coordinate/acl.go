@@ -8,7 +8,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// aclFlag is the ACL of the znodes that a command creates; nil for the open one.
+// aclFlag is the ACL of the znodes that a command creates. If it is nil, they are open to everyone.
 type aclFlag []client.ACL
 
 func (f *aclFlag) addTo(cmd *cobra.Command) {

@@ -56,7 +56,7 @@ command line, 3 if no server could be reached.`,
 				if err != nil {
 					return nil, err
 				}
-				if _, _, err := zk.Exists(ctx, "/"); errors.Is(err, client.ErrAuthRequired) { // the room would try again for ever
+				if _, _, err := zk.Exists(ctx, "/"); errors.Is(err, client.ErrAuthRequired) { // otherwise package room would retry forever
 					cluster.Close(zk)
 					return nil, console.Failed(err)
 				}

@@ -1,4 +1,5 @@
-// Package coordinate has the commands with which programs take turns and elect a leader, and people chat.
+// Package coordinate has the commands lock and elect, which run a program under a lock or as the elected leader, and
+// the command chat.
 package coordinate
 
 import (
@@ -7,7 +8,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 )
 
-// Commands returns the commands with which programs take turns, elect a leader, and talk.
+// Commands returns the commands lock, elect and chat.
 func Commands(env *cluster.Environment) []*cobra.Command {
 	return env.Connecting(newLockCommand(env), newElectCommand(env), newChatCommand(env))
 }

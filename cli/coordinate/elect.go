@@ -100,8 +100,9 @@ func (l *lockedCommand) whileElected(ctx context.Context) error {
 	}
 }
 
-// requestSuccessor ends this holder process, because its term is over. It asks the supervisor to start another one, its successor,
-// which stands for election again. It does not ask if a signal has come in the meantime.
+// requestSuccessor ends this holder process (see runLocked) after it has lost the leadership. It asks the supervisor to
+// start a new holder process, the successor, which stands for election again. If a signal has arrived in the meantime,
+// it exits without a successor.
 func (l *lockedCommand) requestSuccessor() error {
 	select {
 	case l.stopSignal = <-l.signals:

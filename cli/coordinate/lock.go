@@ -159,7 +159,7 @@ func runLocked(cmd *cobra.Command, env *cluster.Environment, f *lockFlags, args 
 		return console.Exit(status, err)
 	}
 	if h != nil && !cmd.Flags().Changed("name") && !cmd.Flags().Changed("identifier") {
-		f.name = defaultName(os.Getppid()) // the process that the user knows
+		f.name = defaultName(os.Getppid()) // the supervisor's PID, which is the one that the user sees
 	}
 	l, err := newLockedCommand(env, f, withoutDashes(args))
 	if err != nil {
@@ -209,8 +209,8 @@ func (l *lockedCommand) runOnce(ctx context.Context) error {
 	return console.Exit(status, err)
 }
 
-// catchSignals sends the signals that would end this process to l.signals until
-// stop is called: they end the waiting, or are passed on to the command.
+// catchSignals redirects the signals that would end this process to l.signals, until stop is called. Such a signal
+// cancels the wait for the lock, or is forwarded to the command if that is already running.
 func (l *lockedCommand) catchSignals() (stop func()) {
 	l.signals = make(chan os.Signal, 4)
 	sessionholder.Catch(l.signals, sessionholder.EndSignals...)

@@ -23,15 +23,17 @@ import (
 const fencingVariable = "ZABKEEPER_FENCING_TOKEN"
 
 const (
-	// KILL comes 1/killMarginDivisor of the session timeout before the lock's deadline. Held.Lost comes a quarter before
-	// it, so the command has 1/graceDivisor of the session timeout between TERM and KILL.
+	// KILL is sent 1/killMarginDivisor of the session timeout before the lock's deadline. Held.Lost fires a quarter of
+	// the session timeout before the deadline. That leaves the command 1/graceDivisor of the session timeout between
+	// TERM and KILL.
 	killMarginDivisor = 20
 	graceDivisor      = 5
 	// pollInterval is how often a job that must end is checked.
 	pollInterval = 20 * time.Millisecond
 )
 
-// checkGrace warns if an outage would not leave the command the time that the user has asked for.
+// checkGrace warns once if --grace is longer than the time between TERM and KILL that the session timeout allows during
+// an outage.
 func (l *lockedCommand) checkGrace(timeout time.Duration) {
 	if grace := l.flags.grace; l.flags.graceGiven() && grace > timeout/graceDivisor && !l.graceWarned {
 		l.graceWarned = true
@@ -40,8 +42,8 @@ func (l *lockedCommand) checkGrace(timeout time.Duration) {
 	}
 }
 
-// run runs the command and then releases the lock, unless it was lost: then the
-// end of the session removes it. An error means that the command did not start.
+// run runs the command and then releases the lock. A lost lock is not released here; its znode disappears when the
+// session ends. An error means that the command did not start.
 func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status int, lost bool, err error) {
 	// Linux kills the command when the thread that started it ends.
 	runtime.LockOSThread()
@@ -50,7 +52,7 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 		if !lost {
 			ctx, cancel := context.WithTimeout(context.Background(), timeout/2)
 			defer cancel()
-			_ = held.Release(ctx) // if this fails, the end of the session does it
+			_ = held.Release(ctx) // if this fails, the lock is released when the session ends
 		}
 	}()
 	var cmd *exec.Cmd
@@ -78,7 +80,8 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 		select {
 		case err := <-done:
 			_, killed := fatalSignal(err)
-			// After a signal, a script with a trap may exit with any status, and its background programs ignore INT.
+			// The exit status alone does not show whether a signal ended the command: a script with a trap may exit
+			// with any status. The script's background programs ignore INT, so they may still be running.
 			terminated := len(forwarded) > 0 || killed || j.WasInterrupted()
 			if terminated && j.Running() {
 				l.end(j, held, timeout, "the command has left programs running; stopping them before "+l.path+" is released")
@@ -106,7 +109,7 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 	}
 }
 
-// start starts a command with the descriptors of this process, so that nothing stands between it and its reader or terminal.
+// start starts the command with this process's own file descriptors, so that it uses the terminal or pipe directly.
 func (l *lockedCommand) start(held *recipes.Held, args []string) (*exec.Cmd, *job.Job, error) {
 	cmd := exec.Command(args[0], args[1:]...)
 	if errors.Is(cmd.Err, exec.ErrDot) { // the user has put this directory into PATH

@@ -4,9 +4,11 @@
 // also finds descendants in groups of their own, such as timeout(1), if their parents still run. A program that leaves the session, as a
 // daemon does, is not part of the job.
 //
-// If this process has a terminal, the command starts in its group, or it could not use the terminal. On Linux, its job is then found
-// by parentage and by the group that the command may start itself; on other Unix systems it is only the command. This process adopts
-// the job's orphans, so it must start no other program during the job. If it is killed, Options.Mark takes the place of parentage.
+// If this process has a terminal, the command starts in this process's group, because otherwise it could not use the
+// terminal. On Linux, the job then consists of the command's descendants, and of any process group that the command
+// starts itself. On other Unix systems, the job is only the command. This process adopts the job's orphans, so it must
+// start no other program while the job runs. If this process is killed, a watchdog finds the job's processes by
+// Options.Mark instead.
 package job
 
 // Options say how a job is started.

@@ -22,7 +22,7 @@ type Job struct {
 	watchdog   *shellhelper.Shell
 	witness    shellhelper.Witness // only on a terminal
 
-	// Where this process was when the command started. It may have left since.
+	// group and session are this process's group and session when the command started. It may have left them since.
 	group   int
 	session int
 
@@ -59,7 +59,7 @@ func (j *Job) Events() <-chan os.Signal { return j.events }
 
 // Signal sends a signal to all processes of the job.
 func (j *Job) Signal(s syscall.Signal) {
-	pids, listed := j.processes() // first, because the end of a parent hides its children
+	pids, listed := j.processes() // list them first: once a parent has ended, its children are hard to find
 	if !j.o.OnTerminal {
 		_ = syscall.Kill(-j.command.Pid, s) // they may have ended
 	} else if !listed {
@@ -77,14 +77,15 @@ func (j *Job) Running() bool {
 	if !j.o.OnTerminal && len(j.startTimes) == 0 && syscall.Kill(-j.command.Pid, 0) == syscall.ESRCH {
 		return false
 	}
-	if pids, listed := j.processes(); listed { // without zombies, which stay for ever in a container without an init
-		j.reapOrphans() // a caller that waits for the job's end handles no Events
+	// The list leaves out zombies, which stay forever in a container without an init process.
+	if pids, listed := j.processes(); listed {
+		j.reapOrphans() // the caller does not handle Events while it waits for the job to end
 		return len(pids) > 0
 	}
 	return !j.o.OnTerminal || j.command.Signal(syscall.Signal(0)) == nil
 }
 
-// Close stops guarding the job. What is left of it keeps running.
+// Close stops guarding the job. Any of its processes that are still running keep running.
 func (j *Job) Close() {
 	signal.Stop(j.events)
 	j.stopAdopting()

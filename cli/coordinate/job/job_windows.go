@@ -14,7 +14,7 @@ import (
 // Job is a running command and what it has started. Use it from one goroutine.
 type Job struct {
 	object windows.Handle
-	group  uint32 // 0 on a terminal
+	group  uint32 // the command's process group; 0 on a terminal
 }
 
 // Start starts cmd. The caller waits for it, and closes the Job.
@@ -82,7 +82,7 @@ func (j *Job) Signal(s syscall.Signal) {
 // Forward passes on a signal that this process has received, unless the terminal has sent it to the job, too.
 func (j *Job) Forward(s syscall.Signal) { j.Signal(s) }
 
-// WasInterrupted reports false, because only the signal itself tells of Ctrl-C on Windows.
+// WasInterrupted reports false, because on Windows the only sign of Ctrl-C is the signal itself.
 func (j *Job) WasInterrupted() bool { return false }
 
 // Events returns signals that the caller must pass to Handle while the command runs. Windows has none.
@@ -103,7 +103,7 @@ func (j *Job) Running() bool {
 	return err != nil || counts.active > 0
 }
 
-// Close stops guarding the job. What is left of it keeps running.
+// Close stops guarding the job. Any of its processes that are still running keep running.
 func (j *Job) Close() {
 	_ = j.limit(0) // if this fails, the rest of the job ends
 	_ = windows.CloseHandle(j.object)

@@ -9,15 +9,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// adoptOrphans makes this process the parent of every program that loses its own. On a terminal, nothing else shows where a program
-// comes from if it has another environment or group. Call it before the command starts.
+// adoptOrphans makes this process a subreaper, so that it becomes the parent of every orphaned descendant. On a
+// terminal, that is the only way to recognize a descendant that has changed its environment or process group. Call it
+// before the command starts.
 func (j *Job) adoptOrphans() {
 	before, listed := children()
 	if !listed {
 		return
 	}
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
-		return // as in some emulators; the mark still finds most orphans
+		return // as in some emulators; Options.Mark still finds most orphans
 	}
 	j.adopts = true
 	j.priorChildren = map[int]uint64{}
@@ -25,7 +26,7 @@ func (j *Job) adoptOrphans() {
 		j.priorChildren[child.PID] = child.Starttime
 	}
 	signal.Notify(j.events, syscall.SIGCHLD)
-	j.reapOrphans() // those of an earlier job
+	j.reapOrphans() // zombies left by an earlier job
 }
 
 func (j *Job) stopAdopting() {
@@ -34,8 +35,8 @@ func (j *Job) stopAdopting() {
 	}
 }
 
-// hasAdopted reports whether a process is an orphan of the job. An earlier child may be the reader of this process's output, which
-// bash starts for ">(tee log)".
+// hasAdopted reports whether a process is an orphan of the job that this process has adopted. Children that existed
+// before the job do not count: bash starts such a child for ">(tee log)", to read this process's output.
 func (j *Job) hasAdopted(stat *procfs.ProcStat) bool {
 	since, isEarlier := j.priorChildren[stat.PID]
 	if isEarlier && since == stat.Starttime {
@@ -44,12 +45,13 @@ func (j *Job) hasAdopted(stat *procfs.ProcStat) bool {
 	return stat.PPID == os.Getpid() && !j.hasStarted(stat.PID)
 }
 
-// hasStarted reports whether a process is one for which an exec.Cmd waits.
+// hasStarted reports whether pid is the command, the watchdog or the witness. An exec.Cmd waits for each of these.
 func (j *Job) hasStarted(pid int) bool {
 	return j.command != nil && pid == j.command.Pid || j.watchdog.Is(pid) || j.witness.Is(pid)
 }
 
-// reapOrphans does what init would do. Otherwise a script that waits for a daemon's end would find its process for ever.
+// reapOrphans waits for adopted processes that have ended, as init would. Otherwise they would remain as zombies, and a
+// script that polls for a daemon's exit would wait forever.
 func (j *Job) reapOrphans() {
 	if !j.adopts {
 		return

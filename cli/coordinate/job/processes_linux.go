@@ -53,7 +53,8 @@ func (j *Job) processes() (pids []int, listed bool) {
 			}
 		}
 	}
-	// Daemons are left out only now: the holder of a nested lock is one, but its command is part of this job.
+	// Drop the processes of other sessions (daemons) only now, after the search for descendants. The holder process of
+	// a nested 'zabkeeper lock' is in another session, but its command is part of this job.
 	pids = slices.DeleteFunc(pids, func(pid int) bool {
 		_, inSession := started[pid]
 		return !inSession
@@ -65,7 +66,8 @@ func (j *Job) processes() (pids []int, listed bool) {
 	return pids, true
 }
 
-// hasEnded reports whether a process is a zombie. It also looks like one if only its first thread has ended.
+// hasEnded reports whether a process is a zombie. State Z alone is not enough, because a process also shows it when
+// only its main thread has ended.
 func hasEnded(stat *procfs.ProcStat) bool { return stat.State == "Z" && stat.NumThreads <= 1 }
 
 // includes reports whether a process belongs to the job even if its parent does not.

@@ -15,11 +15,12 @@ const (
 read -r command
 read -r _
 `
-	// On a terminal, this group exists only if the command has started it.
+	// killGroup kills the command's process group. On a terminal, that group exists only if the command has created it.
 	killGroup = `[ -z "$command" ] || kill -s KILL -- "-$command"
 `
-	// This process's group also contains the caller and the rest of its pipeline, so only processes with the mark are
-	// killed. The later rounds find processes that were started during the first.
+	// killMarked kills the job's processes in this process's own group. That group also contains the caller and the
+	// rest of its pipeline, so only processes with Options.Mark in their environment are killed. The later rounds find
+	// processes that were started during the first.
 	killMarked = `mark=$1 group=$2
 for round in 1 2 3; do
 	for file in $(grep -lsxzF -e "$mark" /proc/[0-9]*/environ); do
@@ -31,8 +32,8 @@ for round in 1 2 3; do
 done`
 )
 
-// startWatchdog starts a shell that kills the job if this process dies. Send it the command's process id. A signal to the group of this
-// process does not reach it.
+// startWatchdog starts a shell that kills the job if this process dies. The caller must send it the command's PID with
+// SendPID. The shell has its own process group, so signals to this process's group do not reach it.
 func startWatchdog(o Options) *shellhelper.Shell {
 	if o.OnTerminal {
 		return shellhelper.Start(true, awaitDeath+killGroup+killMarked, o.Mark, strconv.Itoa(syscall.Getpgrp()))

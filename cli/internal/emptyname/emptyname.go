@@ -1,8 +1,8 @@
-// Package emptyname finds what an unset shell variable leaves in a command line: an empty name of a cluster, or a path with an
-// empty name. A command that ignores these changes another cluster or znode than was meant.
+// Package emptyname detects the traces of an unset shell variable in a command line: an empty cluster name, or a path
+// with an empty component. A command that overlooks them would write to the wrong cluster or znode.
 //
-// Released versions accept them, so commands that write only warn, unless $ZABKEEPER_STRICT_NAMES asks for a refusal. Commands that
-// only read do neither.
+// Earlier releases accept such command lines, so commands that write only warn, unless $ZABKEEPER_STRICT_NAMES asks for
+// a refusal. Commands that only read do neither.
 package emptyname
 
 import (
@@ -84,7 +84,7 @@ func NamedByFlags(c *cobra.Command) bool {
 	})
 }
 
-// Refuse returns the error of a command that does not accept an empty name; nil if there is none.
+// Refuse returns the error for a command that does not accept an empty name, or nil if no name is empty.
 func (f Finding) Refuse() error {
 	if f == "" {
 		return nil
@@ -101,7 +101,8 @@ func (f Finding) WarnOrRefuse(warnings io.Writer) error {
 	return nil
 }
 
-// strict takes an unknown value, such as "yes", for a request for protection.
+// strict reports whether $ZABKEEPER_STRICT_NAMES is on. A value that is not a boolean, such as "yes", counts as on,
+// which is the safe choice.
 func strict() bool {
 	value := strings.TrimSpace(os.Getenv(strictVariable))
 	on, err := strconv.ParseBool(value)

@@ -1,9 +1,10 @@
-// Package flagcheck finds the flags that a command accepts and then drops: one that this form of the command does not
-// read, an empty one, one that a repetition replaces, one that is taken for a value, and one that is meant for another program.
+// Package flagcheck finds flags that a command would accept and then silently ignore. It reports a flag that this form
+// of the command does not read, that is empty, that a later repetition overrides, that is consumed as another flag's
+// value, or that is meant for another program.
 //
 // Contract. Released command lines keep their effect, so the checks change no flag, and only print warnings. The
-// exception is an unread --dry-run, which they refuse. No warning quotes a flag's value, which may be a password.
-// A command that reads a flag only in some of its forms says so with Declare, beside those flags.
+// exception is a --dry-run that would be ignored: that is an error. No warning quotes a flag's value, which may be a
+// password. A command that reads a flag only in some of its forms says so with Declare, where it defines the flags.
 package flagcheck
 
 import (

@@ -14,13 +14,13 @@ import (
 // Line is a command line as the user has typed it. pflag itself only keeps the last value of each flag.
 type Line struct {
 	Args       []string
-	OnTerminal bool // standard output is one
+	OnTerminal bool // standard output is a terminal
 
 	command   string // such as "backup create"
 	rules     []Rule
 	flags     *pflag.FlagSet
-	uses      []use // in their order
-	misplaced []use // those before the command's name that do not reach it
+	uses      []use // the flags, in the order in which they appear
+	misplaced []use // flags before the command's name that the command does not see
 }
 
 // use is one occurrence of a flag.
@@ -38,7 +38,8 @@ func (u use) names() string {
 	return "--" + u.flag.Name + " (-" + u.flag.Shorthand + ")"
 }
 
-// hasSameVariable is also true for a flag's earlier name, and for a connection flag before and after the command.
+// hasSameVariable reports whether two flags set the same variable. That includes a flag and its former name, and a
+// connection flag that appears both before and after the command's name.
 func (u use) hasSameVariable(other use) bool {
 	return u.flag == other.flag || reflect.ValueOf(u.flag.Value).Comparable() && u.flag.Value == other.flag.Value
 }
@@ -55,7 +56,8 @@ func (u use) isSwitchedOff() bool {
 	return u.flag.NoOptDefVal != "" && u.flag.DefValue != "true" && err == nil && !on
 }
 
-// parse reads words again without setting any flag. It takes a copy, because parsing replaces a set's arguments.
+// parse reads words again without setting any flag. It takes the FlagSet by value, because parsing overwrites the set's
+// arguments.
 func parse(flags pflag.FlagSet, words []string) (uses []use, args []string) {
 	_ = flags.ParseAll(words, func(f *pflag.Flag, value string) error { // the command reports mistakes
 		uses = append(uses, use{f, value, flags.NArg()})
@@ -122,7 +124,7 @@ func (l *Line) Has(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return l.Value(name) != "" })
 }
 
-// follows reports whether the line has both flags, and the last of them is the one called later.
+// follows reports whether the line has both flags, and the flag named by later comes last.
 func (l *Line) follows(later, earlier string) bool {
 	for _, u := range slices.Backward(l.uses) {
 		if u.flag.Name == later || u.flag.Name == earlier {
@@ -132,7 +134,8 @@ func (l *Line) follows(later, earlier string) bool {
 	return false
 }
 
-// HasAddress reports whether an argument names servers. One with only a path leaves them to the flags.
+// HasAddress reports whether the argument at index names servers. An argument that is only a path does not: the flags
+// then choose the servers.
 func (l *Line) HasAddress(index int) bool {
 	return index >= 0 && index < len(l.Args) && l.Args[index] != "" && !strings.HasPrefix(l.Args[index], "/")
 }

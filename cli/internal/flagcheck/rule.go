@@ -11,13 +11,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Rule is something that a command says about its flags. Most rules are forms: ways to use the
-// command in which it does not read all of them. Several forms can apply to one line. A command needs
-// no rule for a combination that it refuses itself.
+// Rule declares how a command uses its flags. Most rules describe a form: a way of using the command in which it
+// ignores some flags. Several forms can apply to one command line. A command needs no rule for a combination of flags
+// that it refuses itself.
 type Rule struct {
 	kind    ruleKind
 	flags   []string
-	name    string // of a form; it completes "--flag has no effect"
+	name    string // the form's description, which completes "--flag has no effect"
 	applies func(*Line) bool
 }
 
@@ -32,11 +32,12 @@ const (
 	runsProgram
 )
 
-// ConnectionFlags are those of every command that connects to a cluster, for lists of flags.
+// ConnectionFlags names the flags of every command that connects to a cluster. Use it in arguments such as that of
+// Reads.
 const ConnectionFlags = "server cluster auth tls ca cert key"
 
-// declared has the []Rule of each weak.Pointer[cobra.Command], because cobra's annotations can only
-// hold text.
+// declared maps a weak.Pointer[cobra.Command] to the command's []Rule. It is needed because cobra's annotations can
+// hold only text.
 var declared sync.Map
 
 // Declare gives a command its rules. Call it where the command defines its flags.
@@ -63,7 +64,8 @@ func Without(flag string) Rule {
 	return When("without --"+flag, func(l *Line) bool { return !l.Has(flag) })
 }
 
-// Reads lists all flags that a form reads, so a flag that the command gets later is reported until it is added.
+// Reads lists all flags that a form reads. If the command gains a flag later, the check warns about that flag until it
+// is added to the list.
 func (r Rule) Reads(flags string) Rule {
 	r.kind = readsOnlyFlags
 	r.flags = strings.Fields(flags)
@@ -106,14 +108,15 @@ func AddressAt(index int) Rule { return Address(func(l *Line) bool { return l.Ha
 // MayBeEmpty lists flags whose empty value needs no warning, because it has a meaning or is refused.
 func MayBeEmpty(flags string) Rule { return Rule{kind: allowsEmpty, flags: strings.Fields(flags)} }
 
-// WarnsOfEmpty is for a command whose --server or --cluster package emptyname does not check.
+// WarnsOfEmpty turns on the warning about an empty --server or --cluster. It is for commands that package emptyname
+// does not check.
 func WarnsOfEmpty(flags string) Rule { return Rule{kind: warnsOfEmpty, flags: strings.Fields(flags)} }
 
 // Inherits lists the connection flags that a command reads before its name, although it has no such flags itself.
 func Inherits(flags string) Rule { return Rule{kind: inheritsFlags, flags: strings.Fields(flags)} }
 
-// RunsProgram is for a command whose arguments are a path and another program's command line. Without -- between
-// them, the command takes those flags of the program that it has itself.
+// RunsProgram is for a command whose arguments are a path and another program's command line. Unless "--" separates the
+// two, the command consumes every flag of the program whose name matches one of its own.
 func RunsProgram() Rule { return Rule{kind: runsProgram} }
 
 // commonForms apply to each command that has the flags.
@@ -133,7 +136,8 @@ func namesTwoAddresses(l *Line) bool {
 	return l.Has("server") && strings.Contains(l.Value("cluster"), ":")
 }
 
-// formThatIgnores returns nil if the command reads the flag.
+// formThatIgnores returns the form that applies to this line and ignores the flag, or nil if the command reads the
+// flag.
 func (l *Line) formThatIgnores(flag string) *Rule {
 	for _, r := range slices.Concat(l.rules, commonForms) {
 		listed := slices.Contains(r.flags, flag)

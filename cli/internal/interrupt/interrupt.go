@@ -16,8 +16,8 @@ import (
 	"time"
 )
 
-// echoTime is how long further signals count as the first one. The program timeout, for example,
-// signals its child and then the child's group.
+// echoTime is how long after the first signal a repetition of it is ignored. timeout(1), for example, signals its child
+// and then the child's process group, so the child gets the signal twice.
 const echoTime = 50 * time.Millisecond
 
 // quietTime is how long a cleanup may take before the command says why it has not ended.
@@ -44,7 +44,7 @@ func Catch(ctx context.Context, stderr io.Writer) (_ context.Context, release fu
 			_, _ = fmt.Fprintln(stderr, "zabkeeper: cleaning up, please wait; a second Ctrl-C leaves that unfinished")
 		})
 		for s := range signals {
-			// When a terminal closes, its shell sends HUP, and the kernel does when that shell has ended.
+			// When a terminal closes, HUP arrives twice: from the shell, and from the kernel once the shell has exited.
 			isEcho := s == first && (s == syscall.SIGHUP || time.Since(arrived) < echoTime)
 			if !isEcho {
 				Exit(s)
@@ -78,7 +78,7 @@ func Announce(stderr io.Writer, message string) (release func()) {
 	return release
 }
 
-// Exit ends the process by a signal. After an ordinary exit, a shell would go on with its script.
+// Exit ends the process by raising signal s. After an ordinary exit, the calling shell would continue with its script.
 func Exit(s os.Signal) {
 	signal.Reset(s)
 	if self, err := os.FindProcess(os.Getpid()); err == nil && self.Signal(s) == nil {
@@ -88,7 +88,7 @@ func Exit(s os.Signal) {
 	os.Exit(128 + int(number))
 }
 
-// Reader reads from in, and fails when ctx ends, even while in blocks.
+// Reader returns a reader that reads from in. Its Read fails as soon as ctx ends, even if a read from in is blocked.
 func Reader(ctx context.Context, in io.Reader) io.Reader {
 	r, w := io.Pipe()
 	context.AfterFunc(ctx, func() { _ = w.CloseWithError(ctx.Err()) })
@@ -99,7 +99,7 @@ func Reader(ctx context.Context, in io.Reader) io.Reader {
 	return r
 }
 
-// Writer writes to out, and fails when ctx ends, even while out blocks.
+// Writer returns a writer that writes to out. Its Write fails as soon as ctx ends, even if a write to out is blocked.
 func Writer(ctx context.Context, out io.Writer) io.Writer { return writer{ctx, out} }
 
 type writer struct {

@@ -1,7 +1,8 @@
 // Package reflow breaks help texts into lines of at most Width characters, because a terminal would break them in mid-word.
 //
-// Contract. Lines without an indent form paragraphs. An indented line is a row of a table if it has a gap of two spaces, and
-// otherwise a command. What fits stays as it is, and a command that is broken can still be pasted into a shell.
+// Contract. Lines without an indent form paragraphs. An indented line is a row of a table if it has a gap of two
+// spaces, and otherwise a command. Text that fits is left unchanged, and a wrapped command can still be pasted into a
+// shell.
 package reflow
 
 import (
@@ -24,7 +25,8 @@ const (
 var (
 	// firstColumn matches a row up to where its description begins.
 	firstColumn = regexp.MustCompile(`^ +\S.*?  +`)
-	// word matches text up to a space outside quotation marks. An apostrophe within a word opens none.
+	// word matches text up to the next space that is outside single quotes. An apostrophe within a word does not open a
+	// quote.
 	word = regexp.MustCompile(`'[^']{1,40}'\S*|\S+`)
 )
 
@@ -46,7 +48,7 @@ func isTooLong(line string) bool { return utf8.RuneCountInString(line) > Width }
 
 func indentOf(line string) string { return line[:len(line)-len(strings.TrimLeft(line, " \t"))] }
 
-// blockLength returns how many lines belong to the paragraph, row or command with which lines begin.
+// blockLength returns the number of lines in the first paragraph, table row or command of lines.
 func blockLength(lines []string) int {
 	column := len(firstColumn.FindString(lines[0]))
 	if lines[0] == "" || column == 0 && indentOf(lines[0]) != "" {
@@ -74,8 +76,8 @@ func fit(block []string) []string {
 	return fill(text, indent, indent+hanging, ` \`)
 }
 
-// fill puts as many words into each line as fit. The first line begins with first and the others with rest. All but the last end
-// with end.
+// fill wraps text, with as many words on each line as fit. The parameter first is the prefix of the first line, rest is
+// the prefix of the other lines, and end is appended to every line but the last.
 func fill(text, first, rest, end string) (lines []string) {
 	line := first
 	for i, w := range word.FindAllString(text, -1) {

@@ -1,8 +1,8 @@
 // Package service makes a command that runs for months independent of the reader of its log.
 //
-// Contract: after Begin, a broken pipe no longer ends the process, and a stalled reader of the
-// standard error delays only the command's end, for a limited time. Child processes inherit nothing
-// of that. The command itself must put a logqueue.Queue before its standard output.
+// Contract: after Begin, a broken pipe no longer ends the process, and a stalled reader of the standard error delays
+// only the command's end, for a limited time. Child processes are not affected. The command itself must wrap its
+// standard output in a logqueue.Queue.
 package service
 
 import (
@@ -17,7 +17,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/system/logqueue"
 )
 
-// brokenPipes is never read. The signal is caught, because children would inherit an ignored one.
+// brokenPipes receives SIGPIPE, and nothing reads it. The signal is caught rather than ignored, because child processes
+// would inherit an ignored signal.
 var brokenPipes = make(chan os.Signal, 1)
 
 // Begin replaces the standard error of s. The command must call end before it returns.

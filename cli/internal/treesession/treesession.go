@@ -1,8 +1,8 @@
 // Package treesession connects the commands that read or write a whole tree, and have no flag
 // --timeout: export, import and diff.
 //
-// Contract. Such a session repeats a read after a lost connection, reports outages, and waits for
-// each answer for a limited time.
+// Contract. Such a session repeats a read after a lost connection, reports outages, and waits for each reply for a
+// limited time.
 package treesession
 
 import (
@@ -16,7 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// answerTime outlasts the restart of a single server.
+// answerTime is how long a session waits for a reply. It is long enough for a single server to restart.
 const answerTime = time.Minute
 
 // Dial is Connect for the cluster that args or the flags name.

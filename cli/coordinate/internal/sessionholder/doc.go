@@ -1,4 +1,4 @@
-// Package sessionholder keeps the session of a lock out of the reach of job control, so that a suspended
+// Package sessionholder runs a lock's session in a process that job control (Ctrl-Z) does not stop, so that a suspended
 // job keeps its lock (design note "A suspended job keeps its lock").
 //
 // On a terminal there are two processes. The one that the shell has started is the supervisor. It starts this program again as the
@@ -6,7 +6,8 @@
 // group, and then leaves the terminal's session. The kernel stops and continues the supervisor and the command, while the holder renews
 // the lock.
 //
-// Contract: if the supervisor dies, the holder receives KILL as a relayed signal. A holder can start only one command, because it cannot
-// return to the session; for another one, it asks the supervisor for a successor. A nil *Holder stands for a process without a
-// supervisor, which is the case without a terminal and on Windows.
+// Contract: if the supervisor dies, the holder receives KILL as a relayed signal. A holder can start only one command,
+// because it cannot rejoin the terminal's session. To run another command, it asks the supervisor to start a new
+// holder, its successor. A nil *Holder stands for a process without a supervisor, which is the case without a terminal
+// and on Windows.
 package sessionholder

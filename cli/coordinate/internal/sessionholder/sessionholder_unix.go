@@ -13,10 +13,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/coordinate/job"
 )
 
-// Holder is this process, if a supervisor has started it.
+// Holder represents this process when it runs as the holder, that is, when a supervisor has started it.
 type Holder struct {
 	link         *os.File
-	group        int  // of the supervisor
+	group        int  // the supervisor's process group
 	predecessors int  // how many holders came before it
 	forwarded    byte // how many relayed signals it has handled, modulo 256
 }
@@ -40,7 +40,7 @@ func Current() *Holder {
 // IsSuccessor reports whether the supervisor has had another holder before.
 func (h *Holder) IsSuccessor() bool { return h != nil && h.predecessors > 0 }
 
-// Relay delivers the supervisor's signals from now on.
+// Relay starts to deliver the signals that the supervisor relays. If the supervisor dies, it delivers SIGKILL.
 func (h *Holder) Relay(to chan<- os.Signal) {
 	if h == nil {
 		return
@@ -69,8 +69,9 @@ func (h *Holder) Forward(s os.Signal, j *job.Job, command *os.Process) {
 	}
 }
 
-// Shield calls start, which may start a command, and keeps job control from stopping this process from then on. The command may use
-// the terminal at once, which stops its whole group if that is in the background.
+// Shield calls start, which may start a command, and keeps job control from stopping this process from then on. The
+// protection begins before start is called: the command may use the terminal at once, and if its process group is in
+// the background, the kernel then stops the whole group.
 func (h *Holder) Shield(start func()) {
 	if h != nil || !IsNeeded() { // on a terminal without a supervisor, the shell expects this process to stop
 		dropStopSignals()
@@ -89,9 +90,10 @@ func (h *Holder) AskForSuccessor() {
 // Resume continues a job that is suspended, so that it can act on a signal.
 func Resume(j *job.Job) { j.Signal(syscall.SIGCONT) }
 
-// dropStopSignals catches and discards the signals of job control. It does not ignore them, because the command would
-// inherit that. It leaves a signal alone that is ignored already, so that the command does inherit that. Only Linux's /proc
-// shows which are ignored, so without it no signal is changed.
+// dropStopSignals catches and discards the job control signals. It catches them instead of ignoring them, because the
+// command would inherit an ignored signal. A signal that is already ignored is left alone, so that the command inherits
+// it as the user intended. Only Linux's /proc shows which signals are ignored, so without /proc the function changes
+// nothing.
 func dropStopSignals() {
 	status, _ := os.ReadFile("/proc/self/status") // empty if it cannot be read
 	found := regexp.MustCompile(`SigIgn:\s*(\w+)`).FindSubmatch(status)
@@ -106,5 +108,5 @@ func dropStopSignals() {
 	}
 }
 
-// dropped is never read.
+// dropped receives the signals that dropStopSignals discards. Nothing reads it.
 var dropped = make(chan os.Signal, 1)

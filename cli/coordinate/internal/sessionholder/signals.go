@@ -6,8 +6,9 @@ import (
 	"syscall"
 )
 
-// Catch is signal.Notify for those of the signals that are not ignored, as HUP is under nohup. The command inherits that they are ignored.
-// Go's runtime keeps that only for HUP, INT and the signals of job control. It replaces the other handlers before any of our code runs.
+// Catch is like signal.Notify, but skips signals that are ignored, as HUP is under nohup, so that they stay ignored in
+// the command. This works only for HUP, INT and the job control signals. For all others, Go's runtime installs its own
+// handler before our code runs.
 func Catch(to chan<- os.Signal, signals ...os.Signal) {
 	for _, s := range signals {
 		if !signal.Ignored(s) {
@@ -16,7 +17,7 @@ func Catch(to chan<- os.Signal, signals ...os.Signal) {
 	}
 }
 
-// EndSignals ask a lock to end. It passes them on to its command.
+// EndSignals are the signals that ask 'zabkeeper lock' or 'zabkeeper elect' to end. Both forward them to their command.
 var EndSignals = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT}
 
 // relayed is a signal that the supervisor has received.

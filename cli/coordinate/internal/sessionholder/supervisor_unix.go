@@ -50,7 +50,8 @@ type supervisor struct {
 	witness shellhelper.Witness
 }
 
-// startHolder does not use exec.Cmd.ExtraFiles, which would replace a descriptor that the command must inherit.
+// startHolder starts a holder process, and returns the supervisor's end of the socket pair. It avoids
+// exec.Cmd.ExtraFiles, which would overwrite a descriptor that the user's command must inherit.
 func startHolder(predecessors int) (cmd *exec.Cmd, link *os.File, err error) {
 	program, err := ownProgram()
 	if err != nil {
@@ -72,7 +73,8 @@ func startHolder(predecessors int) (cmd *exec.Cmd, link *os.File, err error) {
 	return cmd, link, nil
 }
 
-// ownProgram prefers the name that stays valid if an upgrade replaces the file.
+// ownProgram returns the path of this executable. It prefers /proc/self/exe, which stays valid if an upgrade replaces
+// the file.
 func ownProgram() (string, error) {
 	const running = "/proc/self/exe"
 	if _, err := os.Stat(running); err == nil {
@@ -101,7 +103,9 @@ func (sup *supervisor) relayUntilExit(cmd *exec.Cmd, link *os.File) (status int,
 			if _, err := io.ReadFull(link, forwarded[:]); err != nil {
 				return exitStatus(cmd.ProcessState), false
 			}
-			if forwarded[0] != sent { // no command has received that signal, so it ends the wait for the next term
+			// The holder ended before it could forward the last signal to a command. Obey the signal here, instead of
+			// starting a successor.
+			if forwarded[0] != sent {
 				return 128 + int(last), false
 			}
 			return 0, true

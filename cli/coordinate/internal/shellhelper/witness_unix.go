@@ -32,7 +32,7 @@ func (w *Witness) WasInterrupted() bool {
 	return ok && status.Signal() == syscall.SIGINT
 }
 
-// SentToGroup reports whether the whole group of this process has received a signal that this process has just received.
+// SentToGroup reports whether signal s, which this process has just received, was sent to its whole process group.
 func (w *Witness) SentToGroup(s syscall.Signal) bool {
 	if s == syscall.SIGINT && w.Shell != nil {
 		used := *w
@@ -52,7 +52,7 @@ func HasTerminal() bool {
 	return has
 }
 
-// foregroundGroup returns the process group that gets the keys of this process's controlling terminal, if it has one.
+// foregroundGroup returns the foreground process group of this process's controlling terminal, if there is one.
 func foregroundGroup() (group int, hasTerminal bool) {
 	terminal, err := unix.Open("/dev/tty", unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {

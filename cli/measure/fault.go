@@ -78,10 +78,11 @@ func faultHasAddress(l *flagcheck.Line) bool {
 	return err != nil || len(l.Args) == 2
 }
 
-// lowestUserPort is the first port that needs no privileges. Few servers have such a high number.
+// lowestUserPort is the first unprivileged port. Few servers have so high a number, so such an argument is probably a
+// port without a host.
 const lowestUserPort = 1024
 
-// memberAddress returns the address at which the server with a number answers.
+// memberAddress returns the client address of the server whose number the user has typed.
 func memberAddress(ctx context.Context, env *cluster.Environment, typed uint32) (string, error) {
 	c, err := env.Cluster.Find("")
 	if err != nil {
@@ -93,7 +94,8 @@ func memberAddress(ctx context.Context, env *cluster.Environment, typed uint32) 
 			continue
 		}
 		number := serverzero.Internal(typed, contact.HasZero)
-		if number == contact.Number { // behind NAT, only this address may give an operator's rights
+		// Keep the address that the user gave: behind NAT, it may be the only one that grants operator rights.
+		if number == contact.Number {
 			return address, nil
 		}
 		if member := c.Asker().Member(ctx, contact, number); member != nil {
@@ -106,7 +108,7 @@ func memberAddress(ctx context.Context, env *cluster.Environment, typed uint32) 
 	return "", fmt.Errorf("no server with the number %d answers; see 'zabkeeper node list', or give HOST:PORT", typed)
 }
 
-// sendOperatorCommand sends an operator's command to a server and prints the answer.
+// sendOperatorCommand sends an operator's command to a server and prints the reply.
 func sendOperatorCommand(ctx context.Context, env *cluster.Environment, address, command string) error {
 	c, err := env.Cluster.Find(address)
 	if err != nil {

@@ -228,8 +228,8 @@ func (s *simulation) run(seed uint64, mode sim.Mode) sim.Result {
 	return r
 }
 
-// reachRunsMin is the number of runs from which the report lists the rare situations. With fewer, it means nothing that one
-// of them was not reached.
+// reachRunsMin is the smallest number of runs for which the report lists the rare situations reached. With fewer runs,
+// a situation that was not reached means nothing.
 const reachRunsMin = 1000
 
 func (t *tally) report(env *cluster.Environment, from uint64, modes []sim.Mode) error {

@@ -67,7 +67,8 @@ func (f *quorumFlags) loadCertificates() (*certificates.Manager, error) {
 		Password:   os.Getenv("ZABKEEPER_CERT_PASSWORD"), TrustedPassword: os.Getenv("ZABKEEPER_CA_PASSWORD")})
 }
 
-// findOld returns the ensemble that is copied to a cluster. The certificates are meant for that cluster, so the ensemble may lack TLS.
+// findOld returns the ZooKeeper ensemble that is copied to the cluster to. The TLS flags are meant for that cluster, so
+// if the ensemble has no TLS, findOld falls back to plaintext.
 func findOld(ctx context.Context, env *cluster.Environment, address string, to *cluster.Cluster) (*cluster.Cluster, error) {
 	old, err := to.Old(ctx, address)
 	if err != nil {

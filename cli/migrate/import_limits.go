@@ -13,7 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
-// targetLimits are the answers of the servers that get an import.
+// targetLimits holds the status of each server that receives an import, including the server's limits.
 type targetLimits []*diagnosis.Self
 
 func askLimits(ctx context.Context, target *cluster.Cluster) (limits targetLimits) {
@@ -30,7 +30,7 @@ func askLimits(ctx context.Context, target *cluster.Cluster) (limits targetLimit
 	return limits
 }
 
-// warnings returns what applications could not do with a tree at one of the servers.
+// warnings returns a warning for each demand of the imported tree that one of the servers cannot meet.
 func (l targetLimits) warnings(demands preflight.Demands) (all []string) {
 	for _, self := range l {
 		for _, w := range demands.Warnings(self.TreeBytesMax, self.Limits) {
@@ -43,7 +43,8 @@ func (l targetLimits) warnings(demands preflight.Demands) (all []string) {
 	return all
 }
 
-// noteNames says if Kerberos clients may have other rights at these servers than at the source.
+// noteNames prints a note if these servers may map Kerberos principals to other names, and so to other rights, than the
+// source did.
 func (l targetLimits) noteNames(out io.Writer) {
 	for _, self := range l {
 		if note := self.NoteOnNames(); note != "" {

@@ -104,7 +104,7 @@ func (im serverImport) connect(ctx context.Context, from *cluster.Cluster, abort
 			return nil, console.Failed(errors.New("the old server refused a second SASL login; give --source-auth once, for the super user"))
 		}
 		hasSASL = hasSASL || scheme == "sasl"
-		if err != nil || credentials == "" { // servers accept any digest
+		if err != nil || credentials == "" { // servers accept any digest, even an empty one
 			cluster.Close(old)
 			return nil, console.Failed(errors.New("a login of --source-auth failed; check the password, and write digest:USER:PASSWORD or sasl:USER:PASSWORD"))
 		}
@@ -112,8 +112,8 @@ func (im serverImport) connect(ctx context.Context, from *cluster.Cluster, abort
 	return old, nil
 }
 
-// transfer makes the copy, or only reads the source in a dry run. The census shares that pass, because a second one would double
-// the time for which the applications are stopped.
+// transfer copies the tree or, in a dry run, only reads it. The census is taken in the same pass, because a second pass
+// would double the applications' downtime.
 func (im serverImport) transfer(ctx context.Context, reader *source.Reader, counts *census.Census, copier *migration.Copier) (source.Summary, error) {
 	stopProgress := console.ShowProgress(im.env.Stderr, func() string {
 		read, checked := reader.Progress()
@@ -152,7 +152,7 @@ func withAdvice(ctx context.Context, err error) error {
 		return fmt.Errorf("%w; stop all clients of the old cluster, and wait until their sessions have expired", err)
 	case errors.Is(err, source.ErrHidden):
 		return fmt.Errorf("%w; use --source-auth for the super user, or for users with the permissions READ and ADMIN", err)
-	case errors.Is(err, client.ErrConnectionLoss): // the copier repeats its own requests
+	case errors.Is(err, client.ErrConnectionLoss): // this is the old cluster: the copier retries its own requests
 		return cmp.Or(context.Cause(ctx), errors.New("lost the connection to the old cluster"))
 	case errors.Is(err, context.Canceled):
 		return cmp.Or(context.Cause(ctx), err)

@@ -27,9 +27,10 @@ type zooKeeperFiles struct {
 	dryRun     bool // only check
 }
 
-// warnings returns the signs that the files, which end with the transaction last, lack writes.
+// warnings returns a warning for each sign that the files lack writes. last is the zxid of their last transaction.
 func (z zooKeeperFiles) warnings(last int64) (all []string) {
-	if last == 0 { // a later snapshot would show that its log is missing, but the first one is empty
+	// Only the first snapshot, which is empty, can hide a missing log. A later snapshot would reveal it.
+	if last == 0 {
 		all = append(all, "these files have no transaction, so the tree is empty; if dataLogDir is another directory, name it with --logs")
 	}
 	if z.areFenced() {
@@ -39,7 +40,9 @@ func (z zooKeeperFiles) warnings(last int64) (all []string) {
 	return all
 }
 
-// areFenced looks for the fence of an ensemble's member, and for that of a standalone server.
+// areFenced reports whether zabkeeper has replaced this ZooKeeper, and has marked its files so that it cannot start
+// from them again. An ensemble's member has the mark in currentEpoch, and a standalone server has it in its log
+// directory.
 func (z zooKeeperFiles) areFenced() bool {
 	for _, folder := range []string{"version-2", "."} {
 		epoch, _ := os.ReadFile(filepath.Join(z.data, folder, "currentEpoch")) // a standalone server has none

@@ -80,7 +80,8 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 				<-ctx.Done()
 				return nil
 			}
-			// After the first interrupt, the cluster serves again if it has stopped. The second one kills this process.
+			// The first interrupt aborts the switch, and lets the cluster serve again if it has already stopped. A
+			// second interrupt kills this process.
 			context.AfterFunc(ctx, cancel)
 			return handOver(ctx, env, source, leader)
 		},
@@ -159,12 +160,12 @@ func observerLines(at string, ensemble []wire.EnsembleServer) string {
 	return b.String()
 }
 
-// errFollower is returned because znodes of a copy keep the original's zxids, which ZooKeeper servers cannot get from
-// this cluster's transactions.
+// errFollower refuses a cluster that is still copying another one. The copied znodes keep the original's zxids, and
+// ZooKeeper servers cannot derive those zxids from this cluster's own transactions.
 var errFollower = errors.New("this cluster is itself a copy of another one; let it take over with 'zabkeeper migrate' first")
 
-// lead starts a server in this process that joins the cluster. leader accepts ZooKeeper servers at addresses, and sends
-// them that server's transactions.
+// lead starts a server inside this process, which joins the cluster. It then lets leader accept ZooKeeper servers at
+// addresses, and send them the transactions that the embedded server receives.
 func lead(ctx context.Context, env *cluster.Environment, join serve.Flags, from *cluster.Cluster, leader *learner.Leader,
 	guard func(net.Listener) net.Listener, addresses ...string) (stop func(), err error) {
 	data, err := os.MkdirTemp("", "zabkeeper-lead")
@@ -200,7 +201,8 @@ func lead(ctx context.Context, env *cluster.Environment, join serve.Flags, from 
 		})
 		return err
 	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // after an interrupt, a hand-over still has to end
+	// Ignore the caller's cancellation: after an interrupt, a switch to ZooKeeper still has to end cleanly.
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var all sync.WaitGroup
 	stop = func() {
 		cancel()

@@ -42,8 +42,8 @@ func (f *quorumFlags) guardPorts(env *cluster.Environment, ensemble []wire.Ensem
 	}, nil
 }
 
-// ensembleOnly is a listener that accepts only the machines of an ensemble. Without certificates, nothing else tells its
-// servers from other hosts, and all that connect get the whole tree.
+// ensembleOnly is a listener that accepts only the machines of an ensemble. Without certificates, the address is the
+// only way to tell the ensemble's servers from other hosts, and every host that connects receives the whole tree.
 type ensembleOnly struct {
 	net.Listener
 	ensemble    []wire.EnsembleServer
@@ -75,7 +75,8 @@ func (l *ensembleOnly) isAllowed(from netip.Addr) bool {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), cluster.AskTime) // a server that is refused tries again
 	defer cancel()
-	local := cluster.IsHere(ctx, net.JoinHostPort(from.String(), "0")) // such a server may connect from any address of this machine
+	// A ZooKeeper server on this machine may connect from any of the machine's addresses.
+	local := cluster.IsHere(ctx, net.JoinHostPort(from.String(), "0"))
 	for _, s := range l.ensemble {
 		for _, at := range s.Addresses() {
 			known, _ := resolver.Lookup(ctx, at.Host)

@@ -50,7 +50,7 @@ line, with its path, data, version, time and session.`,
 			var old *cluster.Cluster
 			switch {
 			case quorum.leaders != "": // the ensemble's client ports are not needed
-			case feed: // there is no other cluster for which the certificates could be meant
+			case feed: // with --json there is only one cluster, so the TLS flags are meant for it
 				old, err = to.Old(ctx, args[0])
 			default:
 				old, err = findOld(ctx, env, args[0], to)
@@ -188,12 +188,12 @@ has not ended the ensemble.`,
 	return c
 }
 
-// untilInterrupted returns a context that ends if a person interrupts the command or closes its terminal. The command
-// must not die then, or when it can no longer write messages: it still has to leave both clusters in a consistent state.
+// untilInterrupted returns a context that ends if a person interrupts the command or closes its terminal. Neither such
+// a signal nor a broken pipe may kill the command, because it still has to leave both clusters in a consistent state.
 func untilInterrupted(ctx context.Context) (context.Context, context.CancelFunc) {
 	signal.Ignore(syscall.SIGPIPE)
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) { // as it is with nohup
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
 		signals = append(signals, syscall.SIGHUP)
 	}
 	return signal.NotifyContext(ctx, signals...)
@@ -221,7 +221,8 @@ func checkMigration(ctx context.Context, env *cluster.Environment, from, to *clu
 	return nil
 }
 
-// rehearse reads a complete copy of the ensemble, and prints what a migration will do.
+// rehearse is the dry run of a migration. It reads a complete copy of the ensemble, and prints what the migration would
+// do.
 func rehearse(ctx context.Context, env *cluster.Environment, observer *learner.Learner) error {
 	var rehearsal migration.Rehearsal
 	began := time.Now()
@@ -267,7 +268,7 @@ func finishMigration(ctx context.Context, env *cluster.Environment, data string,
 	return nil
 }
 
-// rehearseFinish prints how far a directory would complete the copy.
+// rehearseFinish is the dry run of --finish. It prints the transaction up to which dir would complete the copy.
 func rehearseFinish(env *cluster.Environment, copier *migration.Copier, dir *files.Directory) error {
 	status, err := copier.Status()
 	if err != nil {
@@ -284,7 +285,8 @@ func rehearseFinish(env *cluster.Environment, copier *migration.Copier, dir *fil
 	return nil
 }
 
-// findBoth returns the two clusters of diff or import. One of them may lack TLS, because the certificates can be meant for the other.
+// findBoth returns the two clusters of diff or import. The TLS flags may be meant for only one of them, so if just one
+// cluster has no TLS, findBoth uses plaintext for that one.
 func findBoth(ctx context.Context, env *cluster.Environment, addresses []string, hasSourceLogin bool) (a, b *cluster.Cluster, err error) {
 	if a, err = env.Cluster.Find(addresses[0]); err != nil {
 		return nil, nil, err

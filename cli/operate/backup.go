@@ -119,8 +119,9 @@ is 1 unless a backup is that current, so that you can alert on it.`,
 	return c
 }
 
-// checkAge returns an error unless a backup was current enough when the listing began, or is now. The time that a slow store or a slow
-// reader of the output has taken must not count as the backup's age, because the backup went on after it was listed.
+// checkAge returns an error unless a backup was recent enough either when the listing began, or now. Time spent waiting
+// for a slow store, or for a slow reader of the output, must not count towards the backup's age, because a continuous
+// backup keeps advancing after it was listed.
 func checkAge(list []backup.Kept, listedAt time.Time, ageMax time.Duration) error {
 	if backup.CheckAge(list, listedAt, ageMax) == nil {
 		return nil
@@ -158,7 +159,8 @@ func newBackupVerifyCommand(env *cluster.Environment) *cobra.Command {
 	return c
 }
 
-// readBackup is backup.Read, and warns if the end of an archive is lost: the rest is still the best state available.
+// readBackup calls backup.Read. If the end of an archive is missing, it only prints a warning, because the rest is
+// still the best state available.
 func readBackup(ctx context.Context, env *cluster.Environment, address string, until time.Time) (backup.Loaded, error) {
 	state, err := backup.Read(ctx, address, until, backupPrinter(env))
 	if err != nil && until.IsZero() {

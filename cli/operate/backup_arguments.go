@@ -57,8 +57,8 @@ func argumentsCheck(want ...argument) cobra.PositionalArgs {
 
 func namesFolder(arg string) bool { return cluster.IsPath(arg) || backup.IsName(filepath.Base(arg)) }
 
-// urlStart also matches a URL that has lost a slash, and the forms of other tools, s3:BUCKET and
-// USER@HOST:/PATH. It matches no drive of Windows.
+// urlStart matches the start of a URL. It also matches a URL with only one slash, and the notations s3:BUCKET and
+// USER@HOST:/PATH of other tools. It does not match a Windows drive letter.
 var urlStart = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.@-]+:/|s3:)`)
 
 // checkDestination refuses a URL that would become the name of a local folder. Commands that read

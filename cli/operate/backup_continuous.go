@@ -15,12 +15,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// archiver adds a backup every so often, and archives all transactions in between. While the folder fails, the
-// transactions wait on this machine.
+// archiver makes continuous backups. It adds a new backup at intervals, and archives all transactions in between. While
+// the backup folder cannot be written, the transactions are buffered on this machine.
 type archiver struct {
 	*backupMaker
 	follower  *serve.Follower
-	dataDir   string // directory of the follower
+	dataDir   string // the data directory of follower, the server inside this command
 	freshness freshness
 
 	current *archive
@@ -28,8 +28,8 @@ type archiver struct {
 	adding  chan addResult // nil unless the next backup is being written
 	pruning sync.WaitGroup
 	pruneMu sync.Mutex // held while old backups are being deleted
-	// pruneAt is the zxid that current must have sent to the folder before older backups are deleted, so that the newest
-	// state is never lost. It is 0 if no deletion is pending.
+	// pruneAt is the zxid that the current archive must have stored in the folder before older backups are deleted, so
+	// that the newest state is never lost. It is 0 if no deletion is pending.
 	pruneAt    zxid.Zxid
 	dueNow     bool      // the next backup has been scheduled early, after a failure
 	reportedAt time.Time // when the last local problem was printed
@@ -52,7 +52,7 @@ type addResult struct {
 const (
 	// shutdownGrace is how long the command may take to archive the last transactions after it is told to end.
 	shutdownGrace = 10 * time.Second
-	// pendingBytesMax limits the transactions that wait on this machine while the store fails.
+	// pendingBytesMax limits the transactions that are buffered on this machine while the store fails.
 	pendingBytesMax = 1 << 30
 	// addRetryDelay is the pause after the next backup could not be added.
 	addRetryDelay = time.Minute
@@ -129,7 +129,7 @@ func (a *archiver) run(ctx, graceCtx context.Context) error {
 			}
 		case <-due.C:
 			if a.next != nil {
-				due.Reset(addRetryDelay) // the folder has not taken the last one yet
+				due.Reset(addRetryDelay) // the previous backup has not reached the folder yet
 				break
 			}
 			a.adding = make(chan addResult, 1)
@@ -153,8 +153,9 @@ func (a *archiver) run(ctx, graceCtx context.Context) error {
 	}
 }
 
-// add writes a backup to which transactions can be added, as soon as a quorum has confirmed that the follower is current. The folder
-// must work, because otherwise two archives would have to send everything that is written in the meantime.
+// add starts a new backup, to which transactions can be appended. It first waits until a quorum has confirmed that the
+// follower is up to date. It fails if the folder cannot be listed, because otherwise two archives would each have to
+// buffer and send everything that is written during the outage.
 func (a *archiver) add(ctx, graceCtx context.Context) addResult {
 	list, err := a.list(ctx)
 	if err != nil {
@@ -179,7 +180,8 @@ func (a *archiver) add(ctx, graceCtx context.Context) addResult {
 	return addResult{archive: &archive{Archive: begun, nodes: state.Tree.NodeCount(), end: math.MaxInt64}}
 }
 
-// follow archives what is new, and goes on with the next backup if it can. It returns an error if no backup can go on.
+// follow archives the new transactions, and switches to the next backup once that is ready. It returns an error if no
+// backup can continue.
 func (a *archiver) follow(graceCtx context.Context) error {
 	for _, target := range []*archive{a.current, a.next} {
 		if target == nil || target.abandoned {
@@ -193,7 +195,8 @@ func (a *archiver) follow(graceCtx context.Context) error {
 		_ = a.next.Leave() // there will be another one
 		a.next = nil
 	}
-	// The old backup must reach the beginning of the next one if it can, so that no time is missing.
+	// Switch only when the old archive has reached the start of the next backup, or can get no further, so that the
+	// history has no gap.
 	if a.next != nil && a.next.Sent() != 0 && a.current.Sent() >= min(a.next.Zxid, a.current.end) {
 		a.pruneAt = max(a.next.Zxid, a.current.Sent())
 		_ = a.current.Leave() // the folder has all of it
@@ -205,7 +208,8 @@ func (a *archiver) follow(graceCtx context.Context) error {
 		a.pruneAt = 0
 		made := a.current.Kept
 		a.pruning.Go(func() {
-			if a.pruneMu.TryLock() { // otherwise, the store is slow, and the next backup tries it again
+			// If the lock is taken, an earlier deletion is still running on a slow store. The next backup tries again.
+			if a.pruneMu.TryLock() {
 				defer a.pruneMu.Unlock()
 				a.prune(graceCtx, made)
 			}
@@ -214,7 +218,8 @@ func (a *archiver) follow(graceCtx context.Context) error {
 	return nil
 }
 
-// extend adds the new transactions to an archive, or gives it up. It returns an error if a new one would not help.
+// extend adds the new transactions to an archive, or abandons the archive if it cannot continue. It returns an error if
+// a new backup would not help either.
 func (a *archiver) extend(target *archive) error {
 	err := target.Follow(a.follower, pendingBytesMax)
 	if err == nil {
@@ -249,7 +254,8 @@ func (a *archiver) abandon(target *archive, end zxid.Zxid, why error) {
 	backupPrinter(a.env)(fmt.Sprintf("%v; a new backup begins", why))
 }
 
-// report says once in a while that transactions cannot be archived on this machine, and when they are again.
+// report prints, at most once a minute, that transactions cannot be archived on this machine. It also prints when
+// archiving has resumed.
 func (a *archiver) report(target *archive, err error) {
 	switch {
 	case err != nil && time.Since(a.reportedAt) > time.Minute:

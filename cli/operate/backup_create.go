@@ -30,9 +30,9 @@ type backupMaker struct {
 	every     time.Duration // between two backups; 0 for a single one
 	keep      int           // how many backups to keep; 0 for all
 
-	exportCommand string // is advised if only the client port can be reached
+	exportCommand string // suggested to the user if only the client port can be reached
 
-	treeBytes int64 // about the size of the snapshot of the last state that was loaded; 0 before the first
+	treeBytes int64 // the estimated snapshot size of the state loaded last; 0 before the first
 
 	continuous bool
 	output     console.Format
@@ -179,7 +179,9 @@ func (m *backupMaker) create(ctx context.Context) error {
 	if err := m.admit(ctx, &state, list); err != nil {
 		return err
 	}
-	// No quorum confirms that a data directory is current. If its server is dead, copies of one state would displace the other backups.
+	// A backup from a data directory has no quorum to confirm that it is current. If the directory's server is dead,
+	// repeated copies of the same state would push the other backups out under --keep. So skip a state that the folder
+	// already has.
 	if i := slices.IndexFunc(list, func(entry backup.Kept) bool { return entry.Has(state) }); i >= 0 && m.dataDir != "" {
 		backupPrinter(m.env)(fmt.Sprintf("%s has not changed since %s, and the folder has that state; nothing is added", m.dataDir, backup.FormatTime(state.At)))
 		m.printBackup(list[i], state.Tree.NodeCount())
@@ -202,8 +204,8 @@ func (m *backupMaker) printBackup(entry backup.Kept, nodes int) {
 	_ = printResult(m.env.Stdout, m.output, text, value)
 }
 
-// prune deletes the oldest backups. Those who may write backups are often not allowed to delete them, so a failure is
-// only a warning, and the next backup tries it again.
+// prune deletes the oldest backups. Credentials that may write backups are often not allowed to delete them, so a
+// failure is only a warning, and the next backup tries again.
 func (m *backupMaker) prune(ctx context.Context, made backup.Kept) {
 	if m.keep == 0 {
 		return

@@ -27,15 +27,17 @@ func (f *freshness) record(p backup.Proof) { f.latestProof.Store(&confirmation{p
 func (f *freshness) latest() *confirmation { return f.latestProof.Load() }
 
 const (
-	// unconfirmedMax is longer than a usual change of leader.
+	// unconfirmedMax is how long a backup may go without a quorum's confirmation before the command warns. It is longer
+	// than a normal leader election.
 	unconfirmedMax = 3 * time.Second
-	// A follower that has not found an existing leader after leaderlessChecksMax checks, leaderCheckEvery apart, will not find it.
+	// The command gives up on a follower that has failed to find an existing leader in leaderlessChecksMax checks, made
+	// leaderCheckEvery apart.
 	leaderCheckEvery    = 5 * time.Second
 	leaderlessChecksMax = 3
 )
 
-// checkFreshness warns while no quorum confirms the backup. It returns an error if only a new follower can help. During an outage
-// the follower stays, because it then catches up without a gap in the archive.
+// checkFreshness warns while no quorum confirms the backup. It returns an error if only a new follower can help. During
+// an outage of the cluster it keeps the follower, because that can catch up afterwards without a gap in the archive.
 func (a *archiver) checkFreshness(ctx context.Context) error {
 	f, report := &a.freshness, backupPrinter(a.env)
 	last := f.latest()

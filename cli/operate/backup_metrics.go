@@ -31,7 +31,8 @@ const (
 	listEvery = time.Minute
 	// listTimeout is below the time for which Prometheus waits by default.
 	listTimeout = 8 * time.Second
-	// usualLag is by how much a backup may be overdue before older ones are looked at. The alert allows more than this and listEvery.
+	// usualLag is how long the newest backup may be overdue before older backups are examined too. The Prometheus alert
+	// allows more than usualLag plus listEvery.
 	usualLag = 2 * time.Minute
 )
 
@@ -57,7 +58,7 @@ func withMetrics(env *cluster.Environment, create *cobra.Command) *cobra.Command
 	return create
 }
 
-// serve answers at /metrics until stop is called.
+// serve serves /metrics until stop is called.
 func (m *backupMetrics) serve(ctx context.Context, address string) (stop func(), err error) {
 	listener, err := resolver.ListenContext(ctx, address)
 	if err != nil {
@@ -76,7 +77,8 @@ func (m *backupMetrics) answer(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the backups cannot be listed; see the messages of 'backup create'", http.StatusServiceUnavailable)
 		return
 	}
-	// Prometheus's library would write 1.798841726e+09, with which a shell script cannot calculate.
+	// Write the metrics by hand: Prometheus's library would print 1.798841726e+09, which a shell script cannot use in
+	// arithmetic.
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 	_, _ = fmt.Fprintf(w, `# HELP backup_current_timestamp_seconds The time up to which a backup in the folder has every write; 0 for none.
 # TYPE backup_current_timestamp_seconds gauge

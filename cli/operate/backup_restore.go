@@ -156,7 +156,8 @@ func (r *restorer) checkClusterName(c *cobra.Command, args []string) error {
 	return emptyname.InFlags(c).Refuse()
 }
 
-// checkFlags also refuses empty values, which come from unset variables: the command would do much more than was meant.
+// checkFlags refuses invalid flags and combinations. That includes empty values, which usually come from unset shell
+// variables, and would make the command restore much more than was meant.
 func (r *restorer) checkFlags(given func(name string) bool) error {
 	switch {
 	case r.wait < 0 || r.above < 0:
@@ -196,7 +197,8 @@ func (r *restorer) read(ctx context.Context, from string, until time.Time, last 
 	return state, err
 }
 
-// noteFormat says if the backup's clients may need a format that the cluster lacks. Only the operator may give up the way back.
+// noteFormat prints a note if the backup uses data format 3, which is off in the cluster. The restore does not turn it
+// on, because that cannot be undone, and so is the operator's decision.
 func (r *restorer) noteFormat(ctx context.Context, state backup.Loaded) {
 	if !state.Tree.Format3() {
 		return
@@ -209,8 +211,8 @@ func (r *restorer) noteFormat(ctx context.Context, state backup.Loaded) {
 const format3StaysOff = "the backup has data format 3, which is off in this cluster and stays off; " +
 	"if ClickHouse needs it, run 'zabkeeper node format 3'"
 
-// noteNames says if Kerberos clients may have other rights here than in the backup's cluster. The server at address has just
-// answered, so the restore does not wait for a silent one.
+// noteNames prints a note if this cluster may give Kerberos clients other rights than the backup's cluster did. It asks
+// only the server at address, which has just replied, so that an unresponsive server cannot delay the restore.
 func (r *restorer) noteNames(ctx context.Context, address string) {
 	self := r.target.Asker().Server(ctx, address).Self
 	if self == nil {
@@ -221,8 +223,9 @@ func (r *restorer) noteNames(ctx context.Context, address string) {
 	}
 }
 
-// checkNotPresent warns if the state is the newest of the target cluster's own archive, which has
-// the mistake too. If that archive is certainly still running, it refuses to change a subtree.
+// checkNotPresent warns if state is the newest state in the target cluster's own continuous backup. That state already
+// contains the mistake that the user wants to undo. For a restore of a subtree, it returns an error instead if the
+// backup is certainly still running.
 func (r *restorer) checkNotPresent(ctx context.Context, state backup.Loaded, server string) error {
 	archived := state.ArchivedCluster()
 	if archived == "" {

@@ -16,7 +16,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// What a process needs besides its tree, as package gctune paces the garbage collector.
+// These constants estimate the memory that a process needs in addition to its tree, given how package gctune paces the
+// garbage collector.
 const (
 	processBytes     = 24 << 20 // the program and its buffers
 	serverSlackBytes = 96 << 20 // how far a server lets its heap grow between collections, unless the tree is smaller
@@ -28,18 +29,21 @@ const shortageCheckEvery = 5 * time.Millisecond
 const runElsewhere = "run it on another machine or in a container of its own, with --auth for the super user; " +
 	"in Kubernetes, use the chart's job"
 
-// errMemoryShort advises another try, because an idle server returns the memory that a burst of writes has taken.
+// errMemoryShort suggests trying again later, because an idle server releases the memory that it used for a burst of
+// writes.
 var errMemoryShort = errors.New("too little memory is free for the backup's tree; nothing was changed; " +
 	"try again when the servers here are idle, or " + runElsewhere)
 
-// spareMemory keeps this process close to the size of its tree, and within its own limit.
+// spareMemory tunes the garbage collector, so that this process stays close to the size of its tree, and below its
+// memory limit.
 func spareMemory() {
 	gctune.Tighten()
 	gctune.Limit(resources.Memory().Bytes)
 }
 
-// readUntilShort gives up when memory runs short, before the kernel kills a server beside this command. The size of a tree is known
-// only once it is read. read cannot be stopped, so the process must then exit.
+// readUntilShort calls read, but gives up when free memory runs low, before the OOM killer ends a server on the same
+// machine. It cannot check in advance, because the size of a tree is known only after it has been read. read cannot be
+// canceled, so the process must exit after errMemoryShort.
 func readUntilShort(isShort func() bool, read func() (backup.Loaded, error)) (backup.Loaded, error) {
 	var state backup.Loaded
 	done := make(chan error, 1)
@@ -62,8 +66,9 @@ func readUntilShort(isShort func() bool, read func() (backup.Loaded, error)) (ba
 	}
 }
 
-// checkCapacity refuses a tree that is too large for a server, before the restore deletes anything. Servers accept a copy of any size, and
-// would run out of memory. Those that do not answer, or do not tell their limit, are not checked.
+// checkCapacity refuses a tree that is too large for a server, before the restore deletes anything. Servers accept a
+// copy of any size, and would run out of memory. Servers that do not reply, or do not report their limit, are not
+// checked.
 func checkCapacity(ctx context.Context, members []*remote.Self, treeBytes int64) error {
 	local := 0
 	for _, self := range members {
@@ -86,8 +91,8 @@ func checkTreeLimit(treeBytes, limit int64, server string) error {
 		"give the servers more memory, or raise tree_bytes_max", console.ByteText(treeBytes), server, console.ByteText(limit))
 }
 
-// checkSharedMemory refuses a restore beside servers, unless their common memory holds a tree for each of them and one for the command.
-// shared is 0 if it is unknown.
+// checkSharedMemory refuses a restore on a machine that also runs servers, unless the memory they share can hold one
+// copy of the tree for each server, and one for this command. shared is 0 if it is unknown.
 func checkSharedMemory(treeBytes int64, servers int, shared int64) error {
 	command := processBytes + treeBytes + treeBytes/5
 	server := processBytes + treeBytes + max(treeBytes/5, min(treeBytes, serverSlackBytes))
@@ -99,7 +104,7 @@ func checkSharedMemory(treeBytes int64, servers int, shared int64) error {
 		"nothing was changed; %s", console.ByteText(shared), console.Plural(servers, "server"), console.ByteText(needed), runElsewhere)
 }
 
-// askMembers returns the answer of the first server that gives one, and those of the other members.
+// askMembers returns the status of the first server that replies, followed by the status of the other members.
 func askMembers(ctx context.Context, target *cluster.Cluster) []*remote.Self {
 	for _, address := range target.Servers {
 		first, err := target.Asker().Self(ctx, address)

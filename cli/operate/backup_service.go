@@ -8,7 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/system/logqueue"
 )
 
-// asService treats the output of a repeating 'backup create' as a log, for which no backup waits.
+// asService makes a repeating 'backup create' treat its output as a log: a slow or missing reader never delays a
+// backup.
 func asService(env *cluster.Environment, create *cobra.Command) *cobra.Command {
 	run := create.RunE
 	create.RunE = func(c *cobra.Command, args []string) error {

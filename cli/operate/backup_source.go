@@ -47,7 +47,8 @@ func (m *backupMaker) load(ctx context.Context) (state backup.Loaded, err error)
 	proof, err := follower.Confirm(ctx)
 	diskFull := follower.WaitsForSpace()
 	m.learnMembers(follower)
-	if err = errors.Join(err, follower.Close()); err != nil { // first, so that there is only one tree in memory
+	// Close the follower before loading its files, so that only one tree is in memory at a time.
+	if err = errors.Join(err, follower.Close()); err != nil {
 		return state, err
 	}
 	debug.FreeOSMemory() // otherwise the follower's tree would stay in memory until the next one is almost complete
@@ -89,14 +90,16 @@ func exportCommand(flags *pflag.FlagSet, servers []string) string {
 	return command
 }
 
-// hasOnlyZooKeepersFiles reports whether a directory is that of a ZooKeeper, or of its stand-in.
+// hasOnlyZooKeepersFiles reports whether dir has only ZooKeeper's data files. That is also the case while zabkeeper
+// merely stands in for a ZooKeeper server, before the switch.
 func hasOnlyZooKeepersFiles(dir string) bool {
 	own, zooKeepers, _ := server.HoldsData(dir) // the caller reports a directory that cannot be read
 	_, err := os.Lstat(filepath.Join(dir, "snap"))
 	return zooKeepers && !own && errors.Is(err, fs.ErrNotExist)
 }
 
-// explainBrokenLink replaces a report of damage if the directory's log is only out of sight, as that of a container is from its host.
+// explainBrokenLink replaces a report of damage if the log is merely behind a symbolic link that does not resolve here.
+// That happens when a container's data directory is read from its host.
 func explainBrokenLink(dir string, failure error) error {
 	link := filepath.Join(dir, "log")
 	target, err := os.Readlink(link)
@@ -120,8 +123,9 @@ func (m *backupMaker) list(ctx context.Context) ([]backup.Kept, error) {
 	return list, err
 }
 
-// admit returns an error if the state must not be added to a folder with these backups. It only warns if the folder has backups of
-// this cluster already, or if a person asks for a single backup.
+// admit returns an error if state must not be added to a folder that has the backups in list, for example because they
+// belong to another cluster. It only warns if the folder already has backups of this cluster too, or if the user has
+// asked for a single backup.
 func (m *backupMaker) admit(ctx context.Context, state *backup.Loaded, list []backup.Kept) error {
 	err := m.folder.Admit(ctx, state, list)
 	single := m.every == 0 && m.keep == 0

@@ -17,7 +17,7 @@ var (
 	plainLayouts = []string{time.DateTime, "2006-01-02T15:04:05"}
 )
 
-// clockSkewMax is more than the difference between a cluster's clock and this machine's.
+// clockSkewMax is a generous bound on the difference between the cluster's clock and this machine's.
 const clockSkewMax = 10 * time.Minute
 
 // parseTimeOrZxid reads the value of --at. At most one of the results is set.
@@ -57,8 +57,9 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 }
 
 // chooseZone returns what a time without a zone means. People copy such times from messages, which are in UTC, but in
-// release 0.2.0 they were local, and scripts may rely on that. An interpretation that lies in the future is ruled out. If
-// both remain possible, the user has to say which: a restore of another moment would go unnoticed.
+// release 0.2.0 they were local, and scripts may rely on that. An interpretation that lies in the future is ruled out.
+// If both remain possible, the user has to say which one is meant, because a restore of the wrong moment would go
+// unnoticed.
 func chooseZone(utc, local, latest time.Time) (time.Time, error) {
 	switch {
 	case local.Equal(utc) || local.After(latest):

@@ -69,7 +69,8 @@ also has metrics for Prometheus, and drains servers:
   zabkeeper balance --server n1:2181 --keep-connections --encrypt --ca ca.pem --cert app.pem`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			// The variable usually names an administrator's certificate, as in the tutorial.
+			// $ZABKEEPER_CERT usually names an administrator's certificate, as in the tutorial, so do not lend it to
+			// the clients.
 			if f.encrypt && cmd.Flag("cert").Value.String() == "" && os.Getenv("ZABKEEPER_CERT") != "" {
 				return console.Exit(console.StatusUsage, errors.New("with --encrypt, every client could get the identity of $ZABKEEPER_CERT; "+
 					"name the application's certificate with --cert, or unset the variable"))
@@ -108,7 +109,7 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	listen, err := resolver.ListenAddress(ctx, f.listen)
-	if err != nil { // the port opens only when the servers are up
+	if err != nil { // check it now, because the port is opened only once the servers are up
 		return fmt.Errorf("--listen %s: give HOST:PORT or :PORT: %w", f.listen, err)
 	}
 	if err := f.checkListen(listen); err != nil {
@@ -130,7 +131,8 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	if err != nil {
 		return console.Exit(console.StatusUsage, err)
 	}
-	// Certificates that the command has only found are usually those of an administrator.
+	// Require explicit TLS flags. Certificates from the environment or this machine's settings are usually an
+	// administrator's.
 	if f.encrypt && (o.Dialer == nil || env.Cluster.InheritsTLS()) {
 		return console.Exit(console.StatusUsage, errors.New("--encrypt needs --ca, --cert, --tls, or a --cluster that uses TLS"))
 	}
@@ -138,7 +140,8 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 		return console.Exit(console.StatusUsage, errors.New("the servers require TLS; add --encrypt, "+
 			"which gives every client of this balancer the identity of its certificate"))
 	}
-	// The variables may be meant for another cluster, and every server that can take clients also answers without TLS.
+	// Drop TLS settings that come only from the environment. They may be meant for another cluster, and every server
+	// that can take this balancer's clients also answers probes without TLS.
 	if f.nodes != "" && env.Cluster.DropInheritedTLS() {
 		o.Dialer = nil
 	}
@@ -192,7 +195,8 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	}
 }
 
-// checkListen keeps other machines from using the balancer's certificate, and from sending clear text, unless that is wanted.
+// checkListen refuses a non-loopback address with --encrypt, unless --allow-remote-clients is given. Other machines
+// could otherwise use the balancer's certificate, and would send their traffic in clear text.
 func (f *balanceFlags) checkListen(address *net.TCPAddr) error {
 	if f.remote && !f.encrypt {
 		return errors.New("--allow-remote-clients has no effect without --encrypt; remove it")

@@ -60,7 +60,7 @@ They, joined servers and all that make backups must have a version that reads it
 // formatReport is the result of 'node format'.
 type formatReport struct {
 	Format    int      `json:"format"`
-	Obstacles []string `json:"obstacles,omitempty"` // to the next format
+	Obstacles []string `json:"obstacles,omitempty"` // what prevents the next format
 
 	contact string // the address of the server that has answered
 }
@@ -118,7 +118,7 @@ func (f *memberFlags) askFormat(ctx context.Context) (formatReport, error) {
 	return report, nil
 }
 
-// addFullDisks adds the members that report a full disk. The leader knows that only of itself.
+// addFullDisks adds the members that report a full disk. The leader's own list of obstacles covers only its own disk.
 func (r *formatReport) addFullDisks(members []diagnosis.Server) {
 	isFull := func(o diagnosis.Observation) bool { return o.Code == diagnosis.DiskFull }
 	for _, s := range members {
@@ -138,7 +138,7 @@ func (f *memberFlags) switchFormat(ctx context.Context, env *cluster.Environment
 	_, _ = fmt.Fprintln(env.Stderr, noWayBack)
 	if _, terminal := console.Terminal(env.Stdin); terminal && !confirmed {
 		_, _ = fmt.Fprintf(env.Stderr, "Turn it on for the cluster of %s? Type yes: ", before.contact)
-		answer, _ := bufio.NewReader(env.Stdin).ReadString('\n') // an error is no consent
+		answer, _ := bufio.NewReader(env.Stdin).ReadString('\n') // a read error counts as "no"
 		if strings.TrimSpace(answer) != "yes" {
 			return errors.New("nothing was changed")
 		}
@@ -155,7 +155,7 @@ func (f *memberFlags) switchFormat(ctx context.Context, env *cluster.Environment
 	case errors.Is(err, client.ErrNoAuth), errors.Is(err, client.ErrReconfigDisabled):
 		return cluster.NotOperator(client.ErrNoAuth)
 	case errors.Is(err, client.ErrNewConfigNoQuorum), errors.Is(err, client.ErrBadArguments):
-		now, _ := f.askFormat(ctx) // without an answer, the refusal names no server
+		now, _ := f.askFormat(ctx) // if this fails, the error names no server
 		return now.refusal()
 	case err != nil:
 		return fmt.Errorf("it is unknown whether format 3 is on; run the command again: %w", err)

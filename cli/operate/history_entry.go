@@ -23,7 +23,7 @@ type historyEntry struct {
 	historyDetails
 	Ops []historyStep `json:"ops,omitempty"`
 
-	// Of a closeSession:
+	// Reason, Operator and Ephemerals are set only for a closeSession.
 	Reason     tree.Ending `json:"reason,omitempty"`
 	Operator   string      `json:"operator,omitempty"`
 	Ephemerals []string    `json:"ephemerals,omitempty"`
@@ -55,9 +55,9 @@ type historyDetails struct {
 
 // historyReader turns the records of a log into entries, in order.
 type historyReader struct {
-	// clients has the last client of each open session, for transactions that name none: the end of a session by an operator,
-	// and an expiry if the leader did not know the client. It is nil without a replay: then a line does not depend on where
-	// the log starts, and is the same on all servers.
+	// clients has the last known client of each open session. It is used for transactions that name no client: an
+	// operator's ending of a session, and an expiry if the leader did not know the client. The map is nil without a
+	// replay. Each line is then independent of where the log starts, and identical on all servers.
 	clients map[uint64]tree.Client
 }
 
@@ -145,7 +145,7 @@ func resultText(res *tree.Result) string {
 // pathsShownMax limits the paths in a line.
 const pathsShownMax = 10
 
-// line returns the entry as text. Of many paths, it shows those that the filter has asked for.
+// line returns the entry as text. If the entry has several paths, it shows the ones that match the filter.
 func (e *historyEntry) line(long bool, f *historyFilter) string {
 	line := fmt.Appendf(nil, "%s %d %d", e.Op, e.zxid.Epoch(), e.zxid.Counter())
 	if !long || e.Session == "" {

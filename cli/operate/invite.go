@@ -60,7 +60,8 @@ super user.`,
 	return c
 }
 
-// joinAddresses returns the servers' addresses for a command on another machine, where loopback would not lead to them.
+// joinAddresses returns the servers' addresses for use on another machine. It replaces loopback addresses, which would
+// not work there.
 func joinAddresses(ctx context.Context, c *cluster.Cluster) (addresses []string) {
 	for _, address := range c.Servers {
 		if isLoopback(address) {
@@ -73,8 +74,8 @@ func joinAddresses(ctx context.Context, c *cluster.Cluster) (addresses []string)
 	return addresses
 }
 
-// addressFromOutside returns a server's client address as a member. If that is missing or also on loopback, it returns the
-// address at which the server has answered.
+// addressFromOutside returns the client address under which a server is listed as a member. If that is missing or is a
+// loopback address too, it returns the address at which the server has replied.
 func addressFromOutside(self *cluster.ServerSelf) string {
 	for _, member := range self.Ensemble() {
 		address := member.ClientAddress()

@@ -27,7 +27,7 @@ type memberFlags struct {
 	output   console.Format
 	observer bool
 	timeout  time.Duration
-	target   *cluster.Cluster // new servers are asked with its certificates, too
+	target   *cluster.Cluster // its TLS settings are also used to query the new servers
 	named    bool             // the command line names target
 	hasZero  bool             // a server has said that its node table has a server 0
 }
@@ -105,7 +105,7 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 	}
 	var named *cluster.ServerSelf
 	if f.named || slices.ContainsFunc(addresses, isNumber) {
-		named, _ = f.anyServer(ctx) // without an answer, the new servers name their cluster
+		named, _ = f.anyServer(ctx) // if none replies, the new servers' own cluster is used
 	}
 	addresses, err := f.addressesOf(ctx, addresses)
 	if err != nil {
@@ -135,7 +135,9 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 		last = self
 	}
 	contact := last
-	if named != nil && len(named.Elsewhere) > 0 { // a copy's guest may know only the original's addresses
+	// The named server runs at other addresses than its members have, as in a copy of a cluster. A server that has
+	// joined the copy may know only the original's addresses, so send the change to the named server.
+	if named != nil && len(named.Elsewhere) > 0 {
 		contact = named
 	}
 	text, err := f.reconfigure(ctx, contact, contact.Ensemble(), client.Reconfig{Joining: joining, IfConfig: client.AnyConfig},
@@ -153,7 +155,8 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 	return f.printMembers(env, text)
 }
 
-// explainFormerAddresses adds the reason why servers that were started elsewhere refuse a new address. Their reply is only a code.
+// explainFormerAddresses explains why servers that were restarted at new addresses refuse to add another address. Their
+// reply has only an error code.
 func explainFormerAddresses(err error, server *cluster.ServerSelf) error {
 	if len(server.Elsewhere) == 0 || !errors.Is(err, client.ErrBadArguments) {
 		return err
@@ -162,14 +165,14 @@ func explainFormerAddresses(err error, server *cluster.ServerSelf) error {
 		"first start all servers of the node table, a lost one with an empty data directory", err)
 }
 
-// A server that cannot catch up says why. The wait for it is reported after a number of polls: 2 s, and then every 30 s,
-// if it answers at once.
+// awaitUpToDate polls the new server, and reports why it has not caught up yet. If the server replies at once, the
+// first report comes after 2 s, and further ones every 30 s.
 const (
 	pollEvery       = 200 * time.Millisecond
 	firstReportPoll = 10
 	pollsPerReport  = 150
-	// failedPollsMax is how many polls in a row may fail once a server has answered. One that learns its own address from the
-	// others closes its ports for a moment.
+	// failedPollsMax is how many polls in a row may fail once a server has answered. A server that learns its own
+	// address from the others closes its ports for a moment.
 	failedPollsMax = 25
 )
 
@@ -247,7 +250,7 @@ func (f *memberFlags) remove(ctx context.Context, env *cluster.Environment, numb
 	return f.printMembers(env, text)
 }
 
-// anyServer returns the answer of the first server on the command line that responds.
+// anyServer returns the status of the first server on the command line that replies.
 func (f *memberFlags) anyServer(ctx context.Context) (*cluster.ServerSelf, error) {
 	var problems []error
 	for _, a := range f.target.Servers {
@@ -256,7 +259,7 @@ func (f *memberFlags) anyServer(ctx context.Context) (*cluster.ServerSelf, error
 			f.hasZero = self.HasZero
 			return self, nil
 		}
-		if cluster.Mute(err) && f.target.Dialer == nil { // connected, but the answer timed out
+		if cluster.Mute(err) && f.target.Dialer == nil { // connected, but the reply timed out
 			err = fmt.Errorf("%s is silent; if clients need TLS there, add --ca and --cert", a)
 		}
 		problems = append(problems, err)
@@ -318,16 +321,18 @@ func memberLine(self *cluster.ServerSelf) (wire.EnsembleServer, error) {
 	return line, nil
 }
 
-// reachTimeout is short, because a change often concerns a member that is silent.
+// reachTimeout is how long reachable waits for the members. It is short, because a change often concerns a member that
+// is unresponsive.
 const reachTimeout = time.Second
 
-// reachable returns addresses at which these members answer soon, or else that of contact.
+// reachable returns the addresses of those members that reply promptly. If none does, it returns the address of
+// contact.
 func (f *memberFlags) reachable(ctx context.Context, contact *cluster.ServerSelf, members []wire.EnsembleServer) (addresses []string) {
 	var advertised []string
 	for _, m := range members {
 		advertised = append(advertised, m.ClientAddress())
 	}
-	resolver.Await(ctx, advertised...) // a slow name service must not use up the time
+	resolver.Await(ctx, advertised...) // slow DNS must not use up the timeout
 	ctx, cancel := context.WithTimeout(ctx, min(reachTimeout, f.timeout/4))
 	defer cancel()
 	for _, answer := range f.target.Asker().Members(ctx, contact, members, f.target.Servers...) {
@@ -343,8 +348,9 @@ func (f *memberFlags) reachable(ctx context.Context, contact *cluster.ServerSelf
 // them as down.
 const quorumTimeout = 5 * time.Second
 
-// reconfigure sends the change to these members of contact's cluster. Behind NAT, their addresses give nobody an
-// operator's rights, so after such a refusal it tries the address at which the user has named this machine's server.
+// reconfigure sends the change to the given members of contact's cluster. Behind NAT, a connection to a member's
+// advertised address does not get operator rights. After such a refusal, reconfigure therefore tries the address that
+// the user gave for a server on this machine.
 func (f *memberFlags) reconfigure(ctx context.Context, contact *cluster.ServerSelf, ensemble []wire.EnsembleServer,
 	change client.Reconfig, done func([]wire.EnsembleServer) bool) (string, error) {
 	text, err := f.reconfigureAt(ctx, f.reachable(ctx, contact, ensemble), change, done)

@@ -98,14 +98,15 @@ func (f *memberFlags) stillRuns(member *wire.EnsembleServer) error {
 	return fmt.Errorf("server %d still runs at %s; stop it first", f.shown(member.Number), member.Host)
 }
 
-// runsElsewhere reports whether a member answers at its own address, and is another server than its successor.
+// runsElsewhere reports whether the old member still replies at its address, and is a different server from its
+// replacement, successor.
 func (f *memberFlags) runsElsewhere(ctx context.Context, contact *cluster.ServerSelf, member *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
 	answer := f.target.Asker().Member(ctx, contact, member.Number)
 	return answer != nil && answer.Row != successor.Row
 }
 
-// addressLeadsTo reports whether a member's address already leads to its successor, whose own line is given. The two may name one host in
-// different ways.
+// addressLeadsTo reports whether the member's address already reaches its replacement, successor. line is the
+// successor's own server line. The two lines may name the same host in different ways.
 func (f *memberFlags) addressLeadsTo(ctx context.Context, member, line *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
 	if member.ElectionPort != line.ElectionPort || member.QuorumPort != line.QuorumPort || member.ClientPort != line.ClientPort {
 		return false
@@ -144,7 +145,7 @@ func (f *memberFlags) awaitService(ctx context.Context, env *cluster.Environment
 	}
 }
 
-// askLeader returns the answer of a server's leader; nil if there is none.
+// askLeader returns the status of the leader that self follows, or nil if there is no leader or it does not reply.
 func (f *memberFlags) askLeader(ctx context.Context, self *cluster.ServerSelf) *cluster.ServerSelf {
 	if self.Leader == self.Number {
 		return self
@@ -152,7 +153,8 @@ func (f *memberFlags) askLeader(ctx context.Context, self *cluster.ServerSelf) *
 	return f.target.Asker().Member(ctx, self, self.Leader, f.target.Servers...)
 }
 
-// inService reports whether a leader, which may be nil, is the member, or has it in sync and counts its vote if it has one.
+// inService reports whether the leader regards a member as working. That is the case if the member is the leader
+// itself, or if it is in sync and the leader has no doubt about its vote. leader may be nil.
 func inService(leader *cluster.ServerSelf, member *wire.EnsembleServer) bool {
 	if leader == nil {
 		return false

@@ -120,8 +120,8 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 	return cmd
 }
 
-// adviseForService says how to read the log of a server that is down, and how to start it. The catalogue cannot, because it does not
-// know how the servers were started.
+// adviseForService adds advice for each server that is down: how to read its log, and how to start it with systemd. The
+// general advice of package diagnosis cannot say that, because it does not know how the servers were started.
 func adviseForService(servers []diagnosis.Server) []diagnosis.Server {
 	for _, s := range servers {
 		if s.Failure != nil && s.Failure.Code == diagnosis.ServerDown {
@@ -136,7 +136,8 @@ func adviseForService(servers []diagnosis.Server) []diagnosis.Server {
 type statusSource struct {
 	cluster *cluster.Cluster
 	timeout time.Duration
-	// mayBePlain is set if the servers come from a node table, for which the certificates in the environment may not be meant.
+	// mayBePlain is set if the servers come from a node table, and the TLS settings only from the environment. Those
+	// settings may be meant for another cluster, so plaintext is tried too.
 	mayBePlain bool
 }
 
@@ -208,7 +209,8 @@ func showStatus(env *cluster.Environment, servers []diagnosis.Server, output con
 	return statusFailure(servers)
 }
 
-// describeUnreached returns a note on the members whose addresses are of no use here, or "". hasLeader is true if one of them leads.
+// describeUnreached returns a note about members whose addresses cannot be reached from this machine, or "" if there
+// are none. hasLeader is true if one of them is the leader.
 func describeUnreached(servers []diagnosis.Server) (note string, hasLeader bool) {
 	const advice = "cannot be reached from here; to see all servers, name an address of each"
 	for _, s := range servers {
@@ -257,7 +259,8 @@ func statusDocument(servers []diagnosis.Server, verdict diagnosis.Verdict) map[s
 	return document
 }
 
-// leaderOutOfReach returns the leader that one of the servers follows, if the members' addresses do not lead to it; otherwise 0.
+// leaderOutOfReach returns the number of a leader that one of the servers follows, but whose client address is valid
+// only on its own machine. Otherwise it returns 0.
 func leaderOutOfReach(servers []diagnosis.Server) uint32 {
 	if diagnosis.Leader(servers) != nil {
 		return 0
@@ -285,7 +288,7 @@ func checkLocal(ctx context.Context, env *cluster.Environment, c *cluster.Cluste
 		return err
 	}
 	self, err := remote.Asker{Dial: c.Dialer, Timeout: timeout}.Self(ctx, c.Servers[0])
-	if remote.Mute(err) { // unlike srvr, this word needs the event loop
+	if remote.Mute(err) { // unlike srvr, the word self needs the server's event loop
 		return console.Exit(console.StatusFailed, fmt.Errorf("the server has not handled a request within %v", timeout))
 	}
 	if err != nil {
@@ -366,12 +369,14 @@ func serversOf(table *config.Table) (servers []diagnosis.Server) {
 	return servers
 }
 
-// withOthers adds the other members of the cluster. table is that of this machine's server, or nil. It names the others if that
-// server cannot, because it is down, or has not been in a cluster yet.
+// withOthers adds the other members of the cluster to servers. table is the node table of this machine's server, or
+// nil. It supplies the other members if that server cannot name them, because it is down or has not been in a cluster
+// yet.
 func withOthers(ctx context.Context, asker remote.Asker, servers []diagnosis.Server, table *config.Table) []diagnosis.Server {
 	own := &servers[0]
 	knowsMembers := own.Self != nil && len(own.Self.Members) > 0
-	hasLeader := own.Role.Leads() || own.Role.Follows() // with a leader but no members, it is not the server that the table means
+	// A server that has a leader but lists no members is not the server that the table describes.
+	hasLeader := own.Role.Leads() || own.Role.Follows()
 	if table != nil && len(table.Rows) > 1 && !knowsMembers && !hasLeader {
 		var others []diagnosis.Server
 		for _, row := range serversOf(table) {

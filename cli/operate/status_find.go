@@ -20,7 +20,7 @@ func newStatusSource(env *cluster.Environment, c *cluster.Cluster, nodes string,
 	}
 }
 
-// find asks the named servers, and adds the others. isWhole says that the named ones are all rows of the table.
+// find asks the named servers, and adds the others. isWhole is true if named already has every row of the table.
 func (s *statusSource) find(ctx context.Context, named []diagnosis.Server, table *config.Table, isWhole bool) []diagnosis.Server {
 	servers := s.servers(ctx, named)
 	if isWhole {

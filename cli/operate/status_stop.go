@@ -25,8 +25,8 @@ import (
 const rollCallTimeout = 2 * time.Second
 
 const (
-	// trialsTimeout is how long the command waits for connections that the voters are still trying
-	// after that. Where packets are dropped, they give up after about eight seconds.
+	// trialsTimeout is how much longer the command waits while the voters test their connections to each other. If
+	// packets are dropped, the voters give up after about eight seconds.
 	trialsTimeout = 20 * time.Second
 	trialsEvery   = 250 * time.Millisecond
 )
@@ -42,7 +42,7 @@ type stopCheck struct {
 	warnings []stopWarning
 }
 
-// stopWarning is a risk that does not change the leader's answer.
+// stopWarning is a risk that does not change the leader's verdict.
 type stopWarning struct {
 	Code diagnosis.Code `json:"code"` // that of a finding, or disksUntested
 	Text string         `json:"text"`
@@ -125,7 +125,8 @@ func (check *stopCheck) restartRisks(number uint32) (risks []stopWarning) {
 		if f.Code == diagnosis.RenewalRejected {
 			risks = append(risks, stopWarning{f.Code, correctFirst + f.Evidence})
 		}
-		// If clients get the same file, a bad renewal keeps this command from hearing of the rejection.
+		// If the client port uses the same certificate file, a bad renewal breaks this command's TLS connection, so the
+		// server cannot report that it has rejected the renewal.
 		if f.Code == diagnosis.TLSFailed {
 			const checkFirst = "cannot be asked about its certificate, so run 'zabkeeper config check' there before a restart; "
 			risks = append(risks, stopWarning{f.Code, checkFirst + f.Evidence})
@@ -149,8 +150,9 @@ func (check *stopCheck) ask(ctx context.Context) (*wire.StopVerdict, error) {
 	return nil, fmt.Errorf("this cluster has no server %s; 'zabkeeper node list' shows its servers", check.server)
 }
 
-// awaitTrials returns the leader's verdict on itself, once a yes no longer depends on connections
-// that are being tried. It asks with the word self, because roll would begin new trials.
+// awaitTrials returns the leader's verdict on stopping the leader itself. While a yes is pending, because the voters
+// are still testing their connections to each other, it polls. It polls with the four-letter word self, because the
+// word roll would start new tests.
 func (check *stopCheck) awaitTrials(ctx context.Context, leader *diagnosis.Server, verdict *wire.StopVerdict) (*wire.StopVerdict, error) {
 	if !verdict.MayStop || !verdict.Pending {
 		return verdict, nil
@@ -177,7 +179,8 @@ func (check *stopCheck) cannotTell(why error) error {
 	return console.Exit(console.StatusFailed, fmt.Errorf("cannot tell whether server %s may stop: %w", check.server, why))
 }
 
-// whyNoLeader also names a failure of TLS, because a script that waits for a yes would otherwise wait forever without a hint.
+// whyNoLeader explains why no leader was found. It includes any TLS failure, because a script that waits for a yes
+// would otherwise wait forever without a hint.
 func (check *stopCheck) whyNoLeader() error {
 	err := statusFailure(check.servers)
 	for i := range check.servers {
@@ -189,7 +192,8 @@ func (check *stopCheck) whyNoLeader() error {
 	return err
 }
 
-// askForMargin returns the leader's answer, which has a margin.
+// askForMargin returns the leader's status with its Margin, which says for each server whether the cluster can tolerate
+// its loss.
 func (check *stopCheck) askForMargin(ctx context.Context, leader *diagnosis.Server) (*wire.ServerStatus, error) {
 	if leader.IsZooKeeper() {
 		return nil, fmt.Errorf("the leader %s is a ZooKeeper; check in 'zabkeeper status' that all other servers follow it", leader.Address)
@@ -240,8 +244,8 @@ func (check *stopCheck) callRoll(ctx context.Context, leader *diagnosis.Server) 
 	return new(diagnosis.Self), nil
 }
 
-// writeWithLogin makes the test write itself if the leader demands a login, which the word roll cannot carry. It returns false if
-// that is not necessary, or if the user has given no login.
+// writeWithLogin makes the test write from this command if the leader requires a login, because the four-letter word
+// roll cannot log in. It returns false if no login is required, if the user has given none, or if the write fails.
 func (check *stopCheck) writeWithLogin(ctx context.Context, leader *diagnosis.Server) bool {
 	if len(leader.Self.Clients.Logins) == 0 || !check.cluster.LogsIn() {
 		return false

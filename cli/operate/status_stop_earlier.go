@@ -14,14 +14,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 )
 
-// A leader before 0.4.0 computes no margin, so the command itself checks which voters store a new
-// record (design note "The leader says which servers may stop").
+// A leader before 0.4.0 does not report which servers may stop (wire.Margin), so the command itself checks which voters
+// store a new record (design note "The leader says which servers may stop").
 
 // rollCallPause is the time between two questions about what the followers have stored.
 const rollCallPause = 50 * time.Millisecond
 
-// askOldLeaderForMargin makes the leader write a record, and returns the leader's status with a margin that counts the voters
-// which store it in time.
+// askOldLeaderForMargin makes the leader write a record, and returns the leader's status. It fills in the Margin (which
+// servers may stop) from the voters that have stored the record in time.
 func (check *stopCheck) askOldLeaderForMargin(ctx context.Context, leader string) (*wire.ServerStatus, error) {
 	votes, record, err := check.writeRecord(ctx, leader)
 	if err != nil {
@@ -45,8 +45,8 @@ func (check *stopCheck) askOldLeaderForMargin(ctx context.Context, leader string
 	}
 }
 
-// writeRecord opens a session, which every version records. It returns the voters' weights and groups, and a zxid that is
-// at least that record's.
+// writeRecord opens a session, which every version writes to its log. It returns the voters' weights and groups, and a
+// zxid that is at least as high as that of the new record.
 func (check *stopCheck) writeRecord(ctx context.Context, leader string) (votes map[uint32]quorum.Vote, record int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, check.timeout+rollCallTimeout)
 	defer cancel()
@@ -55,7 +55,7 @@ func (check *stopCheck) writeRecord(ctx context.Context, leader string) (votes m
 		return nil, 0, err
 	}
 	defer cluster.Close(c)
-	// With local sessions, opening one is not recorded. A check is.
+	// A server with local sessions does not log the opening of a session, but it does log a multi with a check.
 	if _, err := c.Multi(ctx, new(client.Ops).Check("/zookeeper/config", client.AnyVersion)); err != nil {
 		return nil, 0, err
 	}
@@ -118,7 +118,8 @@ func missingVoters(leader *wire.ServerStatus, record int64) (missing []uint32) {
 	return missing
 }
 
-// marginForOldLeader lets a server stop only if all other voters follow, because such a leader does not say enough for a finer answer.
+// marginForOldLeader decides which servers may stop. It lets a server stop only if all other voters are in sync,
+// because a leader before 0.4.0 reports too little for a finer verdict.
 func marginForOldLeader(leader *wire.ServerStatus, votes map[uint32]quorum.Vote, missing []uint32) *wire.Margin {
 	members := leader.Ensemble()
 	if len(members) == 0 {

@@ -52,7 +52,7 @@ func (screen statusScreen) lines(servers []diagnosis.Server, verdict diagnosis.V
 	lines := screen.fit(statusCells(servers, leader))
 	screen.paint(lines[1:], servers, verdict)
 	findings := verdict.Findings
-	if screen.terminal && len(findings) > 1 { // the line of the margin says the same
+	if screen.terminal && len(findings) > 1 { // the line on fault tolerance below says the same
 		findings = slices.DeleteFunc(slices.Clone(findings), func(f diagnosis.Finding) bool { return f.Code == diagnosis.NoSpare })
 	}
 	if format := formatTurnedOn(servers); format != 0 {
@@ -74,7 +74,7 @@ func (screen statusScreen) lines(servers []diagnosis.Server, verdict diagnosis.V
 	return append(lines, wording.PrintableLine(fmt.Sprintf("%s leads epoch %d", leader.Address, leader.Epoch())))
 }
 
-// reword gives server 0 its own number in these lines.
+// reword replaces the internal number of server 0 in these lines by 0, as in the node table. See package serverzero.
 func reword(lines []string, servers []diagnosis.Server) []string {
 	for i := range lines {
 		lines[i] = serverzero.Reword(lines[i], hasZero(servers))
@@ -82,7 +82,8 @@ func reword(lines []string, servers []diagnosis.Server) []string {
 	return lines
 }
 
-// margin returns what the leader says about further failures. Scripts get its own words.
+// margin returns the lines that say how many more failures the cluster tolerates. If the output is not a terminal, it
+// returns the leader's own wording, on which scripts rely.
 func (screen statusScreen) margin(margin *wire.Margin, shown []diagnosis.Finding) []string {
 	switch {
 	case !screen.terminal:
@@ -93,7 +94,8 @@ func (screen statusScreen) margin(margin *wire.Margin, shown []diagnosis.Finding
 	return wrap(describeMargin(margin), screen.width)
 }
 
-// describeMargin words a margin for people, to whom the leader's "One more server may fail" sounds like a warning.
+// describeMargin describes the cluster's fault tolerance for people. The leader's own wording, "One more server may
+// fail", sounds like a warning to them.
 func describeMargin(margin *wire.Margin) string {
 	switch {
 	case margin.Spare == 1:
@@ -104,7 +106,8 @@ func describeMargin(margin *wire.Margin) string {
 	return wording.PrintableLine(margin.Summary)
 }
 
-// next returns a finding's next step. A person who looks at status is not told to run it.
+// next returns the next step that a finding suggests. On a terminal, it drops the advice to run 'zabkeeper status',
+// which the user is already doing.
 func (screen statusScreen) next(f *diagnosis.Finding) string {
 	if !screen.terminal {
 		return f.Next

@@ -40,11 +40,11 @@ type statusWatch struct {
 	interval time.Duration
 	output   console.Format
 
-	servers   []diagnosis.Server // with their last answers
+	servers   []diagnosis.Server // with their last replies
 	verdict   diagnosis.Verdict
 	departed  []diagnosis.Server          // the members that have left since the last round
 	positions map[string]position         // by address
-	reported  map[string][]diagnosis.Code // by address: the problems that were reported, and are not reported as over yet
+	reported  map[string][]diagnosis.Code // by address: the problems that were reported, and not yet reported as resolved
 	changes   []string                    // the most recent changes, for the terminal
 	leader    string                      // the last result of describeLeader
 }
@@ -96,8 +96,8 @@ func (w *statusWatch) followMembers(ctx context.Context) {
 	w.servers = withOthers(ctx, w.asker(), staying, nil)
 }
 
-// hasDeparted reports whether a former member was removed, or replaced by a server at another address. A leader that was removed stays
-// until it has stepped down, and so does a server that still follows.
+// hasDeparted reports whether a former member was removed, or replaced by a server at another address. A removed server
+// stays on the screen for as long as it still leads or follows.
 func hasDeparted(s *diagnosis.Server, members []wire.EnsembleServer) bool {
 	if s.Member == nil || len(members) == 0 || s.Role.Leads() || s.Role.Follows() {
 		return false

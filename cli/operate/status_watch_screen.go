@@ -12,9 +12,10 @@ import (
 )
 
 const (
-	// whyWidthMin is the width that the column WHY gets before less important columns are shown.
+	// whyWidthMin is the minimum width of the column WHY. Less important columns are dropped to keep it.
 	whyWidthMin = 32
-	// changesShownMin is how many changes are shown before the findings get their details.
+	// changesShownMin is the number of lines reserved for changes. The details of findings get only the lines that are
+	// left.
 	changesShownMin = 4
 )
 

@@ -32,8 +32,8 @@ func byteCell(v float64) string {
 	return console.ByteText(int64(v))
 }
 
-// reportLines returns the tables of a report for scripts, which rely on their columns. What clients wrote is in the last
-// column, where it cannot be mistaken for another column.
+// reportLines returns the tables of a report for scripts, which rely on their columns. Text that clients control, such
+// as paths and identities, goes in the last column, where it cannot be mistaken for another column.
 func reportLines(r *top.Report) (lines []string) {
 	add := func(heading string, rows []top.Row, cells func(*top.Row) string) {
 		table := []string{heading}
@@ -64,7 +64,7 @@ func reportLines(r *top.Report) (lines []string) {
 	return append(append(lines, ""), console.Table(table)...)
 }
 
-// slowAnswer is the time from which a server is shown as slow.
+// slowAnswer is the reply time from which a server is shown as slow.
 const slowAnswer = 500 * time.Millisecond
 
 func serverLines(servers []top.ServerState) []string {

@@ -76,7 +76,7 @@ const (
 	traceEndTime = 2 * time.Second
 )
 
-// tracer asks one server again and again for the messages of all, and turns to another one if that fails.
+// tracer polls one server for the messages of all servers, and switches to another server if that one fails.
 type tracer struct {
 	source      *statusSource
 	findServers func(context.Context) []diagnosis.Server
@@ -84,7 +84,7 @@ type tracer struct {
 	via         string   // the address of the server that is asked; "" to choose one
 
 	request    tracing.Request
-	answeredAt time.Time // zero before the first answer
+	answeredAt time.Time // zero before the first reply
 	timeline   timeline.Timeline
 	out        traceOutput
 }
@@ -110,7 +110,7 @@ func (t *tracer) runUntilSignal(ctx context.Context) error {
 	}
 }
 
-// run prints the trace until stop is closed, and then what has happened until that moment.
+// run prints the trace until stop is closed. It then fetches once more, to print the messages up to that moment.
 func (t *tracer) run(ctx context.Context, stop <-chan struct{}) error {
 	t.learnServers(ctx)
 	batches, err := t.fetch(ctx)
@@ -181,7 +181,7 @@ func (t *tracer) fetch(ctx context.Context) ([]tracing.Batch, error) {
 	return nil, err
 }
 
-// show prints one answer, and prepares the next request.
+// show prints one reply, and prepares the next request.
 func (t *tracer) show(batches []tracing.Batch) error {
 	if gap := time.Since(t.answeredAt); !t.answeredAt.IsZero() && gap > tracing.CountFor {
 		t.out.env.SayTime("missed all messages of the last %v; the servers do not count them for so long", gap.Round(time.Second))

@@ -64,24 +64,25 @@ setting four_letter_words, or 4lw.commands.whitelist in a zoo.cfg, does not allo
 	return cmd
 }
 
-// refusal is what a server answers if its settings do not allow a word.
+// refusal is part of a server's reply if its settings do not allow a four-letter word.
 const refusal = " is not executed because it is not in the whitelist"
 
-// refusalByRules begins the answer to a word that lists znodes, if the server has access rules. Only the word oper can prove admin rights.
+// refusalByRules begins the reply to a word that lists znodes, if the server has access rules. Only the word oper can
+// prove admin rights.
 const refusalByRules = "refused: this server has access rules"
 
 // ask sends a word to a server, as an operator if the server refuses it to others.
 func ask(ctx context.Context, target *cluster.Cluster, server, word string) (string, error) {
 	asker := target.Asker()
 	answer, err := asker.Word(ctx, server, word)
-	if cluster.Mute(err) { // connected, but the answer timed out
+	if cluster.Mute(err) { // connected, but the reply timed out
 		return "", errors.New(target.Reason(ctx, server, err))
 	}
 	if err != nil {
 		return "", errors.New(cluster.Reason(err))
 	}
 	if answer == "" { // an empty list, or a server that has died before it answered
-		if alive, _ := asker.Word(ctx, server, "ruok"); alive == "" { // a refusal is an answer, too
+		if alive, _ := asker.Word(ctx, server, "ruok"); alive == "" { // even a refusal of ruok shows that it is alive
 			return "", errors.New("it closed the connection without an answer")
 		}
 	}

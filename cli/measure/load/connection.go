@@ -32,14 +32,14 @@ type connection struct {
 	session  int64
 	password [wire.PasswordBytes]byte
 
-	// For call and pipeline:
-	replyTimeout time.Duration // how long they wait for an answer
-	zxid         int64         // the highest one in a reply
+	// The remaining fields are used by call and pipeline.
+	replyTimeout time.Duration // how long to wait for a reply
+	zxid         int64         // the highest zxid seen in a reply
 	out          []byte
 	xid          int32
 }
 
-// dial opens a session, or resumes the one of the connection resume.
+// dial opens a new session or, if resume is not nil, resumes the session of that connection.
 func dial(ctx context.Context, address string, o *Options, resume *connection) (*connection, error) {
 	timeout := min(dialTimeout, o.RequestTimeout)
 	ctx, cancel := context.WithTimeout(ctx, timeout)

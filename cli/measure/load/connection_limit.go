@@ -20,8 +20,9 @@ func isHangUp(err error) bool {
 	return errors.Is(err, io.EOF) || errno.Is(err, syscall.ECONNRESET) || errno.Is(err, syscall.EPIPE)
 }
 
-// acceptedConnections returns how many of its connections a run can spread over the servers. It has to try, because the limit is
-// shared with this host's other clients. It leaves one on each server for the run's own work, such as triggering watches.
+// acceptedConnections returns how many of its connections a run can spread over the servers. It has to find out by
+// connecting, because this host's other clients count towards the same limit. It reserves one connection per server for
+// the run's own work, such as triggering watches.
 func acceptedConnections(ctx context.Context, o Options) int {
 	pause(ctx, releasePause)
 	var conns []*connection

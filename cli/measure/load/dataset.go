@@ -13,7 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// nodesPerDirectory keeps lists of children as short as in sensible applications.
+// nodesPerDirectory is the number of nodes below one parent. It keeps lists of children as short as in sensible
+// applications.
 const nodesPerDirectory = 1000
 
 // cleanTimeout is how long the cleanup looks for a server.
@@ -76,8 +77,8 @@ func (g *dataset) fill(c *connection) error {
 	}
 }
 
-// directory returns the path of directory i below the run's node. A directory has up to
-// nodesPerDirectory nodes, or the nodes of one connection.
+// directory returns the path of parent node i below the run's node. Each parent has up to nodesPerDirectory children,
+// or else the nodes of one connection.
 func (g *dataset) directory(i int) string { return fmt.Sprintf("%s/d%05d", g.root, i) }
 
 func (g *dataset) createAll(c *connection, n int, data *values, path func(i int) string) error {

@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// runFill creates nodes and leaves them, to measure servers that hold many nodes. Every
-// connection creates whole directories, with pipelined requests.
+// runFill creates nodes and leaves them, to measure servers that hold many nodes. Every connection creates whole parent
+// nodes with their children, with pipelined requests.
 func runFill(ctx context.Context, data *dataset, res *Result) error {
 	o := data.o
 	conns, err := openAll(ctx, o)
@@ -46,7 +46,7 @@ func runFill(ctx context.Context, data *dataset, res *Result) error {
 	return <-failed
 }
 
-// fillDirectory creates directory dir and its nodes, and returns the number of nodes.
+// fillDirectory creates the parent node with this index and its children, and returns the number of children.
 func (g *dataset) fillDirectory(c *connection, dir int) (int, error) {
 	first := dir * nodesPerDirectory
 	n := min(nodesPerDirectory, g.o.Nodes-first)

@@ -53,9 +53,9 @@ type Options struct {
 	Warmup         time.Duration // load before the measurement
 	Duration       time.Duration // length of the measurement
 	SessionTimeout time.Duration
-	RequestTimeout time.Duration // how long a connection waits for an answer
+	RequestTimeout time.Duration // how long a connection waits for an reply
 	PIDs           []int         // of the servers, if they run on this machine
-	Timeline       time.Duration // also count answers in steps of this length; 0 for no timeline
+	Timeline       time.Duration // also count replies in steps of this length; 0 for no timeline
 
 	// Progress is called twice a second during the load. It may be nil.
 	Progress func(Progress)

@@ -12,7 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
-// Store is a client of servers that speak another protocol than ZooKeeper's. Its methods wait for the answer, and run
+// Store is a client of servers that speak another protocol than ZooKeeper's. Its methods wait for the reply, and run
 // concurrently.
 type Store interface {
 	Put(ctx context.Context, key, value string) error
@@ -108,8 +108,8 @@ func (l *stores) loop(ctx context.Context, res *Result) error {
 	if err := l.putAll(ctx, o.InFlight); err != nil {
 		return err
 	}
-	// The senders wait for each other. Otherwise thousands of them would keep this goroutine from starting the rest, and
-	// from reading the servers' usage when the measured time begins.
+	// The senders wait until all of them have been started. Otherwise thousands of them would keep this goroutine from
+	// starting the rest, and from reading the servers' usage when the measured time begins.
 	start := make(chan struct{})
 	var measured window
 	rec := newRecorder()

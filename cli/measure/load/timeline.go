@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// Timeline counts the answers in each step of the measured time. It shows dips and stalls
-// that an average hides.
+// Timeline counts the replies in each step of the measured time. It shows dips and stalls that an average hides.
 type Timeline struct {
 	StartUnixMicros int64   `json:"start_unix_us"`
 	StepMs          float64 `json:"step_ms"`
@@ -16,7 +15,7 @@ type Timeline struct {
 // timelineStepMin limits the number of steps.
 const timelineStepMin = time.Millisecond
 
-// timeline counts answers by their time of arrival. A nil timeline counts nothing.
+// timeline counts replies by their time of arrival. A nil timeline counts nothing.
 type timeline struct {
 	window window
 	step   int64
@@ -33,7 +32,7 @@ func newTimeline(o *Options, w window) *timeline {
 		counts: make([]atomic.Int64, steps)}
 }
 
-// add counts n answers that arrived at time t.
+// add counts n replies that arrived at time t.
 func (tl *timeline) add(t int64, n uint64) {
 	if tl != nil && tl.window.has(t) {
 		tl.counts[(t-tl.window.from)/tl.step].Add(int64(n))

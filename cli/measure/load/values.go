@@ -20,7 +20,7 @@ func (g *dataset) newValues() *values {
 	return &values{buffer: make([]byte, n, n+8), random: rand.NewPCG(rand.Uint64(), rand.Uint64())}
 }
 
-// next returns a value that is valid until the next call. Nil values are empty.
+// next returns a value that is valid until the next call. On a nil receiver, it returns an empty value.
 func (v *values) next() []byte {
 	if v == nil {
 		return nil

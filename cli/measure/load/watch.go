@@ -45,7 +45,7 @@ func runWatch(ctx context.Context, data *dataset, res *Result) error {
 	for i := range conns {
 		readers.Go(func() { w.listen(i) })
 	}
-	// This ends the readers.
+	// The deferred interrupt ends the readers, and then Wait waits for them.
 	defer readers.Wait()
 	defer interrupt(conns)
 	defer context.AfterFunc(ctx, func() {

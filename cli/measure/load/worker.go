@@ -28,8 +28,8 @@ type schedule struct {
 // due returns when request n should begin.
 func (s *schedule) due(n uint64) int64 { return s.first + int64(float64(n)*s.interval) }
 
-// window is the measured time. A closed loop counts the answers that arrive in it. An open
-// loop counts the requests that were scheduled in it, however late the answer.
+// window is the measured time. A closed loop counts the replies that arrive in it. An open loop counts the requests
+// that were scheduled in it, however late the reply.
 type window struct{ from, to int64 }
 
 func (w window) has(t int64) bool { return t >= w.from && t < w.to }
@@ -82,8 +82,8 @@ func newWorker(c *connection, requests *generator, inFlight int, openLoop bool) 
 // protocol's special xids, which are negative.
 func xidOf(n uint64) int32 { return int32(n%(1<<30)) + 1 }
 
-// write sends requests until the schedule ends, then a ping. The answer to that ping wakes
-// the reader, which may otherwise wait forever for another reply.
+// write sends requests until the schedule ends, then a ping. The reply to that ping wakes the reader, which may
+// otherwise wait forever for another reply.
 func (w *worker) write() error {
 	w.timer = time.NewTimer(0)
 	defer w.timer.Stop()

@@ -34,7 +34,8 @@ type Server struct {
 // Options configure a Balancer. Only Servers is required.
 type Options struct {
 	Servers []Server
-	// HasZero is set if Servers come from a node table with a server 0, which routes then accept.
+	// HasZero is set if Servers come from a node table that has a server 0. The HTTP routes then accept 0 as a server
+	// number.
 	HasZero bool
 	// Follow makes the router follow the cluster's membership: servers that join get
 	// clients, and clients of servers that leave move to others. Without it, the router
@@ -45,9 +46,9 @@ type Options struct {
 	// Expected is how many servers must be healthy before the router serves clients;
 	// 0 means a majority.
 	Expected int
-	// ProbeInterval is the time between two probes of a server; 0 means 500 ms. With KeepConnections, it is far longer
-	// unless a client waits.
-	// ProbeTimeout is how long a nearby server may take to answer; 0 means 1 s. Slow ones get up to eight times that.
+	// ProbeInterval is the time between two probes of a server; 0 means 500 ms. With KeepConnections, the interval is
+	// far longer unless a client is waiting. ProbeTimeout is how long a nearby server may take to reply; 0 means 1 s.
+	// Slow servers get up to eight times as long.
 	ProbeInterval, ProbeTimeout time.Duration
 	// HandshakeTimeout is how long a client may take to send its first frame; 0 means 10 s.
 	HandshakeTimeout time.Duration
@@ -61,10 +62,11 @@ type Options struct {
 	// Encrypt makes Dialer open the clients' connections to the servers, too. They all get the identity of its certificate. It
 	// excludes ProxyProtocol.
 	Encrypt bool
-	// KeepConnections moves clients to another server without disconnecting them, if the servers keep results.
+	// KeepConnections moves clients to another server without disconnecting them. It needs servers that store the
+	// results of recent writes.
 	KeepConnections bool
-	// PipelineWrites lets the write of a kept connection pass without waiting for the answers to earlier reads. A crash of its server may
-	// then disconnect the client.
+	// PipelineWrites applies with KeepConnections. It forwards a write without waiting for the replies to earlier
+	// reads. If the server then crashes, the client may be disconnected.
 	PipelineWrites bool
 	// Login returns the application's SASL credentials, and is called for each new connection that is to be kept. A client that logs in
 	// with exactly these can move. It may be nil.
@@ -90,14 +92,16 @@ type Balancer struct {
 	version  uint64        // of the configuration that the backends come from
 	changed  chan struct{} // closed and replaced when there is news of a server
 	named    namedCluster
-	listedID string // the cluster in use if named has no ID, as with a node table; "" until a server tells its own
-	hasZero  bool   // by Options, or because a member says so
+	// listedID is the ID of the cluster in use if named has none, as with a node table. It is "" until a server reports
+	// an ID.
+	listedID string
+	hasZero  bool // by Options, or because a member says so
 	sessions routes.Sessions
 	serving  bool
 	refused  uint64 // connections that could not be routed
 	counts   moveCounts
 	random   *rand.Rand
-	warnedAt [conntrack.Reasons]time.Time // of a client that cannot move
+	warnedAt [conntrack.Reasons]time.Time // when the last warning about a client that cannot move was logged
 }
 
 // New checks o and starts to probe the servers.
@@ -240,7 +244,7 @@ func (b *Balancer) find(id uint32) *backend {
 	return nil
 }
 
-// notifyChange wakes those who wait for news of a server. The caller holds b.mu.
+// notifyChange wakes all goroutines that wait on b.changed. The caller holds b.mu.
 func (b *Balancer) notifyChange() {
 	close(b.changed)
 	b.changed = make(chan struct{})

@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// longListBytes is the longest list of children that every server sends.
+	// longListBytes is the size of the longest list of children that any server can be relied on to send.
 	longListBytes = tree.ReadBytesMax - wire.StatBytes
-	// longWriteBytes is the size from which a znode is remembered by name.
+	// longWriteBytes is the request size above which the census records a znode's path.
 	longWriteBytes = 16 << 10
-	// setBytes is what a request to set a znode has beside the path and the data.
+	// setBytes is the size of a setData request, not counting the path and the data.
 	setBytes = 20
-	// lengthBytes precede a list, and each name in it.
+	// lengthBytes is the size of the length prefix of a list, and of each name in it.
 	lengthBytes = 4
 )
 
@@ -32,7 +32,7 @@ type Census struct {
 	// The keys are hashes of paths, which take far less memory.
 	seed      maphash.Seed
 	dataBytes map[uint64]int
-	nameBytes map[uint64]int // of the children, in a reply
+	nameBytes map[uint64]int // the size of each znode's list of children in a reply
 }
 
 // New returns the Census of an empty tree.
@@ -56,7 +56,7 @@ func (c *Census) Node(n *wire.MirrorNode) error {
 func (c *Census) Transaction(_ int64, entry []byte) error {
 	var txn zookeeper.Transaction
 	if !txn.Decode(entry) {
-		return nil // the copy reports it
+		return nil // the code that copies the transaction reports the error
 	}
 	for change := range txn.Changes {
 		switch change.Op {

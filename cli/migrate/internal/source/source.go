@@ -1,8 +1,9 @@
 // Package source reads the whole tree of a running server through its client port, with the numbers that an exact copy needs. The
 // server may be ZooKeeper, ClickHouse Keeper or zabkeeper.
 //
-// Contract. If Read succeeds, it has passed on the tree as it was at one moment, except for ephemeral znodes and those that describe
-// the cluster. It writes no znode. Its memory grows with the number of znodes, but not with their data.
+// Contract. If Read succeeds, it has passed on the tree as it was at one moment, except for ephemeral znodes and the
+// znodes that describe the cluster, such as /zookeeper/config. It writes no znode. Its memory grows with the number of
+// znodes, but not with their data.
 package source
 
 import (
@@ -30,12 +31,13 @@ var (
 
 // Summary describes a tree that was read.
 type Summary struct {
-	Nodes      int   // that were passed on
-	Ephemerals int   // that were left out
+	Nodes      int   // znodes that were passed on
+	Ephemerals int   // ephemeral znodes, which were left out
 	Zxid       int64 // at least as high as every zxid in the tree
 	Keeper     bool  // the server is ClickHouse Keeper, so the counters may be too high
 	Kinds      bool  // the server tells containers and TTL znodes from persistent ones
-	// LowCounters are the znodes whose counter has wrapped round, so that it is below the number of a child.
+	// LowCounters lists the znodes whose sequence counter has overflowed, so that it is lower than the sequence number
+	// of an existing child.
 	LowCounters []string
 }
 
@@ -47,11 +49,12 @@ type Reader struct {
 
 	mu      sync.Mutex
 	seen    []sighting
-	widest  sighting // has the most children
+	widest  sighting // the znode with the most children
 	summary Summary  // Keeper and Kinds do not change while znodes are read
 }
 
-// sighting is a znode as it was read. Every write changes the Stat of its znode, or of the parent.
+// sighting records a znode's Stat at the time it was read. Every write changes the Stat of the znode or of its parent,
+// so comparing Stats detects all changes.
 type sighting struct {
 	path string
 	stat client.Stat
@@ -63,8 +66,8 @@ func NewReader(c *client.Client) *Reader { return &Reader{client: c} }
 // Progress returns how many znodes were read, and how many of them were then checked for changes.
 func (r *Reader) Progress() (read, checked int64) { return r.read.Load(), r.checked.Load() }
 
-// Widest returns the znode with the most children that Read has met, or "". A reply that is too long fails all reads in flight, so
-// the error cannot name its cause.
+// Widest returns the znode with the most children that Read has met, or "". It is the likely cause if a reply was too
+// long. Such a reply fails all reads in flight, so the error itself cannot name the znode.
 func (r *Reader) Widest() string { return r.widest.path }
 
 // Read passes the znodes to store, one at a time and parents first.
@@ -124,8 +127,8 @@ func (r *Reader) readLevel(ctx context.Context, paths []string, store func(*wire
 	return next, err
 }
 
-// checkUnchanged returns ErrChanged if a znode differs from its sighting. A new zxid alone proves nothing, because opening a session
-// takes one, too.
+// checkUnchanged returns ErrChanged if a znode has changed since it was read. A higher zxid alone proves nothing,
+// because opening a session also uses a zxid.
 func (r *Reader) checkUnchanged(ctx context.Context) error {
 	now, err := r.currentZxid(ctx)
 	if err != nil {

@@ -20,7 +20,7 @@ const (
 	keeperPath = "/keeper"
 )
 
-// identifyServer finds out how to interpret the server's answers.
+// identifyServer finds out how to interpret the server's replies.
 func (r *Reader) identifyServer(ctx context.Context) error {
 	extensions, err := r.client.Extensions(ctx)
 	if err != nil {
@@ -35,7 +35,8 @@ func (r *Reader) identifyServer(ctx context.Context) error {
 	if err != nil {
 		return explain("/", err)
 	}
-	// No client can create a znode without a zxid. Early versions of Keeper lack that znode, but their root has no ACL.
+	// ClickHouse Keeper has a znode /keeper with zxid 0, which no client could have created. Early versions of Keeper
+	// lack that znode, but their root has no ACL.
 	stat, exists, err := r.client.Exists(ctx, keeperPath)
 	r.summary.Keeper = exists && stat.Czxid == 0 || len(acl) == 0
 	return explain(keeperPath, err)
@@ -54,7 +55,8 @@ func (r *Reader) readNode(ctx context.Context, path string) (znode, error) {
 	if err != nil || z.Mode == client.ModeEphemeral {
 		return n, err
 	}
-	// This only spares the wait for checkUnchanged. Restored data can have zxids that its server has not reached.
+	// Fail early if the znode was written during this import; checkUnchanged would find that too, but later. Zxids
+	// above the server's own do not count, because restored data can contain them.
 	if written := max(stat.Mzxid, stat.Pzxid); written > r.began && written <= r.client.LastZxid() && !r.summary.Keeper {
 		return n, ErrChanged
 	}
@@ -104,14 +106,16 @@ func (r *Reader) checkComplete(path string, z *subtree.Znode) error {
 
 // keeperCounter returns the number of a znode's next sequential child in ClickHouse Keeper.
 //
-// In ZooKeeper, it counts the creates, and cversion counts the creates and the deletes. Keeper's converter starts both at ZooKeeper's
-// counter, so ZooKeeper's formula could hand out numbers again. But every create raises both, so Keeper's cversion is never too low.
+// In ZooKeeper, the sequence counter counts creates, while cversion counts both creates and deletes. Keeper's converter
+// initializes both values to ZooKeeper's sequence counter, so deriving the counter from cversion with ZooKeeper's
+// formula could reuse numbers. But every create raises both values, so Keeper's cversion is never too low.
 func keeperCounter(stat client.Stat) int64 {
 	return max(int64(uint32(stat.Cversion)), int64(stat.NumChildren))
 }
 
-// hasWrapped reports whether the highest sequence number of the children is above next, only because cversion has too few bits.
-// Other names end with numbers too, such as times and IDs. So the bits that are left must fit the counter.
+// hasWrapped reports whether a child's sequence number is at least next only because cversion has overflowed. Other
+// names also end in digits, such as timestamps and IDs. To rule those out, the highest number must be below next after
+// it is reduced modulo 2^31.
 func hasWrapped(next int64, children []string) bool {
 	const period, numberMax = 1 << 31, 1e11
 	var highest int64

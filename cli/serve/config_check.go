@@ -23,7 +23,7 @@ Found there:    %s
 Client login:   %s
 `
 
-// comparedFormat is read by packaging/check-service.
+// comparedFormat is a line of the output that packaging/check-service parses.
 const comparedFormat = "Compared with:  ZooKeeper's process %d\n"
 
 func newConfigCommand(env *cluster.Environment) *cobra.Command {
@@ -141,7 +141,7 @@ func askRunning(ctx context.Context, env *cluster.Environment, address string) (
 	if !cluster.Mute(askErr) {
 		return self, askErr
 	}
-	// The server accepted the connection, but its answer timed out. A port that waits for TLS does that.
+	// The server accepted the connection, but its reply timed out. A port that waits for TLS does that.
 	c, err := env.Cluster.Find(address)
 	if err != nil {
 		return nil, err

@@ -14,14 +14,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// checkedLaunch returns how the server of a zoo.cfg would be started: by the link zkServer.sh if $ZOOBINDIR names its
-// directory, or if it is in ../bin, and otherwise by 'serve'. 'serve' runs no shell files, so it is an error if those files
-// require a login or a certificate that 'serve' would not.
+// checkedLaunch returns how the server of a zoo.cfg would be started. zabkeeper can be installed as a link named
+// zkServer.sh. That link starts the server if $ZOOBINDIR names its directory, or if it is in ../bin; otherwise
+// 'zabkeeper serve' does. 'serve' does not run ZooKeeper's shell files, such as zkEnv.sh. So it is an error if those
+// files require a login or a certificate, and 'serve' would not.
 func checkedLaunch(ctx context.Context, zoocfg string, stderr io.Writer) (launch config.Launch, warnings config.Problems, err error) {
 	zoocfg, _ = filepath.Abs(zoocfg) // otherwise it would be looked up in the installation's directory
 	bin := os.Getenv("ZOOBINDIR")
 	byLink := bin != ""
-	guarded := !byLink || os.Geteuid() == 0 // a user other than root who names an installation is taken to trust it
+	// A user other than root who names an installation is assumed to trust its shell files.
+	guarded := !byLink || os.Geteuid() == 0
 	if !byLink {
 		bin = filepath.Join(filepath.Dir(zoocfg), "..", "bin")
 		byLink = zkscripts.Installation{Bin: bin}.HasLink()
@@ -54,7 +56,8 @@ func checkedLaunch(ctx context.Context, zoocfg string, stderr io.Writer) (launch
 	return launch, warnings, nil
 }
 
-// guardedStartup is startup for a check. If the data belongs to another user, so may the programs that the shell files call.
+// guardedStartup is like startup, but for 'config check'. It first checks who owns the data directory: if that is
+// another user, that user may also control the programs that the shell files call.
 func (inv *invocation) guardedStartup(ctx context.Context) (startup, error) {
 	if dir, err := config.DataDirectory(inv.file); err == nil && inv.installation.HasShellFiles(inv.dir, filepath.Dir(inv.file)) {
 		if err := (&zkscripts.Sourcing{Guarded: inv.guarded}).CheckOwner(dir); err != nil {
@@ -73,7 +76,8 @@ type findings struct {
 	zooKeeper *jvm.Process          // nil if none runs with that zoo.cfg
 }
 
-// checkServer is server.Check for a server that may be started by the link, or replace a running ZooKeeper.
+// checkServer is server.Check for a server that may be started by the link zkServer.sh, or that may replace a running
+// ZooKeeper.
 func checkServer(ctx context.Context, f Flags, textOnly, clientsKnowAll bool, stderr io.Writer) (findings, error) {
 	var found findings
 	var err error

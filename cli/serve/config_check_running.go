@@ -13,9 +13,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 )
 
-// compareWithRunning warns of what the ZooKeeper that runs with the same zoo.cfg has, and the checked server would not.
-// Only that process shows what a service's command or a wrapper script adds. packaging/check-service recognizes these
-// warnings by the words "the running ZooKeeper".
+// compareWithRunning compares the checked server with the ZooKeeper process that runs with the same zoo.cfg, and warns
+// about settings that the checked server would lose. Only the running process shows the options that a service's
+// command line or a wrapper script adds. packaging/check-service recognizes these warnings by the words "the running
+// ZooKeeper".
 func compareWithRunning(checked startup, running *jvm.Process) (warnings config.Problems) {
 	if running.User != os.Geteuid() {
 		warnings = append(warnings, config.Problem{
@@ -46,9 +47,9 @@ func compareWithRunning(checked startup, running *jvm.Process) (warnings config.
 	return warnings
 }
 
-// lostOptions names the settings among a ZooKeeper's options that differ for the checked server. It shows no values,
-// because they may be passwords. Copying an option that has no effect here would not help, so its warning
-// does not stop packaging/check-service.
+// lostOptions returns a warning for each Java option of the running ZooKeeper that the checked server would lack, or
+// have with another value. It shows no values, because they may be passwords. Options that have no effect in zabkeeper
+// are returned separately. Copying them would not help, so their warnings do not stop packaging/check-service.
 func lostOptions(checked startup, running *jvm.Process) (lost, withoutEffect config.Problems) {
 	ours, err := checked.settings()
 	if err != nil { // the check reports it

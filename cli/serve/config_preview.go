@@ -7,11 +7,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 )
 
-// previewChange says what a node table would change in the cluster of a running server, and whether that can take effect: the
-// members follow a table only if a quorum of them runs with it (rule quorum-of-tables).
+// previewChange describes what a node table would change in the cluster of a running server, and whether the change can
+// take effect. The membership changes only if a quorum of the members runs with the new table (rule quorum-of-tables).
 func previewChange(table *config.Table, running *remote.Self) config.Problems {
 	stored := *running
-	stored.Elsewhere = nil // the change is from the configuration, and not from the last table
+	stored.Elsewhere = nil // compare with the stored membership, not with the last table
 	members := stored.Ensemble()
 	changes := table.Changes(members)
 	var staying quorum.Count

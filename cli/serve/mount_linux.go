@@ -2,7 +2,8 @@ package serve
 
 import "golang.org/x/sys/unix"
 
-// isMountRoot asks the kernel whether a directory is a mount point, which works without /proc. Linux answers since 5.8.
+// isMountRoot asks the kernel whether a directory is a mount point, which works without /proc. It needs Linux 5.8 or
+// later.
 func isMountRoot(dir string) bool {
 	var stat unix.Statx_t
 	if err := unix.Statx(unix.AT_FDCWD, dir, 0, 0, &stat); err != nil {

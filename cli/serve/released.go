@@ -19,7 +19,7 @@ type Follower = server.Follower
 // TokenVariable passes a token to a server without showing it in process lists.
 const TokenVariable = server.TokenVariable
 
-// Functions that 0.3.0 had in this package.
+// These functions were in this package in release 0.3.0, and stay for programs that use them.
 var (
 	LoadRunning  = server.LoadRunning
 	AwaitOwnName = server.AwaitOwnName
@@ -35,7 +35,8 @@ func Invite(ctx context.Context, c *cluster.Cluster, valid time.Duration) (serve
 	return server.Invite(ctx, c, valid)
 }
 
-// NewLogger returns a logger that writes to out. The stream is where out leads: text for a terminal, JSON for others.
+// NewLogger returns a logger that writes to out. stream is the final destination of out, and decides the default
+// format: text for a terminal, and otherwise JSON.
 func NewLogger(l *config.Log, stream io.Writer, out io.Writer) (zerolog.Logger, error) {
 	_, terminal := console.Terminal(stream)
 	return server.NewLogger(l, terminal, out)

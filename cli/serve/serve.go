@@ -23,7 +23,7 @@ import (
 // Flags are the flags of the command serve. Commands that run a follower have some of them.
 type Flags server.Flags
 
-// complete adds what a server needs to know of this program.
+// complete fills in the fields that come from this program rather than from flags, such as its version.
 func (f Flags) complete() server.Flags {
 	f.Version, f.Built = console.Version, console.Built()
 	f.SourceVersion = console.SourceVersion()
@@ -42,7 +42,8 @@ func (f Flags) Follow(ctx context.Context, env *cluster.Environment, from *clust
 	return follower.Follow(ctx, from, data, env.Stderr)
 }
 
-// UseKeysOf makes a follower encrypt like the server with these settings, one of which is empty.
+// UseKeysOf makes a follower use the TLS settings of the server with this zoo.cfg or TOML file. One of the two names is
+// empty.
 func (f *Flags) UseKeysOf(zooCfg, toml string, env *cluster.Environment, target *cluster.Cluster) error {
 	f.Isolated = env.Cluster.Isolated
 	return (*server.Flags)(f).UseKeysOf(zooCfg, toml, target.Servers, env.Cluster.Encrypted())
@@ -139,8 +140,8 @@ func checkJoinFlags(f *Flags) error {
 	return nil
 }
 
-// mayJoin reports whether the flags or the settings name a cluster to join. Settings with a mistake may do so, too; the server
-// reports that mistake when it starts.
+// mayJoin reports whether the flags or the settings name a cluster to join. It also returns true if the settings have a
+// mistake, which the server reports when it starts.
 func (f Flags) mayJoin() bool {
 	if f.Join != "" || f.Settings == "" {
 		return f.Join != ""

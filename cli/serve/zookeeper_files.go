@@ -43,7 +43,8 @@ func (r *reading) find() (startup, error) {
 	return r.fileIn("/etc/zookeeper", defaultDirectory)
 }
 
-// hasSettings reports whether a directory is that of an installation. If it is, a wrong ZOOCFG must not lead to another one.
+// hasSettings reports whether dir holds the settings of a ZooKeeper installation. If it does, the search ends there, so
+// that a wrong ZOOCFG cannot lead to another installation.
 func (r *reading) hasSettings(dir string) bool {
 	if exists(filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))) {
 		return true
@@ -52,8 +53,9 @@ func (r *reading) hasSettings(dir string) bool {
 	return exists(s.zoocfg)
 }
 
-// checkWorkingDirectory returns an error if a server would start without its data, because an earlier version has preferred conf in
-// the working directory to zoocfg. A directory with a link of its own is another installation.
+// checkWorkingDirectory returns an error if a server would start without its data. Earlier versions preferred ./conf in
+// the working directory to zoocfg, so the data may be where that file says. A working directory with its own
+// bin/zkServer.sh is a separate installation, and is not checked.
 func checkWorkingDirectory(zoocfg, file string) error {
 	inWorkingDir := filepath.Join("conf", cmp.Or(file, "zoo.cfg"))
 	if file != "" && filepath.Base(file) != file {
@@ -79,8 +81,8 @@ func hasOwnData(zoocfg string) bool {
 	return own
 }
 
-// fileIn returns the startup with the settings in a directory: in the file that the command line names, in $ZOOCFG, or in
-// zoo.cfg. Unless dirIsFixed is set, zkEnv.sh may choose another one.
+// fileIn returns the startup with the settings in a directory: in the file that the command line names, in $ZOOCFG, or
+// in zoo.cfg. Unless dirIsFixed is set, zkEnv.sh may choose another directory.
 func (r *reading) fileIn(dir string, dirIsFixed bool) (startup, error) {
 	s, err := r.runFilesIn(startup{zoocfg: filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))}, dir, dirIsFixed)
 	if err != nil {
@@ -122,7 +124,8 @@ func (r *reading) followZooCfg(s startup, dir, named string) (startup, error) {
 		return s.warn("ZOOCFG names %s, but an earlier version has ignored that, and has the server's data where zoo.cfg says; using %s",
 			named, defaultFile), nil
 	}
-	// A variable in the environment is the usual way to run a second server, which begins without data beside a running one.
+	// Setting ZOOCFG in the environment is the usual way to run a second server, which starts without data beside a
+	// running one.
 	s.zoocfg = named
 	ambiguity := fmt.Sprintf("ZOOCFG names %s, whose server has no data yet, but that of %s has; versions up to 0.4.0 ignored ZOOCFG", named, defaultFile)
 	if data, _ := config.DataDirectory(defaultFile); r.starts() && runningServer(filepath.Join(data, "lock")) == nil {

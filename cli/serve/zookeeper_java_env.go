@@ -12,9 +12,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// namedFile returns the startup for a zoo.cfg that is given by its path. In that case ZooKeeper reads the java.env of the
-// link's installation. Earlier versions of zabkeeper read the one next to the zoo.cfg, so that one still applies if it has
-// settings.
+// namedFile returns the startup for a zoo.cfg that is given by its path. In that case ZooKeeper reads the java.env of
+// the installation that contains zkServer.sh. Earlier versions of zabkeeper read the java.env next to the zoo.cfg, so
+// that file still applies if it has settings.
 func (r *reading) namedFile(zoocfg string) (startup, error) {
 	dir := filepath.Dir(zoocfg)
 	local := r.onlyReadFilesIn(startup{zoocfg: zoocfg}, dir)
@@ -64,7 +64,8 @@ func chooseFiles(installed, local startup, installedSettings map[string]string, 
 	return local.warn("%s; using the second, unlike ZooKeeper; name the directory with --config", conflict), nil
 }
 
-// checkProtectionKept returns an error if a server that is started with other accepts a kind of client that strict refuses.
+// checkProtectionKept returns an error if the startup other would accept a kind of client that the startup strict
+// refuses.
 func checkProtectionKept(strict, other startup) error {
 	strictSettings, _ := strict.settings() // the server reports the error when it starts
 	otherSettings, _ := other.settings()

@@ -50,7 +50,8 @@ In a container without such a file, it uses the variables of ZooKeeper's images.
 	}
 }
 
-// runLink runs the command in args for the server of a container, or for that of an installation.
+// runLink runs the zkServer.sh command in args, either for a container's server or for the server of a ZooKeeper
+// installation.
 func runLink(c *cobra.Command, dir string, args []string, env *cluster.Environment) error {
 	command := cluster.Address(args)
 	if dir == "" && len(args) < 2 {
@@ -137,7 +138,7 @@ func (s *serverScript) pidFile() (string, error) {
 	if err == nil {
 		file = cmp.Or(file, filepath.Join(data, "zookeeper_server.pid"))
 	}
-	if runningServer(file) == nil { // up to 0.3.0, start did not read the files
+	if runningServer(file) == nil { // up to 0.3.0, start ignored ZOOPIDFILE in the shell files
 		file = cmp.Or(s.variable("ZOOPIDFILE"), file)
 	}
 	if file == "" {
@@ -146,9 +147,9 @@ func (s *serverScript) pidFile() (string, error) {
 	return file, nil
 }
 
-// logDirectory returns where start puts the server's output. Every zkEnv.sh has a default for it, but earlier releases did
-// not run that file, and their users look in dataDir. So bash only decides if the operator's own files cannot be understood
-// without it.
+// logDirectory returns the directory in which start puts the server's output. Every zkEnv.sh sets a default for it, but
+// earlier releases did not run that file, so their users look in dataDir. The result of running the shell files is
+// therefore used only if parsing the operator's own files is not enough.
 func (s *serverScript) logDirectory(data string) string {
 	read, _ := (&reading{invocation: s.invocation}).find() // even with an error, it has the most likely files
 	logs, err := read.launch.Variable(read.zoocfg, "ZOO_LOG_DIR")
@@ -170,7 +171,8 @@ func (s *serverScript) variable(name string) string {
 	return value
 }
 
-// checkDataExists obeys the variable with which operators keep a server from starting empty, as when a disk is not mounted.
+// checkDataExists honours ZOO_DATADIR_AUTOCREATE_DISABLE. Operators set it to keep a server from starting with an empty
+// directory, for example when a disk is not mounted.
 func (s *serverScript) checkDataExists() error {
 	const name = "ZOO_DATADIR_AUTOCREATE_DISABLE"
 	if value, _ := s.launch.Variable(s.zoocfg, name); value == "" { // the server reports what is wrong with the files
@@ -208,7 +210,8 @@ func receiveLaunch(f *Flags) error {
 // startupWait is how long start waits to see whether the server ends at once.
 const startupWait = time.Second
 
-// The results of start and stop follow these words, on standard output. Scripts wait for ZooKeeper's lines.
+// These words precede the results of start and stop on standard output. They are ZooKeeper's, because scripts wait for
+// them.
 const (
 	starting = "Starting zookeeper ... "
 	stopping = "Stopping zookeeper ... "
@@ -317,7 +320,8 @@ func isOtherProgram(pid int) bool {
 	if strings.HasPrefix(string(arguments), "zabkeeper\x00serve\x00--zoocfg\x00") {
 		return false
 	}
-	// Roles install the link first, and then restart the ZooKeeper that still runs.
+	// A ZooKeeper process counts as a server. Deployment tools such as Ansible roles install the link first, and then
+	// restart the ZooKeeper that is still running.
 	if strings.Contains(string(arguments), "\x00org.apache.zookeeper.server.") {
 		return false
 	}

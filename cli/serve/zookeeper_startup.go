@@ -16,10 +16,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// This file decides with which zoo.cfg and which of Java's options the link zkServer.sh starts a
-// server (design note "The safer reading of a setting wins").
+// This file decides which zoo.cfg and which Java options apply when zabkeeper is started through a link named
+// zkServer.sh (design note "The safer reading of a setting wins").
 
-// startup is what ZooKeeper's script would give to Java.
+// startup is the zoo.cfg and the options with which ZooKeeper's script would start Java.
 type startup struct {
 	zoocfg   string
 	launch   config.Launch
@@ -42,7 +42,7 @@ func (s startup) settings() (map[string]string, error) {
 	return l.JavaSettings(s.zoocfg)
 }
 
-// requiredLogins returns the schemes with one of which a client must log in.
+// requiredLogins returns the authentication schemes that the server enforces. A client must log in with one of them.
 func (s startup) requiredLogins() ([]string, error) {
 	p, err := server.Resolve(server.Flags(s.flags()))
 	if err != nil {
@@ -77,15 +77,16 @@ func (inv *invocation) hasConfigFlag() bool {
 	return inv.dir != "" && inv.dir != os.Getenv("ZOOCFGDIR")
 }
 
-// reading is one way to find out what the shell files of an invocation set.
+// reading is one way to find out what ZooKeeper's shell files, such as zkEnv.sh and java.env, set for an invocation:
+// either by running them in bash, or by parsing them.
 type reading struct {
 	*invocation
-	// source runs them, as zkscripts.Sourcing.Run does. If it is nil, package config reads them instead.
+	// source runs the shell files, as zkscripts.Sourcing.Run does. If it is nil, package config parses them instead.
 	source func(s *zkscripts.Sourcing, dir string, dirIsFixed bool) (map[string]string, error)
 }
 
-// onlyReadFilesIn makes a startup read the shell files in dir. It is for files that ZooKeeper's script would not run, and that may
-// belong to anyone, such as those beside /tmp/zoo.cfg.
+// onlyReadFilesIn makes a startup parse the shell files in dir, without running them. It is for files that ZooKeeper's
+// script would not run, and that may belong to anyone, such as those beside /tmp/zoo.cfg.
 func (inv *invocation) onlyReadFilesIn(s startup, dir string) startup {
 	s.launch = config.Launch{Variables: inv.installation.Variables()}
 	s.launch.Variables["ZOOCFGDIR"] = dir
@@ -98,7 +99,8 @@ const (
 	defaultDirectory = false // zkEnv.sh may choose another one
 )
 
-// runFilesIn gives a startup the variables of zkEnv.sh and of the shell files in dir. Where they cannot be run, they are only read.
+// runFilesIn gives a startup the variables of zkEnv.sh and of the shell files in dir. If the files cannot be run, they
+// are only parsed.
 func (r *reading) runFilesIn(s startup, dir string, dirIsFixed bool) (startup, error) {
 	s = r.onlyReadFilesIn(s, dir)
 	if r.source == nil {
@@ -146,7 +148,9 @@ func (inv *invocation) startup(ctx context.Context) (startup, error) {
 	return chooseReading(read, sourced, earlier)
 }
 
-// chooseReading returns what bash has found, unless that would drop a login, or change a server that has run with an earlier version.
+// chooseReading chooses between the result of parsing the shell files (read) and that of running them in bash
+// (sourced). It prefers sourced, unless that would drop a required login, or change the settings of a server that has
+// run with an earlier version.
 func chooseReading(read, sourced startup, earlier string) (startup, error) {
 	different := differences(read, sourced)
 	if len(different) == 0 {

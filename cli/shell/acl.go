@@ -71,7 +71,8 @@ func lacksHash(a client.ACL) bool {
 	return a.ID.Scheme == "digest" && (err != nil || len(decoded) < sha1.Size)
 }
 
-// lockingOut returns an entry with a plain password, unless another entry lets a client change the list again.
+// lockingOut returns an entry that has a plain password instead of a hash, if the ACL would lock everyone out. That is
+// not so if another entry still lets a client change the ACL.
 func lockingOut(list []client.ACL) (_ client.ACL, found bool) {
 	canCorrect := func(a client.ACL) bool { return a.Perms&client.PermAdmin != 0 && !lacksHash(a) }
 	hasPassword := func(a client.ACL) bool { return lacksHash(a) && strings.Contains(a.ID.ID, ":") } // servers refuse a name alone
@@ -82,7 +83,8 @@ func lockingOut(list []client.ACL) (_ client.ACL, found bool) {
 	return list[i], true
 }
 
-// warnOfPasswords tells people that a list has a password where the servers expect its hash, so that the user has no access.
+// warnOfPasswords warns if an ACL has a plain password where the servers expect its hash, because that user then has no
+// access. Scripts get no warning.
 func (sh *shell) warnOfPasswords(list []client.ACL) {
 	for _, a := range list {
 		if !lacksHash(a) || sh.mode == script {

@@ -13,11 +13,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
-// aclAttemptsMax limits how often setAcl -R sends one change whose answers are lost.
+// aclAttemptsMax limits how often setAcl -R sends one change whose replies are lost.
 const aclAttemptsMax = 10
 
-// aclChange is setAcl -R. It goes from the top down, so that a parent is closed before its list of
-// children counts as complete.
+// aclChange is one run of setAcl -R. It works from the top down, so that a parent has its new ACL before its list of
+// children is taken as complete.
 type aclChange struct {
 	sh      *shell
 	root    string
@@ -27,8 +27,8 @@ type aclChange struct {
 	rootStat client.Stat
 	changed  int
 	refusal  error // the first one
-	// refused nodes keep their ACL, and so do the children of unlisted ones. The refusals in the
-	// servers' own nodes are no failure.
+	// refused has the nodes whose ACL could not be set, and unlisted has those whose children could not be listed.
+	// system has the refused nodes in /zookeeper, which do not count as a failure.
 	refused, unlisted, system wording.Paths
 }
 
@@ -94,7 +94,7 @@ func (c *aclChange) changeNode(ctx context.Context, path string) (o aclOutcome, 
 	return o, err
 }
 
-// set repeats a change whose answer was lost, because setting an ACL twice does no harm.
+// set repeats a change whose reply was lost, because setting an ACL twice does no harm.
 func (c *aclChange) set(ctx context.Context, path string) (stat client.Stat, err error) {
 	for attempt := range aclAttemptsMax {
 		stat, err = c.sh.client.SetACL(ctx, path, c.acl, c.version)

@@ -55,7 +55,7 @@ func runAppend(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 }
 
-// outcome is the result of a write whose answer was lost.
+// outcome is the result of a write whose reply was lost.
 type outcome int
 
 const (

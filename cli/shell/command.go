@@ -30,7 +30,7 @@ type command struct {
 	offline          bool // works without a session
 	mutates          bool // writes, so it must not be repeated if its outcome is unknown
 	strictPath       bool // refuses an empty name in its path, which older commands must still accept
-	noTimeout        bool // --timeout limits only each answer, and not also the whole command
+	noTimeout        bool // --timeout limits only each reply, and not also the whole command
 	cleansUp         bool // a first signal only cancels its context
 	topLevel         bool // also a command of zabkeeper itself
 	flags            func(*pflag.FlagSet)
@@ -152,7 +152,7 @@ func (c *command) parse(words []string) (*input, error) {
 	return c.newInput(words, set)
 }
 
-// checkFlags reports the flags that the command would drop. parse has made in from words.
+// checkFlags warns about flags that the command would ignore. in is the result of parsing words.
 func (c *command) checkFlags(warnings io.Writer, in *input, words []string) error {
 	if in.flags.NFlag() == 0 {
 		return nil
@@ -199,7 +199,8 @@ func (c *command) newInput(args []string, flags *pflag.FlagSet) (*input, error) 
 	return in, nil
 }
 
-// recursiveFlag adds --recursive with its letter, r or R. The other one works too, because ZooKeeper's shell and Unix disagree.
+// recursiveFlag adds --recursive with the given letter, r or R. The other letter is accepted too, because ZooKeeper's
+// shell and Unix tools disagree.
 func recursiveFlag(f *pflag.FlagSet, letter, usage string) {
 	f.BoolP("recursive", letter, false, usage)
 	other := *f.Lookup("recursive")

@@ -56,7 +56,7 @@ func runDeleteAll(ctx context.Context, sh *shell, in *input) (result, error) {
 	return result{text, map[string]any{"deleted": done.Nodes, "atomic": done.Atomic}}, nil
 }
 
-// describeRemains names what a deletion that has failed with err has left.
+// describeRemains describes the nodes that are left after a deletion has failed with err.
 func (sh *shell) describeRemains(ctx context.Context, path string, err error) string {
 	const unknown = "; run the command again to delete the others"
 	if isUnanswered(err) || errors.Is(err, client.ErrNotSent) {

@@ -61,7 +61,8 @@ func runEdit(ctx context.Context, sh *shell, in *input) (result, error) {
 	return res, err
 }
 
-// fileNameBytesMax leaves room for what editors add to the names of their own files.
+// fileNameBytesMax limits the name of the temporary file. It leaves space for the suffixes that editors add for their
+// swap and backup files.
 const fileNameBytesMax = 100
 
 var unsafeInFileNames = regexp.MustCompile(`[\\:*?"<>|]`)
@@ -84,7 +85,8 @@ func hasOtherFiles(dir string) bool {
 	return len(entries) > 1
 }
 
-// editAndStore lets the user edit the file, which has the data before of the node with this stat.
+// editAndStore lets the user edit the file, and stores the result. before and stat are the node's data and Stat from
+// when the file was written.
 func (sh *shell) editAndStore(ctx context.Context, path, file string, before []byte, stat client.Stat) (result, error) {
 	if err := sh.runEditor(file); err != nil {
 		return result{}, err
@@ -107,8 +109,9 @@ func (sh *shell) editAndStore(ctx context.Context, path, file string, before []b
 	return result{fmt.Sprintf("Version %d is stored\n", stored.Version), value}, err
 }
 
-// setIfUnchanged also compares the zxid that created the node, because versions start again in a node
-// that is created again. Only zabkeeper can do that in the same transaction.
+// setIfUnchanged stores data unless the node has changed since the Stat seen. Besides the version, it compares the zxid
+// that created the node, because the version restarts if a node is deleted and created again. Only zabkeeper can make
+// that check in the same transaction.
 func (sh *shell) setIfUnchanged(ctx context.Context, path string, data []byte, seen client.Stat) (client.Stat, error) {
 	var ops client.Ops
 	ops.CheckCzxid(path, seen.Czxid, seen.Version).Set(path, data, seen.Version)
@@ -116,7 +119,8 @@ func (sh *shell) setIfUnchanged(ctx context.Context, path string, data []byte, s
 	if err == nil {
 		return results[1].Stat, nil
 	}
-	if !errors.Is(err, client.ErrUnsupported) && !errors.Is(err, client.ErrTooLarge) { // the check takes some bytes
+	// The check makes the request larger, so data near the size limit may fit only without it.
+	if !errors.Is(err, client.ErrUnsupported) && !errors.Is(err, client.ErrTooLarge) {
 		return client.Stat{}, err
 	}
 	now, exists, err := sh.client.Exists(ctx, path)

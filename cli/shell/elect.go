@@ -44,7 +44,8 @@ func runElect(ctx context.Context, sh *shell, in *input) (result, error) {
 // electPollInterval is how often elect looks for the new leader.
 const electPollInterval = 20 * time.Millisecond
 
-// elect calls an election through a server, or hands the leadership to the server with the number to. It returns who leads.
+// elect calls an election through a server, or, if to is not 0, transfers the leadership to the server with that
+// number. It returns a sentence that names the leader.
 func elect(ctx context.Context, asker remote.Asker, server *cluster.ServerSelf, to uint32) (string, error) {
 	if to == 0 {
 		return requestElection(ctx, asker, server, "elect")
@@ -83,7 +84,8 @@ func requestElection(ctx context.Context, asker remote.Asker, server *cluster.Se
 	return describeLeader(server), err
 }
 
-// explainRefusal adds the next step if the client is on the wrong machine. An input file that begins with start meets that.
+// explainRefusal adds advice if the server has refused the command because this machine is not an operator's. That
+// typically happens to an input file that begins with the command start.
 func explainRefusal(refusal string) error {
 	if !strings.HasSuffix(refusal, wording.NotInOperators) {
 		return errors.New(refusal)

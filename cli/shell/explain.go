@@ -27,10 +27,11 @@ type explainedError struct {
 func (e *explainedError) Error() string { return e.text }
 func (e *explainedError) Unwrap() error { return e.err }
 
-// unknownOutcome is how scripts tell a lost answer from a refusal, because both have the same exit status.
+// unknownOutcome is the phrase by which scripts tell a lost reply from a refusal, because both have the same exit
+// status.
 const unknownOutcome = "the outcome is unknown"
 
-// isUnanswered reports whether a request was sent, and got no answer.
+// isUnanswered reports whether a request was sent, and got no reply.
 func isUnanswered(err error) bool {
 	if errors.Is(err, client.ErrConnectionLoss) { // even if the next attempt was not sent
 		return true

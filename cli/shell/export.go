@@ -65,10 +65,10 @@ func runExport(env *cluster.Environment, c *cobra.Command, args []string, quiet 
 	if err != nil {
 		return console.Failed(fmt.Errorf("after %s: %w", console.Plural(nodes, "node"), treesession.Explain(err)))
 	}
-	printWarnings(env.Stderr, gaps.Digests) // also a nightly job must learn that its files are useless
+	printWarnings(env.Stderr, gaps.Digests) // even with --quiet, a nightly job must learn that its files are useless
 	if !quiet {
 		printWarnings(env.Stderr, gaps.Counters, gaps.Ephemerals)
-		adviseOnRoot(env, c, args) // scripts find the count in the last line
+		adviseOnRoot(env, c, args) // before the count, which scripts expect in the last line
 		_, _ = fmt.Fprintln(env.Stderr, console.Plural(nodes, "node"))
 	}
 	if denied.Len() > 0 {
@@ -77,8 +77,8 @@ func runExport(env *cluster.Environment, c *cobra.Command, args []string, quiet 
 	return nil
 }
 
-// adviseOnRoot says where the export of a subtree belongs. The file cannot say so, because the import of earlier
-// releases refuses unknown fields.
+// adviseOnRoot prints the command that would import an exported subtree at its original path. The export cannot record
+// that path, because the import of earlier releases refuses unknown fields.
 func adviseOnRoot(env *cluster.Environment, export *cobra.Command, args []string) {
 	source, err := env.Cluster.Find(cluster.Address(args))
 	if err != nil || source.Chroot == "" {

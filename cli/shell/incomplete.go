@@ -19,8 +19,9 @@ func unreadableError(paths *wording.Paths) error {
 	return fmt.Errorf("no permission to read %s, and what is below", paths)
 }
 
-// reportIncomplete prints the result of a command that has skipped unreadable nodes, and what it lacks.
-// It returns an error only for a change: under --strict, released scripts go on after a partial listing.
+// reportIncomplete prints the result of a command that has skipped unreadable nodes, and lists those nodes. It returns
+// an error only if the command writes, because existing scripts expect to continue after a partial listing, even under
+// --strict.
 func (sh *shell) reportIncomplete(label string, res result, hasWritten bool) error {
 	sh.failed = true
 	text := "incomplete: " + unreadableError(&sh.unreadable).Error()
@@ -37,8 +38,8 @@ func (sh *shell) reportIncomplete(label string, res result, hasWritten bool) err
 	return &explainedError{text: text, partial: true}
 }
 
-// notedError is an error with a line about what the command has done, or has kept. Unlike the
-// error's own text, no explanation replaces that line.
+// notedError is an error with an extra line about what the command has done or kept. shell.explain may reword the
+// error's own text, but always keeps that line.
 type notedError struct {
 	error
 	note string
@@ -50,7 +51,7 @@ func withNote(err error, format string, args ...any) error {
 	return &notedError{err, fmt.Sprintf(format, args...)}
 }
 
-// printWarnings skips the empty ones.
+// printWarnings prints each warning that is not empty.
 func printWarnings(w io.Writer, warnings ...string) {
 	for _, warning := range warnings {
 		if warning != "" {

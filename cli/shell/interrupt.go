@@ -26,8 +26,8 @@ type interruptedError struct{ cause error }
 func (e *interruptedError) Error() string   { return errInterrupted.Error() }
 func (e *interruptedError) Unwrap() []error { return []error{errInterrupted, e.cause} }
 
-// interruptible runs f, and cancels its context on Ctrl-C or when the limit is over (0: no limit). Except at a prompt, it runs
-// nothing after a Ctrl-C, even if that came too late for the previous f.
+// interruptible runs f, and cancels its context on Ctrl-C or when limit has passed (0 means no limit). Except at a
+// prompt, it runs nothing more after a Ctrl-C, even if that Ctrl-C arrived too late to stop the previous f.
 func (sh *shell) interruptible(ctx context.Context, limit time.Duration, f func(context.Context) error) error {
 	if sh.interrupts == nil || sh.mode == interactive {
 		sh.interrupts = make(chan os.Signal, 1)
@@ -58,7 +58,8 @@ func (sh *shell) interruptible(ctx context.Context, limit time.Duration, f func(
 	return &interruptedError{err}
 }
 
-// postponeSignals lets TERM and HUP cancel a context, and end the process only in release.
+// postponeSignals makes TERM and HUP cancel the returned context. The signal ends the process only when release is
+// called.
 func (sh *shell) postponeSignals(ctx context.Context) (_ context.Context, release func()) {
 	ctx, caught := interrupt.Catch(ctx, sh.Stderr)
 	return ctx, func() {
@@ -104,7 +105,8 @@ func (sh *shell) readStream(ctx context.Context, read func() ([]byte, error)) ([
 	return nil, errInputInterrupted
 }
 
-// scriptReader lets a signal end the process before it runs a last line that the same signal has cut off.
+// scriptReader waits for pending signals at the end of the input. Ctrl-C also kills the program that writes the script,
+// so the last line may be truncated. Waiting lets the signal end this process before it runs that line.
 type scriptReader struct{ in io.Reader }
 
 func (r scriptReader) Read(p []byte) (int, error) {

@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// awaitPendingSignals returns when a Ctrl-C that was sent to this process has had its effect. Another thread handles it, and may not
-// have run yet. So this sends a harmless signal after it: the kernel and Go both deliver the lower number first.
+// awaitPendingSignals returns once any Ctrl-C that was sent to this process has been delivered. Another thread handles
+// that signal, and may not have run yet. So this function sends itself the harmless SIGWINCH and waits for it: the
+// kernel and Go both deliver the signal with the lower number first.
 func awaitPendingSignals() {
 	arrived := make(chan os.Signal, 1)
 	signal.Notify(arrived, syscall.SIGWINCH)

@@ -24,7 +24,7 @@ func listCommand() *command {
 			flagcheck.With("values").Ignores("stat"),
 			flagcheck.Zero("limit", "all children are listed"),
 			flagcheck.Zero("page", "the default applies"),
-			flagcheck.MayBeEmpty("after prefix"), // a loop over pages begins like that
+			flagcheck.MayBeEmpty("after prefix"), // a loop over pages starts with an empty --after
 		},
 		flags: func(f *pflag.FlagSet) {
 			readFlags(f)
@@ -38,7 +38,7 @@ func listCommand() *command {
 		}}
 }
 
-// paged reports whether a flag needs a server's list in pages.
+// paged reports whether one of the flags requires the paged listing of children.
 func (in *input) paged() bool {
 	return in.bool("long") || in.int("limit") != 0 || in.int("page") != 0 ||
 		in.string("prefix") != "" || in.string("after") != ""

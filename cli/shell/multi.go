@@ -70,7 +70,7 @@ type operation struct {
 type transaction struct {
 	operations   []operation
 	ops          client.Ops // in the same order
-	bytes        int        // the request has at least as many
+	bytes        int        // a lower bound on the size of the request
 	hasEphemeral bool
 }
 

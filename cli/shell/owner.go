@@ -10,8 +10,8 @@ import (
 // ownerTimeout is how long stat waits for each server that could know the owner.
 const ownerTimeout = 500 * time.Millisecond
 
-// ownerOf returns the client of a session, or nil if it is not known or the user is not an operator. Scripts of the shell get
-// none, because programs compare their output with ZooKeeper's.
+// ownerOf returns the client of a session, or nil if it is not known or the user is not an operator. In a script it
+// always returns nil, because programs compare their output with ZooKeeper's.
 func (sh *shell) ownerOf(ctx context.Context, session int64) *top.Owner {
 	if session == 0 || sh.mode == script {
 		return nil

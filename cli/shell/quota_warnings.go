@@ -26,7 +26,8 @@ func findQuotas(ctx context.Context, zk *client.Client, path string) (found []st
 	return found, err
 }
 
-// warnOfNestedQuotas is for a node that has just got a quota. Servers enforce only the nearest one.
+// warnOfNestedQuotas warns if a node that has just got a quota has another quota above or below it. Servers enforce
+// only the nearest quota.
 func (sh *shell) warnOfNestedQuotas(ctx context.Context, path string) {
 	const rule = "only the nearest quota counts"
 	for above := parent(path); above != "/"; above = parent(above) {
@@ -42,7 +43,7 @@ func (sh *shell) warnOfNestedQuotas(ctx context.Context, path string) {
 	sh.warnOfQuotas(path, below, err, "this quota does not limit writes in %s, because "+rule+"; delquota removes the inner ones")
 }
 
-// warnOfQuotasLeft is for a subtree that has been copied or moved.
+// warnOfQuotasLeft warns if a subtree that was copied or moved has quotas, because they stay at the old path.
 func (sh *shell) warnOfQuotasLeft(ctx context.Context, from string) {
 	const format = "the quota of %s stays at the old path; give the new one its own with setquota"
 	if sh.cluster.Chroot == "" {
@@ -59,7 +60,7 @@ func (sh *shell) warnOfQuotasLeft(ctx context.Context, from string) {
 	sh.warnOfQuotas(from, found, err, format)
 }
 
-// warnOfQuotas prints the result of findQuotas with a format that has a place for the nodes.
+// warnOfQuotas prints the result of findQuotas. format must have one %s, for the list of nodes.
 func (sh *shell) warnOfQuotas(path string, found []string, err error, format string) {
 	if err != nil {
 		printWarnings(sh.Stderr, fmt.Sprintf("cannot tell whether there are quotas in %s: %v", path, err))

@@ -14,7 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 )
 
-// What the line at which a script stops has done. The user needs that to resume the script.
+// These phrases say what effect the line had at which a script stopped. The user needs to know that to resume the
+// script.
 const (
 	noEffect      = "that line had no effect"
 	fullEffect    = "that line took effect"
@@ -24,7 +25,8 @@ const (
 
 // runScript runs the lines of in. Ctrl-C ends the script, and so does the loss of all servers.
 func (sh *shell) runScript(ctx context.Context, in io.Reader) error {
-	// Between two commands, Ctrl-C would end the process without a message. It must still do so while a pipe keeps us waiting.
+	// Catch Ctrl-C between two commands, where it would otherwise end the process without a message. Do so only for a
+	// regular file: while the shell is blocked on a pipe, Ctrl-C must still end the process.
 	interrupts := make(chan os.Signal, 1)
 	if isRegularFile(in) {
 		signal.Notify(interrupts, os.Interrupt)
@@ -65,7 +67,8 @@ func isRegularFile(in io.Reader) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// reasonToStop returns no reason if a script goes on after a line that has ended with err.
+// reasonToStop returns why a script must stop after a line that has ended with err. The reason is nil if the script
+// continues.
 func (sh *shell) reasonToStop(line string, err error) (status int, reason error) {
 	name, _ := cutWord(line)
 	switch {
@@ -86,10 +89,11 @@ func (sh *shell) reasonToStop(line string, err error) (status int, reason error)
 // scriptPosition is how far a script has run.
 type scriptPosition struct {
 	line       int
-	unanswered int // the last earlier line whose write got no answer; 0 for none
+	unanswered int // the last earlier line whose write got no reply; 0 for none
 }
 
-// stopped also names the unanswered line. A server usually dies during a write, but the script only stops at the line after it.
+// stopped returns the error for a script that stops at this position. It also names the last line whose write got no
+// reply: a server usually dies during a write, but the script stops only at the following line.
 func (p scriptPosition) stopped(reason error, effect string) error {
 	if p.unanswered != 0 {
 		effect += fmt.Sprintf("\nline %d got no answer; check whether it took effect before you resume", p.unanswered)

@@ -43,7 +43,8 @@ func (r *keyReader) Read(p []byte) (int, error) {
 			keys = append(keys, key)
 		case r.searching && (key == keyDelete || key == '\b'):
 			keys = append(keys, keyShorten)
-		case r.searching && key == keyEscape && i == n-1: // the terminal package would take the next keys for its sequence
+		// A lone Esc ends the search. The terminal package would treat the next keys as part of an escape sequence.
+		case r.searching && key == keyEscape && i == n-1:
 			r.searching = false
 			keys = append(keys, keyEndSearch)
 		case r.searching && key < ' ':
@@ -56,8 +57,8 @@ func (r *keyReader) Read(p []byte) (int, error) {
 	return copy(p, keys), err
 }
 
-// search is a search with Ctrl-R, as in bash. Keys change its term, and never the line that it has found, so Enter can only run
-// a line exactly as the history has it, or as it was typed before the search.
+// search is a search with Ctrl-R, as in bash. Keys change the search term, and never the line that was found. So Enter
+// runs either a line exactly as it is in the history, or the line that was typed before the search.
 type search struct {
 	history *history
 	typed   string // the line before the search

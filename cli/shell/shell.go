@@ -48,7 +48,7 @@ type shell struct {
 
 	out           *screen
 	cluster       *cluster.Cluster
-	emptyCluster  emptyname.Finding // about how the user has named cluster
+	emptyCluster  emptyname.Finding // set if the user's name for the cluster is empty
 	client        *client.Client
 	logins        []login // what addauth has added to the client's session
 	prompt        *prompt // nil unless interactive

@@ -25,7 +25,7 @@ type prompt struct {
 	raw       func(read func() error) error // calls read while the terminal is in raw mode
 	resize    func(*term.Terminal)
 	colours   console.Colours
-	discarded bool    // the current line, by Ctrl-C
+	discarded bool    // Ctrl-C has discarded the current line
 	search    *search // nil unless one is under way
 
 	mu   sync.Mutex

@@ -7,7 +7,8 @@ import (
 
 const defaultEditor = "notepad"
 
-// userCommand returns a command line from a variable such as EDITOR, with a file as its last argument unless that is empty.
+// userCommand returns a command that runs line, which comes from a variable such as EDITOR. If file is not empty, it is
+// added as the last argument.
 func userCommand(line, file string) *exec.Cmd {
 	c := exec.Command("cmd")
 	if file != "" { // in a variable, because cmd would expand a percent sign in a znode's name

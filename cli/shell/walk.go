@@ -22,7 +22,7 @@ type node struct {
 	depth    int  // levels below the start of the walk
 	last     bool // the last child of its parent
 	denied   bool // the client may not read the children
-	noStat   bool // nor the stat
+	noStat   bool // the client may not read the stat either
 }
 
 // lineResult is a long result with one line for each node.

@@ -110,7 +110,7 @@ func (w *watcher) compare(n *node, now value) error {
 			return err
 		}
 	}
-	if deleted { // events tell what happened to the node that was found
+	if deleted { // later events report what happened to the node that the listing found
 		return nil
 	}
 	w.nodes[n.path] = nodeState{now.stat.Czxid, now.stat.Mzxid, now.stat.Version, true}

@@ -52,7 +52,8 @@ func dataSuffix(data []byte) string {
 
 // runCommandFor runs a command for a change. If the command fails, watch prints that and goes on.
 func (sh *shell) runCommandFor(ctx context.Context, command []string, c change) error {
-	if c.Overwritten && c.read == nil { // empty input would pass for the data, and the deletion follows
+	// The znode has been deleted since. Empty input would be mistaken for its data, and the deletion is reported next.
+	if c.Overwritten && c.read == nil {
 		return nil
 	}
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)

@@ -12,22 +12,23 @@
 // the server that the table means. If conf is not allowed, the router trusts the table.
 //
 // All clients are in one cluster. The router closes the connections of a server that turns out to belong to another
-// one, and all connections when it changes its cluster. ZooKeepers tell no cluster, so it trusts them.
+// one, and all connections when it changes its cluster. ZooKeeper servers report no cluster ID, so the router trusts
+// them.
 //
-// A server that is not healthy gets no new clients, but keeps its connections. The router closes one only if its
-// own request stays unanswered (package steering). The client then resumes its session on another server.
-// Draining a server is gentle: it gets no new clients, and the router closes
-// each connection while it is idle.
+// A server that is not healthy gets no new clients, but keeps its connections. The router closes a connection only if a
+// request on that connection stays unanswered (package steering). The client then resumes its session on another
+// server. Draining a server is gentle: it gets no new clients, and the router closes each connection while it is idle.
 //
-// With Options.KeepConnections, each connection has a ledger, which decides whether it can continue on another server (package
-// ledger). The router then closes only the connection to the server, and the client notices nothing.
+// With Options.KeepConnections, the router acts as a sidecar. Each connection then has a conntrack.Ledger, which
+// decides whether the connection can resume on another server. The router closes only the connection to the server, and
+// the client notices nothing.
 //
-// Servers recognize operators by their address, but all clients behind a router have the
-// router's address. So the router refuses operators' commands, and marks its connections
-// for all servers that are not known to be ZooKeepers. Only top is passed on, over a marked
-// connection, where the server answers only the super user.
+// Servers recognize operators by their address, but all clients behind a router have the router's address. So the
+// router refuses operators' commands, and marks its connections for all servers that are not known to be ZooKeepers.
+// The exception is the command top. It is forwarded over a marked connection, on which the server accepts it only from
+// the super user.
 //
-// Goroutines: one accepts, two relay each connection, one probes each server, one runs surveys;
-// Balancer.mu guards everything they share. Connections are bounded by
-// Options.ClientsMax, and so are the sessions that package routes remembers.
+// Goroutines: one accepts, two relay each connection, one probes each server, one runs surveys (probes of all servers
+// at once); Balancer.mu guards everything they share. Connections are bounded by Options.ClientsMax, and so are the
+// sessions that package routes remembers.
 package balancer

@@ -7,8 +7,7 @@ import (
 )
 
 const (
-	// idleTime is how long a connection must be idle before Drain closes it, so that
-	// no answer is lost.
+	// idleTime is how long a connection must be idle before Drain closes it, so that no reply is lost.
 	idleTime = 100 * time.Millisecond
 	// drainBusyTimeout is how long Drain waits for busy connections before it closes them too.
 	drainBusyTimeout = 5 * time.Second

@@ -30,8 +30,9 @@ func Discover(ctx context.Context, addresses []string) ([]Server, uint64, error)
 	return o.Servers, o.ConfigVersion, err
 }
 
-// Discover asks the given servers in turn for the members of their cluster, and sets Servers and ConfigVersion. ZooKeeper
-// does not tell the version. If an advertised address does not work here, the default of Expected is at most the number of given ones.
+// Discover asks the given servers in turn for the members of their cluster, and sets Servers and ConfigVersion.
+// ZooKeeper does not tell the version. If a server's advertised address does not work from this machine, Expected
+// defaults to at most the number of given addresses.
 func (o *Options) Discover(ctx context.Context, addresses []string) error {
 	var problems []error
 	resolver.Await(ctx, addresses...)
@@ -46,7 +47,9 @@ func (o *Options) Discover(ctx context.Context, addresses []string) error {
 			}
 			return nil
 		}
-		// A server that has only just opened its port may be a copy, whose answer to conf would lead to its original.
+		// Fall back to conf, as for ZooKeeper, but not after a refused connection or a timeout. A server that has only
+		// just opened its port may belong to a copy of a cluster, and its reply to conf would name the original's
+		// servers.
 		if err != nil && !errors.Is(err, errTimeout) && !errno.Is(err, syscall.ECONNREFUSED) {
 			var text string
 			if text, err = o.sendWord(ctx, a, "conf", discoverTimeout); err == nil {
@@ -72,7 +75,8 @@ func (o *Options) Discover(ctx context.Context, addresses []string) error {
 	return fmt.Errorf("%w: %w", ErrDiscovery, errors.Join(problems...))
 }
 
-// namesCluster reports whether an answer at one of so many given addresses is enough to begin with.
+// namesCluster reports whether this reply lists the members well enough to start with. given is the number of addresses
+// that the user has named.
 func (a *selfAnswer) namesCluster(given int) bool {
 	if len(a.status.Members) == 0 && given > 1 { // it has no node table, so the others are not its members
 		return false
@@ -82,7 +86,8 @@ func (a *selfAnswer) namesCluster(given int) bool {
 
 func hasAddress(s Server) bool { return s.Address != "" }
 
-// addressOf returns the address to use for a server that has answered at a given one.
+// addressOf returns the address to use for a server that has replied at one of the given addresses. That is its
+// advertised address if it works from here, and otherwise the given one.
 func (o *Options) addressOf(ctx context.Context, self selfAnswer) string {
 	if len(self.status.Members) == 0 { // it advertises none
 		return self.status.Address

@@ -11,13 +11,16 @@ import (
 // namedCluster is the cluster at the addresses that the user gave. Balancer.mu guards all fields but given.
 type namedCluster struct {
 	given []string
-	id    string // "" until a member tells it
-	// leftID is the cluster that the balancer has left for one that no given address has shown; "" for none. It may only have been down.
+	id    string // the cluster ID; "" until a member reports it
+	// leftID is the ID of a cluster that the balancer has abandoned for a new one, although no given address has
+	// confirmed the new one yet. It is "" if there is none. The abandoned cluster may only have been down, so the
+	// balancer returns to it if it reappears at a given address.
 	leftID  string
 	members []Server // as advertised; an address may be empty
-	// detours has the given addresses of the members that do not answer at their advertised ones.
+	// detours maps each member that cannot be reached at its advertised address to the given address that does reach
+	// it.
 	detours  map[Server]string
-	metOther bool // a probe has met another cluster since the last look at the given addresses
+	metOther bool // a probe has found another cluster since the given addresses were last checked
 }
 
 // servers returns the members that have an address, each with the one to use.
@@ -48,7 +51,8 @@ func (c *namedCluster) reach(number uint32, address string) {
 	}
 }
 
-// confirm forgets the cluster that the balancer has left, once a given address shows its successor. Its data is outdated by then.
+// confirm forgets the abandoned cluster (leftID) once a given address reports the cluster that is now in use. By then,
+// the abandoned cluster's data is outdated.
 func (c *namedCluster) confirm(address, cluster string) {
 	if cluster == c.id && slices.Contains(c.given, address) {
 		c.leftID = ""
@@ -62,11 +66,11 @@ func (b *Balancer) probeAll() {
 	}
 }
 
-// revisitPauseMax limits the time between two looks at the given addresses while a server is down.
+// revisitPauseMax limits the time between two checks of the given addresses while a server is down.
 const revisitPauseMax = 30 * time.Second
 
-// revisitLoop asks the given addresses again while that can help. They may lead to members whose advertised addresses do not
-// work here, or to a cluster that was founded again.
+// revisitLoop queries the given addresses again whenever that can help. They may lead to members whose advertised
+// addresses do not work from here, or to a cluster that was bootstrapped again.
 func (b *Balancer) revisitLoop() {
 	var pause time.Duration
 	var last time.Time
@@ -108,10 +112,11 @@ func (b *Balancer) planRevisit() (addresses []string, replaced bool) {
 		return nil, false
 	}
 	addresses = slices.DeleteFunc(slices.Clone(b.named.given), func(address string) bool {
-		return slices.ContainsFunc(b.backends, func(s *backend) bool { return s.address == address && !s.refused }) // probes go there
+		return slices.ContainsFunc(b.backends, func(s *backend) bool { return s.address == address && !s.refused }) // the regular probes already cover it
 	})
 	for m := range b.named.detours {
-		// The advertised address may work by now. But localhost would be a copy on this machine, with the same ID.
+		// The advertised address may work by now. Skip localhost, though: a server there could be a copy of the cluster
+		// on this machine, with the same cluster ID.
 		if b.misses(m.ID) && hasAddress(m) && !strings.HasPrefix(m.Address, "localhost:") {
 			addresses = append(addresses, m.Address)
 		}
@@ -119,9 +124,10 @@ func (b *Balancer) planRevisit() (addresses []string, replaced bool) {
 	return addresses, false
 }
 
-// takenAddresses returns where the named cluster has served, and another one answers now. An address that was only advertised does not
-// count, because a staging copy advertises those of production. A minority of the addresses may simply have been reused, so it
-// does not count either. The caller holds b.mu.
+// takenAddresses returns the addresses at which the named cluster used to serve, and at which another cluster now
+// replies. An address that was only advertised does not count, because a staging copy advertises the addresses of
+// production. If at most half of the addresses were taken over, it returns nil, because they may simply have been
+// reused. The caller holds b.mu.
 func (b *Balancer) takenAddresses() (addresses []string) {
 	taken := slices.DeleteFunc(slices.Clone(b.backends), func(s *backend) bool { return !s.refused || s.servedCluster != b.named.id })
 	if 2*len(taken) <= len(b.backends) {
@@ -136,8 +142,8 @@ func (b *Balancer) takenAddresses() (addresses []string) {
 // servesCluster reports whether a server serves clients, and names its members.
 func (a *selfAnswer) servesCluster() bool { return a.status.Serving && len(a.members) > 0 }
 
-// isOutnumbered reports whether no server of the known cluster serves, and more have been replaced than are left over. The caller
-// holds b.mu.
+// isOutnumbered reports whether no server of the known cluster serves clients, and more of its servers have been
+// replaced than are still running. The caller holds b.mu.
 func (b *Balancer) isOutnumbered() bool {
 	surplus := 0
 	for _, s := range b.backends {
@@ -159,7 +165,7 @@ func (b *Balancer) misses(number uint32) bool {
 	return s == nil || !s.healthy && !s.awaitsLeader
 }
 
-// revisit uses the answer at one of those addresses. address is the best one for that server.
+// revisit handles one server's reply to revisitLoop. address is the best address for that server.
 func (b *Balancer) revisit(self selfAnswer, address string, replaced bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 
 var errClusterChanged = errors.New("not probed since the balancer has changed its cluster")
 
-// clusterID returns the cluster in use; "" if no server has told one. The caller holds b.mu.
+// clusterID returns the cluster in use; "" if no server has reported one. The caller holds b.mu.
 func (b *Balancer) clusterID() string { return cmp.Or(b.named.id, b.listedID) }
 
 // isForeign reports whether a server has last named another cluster than the one in use. The caller holds b.mu.
@@ -23,7 +23,8 @@ func (b *Balancer) checkCluster(s *backend, self selfAnswer) error {
 	defer b.mu.Unlock()
 	s.cluster = self.status.Cluster
 	s.misnumbered = self.number != s.id
-	if b.named.id == "" && len(b.named.given) > 0 && !s.misnumbered { // ZooKeepers were named, and tell no cluster
+	// The user has named ZooKeeper servers, which report no cluster ID. Adopt the first ID that appears.
+	if b.named.id == "" && len(b.named.given) > 0 && !s.misnumbered {
 		b.named.id = s.cluster
 	}
 	if b.named.id == "" && b.isForeign(s) {

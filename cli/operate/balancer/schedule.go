@@ -11,14 +11,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 )
 
-// This file decides when a server is probed. There may be hundreds of sidecars, so they probe rarely, and ask again before they rely on a
-// server.
+// This file decides when a server is probed. There may be hundreds of sidecars, so they probe rarely, and probe again
+// just before they rely on a server. A sidecar is a balancer with Options.KeepConnections.
 
 // Times, in units of Options.ProbeInterval.
 const (
-	freshIntervals = 2  // for which a probe counts as recent
-	downIntervals  = 10 // the longest rest of a sidecar after a failed probe
-	idleIntervals  = 60 // its average rest after a successful one
+	freshIntervals = 2  // how long a probe counts as recent
+	downIntervals  = 10 // the longest pause of a sidecar after a failed probe
+	idleIntervals  = 60 // the average pause of a sidecar after a successful probe
 )
 
 // probeLoop probes a server until it leaves the cluster or the balancer is closed.
@@ -48,7 +48,7 @@ func (b *Balancer) pause(s *backend, d time.Duration, wake <-chan struct{}) (goe
 	return true
 }
 
-// rest returns how much longer than the interval the next probe can wait, if no one asks for it.
+// rest returns how much longer than ProbeInterval the next probe can wait, unless probeSoon asks for it earlier.
 func (b *Balancer) rest(s *backend) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -62,7 +62,7 @@ func (b *Balancer) rest(s *backend) time.Duration {
 	return time.Duration(float64(idleIntervals*b.o.ProbeInterval) * spread)
 }
 
-// probeSoon ends the server's rest.
+// probeSoon cuts short the pause before the server's next probe.
 func (s *backend) probeSoon() {
 	select {
 	case s.wake <- struct{}{}:
@@ -81,12 +81,13 @@ func (b *Balancer) probeUnhealthy() {
 	}
 }
 
-// reacted reports whether the result of a word shows a running process. A server hangs up if it has too many connections.
+// reacted reports whether the result of a four-letter word shows that the server's process is running. A hang-up
+// counts, because a server hangs up if it has too many connections.
 func reacted(err error) bool {
 	return err == nil || errors.Is(err, errNoAnswer) || errors.Is(err, io.EOF) || errno.Is(err, syscall.ECONNRESET)
 }
 
-// noteReaction notes the result of a word.
+// noteReaction records that the server is alive, if the result of a four-letter word shows that.
 func (b *Balancer) noteReaction(s *backend, err error) {
 	if !reacted(err) {
 		return
@@ -102,7 +103,8 @@ func (b *Balancer) isRecent(t time.Time) bool {
 	return time.Since(t) < freshIntervals*b.o.ProbeInterval
 }
 
-// awaitProbe asks for a probe, unless known is true already, and waits for that. It calls known with b.mu held.
+// awaitProbe waits until known returns true, for at most limit. Unless known is true at once, it asks for a probe. It
+// calls known with b.mu held.
 func (b *Balancer) awaitProbe(ctx context.Context, s *backend, limit time.Duration, known func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -123,8 +125,8 @@ func (b *Balancer) awaitProbe(ctx context.Context, s *backend, limit time.Durati
 	}
 }
 
-// confirm reports whether a chosen server has reacted lately, because one that hangs would use up all of the client's time. Otherwise it
-// withdraws the choice.
+// confirm reports whether the chosen server has reacted recently. If it has not, confirm withdraws the choice, because
+// a server that hangs would use up the client's whole timeout.
 func (b *Balancer) confirm(s *backend) (confirmed bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -136,7 +138,7 @@ func (b *Balancer) confirm(s *backend) (confirmed bool) {
 	return false
 }
 
-// refresh brings a sidecar's knowledge of the healthy servers up to date, for someone who asks for its status.
+// refresh probes the servers whose last probe is old, so that a status request to a sidecar gets current data.
 func (b *Balancer) refresh() {
 	b.mu.Lock()
 	servers := b.backends

@@ -146,7 +146,7 @@ func (b *Balancer) Describe(descriptions chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (b *Balancer) Collect(metrics chan<- prometheus.Metric) {
-	st := b.knownStatus() // the scrapes of hundreds of sidecars must not reach the servers
+	st := b.knownStatus() // do not probe: scrapes of hundreds of sidecars must not load the servers
 	add := func(kind prometheus.ValueType, name, help string, value uint64, server ...string) {
 		d := prometheus.NewDesc(metricPrefix+name, help, []string{"server", "address"}[:len(server)], nil)
 		metrics <- prometheus.MustNewConstMetric(d, kind, float64(value), server...)

@@ -10,7 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/sidecar/steering"
 )
 
-// This file collects what package steering needs to decide whether a connection leaves its server.
+// This file collects the facts from which package steering decides whether a connection leaves its server. It does so
+// with surveys. A survey probes all servers at the same moment.
 
 const (
 	// inspectInterval is how often the balancer looks at its connections.
@@ -58,7 +59,7 @@ func (b *Balancer) planSurvey() (limit time.Duration, needed bool) {
 		}
 		for r := range s.conns {
 			w := r.wait(now)
-			limitMs = min(limitMs, w.SurveyMs()) // of all connections, because any may begin to wait meanwhile
+			limitMs = min(limitMs, w.SurveyMs()) // of all connections, because any of them may start waiting during the survey
 			needed = needed || w.NeedsSurvey() || r.absence(s, now).NeedsSurvey()
 		}
 	}
@@ -132,7 +133,8 @@ func (b *Balancer) leaveSilentServers(got answers) {
 	}
 }
 
-// dueToReturn returns the connections that should go back to their first servers now. Those that do not go wait for another delay.
+// dueToReturn returns the connections that should go back to their first servers now. A connection that was considered
+// but not chosen starts its delay again.
 func (b *Balancer) dueToReturn(got answers) (due []*carrier) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -174,7 +176,7 @@ func (r *relay) wait(now time.Time) steering.Wait {
 // processStart is the origin of relay.waitsSince, which must not follow changes of the wall clock.
 var processStart = time.Now()
 
-// elapsedMs returns the time since a moment after processStart; 0 if there is no such moment.
+// elapsedMs returns the milliseconds from since, which counts from processStart, until now. It returns 0 if since is 0.
 func elapsedMs(since int64, now time.Time) int64 {
 	if since == 0 {
 		return 0
@@ -182,7 +184,7 @@ func elapsedMs(since int64, now time.Time) int64 {
 	return (now.Sub(processStart) - time.Duration(since)).Milliseconds()
 }
 
-// beginWait notes that the server owes an answer, unless it did so before.
+// beginWait notes that a reply from the server is due, unless the relay is already waiting for one.
 func (r *relay) beginWait() {
 	if r.waitsSince.Load() == 0 {
 		r.waitsSince.Store(int64(time.Since(processStart)))
@@ -198,12 +200,13 @@ func (r *relay) endWait() {
 
 // away describes a connection that is not on its first server.
 type away struct {
-	home    *backend // nil if it is
+	home    *backend // the first server; nil if the connection is on it
 	since   time.Time
 	delayMs int64
 }
 
-// absence describes a connection to s. It is empty unless the connection could go back. The caller holds Balancer.mu.
+// absence describes a connection that is on server s instead of its first server. The result is empty unless the
+// connection could return. The caller holds Balancer.mu.
 func (r *relay) absence(s *backend, now time.Time) steering.Absence {
 	home := r.away.home
 	if home == nil || !home.healthy || home.draining || !home.keepsResults || r.stays != conntrack.None {

@@ -14,11 +14,14 @@ import (
 const (
 	noChange       = "none"            // no server has run with another table
 	rollingRestart = "rolling-restart" // rows were only added, or only removed
-	fullRestart    = "full-restart"    // a server that moves alone would take itself for a copy, or find its new port in use
-	newCluster     = "new-cluster"     // the cluster cannot follow the table
+	// fullRestart restarts all servers together. If one server moved to a new address alone, it would take itself for a
+	// copy of the cluster, or find its new port in use.
+	fullRestart = "full-restart"
+	newCluster  = "new-cluster" // the existing cluster cannot be reconfigured to match the table
 )
 
-// change takes the members from the data directories, so it also knows how far an interrupted change has come.
+// change returns the kind of restart that the node table needs. It reads the members from the data directories, so it
+// also sees how far an interrupted change has come.
 func (s *subject) change(ctx context.Context) ([]string, error) {
 	all, err := s.directories()
 	if err != nil {
@@ -36,7 +39,8 @@ func (s *subject) change(ctx context.Context) ([]string, error) {
 		return []string{noChange}, nil // without reading the trees, which may be large
 	}
 	newest, unreadable := readNewest(own)
-	if newest.zxid == 0 { // no cluster was founded yet, and its founders need equal tables
+	// No cluster has been bootstrapped yet, and all servers that bootstrap one need the same table.
+	if newest.zxid == 0 {
 		return []string{fullRestart}, unreadable
 	}
 	voters, err := votersOf(newest, own)
@@ -55,7 +59,8 @@ func (s *subject) change(ctx context.Context) ([]string, error) {
 	return []string{newCluster}, unreadable
 }
 
-// checkZero refuses to renumber server 0 as 256, or the reverse. That is the same voter, in an empty directory.
+// checkZero refuses to renumber server 0 as 256, or the reverse. Both numbers mean the same voter internally, and it
+// would restart with an empty directory.
 func (s *subject) checkZero(dirs []directory) error {
 	for _, dir := range dirs {
 		if row := s.table.Row(dir.number); row != nil && (row.Number() == 0) != (dir.name == "0") {
@@ -66,7 +71,8 @@ func (s *subject) checkZero(dirs []directory) error {
 	return nil
 }
 
-// restartFor compares the table with those with which the servers were started.
+// restartFor returns the kind of restart that is needed, by comparing the node table with the tables that the servers
+// were last started with.
 func (s *subject) restartFor(ctx context.Context, dirs []directory) string {
 	restart := noChange
 	rows := canonicalRows(s.table)
@@ -152,7 +158,8 @@ func (s *subject) leavesDataBehind(ctx context.Context, v voter) bool {
 	return v.hasData && row != nil && row.Host != v.host && !s.isLocal(ctx, row)
 }
 
-// checkDepartures keeps a mistyped address from costing a running cluster a voter.
+// checkDepartures refuses a table that moves a voter to another machine while its data is here. A mistyped address
+// could otherwise cost a running cluster a voter.
 func (s *subject) checkDepartures(ctx context.Context, voters []voter) error {
 	for _, v := range voters {
 		if s.leavesDataBehind(ctx, v) {

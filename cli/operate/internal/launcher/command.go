@@ -1,9 +1,10 @@
 // Package launcher answers the questions that the scripts in test_scripts have about node tables, data directories and running
 // servers. The scripts then only start and stop processes.
 //
-// Contract. No question changes a file or a cluster. An answer has one item on each line of standard output. A refusal is a
-// sentence for the user on standard error, with exit status 1. The command is hidden, and may change together with the scripts.
-// Questions and answers have the numbers of the node table, so the scripts need not know the ID of server 0.
+// Contract. No question changes a file or a cluster. An answer has one item on each line of standard output. A refusal
+// is a sentence for the user on standard error, with exit status 1. The command is hidden, and may change together with
+// the scripts. Questions and answers use the server numbers of the node table, so the scripts need not know that server
+// 0 has another ID internally.
 package launcher
 
 import (
@@ -25,13 +26,13 @@ import (
 // Survey asks the servers of a table for their state.
 type Survey func(context.Context, *config.Table) ([]diagnosis.Server, error)
 
-// subject is what a question is about.
+// subject holds the inputs of a question from the scripts: the node table, the data directories and the flags.
 type subject struct {
 	table    *config.Table
 	chosen   []config.Row // the rows of the servers that the arguments name, or else all
 	data     string       // the scripts' DATA_DIR
 	script   string       // the path of run3.sh
-	running  []uint       // the servers of data that have a process
+	running  []uint       // the servers in DATA_DIR that have a running process
 	own      []uint       // the rows that the user has named as this machine's
 	survey   Survey
 	warnings io.Writer

@@ -82,7 +82,8 @@ func commonCluster(dirs []directory) (clusterID, error) {
 	return first.cluster, nil
 }
 
-// ownDirectories leaves out the directories of other clusters than the table's. Up to 0.8.0, each table could found its own.
+// ownDirectories returns the directories that belong to the node table's cluster, or to none. Up to 0.8.0, each table
+// could bootstrap its own cluster in the same DATA_DIR.
 func (s *subject) ownDirectories(all []directory) ([]directory, error) {
 	listed := slices.DeleteFunc(slices.Clone(all), func(dir directory) bool { return s.table.Row(dir.number) == nil })
 	own, err := commonCluster(listed)

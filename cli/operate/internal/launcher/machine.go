@@ -14,7 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 )
 
-// local refuses a table that cannot be meant for this machine.
+// local returns the numbers of the servers that run on this machine. It refuses a table that cannot be meant for this
+// machine.
 func (s *subject) local(ctx context.Context) ([]string, error) {
 	for _, number := range s.own {
 		if _, err := s.row(fmt.Sprint(number)); err != nil {
@@ -55,7 +56,7 @@ func (s *subject) checkLoopback(ctx context.Context) error {
 	return nil
 }
 
-// numbersAt returns the servers of a host, as --id takes them.
+// numbersAt returns the numbers of a host's servers, in the format of --id.
 func (s *subject) numbersAt(host string) string {
 	rows := slices.DeleteFunc(inOrder(s.table), func(row config.Row) bool { return row.Host != host })
 	return strings.Join(numbersOf(rows), ",")
@@ -95,7 +96,8 @@ func (s *subject) directAddresses(ctx context.Context) (addresses []string, err 
 	return addresses, nil
 }
 
-// direct returns a table of these rows as this machine reaches them. Behind NAT, it may not reach its public address.
+// direct returns a table of these rows with the addresses at which this machine reaches them. Behind NAT, a machine may
+// be unable to reach its own public address, so its rows get loopback.
 func (s *subject) direct(ctx context.Context, rows []config.Row) *config.Table {
 	rows = slices.Clone(rows)
 	for i := range rows {
@@ -113,7 +115,8 @@ func (s *subject) isLocal(ctx context.Context, row *config.Row) bool {
 	return s.isNamed(row) || isHere(ctx, row.Host)
 }
 
-// isIndirect reports whether the user has named a row at whose address this machine cannot listen for the others.
+// isIndirect reports whether the user has claimed a row with --id, although listening on the row's address would not
+// work. Either this machine lacks that address, as behind NAT, or the name resolves to loopback here.
 func (s *subject) isIndirect(ctx context.Context, row *config.Row) bool {
 	return s.isNamed(row) && (!isHere(ctx, row.Host) || isOwnName(ctx, row.Host))
 }
@@ -135,7 +138,8 @@ func isRoutedHere(ctx context.Context, host string) bool {
 	})
 }
 
-// isOwnName reports whether a name may be loopback only here. Debian and Ubuntu give a machine's own name 127.0.1.1.
+// isOwnName reports whether host is a name that resolves to loopback here, but may resolve to a real address elsewhere.
+// Debian and Ubuntu map a machine's own name to 127.0.1.1.
 func isOwnName(ctx context.Context, host string) bool {
 	return net.ParseIP(host) == nil && host != "localhost" && isLoopback(ctx, host)
 }

@@ -17,7 +17,8 @@ import (
 // releaseTime is how long checkPorts waits for a port. After 'rm -rf run', the earlier servers take about a second to end.
 const releaseTime = 3 * time.Second
 
-// checkPorts fails unless the chosen servers can listen. Otherwise another program's answers could pass for theirs.
+// checkPorts fails unless the chosen servers can listen. Otherwise the scripts could mistake another program on those
+// ports for the servers.
 func (s *subject) checkPorts(ctx context.Context) ([]string, error) {
 	own := s.ownPorts()
 	for _, row := range s.chosen {
@@ -60,7 +61,8 @@ func (s *subject) checkPorts(ctx context.Context) ([]string, error) {
 	return nil, nil
 }
 
-// checkEarlierID fails if the server of a mistaken --id still has this row's port. The scripts would not stop it.
+// checkEarlierID fails if this row's port is held by a server that was started here earlier with a wrong --id. The
+// scripts would not stop that server.
 func (s *subject) checkEarlierID(ctx context.Context, row config.Row) error {
 	if !s.isNamed(&row) || slices.Contains(s.running, uint(row.Number())) {
 		return nil
@@ -75,7 +77,8 @@ func (s *subject) checkEarlierID(ctx context.Context, row config.Row) error {
 	return nil
 }
 
-// runsElsewhere detects a mistaken --id. In a shared DATA_DIR, a second start would end the other machine's server.
+// runsElsewhere reports whether the row's server already runs on another machine, which means that --id is wrong. If
+// the machines share DATA_DIR, starting it here would end the other machine's server.
 func (s *subject) runsElsewhere(ctx context.Context, row config.Row) bool {
 	if isHere(ctx, row.Host) || slices.Contains(s.running, uint(row.Number())) {
 		return false

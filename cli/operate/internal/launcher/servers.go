@@ -51,7 +51,7 @@ func (s *subject) removed(ctx context.Context) ([]string, error) {
 	}), nil
 }
 
-// surveyChosen does not wait for the other servers, whose machines may be off.
+// surveyChosen queries only the chosen servers. It does not wait for the others, whose machines may be off.
 func (s *subject) surveyChosen(ctx context.Context) ([]diagnosis.Server, error) {
 	return s.survey(ctx, s.direct(ctx, s.chosen))
 }
@@ -67,9 +67,9 @@ func serves(servers []diagnosis.Server, number uint32) bool {
 	})
 }
 
-// awaitsMembers reports whether a server waits for the members to follow its table.
+// awaitsMembers reports whether a server is waiting for the cluster's membership to match its node table.
 func awaitsMembers(s diagnosis.Server) bool {
-	if s.Self == nil || s.Self.Figures == nil { // it makes no observations
+	if s.Self == nil || s.Self.Figures == nil { // the server reports no observations
 		return s.Waits != ""
 	}
 	return slices.ContainsFunc(s.Self.Observations, func(o diagnosis.Observation) bool { return o.Code == diagnosis.MembersDiffer })

@@ -12,7 +12,8 @@ import (
 
 func (s *subject) rows(context.Context) ([]string, error) { return canonicalRows(s.table), nil }
 
-// canonicalRows adds the priorities to Table.Text, because a server must restart to get a new one.
+// canonicalRows returns the rows in a form that can be compared. It is Table.Text plus the priorities, because a server
+// must restart to get a new priority.
 func canonicalRows(table *config.Table) []string {
 	lines := strings.Split(strings.TrimSpace(table.Text()), "\n")
 	for i, row := range table.Rows {

@@ -15,7 +15,7 @@ import (
 
 // Layout says how to print the messages of a cluster.
 type Layout struct {
-	Servers int  // how many it has, for the width of the columns
+	Servers int  // the number of servers, for the width of the columns
 	HasZero bool // see package serverzero
 }
 
@@ -62,11 +62,12 @@ func (l Layout) list(servers []uint32) string {
 	return strings.Join(words, ",")
 }
 
-// mergeDistance is over how many lines a message may move up to its like.
+// mergeDistance is how many lines back merge looks for a line with the same content.
 const mergeDistance = 8
 
-// merge adds a message to an earlier line with the same content and the same sender or receiver, or else to the end. It never
-// moves above a message to its sender, which may be its cause, or above an earlier one on its own way.
+// merge adds a message to an earlier line that has the same content, and the same sender or receiver. Otherwise it
+// appends a new line. A message never moves above a message to its own sender, which may have caused it. Nor does it
+// move above an earlier message with the same sender and receiver.
 func merge(lines []line, m *tracing.Message) []line {
 	from, to := []uint32{m.From}, []uint32{m.To}
 	next := line{from, to, content{zxid.Zxid(m.Zxid), m.Name, operationsText(m)}}

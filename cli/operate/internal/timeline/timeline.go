@@ -23,12 +23,13 @@ type Timeline struct {
 	held []tracing.Message
 	ends unmatched
 
-	// lossy has the servers whose messages were missed lately. Those are counted, so their receivers must not show them too.
+	// lossy has the servers that recently dropped records. The dropped messages are already counted as missed, so the
+	// receivers' records of them must not be shown as well.
 	lossy       map[uint32]bool
-	roundsWhole int // since a batch was incomplete
+	roundsWhole int // rounds since a batch was last incomplete
 }
 
-// lossyRounds is how long it takes until both records of a missed message have passed.
+// lossyRounds is how many rounds it takes until both records of a missed message are out of the way.
 const lossyRounds = 3
 
 // Add takes the batches of one round. It returns the messages whose place is certain now, and how many were missed.
@@ -70,7 +71,7 @@ func (t *Timeline) noteLosses(batches []tracing.Batch) {
 	}
 }
 
-// release returns the held messages up to a time, without second records.
+// release returns the held messages up to the given time. It drops the second record of each message.
 func (t *Timeline) release(until int64) (messages []tracing.Message) {
 	slices.SortStableFunc(t.held, func(a, b tracing.Message) int { return cmp.Compare(a.TimeNs, b.TimeNs) })
 	n := 0
@@ -86,8 +87,8 @@ func (t *Timeline) release(until int64) (messages []tracing.Message) {
 	return messages
 }
 
-// unmatched counts the released messages whose other record has not appeared. That may never happen, so the counts are in two
-// generations, and the older one is dropped from time to time.
+// unmatched counts the released messages for which only one end's record has appeared. The other record may never
+// appear, so the counts are kept in two generations, and the older generation is dropped from time to time.
 type unmatched struct {
 	newer, older map[record]int
 	rounds       int // since newer was begun
@@ -99,7 +100,8 @@ const (
 	generationRecordsMax = 100_000
 )
 
-// record is what one end has recorded of a message. Messages have no numbers, but equal ones need not be told apart.
+// record is what one end has recorded of a message. Messages have no IDs, but identical messages are interchangeable,
+// so counting them is enough.
 type record struct {
 	from, to uint32
 	name     string
@@ -116,7 +118,7 @@ func recordOf(m *tracing.Message, received bool) record {
 		received: received,
 	}
 	if m.Name == leaderport.Name(leaderport.TransactionRequest) {
-		r.zxid = 0 // it has none yet, so each end shows the epoch of its own log
+		r.zxid = 0 // a request has no zxid yet, so each end records the epoch of its own log
 	}
 	return r
 }

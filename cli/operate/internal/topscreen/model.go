@@ -34,7 +34,7 @@ func (v view) orders() []string {
 	return names
 }
 
-// model is the state of the screen. Keys and answers change it.
+// model is the state of the screen. Keys and reports change it.
 type model struct {
 	query       top.Query // what the user wants to see
 	view        int

@@ -53,7 +53,7 @@ type screen struct {
 	model     model
 	terminal  terminal
 	pending   chan answer // nil unless a request is under way
-	lastQuery top.Query   // by the last request
+	lastQuery top.Query   // of the last request
 	nextDue   time.Time   // when the report is due again
 }
 

@@ -80,7 +80,7 @@ func describe(dir string, options []string) *Process {
 	return p
 }
 
-// readList returns the strings in a file of /proc. If it cannot be read, the only one is empty.
+// readList returns the strings in a file of /proc. If the file cannot be read, it returns a single empty string.
 func readList(file string) []string {
 	text, _ := textfile.ReadBytes(file, textfile.BytesMax)
 	return strings.Split(strings.TrimSuffix(string(text), "\x00"), "\x00")

@@ -3,6 +3,7 @@ package reload
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -18,11 +19,20 @@ func checkIsServer(pid int) error {
 		return nil //nolint:nilerr // if the process does not exist, the signal fails
 	}
 	args := strings.Split(string(line), "\x00")
+	program, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid)) // a link may have given it the name of one of ZooKeeper's scripts
+	isZabkeeper := namesZabkeeper(args[0]) || namesZabkeeper(program)
+	serves := slices.ContainsFunc(args, func(arg string) bool { return slices.Contains(serverCommands, arg) })
 	switch {
-	case !slices.ContainsFunc(args, func(arg string) bool { return slices.Contains(serverCommands, arg) }):
+	case !isZabkeeper || !serves: // other programs have such arguments too, and so has sudo in front of a server
 		return fmt.Errorf("process %d is not a zabkeeper server; give the process ID of one, or run 'systemctl reload zabkeeper'", pid)
 	case slices.Contains(args, "--ephemeral"):
 		return fmt.Errorf("process %d runs with --ephemeral, so it has no settings to reload", pid)
 	}
 	return nil
+}
+
+// namesZabkeeper reports whether a path is that of some release, such as zabkeeper-0.13.0, or has this program's own name.
+func namesZabkeeper(path string) bool {
+	name := filepath.Base(path)
+	return strings.Contains(name, "zabkeeper") || name == filepath.Base(os.Args[0])
 }

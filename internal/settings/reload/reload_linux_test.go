@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -49,9 +51,11 @@ func TestSilenceIsAFailure(t *testing.T) {
 	require.Contains(t, result.Reason, "has not confirmed")
 }
 
-// start runs a program that has these arguments, reports no results, and ends at a signal or at the end of its input.
-func start(t *testing.T, args ...string) (*exec.Cmd, io.Closer) {
-	c := exec.Command("sh", append([]string{"-c", "echo; read -r line; exit 0"}, args...)...)
+// start runs a program that has this name and these arguments, reports no results, and ends at a signal or at the end of its input.
+func start(t *testing.T, commandLine string) (*exec.Cmd, io.Closer) {
+	words := strings.Fields(commandLine)
+	c := exec.Command("sh", append([]string{"-c", "echo; read -r line; exit 0"}, words[1:]...)...)
+	c.Args[0] = words[0]
 	input, err := c.StdinPipe()
 	require.NoError(t, err)
 	output, err := c.StdoutPipe()
@@ -64,8 +68,13 @@ func start(t *testing.T, args ...string) (*exec.Cmd, io.Closer) {
 
 func TestEarlierReleaseGetsTheSignal(t *testing.T) {
 	serve(t) // under nohup, a child would inherit that SIGHUP is ignored, unless this process catches it
-	for _, command := range []string{"serve", "container", "start-foreground"} {
-		server, _ := start(t, command)
+	for _, commandLine := range []string{
+		"/usr/bin/zabkeeper serve",
+		"zabkeeper container",
+		"./zabkeeper-0.13.0 zkServer.sh start-foreground",
+		filepath.Base(os.Args[0]) + " serve", // both programs were renamed
+	} {
+		server, _ := start(t, commandLine)
 		result, err := Request(server.Process.Pid, time.Minute)
 		require.NoError(t, err)
 		require.Equal(t, Unknown, result.Outcome)
@@ -74,13 +83,18 @@ func TestEarlierReleaseGetsTheSignal(t *testing.T) {
 }
 
 func TestOtherProgramSurvives(t *testing.T) {
-	for want, args := range map[string][]string{
-		"is not a zabkeeper server": {"balance"},
-		"no settings to reload":     {"serve", "--ephemeral"},
+	const noServer = "is not a zabkeeper server"
+	for commandLine, want := range map[string]string{
+		"zabkeeper balance":                 noServer,
+		"/opt/zabkeeper/mkdocs serve":       noServer,
+		"docker container run zabkeeper":    noServer,
+		"bash zkServer.sh start-foreground": noServer,
+		"sudo zabkeeper serve":              noServer,
+		"zabkeeper serve --ephemeral":       "no settings to reload",
 	} {
-		other, input := start(t, args...)
+		other, input := start(t, commandLine)
 		_, err := Request(other.Process.Pid, time.Minute)
-		require.ErrorContains(t, err, want)
+		require.ErrorContains(t, err, want, commandLine)
 		require.NoError(t, input.Close())
 		require.NoError(t, other.Wait())
 	}

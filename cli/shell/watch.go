@@ -62,6 +62,8 @@ type watcher struct {
 	denied    map[string]bool    // the nodes that the client could not read
 	report    func(change) error // prints a change, or runs the command for it
 	quiet     bool               // while reading the state at the start, unless --initial
+
+	runsCommand bool // so report may be slow
 }
 
 func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
@@ -76,6 +78,7 @@ func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	if command := in.args[1:]; len(command) > 0 {
 		w.report = func(c change) error { return sh.runCommandFor(ctx, command, c) }
+		w.runsCommand = true
 	}
 	logins := sh.logins
 	err := w.session(ctx)
@@ -174,6 +177,7 @@ func withWaiting(first client.Event, events <-chan client.Event) []client.Event 
 // showEvents shows changes in their order, but reads their nodes in parallel.
 func (w *watcher) showEvents(ctx context.Context, batch []client.Event) error {
 	values := readsFor(w.sh, batch)
+	values.refreshes = w.runsCommand
 	for _, e := range batch {
 		if err := w.event(ctx, e, values); err != nil {
 			return err

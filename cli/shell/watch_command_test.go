@@ -44,6 +44,35 @@ func TestWatchRunsItsCommandWithNewerData(t *testing.T) {
 	}
 }
 
+// After a burst of changes, a slow command must not work through the backlog with outdated data.
+func TestSlowCommandGetsFreshData(t *testing.T) {
+	servers := embedded.StartCluster(t, 1)
+	zk, err := client.Dial(t.Context(), client.Options{Servers: servers.Addresses()})
+	require.NoError(t, err)
+	defer zk.Close(t.Context())
+	put := func(data string) client.Event {
+		stat, err := zk.Put(t.Context(), "/a", []byte(data), client.CreateOptions{})
+		require.NoError(t, err)
+		return client.Event{Type: client.EventDataChanged, Path: "/a", Zxid: stat.Mzxid}
+	}
+	burst := []client.Event{put("first"), put("second")}
+
+	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: io.Discard, Stderr: io.Discard}})
+	sh.client = zk
+	w := &watcher{sh: sh, nodes: map[string]nodeState{}, runsCommand: true}
+	var inputs []string
+	w.report = func(c change) error {
+		inputs = append(inputs, string(c.read.data))
+		if len(inputs) == 1 {
+			put("third")
+			time.Sleep(valueAgeMax + time.Millisecond) // the command is slow
+		}
+		return nil
+	}
+	require.NoError(t, w.showEvents(t.Context(), burst))
+	assert.Equal(t, []string{"second", "third"}, inputs)
+}
+
 func TestWatchKeepsItsLogins(t *testing.T) {
 	servers := embedded.StartCluster(t, 1)
 	owner, err := client.Dial(t.Context(), client.Options{

@@ -2,6 +2,7 @@ package shell
 
 import (
 	"context"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
@@ -23,7 +24,15 @@ type readAhead struct {
 	values  map[string]value
 	// deleted nodes need no read, because a later event of the same batch says that they are gone.
 	deleted map[string]bool
+
+	// refreshes is set if values are read again after valueAgeMax. readAt is when they were read last.
+	refreshes bool
+	readAt    time.Time
 }
+
+// valueAgeMax is how long a value may wait for a slow command. A burst of changes keeps such a command busy for long, and
+// its runs must not all get the data from the time of the burst.
+const valueAgeMax = 500 * time.Millisecond
 
 // readsFor plans the reads for a batch of events.
 func readsFor(sh *shell, batch []client.Event) *readAhead {
@@ -46,7 +55,9 @@ func (r *readAhead) next(ctx context.Context, path string) value {
 	if r.deleted[path] {
 		return value{err: client.ErrNoNode}
 	}
-	if _, isRead := r.values[path]; !isRead {
+	_, isRead := r.values[path]
+	isOutdated := r.refreshes && time.Since(r.readAt) > valueAgeMax
+	if !isRead || isOutdated {
 		r.read(ctx)
 	}
 	return r.values[path]
@@ -77,4 +88,5 @@ func (r *readAhead) read(ctx context.Context) {
 	for i, path := range paths {
 		r.values[path] = values[i]
 	}
+	r.readAt = time.Now()
 }

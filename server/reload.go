@@ -18,6 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/security/policy"
 	"github.com/zabkeeper/zabkeeper/internal/settings/reload"
 	"github.com/zabkeeper/zabkeeper/node"
 )
@@ -124,20 +125,24 @@ const logStaysOpen = "could not open the log file again; the old one stays in us
 func (r *reloader) reopenLog() {
 	last := r.logFailure
 	r.logFailure = ""
-	if err := r.file.Reopen(); err != nil {
-		if r.logFailure = err.Error(); r.logFailure != last {
-			r.log.Error().Err(err).Msg(logStaysOpen)
-		}
+	err := r.file.Reopen()
+	if err == nil {
+		return
+	}
+	r.logFailure = err.Error()
+	if r.logFailure != last {
+		r.log.Error().Err(err).Msg(logStaysOpen)
 	}
 }
 
+// reloadSettings reads the files, applies what needs no restart, and records the rest as the backlog.
 func (r *reloader) reloadSettings() reload.Result {
 	next, err := Resolve(r.plan.Flags)
 	if err != nil {
 		return r.refuse(err)
 	}
 	c := next.Config
-	policy, err := readPolicy(c)
+	nextPolicy, err := readPolicy(c)
 	if err != nil {
 		return r.refuse(err)
 	}
@@ -145,51 +150,79 @@ func (r *reloader) reloadSettings() reload.Result {
 	for _, warning := range c.SASL.MisplacedSettings() {
 		r.log.Warn().Msg(warning.String())
 	}
-	result := reload.Result{Outcome: reload.OK, Warnings: newWarnings(r.plan, next, policy.Rules)}
+
+	result := reload.Result{Outcome: reload.OK, Warnings: newWarnings(r.plan, next, nextPolicy.Rules)}
 	left := backlogOf(r.plan, next)
+	r.applyPolicy(c, nextPolicy, &result, left)
+	r.tryKeys(next, &result, left) // only now, because a revoked password must not wait for a certificate
+	if r.setLogLevel(c.Log.Level) {
+		result.Applied = append(result.Applied, "log.level")
+	}
+	r.last.Store(left)
+	r.logReloaded(c)
+	return result
+}
+
+// applyPolicy puts the users, passwords and access rules in force, or else adds them to the backlog. The reload fails if a revoked
+// one stays in force.
+func (r *reloader) applyPolicy(c *config.Config, next *policy.Policy, result *reload.Result, left *backlog) {
 	inForce := r.plan.policy.Load()
-	changed := changedPolicyKeys(r.logins, c, inForce, policy)
+	changed := changedPolicyKeys(r.logins, c, inForce, next)
 	why := whyRestart(r.plan.Config, c, inForce)
 	if why == "" {
-		r.plan.replacePolicy(c, policy, r.log)
+		r.plan.replacePolicy(c, next, r.log)
 		r.logins = c
 		result.Applied = changed
 	} else {
 		r.log.Warn().Msg("the users, passwords and access rules stay as they are until a restart, because " + why)
 		left.RestartPending = append(left.RestartPending, changed...)
-		left.Stale = append(left.Stale, stalePolicyKeys(r.logins, c, inForce, policy)...)
+		left.Stale = append(left.Stale, stalePolicyKeys(r.logins, c, inForce, next)...)
 	}
 	if len(left.Stale) > 0 {
-		result.Outcome = reload.Failed
-		result.Reason = fmt.Sprintf("until a restart, the server keeps the old %s, because %s",
-			strings.Join(left.Stale, ", "), cmp.Or(why, "a reload cannot change the logins between servers"))
+		why = cmp.Or(why, "a reload cannot change the logins between servers")
+		failReload(result, fmt.Sprintf("until a restart, the server keeps the old %s, because %s", strings.Join(left.Stale, ", "), why))
 	}
-	if err := next.openKeys(); err != nil { // only now, because a revoked password must not wait for a certificate
-		r.log.Error().Err(err).Msg(unusableKeys)
-		left.Mistake = true
-		result.Outcome = reload.Failed
-		result.Reason = strings.TrimPrefix(result.Reason+"\n"+unusableKeys+": "+wording.Explain(err), "\n")
-	}
-	if r.setLogLevel(c.Log.Level) {
-		result.Applied = append(result.Applied, "log.level")
-	}
+}
 
-	r.last.Store(left)
+// tryKeys fails the reload if a certificate, secret or keytab would prevent the next start.
+func (r *reloader) tryKeys(next *Plan, result *reload.Result, left *backlog) {
+	err := next.openKeys()
+	if err == nil {
+		return
+	}
+	r.log.Error().Err(err).Msg(unusableKeys)
+	left.Mistake = true
+	failReload(result, unusableKeys+": "+wording.Explain(err))
+}
+
+// failReload marks a result as failed. Each reason gets a line of its own.
+func failReload(result *reload.Result, reason string) {
+	result.Outcome = reload.Failed
+	if result.Reason != "" {
+		result.Reason += "\n"
+	}
+	result.Reason += reason
+}
+
+func (r *reloader) logReloaded(c *config.Config) {
 	if pending := r.state().RestartPending; len(pending) > 0 {
 		r.log.Warn().Str("settings", strings.Join(pending, ", ")).Msg("restart the server to apply changed settings")
 	}
 	r.log.Info().Str("log_level", c.Log.Level).Msg("settings reloaded")
-	return result
 }
 
 const unusableKeys = "the server could not start with these files"
 
 // openKeys returns an error if a certificate, secret or keytab of the settings would prevent a start.
 func (p *Plan) openKeys() error {
-	if _, err := authOptions(p.Config, nil); err != nil || p.Table == nil {
+	if _, err := authOptions(p.Config, nil); err != nil {
 		return err
 	}
-	return (&encryption{c: p.Config, log: zerolog.Nop()}).apply(new(node.Options), p.Table)
+	if p.Table == nil { // the server has yet to join
+		return nil
+	}
+	files := &encryption{c: p.Config, log: zerolog.Nop()}
+	return files.apply(new(node.Options), p.Table)
 }
 
 // refuse leaves a file with mistakes to the next signal, because an operator may save it several times while correcting it.
@@ -200,9 +233,14 @@ func (r *reloader) refuse(err error) reload.Result {
 
 	last := r.settingsFailure
 	r.settingsFailure = ""
-	if _, isUnreadable := errors.AsType[syscall.Errno](err); !isUnreadable {
+	_, isUnreadable := errors.AsType[syscall.Errno](err)
+	if isUnreadable {
+		r.settingsFailure = err.Error()
+	}
+	switch {
+	case !isUnreadable:
 		r.log.Error().Err(err).Msg("the settings have mistakes and were not reloaded")
-	} else if r.settingsFailure = err.Error(); r.settingsFailure != last {
+	case r.settingsFailure != last:
 		r.log.Error().Err(err).Msg("the settings cannot be read and were not reloaded; the server keeps trying")
 	}
 	return reload.Result{Outcome: reload.Failed, Reason: "all settings stay as they were:\n" + wording.Explain(err)}

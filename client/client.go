@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/client/internal/errortext"
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -150,11 +151,11 @@ func (c *Client) start(ctx context.Context) (_ *Client, err error) {
 	<-c.done
 	switch {
 	case c.lastErr == nil:
-		err = inWords(err)
+		err = errortext.InWords(err)
 	case errors.Is(err, ErrAuthFailed) && errors.Is(c.lastErr, ErrAuthFailed): // the last attempt says it all
 		err = c.lastErr
 	default:
-		err = fmt.Errorf("%w: %w", inWords(err), inWords(c.lastErr))
+		err = fmt.Errorf("%w: %w", errortext.InWords(err), errortext.InWords(c.lastErr))
 	}
 	return nil, fmt.Errorf("connect to %v: %w", c.opt.Servers, err)
 }
@@ -219,7 +220,7 @@ func (c *Client) checkSessionEnded(cause error) error {
 		return nil
 	}
 	return &OpError{Op: "close", Err: fmt.Errorf(
-		"the servers did not confirm the end of session 0x%x, which expires in %v: %w", uint64(c.sessionID), c.timeout, inWords(cause))}
+		"the servers did not confirm the end of session 0x%x, which expires in %v: %w", uint64(c.sessionID), c.timeout, errortext.InWords(cause))}
 }
 
 // Done returns a channel that is closed when the client has ended: it was closed,

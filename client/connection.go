@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/client/internal/errortext"
 	"github.com/zabkeeper/zabkeeper/internal/network/localauth"
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -123,7 +124,7 @@ func (c *Client) open(server string, connectRequest *wire.ConnectRequest, timeou
 		if c.mayNeedTLS(nc, err) {
 			err = fmt.Errorf("%w; the port may accept only TLS, and this client does not use it", err)
 		}
-		return nil, nil, fmt.Errorf("%s: %w", server, inWords(err))
+		return nil, nil, fmt.Errorf("%s: %w", server, errortext.InWords(err))
 	}
 	return conn, answer, nil
 }
@@ -313,7 +314,7 @@ func (c *Client) receive(body []byte) error {
 	}
 	if h.Xid == wire.XidSetWatches && h.Err != wire.OK {
 		// The watches are not set. Later replies would hide the changes that they have missed, so the client reconnects.
-		return fmt.Errorf("the server refused to renew the watches: %w", inWords(h.Err))
+		return fmt.Errorf("the server refused to renew the watches: %w", errortext.InWords(h.Err))
 	}
 	// Only replies advance lastZxid. Several events may share a zxid, and a
 	// setWatches sent after the first of them must still deliver the others.

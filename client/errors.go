@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/client/internal/errortext"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -106,56 +107,6 @@ func (e *OpError) missingParent() string {
 // Unwrap returns the cause.
 func (e *OpError) Unwrap() error { return e.Err }
 
-// describedError is an error with the text of Describe.
-type describedError struct{ error }
-
-func (e describedError) Error() string { return Describe(e.error) }
-func (e describedError) Unwrap() error { return e.error }
-
-// inWords is for an error that becomes part of a message, and may be a code. Do not return its result by itself where
-// programs can compare the error with ==.
-func inWords(err error) error { return describedError{err} }
-
 // Describe returns a readable message for err, also for the protocol's error codes. Event.Err and the results of recipes can
 // be such a code, so that they compare with ==.
-func Describe(err error) string {
-	var code wire.ErrorCode
-	if errors.As(err, &code) && err.Error() == code.Error() && phrases[code] != "" {
-		return phrases[code]
-	}
-	return err.Error()
-}
-
-var phrases = map[wire.ErrorCode]string{
-	wire.ErrRuntimeInconsistency:    "not done because another operation of the multi failed",
-	wire.ErrConnectionLoss:          "connection lost, the outcome is unknown",
-	wire.ErrMarshalling:             "malformed request, or refused at a limit of the server (its log says which)",
-	wire.ErrUnimplemented:           "not supported by the server",
-	wire.ErrOperationTimeout:        "timed out",
-	wire.ErrBadArguments:            "invalid arguments",
-	wire.ErrNewConfigNoQuorum:       "the new configuration has no quorum of connected servers",
-	wire.ErrReconfigInProgress:      "another reconfiguration is in progress",
-	wire.ErrNoNode:                  "node does not exist",
-	wire.ErrNoAuth:                  "permission denied",
-	wire.ErrBadVersion:              "version does not match",
-	wire.ErrNoChildrenForEphemerals: "ephemeral nodes cannot have children",
-	wire.ErrNodeExists:              "node already exists",
-	wire.ErrNotEmpty:                "node has children",
-	wire.ErrSessionExpired:          "session expired",
-	wire.ErrInvalidACL:              "invalid ACL",
-	wire.ErrAuthFailed:              "authentication failed",
-	wire.ErrSessionMoved:            "session moved to another server",
-	wire.ErrNotReadOnly:             "server is read-only",
-	wire.ErrEphemeralOnLocalSession: "ephemeral nodes need a global session",
-	wire.ErrNoWatcher:               "no such watch",
-	wire.ErrReconfigDisabled:        "reconfiguration is disabled",
-	wire.ErrQuotaExceeded:           "quota exceeded",
-	wire.ErrThrottledOp:             "server is overloaded",
-	wire.ErrReplyTooLarge:           "the reply exceeds this client's limit",
-	wire.ErrDoneReplyTooLarge:       "done, but the reply exceeds this client's limit",
-	wire.ErrLimitExceeded:           "more nodes than the limit, nothing was done",
-	wire.ErrNodeReplaced:            "node was deleted and created again",
-	wire.ErrMirrorBehind:            "the copy has not caught up yet",
-
-	wire.ErrSessionClosedRequireSASLAuth: "the server only serves authenticated clients",
-}
+func Describe(err error) string { return errortext.Describe(err) }

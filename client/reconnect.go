@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/client/internal/errortext"
 )
 
 const (
@@ -40,7 +42,7 @@ func (c *Client) run() {
 				failures %= len(c.servers) // the connection was brief but useful, so the backoff starts over
 			}
 		} else if errors.Is(err, ErrNotServing) && c.sessionIsGone(&disconnected, server, limit) {
-			err = fmt.Errorf("%s has older data than the session has seen: %w", server, inWords(ErrSessionExpired))
+			err = fmt.Errorf("%s has older data than the session has seen: %w", server, errortext.InWords(ErrSessionExpired))
 		}
 		if renewed := errors.Is(err, ErrSessionExpired) && c.renew(server); !renewed && c.endIfFinal(server, err) {
 			return

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/client/internal/errortext"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -42,7 +43,7 @@ func (s *SASL) login(exchange func(token []byte) ([]byte, error)) error {
 			return err
 		}
 		if token == nil {
-			return fmt.Errorf("%w: the server does not support SASL logins", inWords(ErrAuthFailed))
+			return fmt.Errorf("%w: the server does not support SASL logins", errortext.InWords(ErrAuthFailed))
 		}
 		token, done, err = conversation.Respond(token)
 	}
@@ -84,9 +85,9 @@ func (c *Client) logInAgain(conn *connection) error {
 			c.mu.Unlock()
 		}
 		if err == error(ErrAuthFailed) { //nolint:errorlint // only the bare code is the server's refusal
-			err = fmt.Errorf("%w; check the user name and the password", inWords(err))
+			err = fmt.Errorf("%w; check the user name and the password", errortext.InWords(err))
 		}
-		return fmt.Errorf("login of %q: %w", logins[i].User, inWords(err))
+		return fmt.Errorf("login of %q: %w", logins[i].User, errortext.InWords(err))
 	}
 	return nil
 }

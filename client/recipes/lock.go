@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/internal/errortext"
 )
 
 // LockOptions are the options of Lock, RWLock, Semaphore and Election. The zero value
@@ -123,16 +124,10 @@ func (l *Lock) withLoss(result, loss error) error {
 	case loss == nil || errors.Is(result, loss):
 		return result
 	case result == nil:
-		return fmt.Errorf("%s was lost during the work: %w", l.path, describedError{loss})
+		return fmt.Errorf("%s was lost during the work: %w", l.path, errortext.InWords(loss))
 	}
-	return fmt.Errorf("%s was lost during the work: %w: %w", l.path, describedError{loss}, result)
+	return fmt.Errorf("%s was lost during the work: %w: %w", l.path, errortext.InWords(loss), result)
 }
-
-// describedError prints an error in words, also if it is only a code of the protocol.
-type describedError struct{ error }
-
-func (e describedError) Error() string { return client.Describe(e.error) }
-func (e describedError) Unwrap() error { return e.error }
 
 // TryAcquire acquires the lock if it is free and no participant waits for it.
 // Otherwise it returns ErrTaken.

@@ -31,7 +31,8 @@ const (
 	longMemory  = 640 << 10
 
 	// shortGrace allows for the round trips of a handshake, and for a busy client. longGrace is short, so that the few long slots
-	// pass through a flood quickly. It is enough, because the rest of a long message is already on its way.
+	// pass through a flood quickly. It is too short for a distant client whose chain takes another round trip, which matters
+	// only while all long slots are taken (design note "Stalled handshakes give way").
 	shortGrace = 2 * time.Second
 	longGrace  = 50 * time.Millisecond
 

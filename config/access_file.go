@@ -18,7 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// accessBytesMax limits the file of access rules. That is enough for a few thousand.
+// accessBytesMax limits the file of access rules. That is enough for a few thousand rules.
 const accessBytesMax = 256 << 10
 
 const ruleExample = `begin each rule with a line like ["/teams/kafka"]`

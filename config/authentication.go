@@ -12,7 +12,7 @@ import (
 type SASL struct {
 	Enabled bool              `toml:"enabled"` // allow sasl identities in ACLs even if there are no users
 	Users   map[string]string `toml:"users"`   // passwords by name
-	// OldPasswords are valid too, while clients change to those in Users.
+	// OldPasswords are also accepted, so that clients can change to the passwords in Users one at a time.
 	OldPasswords map[string]string `toml:"old_passwords"`
 	// JAASFile has more users, as ZooKeeper's DigestLoginModule expects them. The loaders
 	// add them to Users.
@@ -30,15 +30,16 @@ type SASL struct {
 
 	AuthToLocal       string `toml:"auth_to_local"`
 	KeepUnmappedNames bool   `toml:"keep_unmapped_names"`
-	// EarlierLogins is set for an upgraded server whose zoo.cfg has not confirmed the rules. As in version 0.7.0, the server refuses
-	// other realms, and new ACLs get unmapped names.
+	// EarlierLogins is set for an upgraded server whose zoo.cfg has not yet confirmed the auth_to_local rules. The
+	// server then behaves like version 0.7.0: it refuses clients of other Kerberos realms, and puts unmapped names into
+	// new ACLs.
 	EarlierLogins bool
 	// InheritsLogins is set if a zoo.cfg lacks kerberos.keepUnmappedNames. The server then does what its cluster does, whatever
 	// KeepUnmappedNames says.
 	InheritsLogins bool
 
 	misplaced       Problems // see MisplacedSettings
-	hasRefusedUsers bool     // some of them were taken out of Users
+	hasRefusedUsers bool     // entries were removed from Users because they are misplaced settings
 }
 
 // X509 configures authentication with client certificates.

@@ -22,12 +22,13 @@ type ConnectionThrottle struct {
 	FillTime  time.Duration `toml:"fill_time" range:"1ms,1h"`
 	FillCount int           `toml:"fill_count" range:"1,1<<24"`
 
-	// While the bucket is empty, the server refuses random connections. Their share grows by
-	// DropIncrease every FreezeTime; 0 disables that.
-	FreezeTime    time.Duration `toml:"freeze_time" range:"0,1h"`
-	DropIncrease  float64       `toml:"drop_increase" range:"0,1"`
-	DropDecrease  float64       `toml:"drop_decrease" range:"0,1"`
-	DecreaseRatio float64       `toml:"decrease_ratio" range:"0,1"` // the share shrinks if at most this part is empty
+	// While the bucket is empty, the server refuses a random share of new connections. That share grows by DropIncrease
+	// every FreezeTime. A FreezeTime of 0 disables this.
+	FreezeTime   time.Duration `toml:"freeze_time" range:"0,1h"`
+	DropIncrease float64       `toml:"drop_increase" range:"0,1"`
+	DropDecrease float64       `toml:"drop_decrease" range:"0,1"`
+	// DecreaseRatio is the fraction of the bucket that may be empty for the refused share to shrink.
+	DecreaseRatio float64 `toml:"decrease_ratio" range:"0,1"`
 
 	WeightEnabled bool `toml:"weight_enabled"` // take tokens according to the cost of a connection
 	GlobalWeight  int  `toml:"global_session_weight" range:"1,1<<16"`

@@ -25,18 +25,19 @@ type Container struct {
 	User     int    // user ID that owns the volumes and runs the server
 	Warnings Problems
 
-	// LogWithData is set if Log is only where ZooKeeper kept its logs, and may not outlive the container. A new log is then
-	// created in Data.
+	// LogWithData is set if Log is merely where ZooKeeper kept its logs, and that directory may not outlive the
+	// container. The server then creates its new log in Data.
 	LogWithData bool
 
-	// AdminCommandsOnly is set if only the image has turned the admin server on. It then has no web page, which would show the tree.
+	// AdminCommandsOnly is set if the admin server is on only by the image's default. It then serves no web page,
+	// because the page would expose the tree.
 	AdminCommandsOnly bool
 
 	origins []string // the variable that each line of Text comes from
 }
 
-// Explain returns the warnings and the error of LoadZooCfg for this container. Problems in the file that was written
-// from the environment name the variable instead of the line.
+// Explain rewrites the warnings and the error of LoadZooCfg for this container. If a problem is in the zoo.cfg that was
+// generated from the environment, the result names the variable instead of the line.
 func (c *Container) Explain(warnings Problems, err error) (Problems, error) {
 	mistakes, _ := errors.AsType[Problems](err)
 	for _, all := range []Problems{warnings, mistakes} {
@@ -50,9 +51,10 @@ func (c *Container) Explain(warnings Problems, err error) (Problems, error) {
 	return append(slices.Clone(c.Warnings), warnings...), err
 }
 
-// FromEnvironment translates the environment of the official ZooKeeper image, of Confluent's, or of Bitnami's if bitnami is
-// set or one of its variables is present. A variable NAME_FILE names a file with the value of NAME; read returns its
-// content. It chooses the image only by the names of the variables; see ChooseContainer.
+// FromEnvironment translates the environment variables of a ZooKeeper image into settings. It understands the official
+// image, Confluent's and Bitnami's. It chooses Bitnami's if bitnami is set, or if one of that image's variables is
+// present. A variable NAME_FILE names a file with the value of NAME; read returns its content. It chooses the image
+// only by the names of the variables; see ChooseContainer.
 func FromEnvironment(environment []string, bitnami bool, read func(string) ([]byte, error)) (*Container, error) {
 	e, err := readEnvironment(environment, read)
 	if err != nil {
@@ -79,7 +81,7 @@ func readEnvironment(environment []string, read func(string) ([]byte, error)) (*
 		if !isFile || file == "" || !strings.HasPrefix(name, "ZOO_") {
 			continue
 		}
-		if strings.HasSuffix(base, "STORE") || slices.Contains(jvmOnlyVariables, name) { // the name of the file is the value
+		if strings.HasSuffix(base, "STORE") || slices.Contains(jvmOnlyVariables, name) { // for these, the file's name itself is the value
 			continue
 		}
 		text, err := read(file)
@@ -149,8 +151,8 @@ type containerEnvironment struct {
 
 	dirImage  *image // the image whose directories the server uses
 	data, log string // those directories; log is "" to keep the log with the data
-	// honorsVariable decides whether to use the directory that a variable names instead of the usual one, although the
-	// original image ignores that variable.
+	// honorsVariable decides whether to use the directory that a variable names (named) instead of the image's usual
+	// one. It is for variables that the original image ignores.
 	honorsVariable func(named, usual string) bool
 }
 

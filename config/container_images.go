@@ -60,7 +60,8 @@ func (e *containerEnvironment) official() *Container {
 	return c
 }
 
-// adminDefault is set in the image with a shell. Health checks that were written for ZooKeeper's images expect their admin server.
+// adminDefault is a variable that turns the admin server on by default. The variant of zabkeeper's image that has a
+// shell sets it, because health checks written for ZooKeeper's images expect an admin server.
 const adminDefault = "ZABKEEPER_ADMIN_BY_DEFAULT"
 
 // adminSwitch matches the variables, settings and Java properties that turn the admin server on or off.
@@ -81,7 +82,7 @@ var confluentOnly = []string{"ZOOKEEPER_CLIENT_PORT", "ZOOKEEPER_SECURE_CLIENT_P
 
 const confluentPrefix = "ZOOKEEPER_"
 
-// confluentKeys returns the keys of zoo.cfg by their plain names.
+// confluentKeys returns the keys of zoo.cfg, indexed by plainName.
 var confluentKeys = sync.OnceValue(func() map[string]string {
 	keys := map[string]string{"sslocps": "ssl.ocsp", "sslquorumocps": "ssl.quorum.ocsp"} // typing errors of the image
 	for i := range zooTable {
@@ -124,8 +125,8 @@ func (e *containerEnvironment) confluent() *Container {
 	return c
 }
 
-// confluentDirectory returns the directory for a key. Confluent's image has no variable for it, but earlier versions of this
-// server obeyed one.
+// confluentDirectory returns the directory for the key dataDir or dataLogDir. Confluent's image has no variable for
+// either, but earlier versions of this server obeyed one.
 func (e *containerEnvironment) confluentDirectory(c *Container, key, usual string) string {
 	for _, name := range slices.Sorted(maps.Keys(e.values)) {
 		rest, ok := strings.CutPrefix(name, confluentPrefix)
@@ -141,7 +142,8 @@ func (e *containerEnvironment) confluentDirectory(c *Container, key, usual strin
 	return usual
 }
 
-// plainName removes what differs between the names of variables and settings.
+// plainName lowercases a name and removes its separators, so that the name of a variable can be compared with that of a
+// setting.
 func plainName(s string) string { return strings.ToLower(withoutSeparators.Replace(s)) }
 
 var withoutSeparators = strings.NewReplacer("_", "", ".", "", "-", "")

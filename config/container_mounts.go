@@ -27,12 +27,13 @@ type zooKeeperFiles struct {
 	folder          fs.FileInfo
 }
 
-// isSame also recognizes a volume that is mounted at two paths.
+// isSame reports whether f and other are the same directory, even if one volume is mounted at two paths.
 func (f zooKeeperFiles) isSame(other zooKeeperFiles) bool {
 	return f.dir == other.dir || os.SameFile(f.folder, other.folder)
 }
 
-// partialFS is a file system in which some directories seem not to exist, so that nothing waits for them.
+// partialFS is a file system that hides some directories, so that no search can block on them, as it could on a hung
+// network mount.
 type partialFS struct {
 	root   fs.FS
 	hidden []string // absolute paths
@@ -89,8 +90,8 @@ func mountPoints(root fs.FS) (points []string) {
 // belowRoot returns the name that an fs.FS has for an absolute path.
 func belowRoot(name string) string { return strings.TrimPrefix(name, "/") }
 
-// findZooKeeperFiles returns the directories that have ZooKeeper's files, in the mounts and among
-// some others, sorted by name.
+// findZooKeeperFiles returns the directories that have ZooKeeper's files, sorted by name. It searches the mounts, and
+// the directories in others.
 func findZooKeeperFiles(root fs.FS, others ...string) (found []zooKeeperFiles) {
 	dirs := slices.Clone(others)
 	for _, point := range mountPoints(root) {
@@ -116,7 +117,7 @@ func upperDirectories(root fs.FS, point string) []string {
 		if depth := strings.Count(all[i][len(point):], "/"); depth == searchDepth {
 			break
 		}
-		entries, _ := firstEntries(root, all[i]) // many volumes have a closed lost+found
+		entries, _ := firstEntries(root, all[i]) // many volumes have an unreadable lost+found
 		for _, entry := range entries {
 			if entry.IsDir() && len(all) < searchDirectories {
 				all = append(all, path.Join(all[i], entry.Name()))
@@ -126,7 +127,8 @@ func upperDirectories(root fs.FS, point string) []string {
 	return all
 }
 
-// zooKeeperFilesIn looks into one directory. If ZooKeeper's folder exists but cannot be read, it counts as full.
+// zooKeeperFilesIn looks into one directory. If ZooKeeper's folder exists but cannot be read, it counts as having both
+// snapshots and logs.
 func zooKeeperFilesIn(root fs.FS, dir string) zooKeeperFiles {
 	folder := path.Join(dir, zooKeeperFolder)
 	info, err := fs.Stat(root, belowRoot(folder))

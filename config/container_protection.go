@@ -9,7 +9,8 @@ import (
 
 // This file knows which settings turn on logins or TLS, and which of them a container has.
 
-// protection is something that keeps strangers out. Its value says what happens without it.
+// protection is a login or TLS setting that keeps unauthenticated peers out. Its value describes what happens without
+// it.
 type protection string
 
 const (
@@ -27,7 +28,7 @@ var prerequisites = map[protection][]string{
 	protectsServerTLS:    {"ssl.quorum.keyStore.location=FILE", "ssl.quorum.trustStore.location=FILE"},
 }
 
-// prerequisitesOf returns the settings that a line needs, which turns a protection on.
+// prerequisitesOf returns the other settings that are needed by line p, which turns a protection on.
 func prerequisitesOf(p property) []string {
 	needs := prerequisites[protectionOf(p)]
 	if p.key == "enforce.auth.enabled" {
@@ -36,7 +37,8 @@ func prerequisitesOf(p property) []string {
 	return needs
 }
 
-// adviceToSet says how a layout gets the lines that turn protections on, and what they need.
+// adviceToSet returns advice on how to set these zoo.cfg lines, and their prerequisites, in this layout: in the
+// operator's zoo.cfg, or with the image's variables.
 func (l *layout) adviceToSet(lines []property) string {
 	var settings, needs []string
 	for _, p := range lines {
@@ -105,7 +107,8 @@ func (s settingsInForce) has(wanted protection) bool {
 	return false
 }
 
-// lacking returns one line for each protection that these lines turn on, and the server would lack.
+// lacking returns those lines that turn on a protection which the settings in force lack. It returns at most one line
+// per protection.
 func (s settingsInForce) lacking(lines []property) (lost []property) {
 	for _, p := range lines {
 		wanted := protectionOf(p)
@@ -141,7 +144,8 @@ func (ch *containerChoice) inForce(l *layout) settingsInForce {
 	return all
 }
 
-// generated returns the settings that the variables stand for. The file of each is its variable, as in $ZOO_PORT.
+// generated returns the settings that were generated from the variables. In each of them, the field file names the
+// variable, as in $ZOO_PORT.
 func (l *layout) generated() []property {
 	all := parseProperties([]byte(l.Text))
 	for i := range all {
@@ -171,8 +175,10 @@ func (ch *containerChoice) warnOfLogins(l *layout) {
 	}
 }
 
-// warnOfNewServerLogins warns a replacement whose ZooKeepers probably run without the logins that its variables ask
-// for. It is no error, because they may have a changed confluentTemplate, or may all be replaced together.
+// warnOfNewServerLogins warns if this server replaces a member of a Confluent ensemble, and its variables ask for
+// logins between servers. Confluent's image ignores those variables, so the other ZooKeepers probably run without
+// logins. It is only a warning, because the ensemble may use a modified confluentTemplate, or may be replaced all at
+// once.
 func (l *layout) warnOfNewServerLogins() {
 	replacesMember := l.hasAnyData && !l.hasOwnData && serverLine.Match(l.settings)
 	if l.image != confluentImage || !replacesMember {

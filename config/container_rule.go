@@ -8,9 +8,10 @@ import (
 	"strings"
 )
 
-// This file decides whether a container starts, once its image is chosen. The container_unused files
-// only list what the operator has given and the server would not use. They refuse nothing, so that
-// no case falls between two guards (design note "One rule decides whether a container starts").
+// This file decides whether a container starts, once its image is chosen. The files container_unused_*.go only list the
+// data, variables and files that the operator has provided and the server would not use. They never refuse a start
+// themselves. That decision is made here alone, so that no case is missed between two separate checks
+// (design note "One rule decides whether a container starts").
 
 // contents says whose data the server's directories hold.
 type contents int
@@ -31,11 +32,15 @@ const (
 	unusedSetting
 )
 
-// refuses is the rule.
+// refuses reports whether an unused item of this kind prevents the start, given whose data the directories hold.
 //
-// A move fences ZooKeeper's files within seconds, so a warning would come too late. A server with
-// its own data has run like this before, and an upgrade must not stop it. A new server obeys its
-// variables, but a file that happens to be mounted has never protected its tree.
+// With ZooKeeper's data, unused data or protection is an error. The server takes over within seconds, and then marks
+// ZooKeeper's files so that ZooKeeper cannot use them, so a warning would come too late.
+//
+// With no data, unused data or an unused variable for logins or TLS is an error. An unread file is not, because a file
+// that merely happens to be mounted has never protected this server's tree.
+//
+// With zabkeeper's own data, nothing is an error: the server has run like this before, and an upgrade must not stop it.
 func refuses(held contents, kind unusedKind) bool {
 	switch held {
 	case holdsZooKeepersData:
@@ -65,8 +70,8 @@ func (list *unusedList) add(kind unusedKind, subject, what, fix string) {
 	*list = append(*list, unused{kind: kind, Problem: Problem{File: subject, What: what, Fix: fix}})
 }
 
-// checkUnused applies the rule to everything that a layout leaves unused. A refusal includes the
-// warnings, so that one edit can bring the data and the settings along.
+// checkUnused calls refuses for everything that layout l leaves unused, and turns each item into an error or a warning.
+// The error also includes the warnings, so that the operator can fix the data and the settings in one edit.
 func (ch *containerChoice) checkUnused(l *layout) error {
 	inForce := ch.inForce(l)
 	var lines []error
@@ -96,8 +101,9 @@ func (l *layout) contents() contents {
 	return holdsNothing
 }
 
-// ignoreData lists the directories and files that must not keep a server from starting. It is no
-// switch, because it stays in the manifest, where a switch would also hide the next mistake.
+// ignoreData is the variable that lists directories and files which must not keep the server from starting. It takes
+// paths rather than being an on/off switch, because it stays in the manifest, where a switch would also hide the next
+// mistake.
 const ignoreData = "ZABKEEPER_IGNORE_DATA"
 
 func (ch *containerChoice) ignoredPaths() (paths []string) {

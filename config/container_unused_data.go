@@ -17,8 +17,9 @@ const (
 	rescuePage  = "docs/migrate/migrating-containers.md#if-a-volume-was-left-behind"
 )
 
-// unusedData looks into the mounts and into the directories of all images. A server with its own
-// data looks nowhere, because a restart must not wait for a share that it does not use.
+// unusedData returns the data that the server would leave behind, in the mounts and in the directories of all images.
+// It searches nothing if the server already has its own data, because a restart must not block on a network share that
+// the server does not use.
 func (ch *containerChoice) unusedData(l *layout) (list unusedList) {
 	if l.hasOwnData {
 		return nil
@@ -27,7 +28,7 @@ func (ch *containerChoice) unusedData(l *layout) (list unusedList) {
 	found := findZooKeeperFiles(ch.files.Root, imageDirs...)
 	inUse := l.zooKeeperFilesInUse(ch.files.Root)
 	others := slices.DeleteFunc(slices.Clone(found), func(f zooKeeperFiles) bool {
-		isCopy := l.hasAnyData && ch.ignoresCopy(f.dir, found) // otherwise it may be the only tree
+		isCopy := l.hasAnyData && ch.ignoresCopy(f.dir, found) // without data in use, the copy may be the only tree
 		return slices.ContainsFunc(inUse, f.isSame) || ch.ignores(f.dir) || isCopy || ch.ignoresVolumeSnapshot(f.dir, inUse)
 	})
 	if len(others) > 0 {
@@ -47,8 +48,8 @@ func (ch *containerChoice) unusedData(l *layout) (list unusedList) {
 // volumeSnapshots is where NFS servers show earlier states of a volume, under new names every hour.
 const volumeSnapshots = "/.snapshot"
 
-// ignoresVolumeSnapshot reports whether dir is such a state, and nobody needs it: the data in use is
-// complete, or the operator says so.
+// ignoresVolumeSnapshot reports whether dir is in an NFS snapshot (see volumeSnapshots) that can be ignored. That is so
+// if the data in use is complete, or if the operator has listed the snapshots in ZABKEEPER_IGNORE_DATA.
 func (ch *containerChoice) ignoresVolumeSnapshot(dir string, inUse []zooKeeperFiles) bool {
 	volume, _, isSnapshot := strings.Cut(dir, volumeSnapshots+"/")
 	snapshots, logs := halvesOf(inUse)
@@ -56,8 +57,9 @@ func (ch *containerChoice) ignoresVolumeSnapshot(dir string, inUse []zooKeeperFi
 	return isSnapshot && (isComplete || ch.ignores(volume+volumeSnapshots))
 }
 
-// ignoresCopy reports whether dir is below an ignored folder of copies, such as backups that get a
-// new name every night. An ignored dataDir is no such folder: the live files may be below it.
+// ignoresCopy reports whether dir is below an ignored folder of copies, such as backups that get a new name every
+// night. An ignored path that is itself a dataDir does not count as such a folder, because the live files may be below
+// it.
 func (ch *containerChoice) ignoresCopy(dir string, found []zooKeeperFiles) bool {
 	return slices.ContainsFunc(ch.ignoredPaths(), func(folder string) bool {
 		return isWithin(dir, folder) && !slices.Contains(directoriesOf(found), folder)
@@ -113,8 +115,8 @@ func halvesOf(all []zooKeeperFiles) (snapshots, logs []string) {
 	return snapshots, logs
 }
 
-// describeUnused says what the server would miss. One half of the data is not enough: a snapshot
-// may be that of an empty tree, and a log may end before the newest snapshot.
+// describeUnused describes the data that the server would miss. Snapshots alone or logs alone are not enough: a
+// snapshot may be that of an empty tree, and a log may end before the newest snapshot.
 func (l *layout) describeUnused(inUse, others []zooKeeperFiles) string {
 	usedSnapshots, usedLogs := halvesOf(inUse)
 	snapshots, logs := halvesOf(others)
@@ -130,8 +132,8 @@ func (l *layout) describeUnused(inUse, others []zooKeeperFiles) string {
 	return "ZooKeeper's data is also in " + where + ", but this server would continue with that in " + l.data
 }
 
-// adviceForData says how to use the other files, and how to ignore them. It never guesses which of
-// several belong together.
+// adviceForData says how to use the files in others, and how to ignore them. If there are several candidates, it does
+// not guess which snapshots and logs belong together.
 func (ch *containerChoice) adviceForData(l *layout, inUse, others []zooKeeperFiles) string {
 	usedSnapshots, usedLogs := halvesOf(inUse)
 	snapshots, logs := halvesOf(others)
@@ -158,9 +160,9 @@ func onlyDirectory(lists ...[]string) string {
 	return lists[first][0]
 }
 
-// settingsToUse returns the assignments with which the server reads these snapshots and this log.
-// The official image's variables are needed even beside a zoo.cfg, because only the directories
-// that they name are given to the server's user.
+// settingsToUse returns the assignments with which the server reads these snapshots and this log. The official image's
+// variables are needed even beside a zoo.cfg, because only the directories that they name get the server's user as
+// their owner.
 func (ch *containerChoice) settingsToUse(l *layout, data, log string) string {
 	inFile := fmt.Sprintf("dataDir=%s and dataLogDir=%s in %s", data, log, l.Own)
 	official := fmt.Sprintf("ZOO_DATA_DIR=%s and ZOO_DATA_LOG_DIR=%s", data, log)
@@ -196,8 +198,9 @@ func (ch *containerChoice) unusedDirectory(l *layout, dir string) (list unusedLi
 	return list
 }
 
-// isUnrelated reports whether nothing suggests that dir has the data of a layout: the operator has named another directory, and dir is
-// only the default of an image without a volume. For example, Debian's ZooKeeper has the same path as Confluent's image.
+// isUnrelated reports whether dir is unlikely to hold this server's data. That is so if the operator has named another
+// directory, and dir is merely the default of an image whose volume is not mounted. For example, Debian's ZooKeeper
+// uses the same path as Confluent's image.
 func (ch *containerChoice) isUnrelated(dir string, l *layout) bool {
 	if l.image != officialImage || l.data == l.dirImage.data { // for the other images, data in their default wins over a variable
 		return false
@@ -219,7 +222,7 @@ func (ch *containerChoice) hiddenVolumes() (list unusedList) {
 	if ch.files.Root == noFiles {
 		return nil
 	}
-	// A volume further up does not count, because the anonymous volumes of Confluent's image have covered it.
+	// A volume at a parent directory does not count, because Confluent's image mounted anonymous volumes over it.
 	e := containerEnvironment{values: ch.values}
 	if e.hasAny(confluentOnly) && !ch.files.Mounted(confluentImage.data) {
 		list.add(unusedSetting, confluentImage.data, "no volume is mounted here, and the server starts with an empty tree",

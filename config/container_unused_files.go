@@ -18,8 +18,8 @@ const (
 	moveToVariables    = "move its settings to the container's variables"
 )
 
-// otherSettings are files that count only if they turn on logins or TLS, because many mounts have
-// unused ones. Bitnami's image begins with a copy of zoo_sample.cfg.
+// otherSettings are settings files that are reported only if they turn on logins or TLS, because many mounts contain
+// unused copies of them. zoo_sample.cfg is included because Bitnami's image starts from a copy of it.
 var otherSettings = []string{"zookeeper.properties", "zoo_sample.cfg"}
 
 // confluentTemplate is the file from which Confluent's image writes its settings. Operators replace it to set keys for
@@ -31,8 +31,8 @@ func (ch *containerChoice) unusedFiles(l *layout, inForce settingsInForce) unuse
 	return slices.DeleteFunc(list, func(u unused) bool { return ch.ignores(u.File) })
 }
 
-// withoutOtherMounts returns the files at which a server with its own data may look. It hides every
-// mount that has neither that data nor, by its path, the settings of an image.
+// withoutOtherMounts returns the file system that a server with its own data may search. It hides every mount except
+// those that hold the data, and those whose path suggests an image's settings.
 func (ch *containerChoice) withoutOtherMounts(l *layout) fs.FS {
 	if ch.files.Root == noFiles {
 		return noFiles
@@ -47,8 +47,8 @@ func (ch *containerChoice) withoutOtherMounts(l *layout) fs.FS {
 	return &partialFS{root: ch.files.Root, hidden: slices.DeleteFunc(mountPoints(ch.files.Root), isNeeded)}
 }
 
-// findSettings returns the files with this name in the place of Debezium's image or of wurstmeister's. If the server
-// reads no zoo.cfg at all, it also returns any that is mounted.
+// findSettings returns the files with this name in the settings directories of Debezium's and wurstmeister's images. If
+// the server reads no zoo.cfg at all, it also returns such files in any mount.
 func (ch *containerChoice) findSettings(l *layout, name string) []string {
 	files := []string{"/zookeeper/conf/" + name}
 	inOpt, _ := fs.Glob(ch.files.Root, "opt/zookeeper*/conf/"+name) // the pattern is valid
@@ -81,12 +81,13 @@ func (ch *containerChoice) operatorsFiles(l *layout, files []string) []string {
 	})
 }
 
-// unreadZooCfgs reports each zoo.cfg that the operator has provided in vain, also under another name.
+// unreadZooCfgs reports each zoo.cfg that the operator has provided but the server does not read, including one under
+// another name.
 func (ch *containerChoice) unreadZooCfgs(l *layout, inForce settingsInForce) (list unusedList) {
 	namedForScript := path.Join("/", ch.scriptDirectory(l), cmp.Or(ch.values["ZOOCFG"], "zoo.cfg"))
 	files := append(ch.findSettings(l, "zoo.cfg"), namedForScript, confluentTemplate)
 	for _, file := range ch.operatorsFiles(l, files) {
-		text, _ := ch.files.Read(file) // one that cannot be read gets the warning, too
+		text, _ := ch.files.Read(file) // an unreadable file gets the warning, too
 		if bytes.HasPrefix(text, []byte(generatedNote)) || bytes.Equal(text, l.settings) {
 			continue
 		}
@@ -110,8 +111,8 @@ func (ch *containerChoice) scriptDirectory(l *layout) string {
 	return path.Clean(cmp.Or(ch.values["ZOOCFGDIR"], path.Dir(l.Own)))
 }
 
-// adviceToRead says how the server can read a zoo.cfg; "" if it cannot. Only the official image has
-// ZOO_CONF_DIR, and data ties a server to its image.
+// adviceToRead returns advice on how to make the server read this zoo.cfg, or "" if there is no way. Only the official
+// image has ZOO_CONF_DIR, and a server that has data cannot switch to another image.
 func (l *layout) adviceToRead(zoocfg string) string {
 	switch {
 	case path.Base(zoocfg) == "zoo.cfg" && (l.image == officialImage || !l.hasAnyData):
@@ -129,7 +130,7 @@ func (ch *containerChoice) unreadProtections(l *layout, inForce settingsInForce)
 			if slices.Contains(shellFiles, name) && path.Dir(file) == ch.scriptDirectory(l) { // the server reads it
 				continue
 			}
-			text, _ := ch.files.Read(file) // nothing is known of one that cannot be read
+			text, _ := ch.files.Read(file) // an unreadable file is not reported
 			lost := inForce.lacking(ch.settingsInFile(text))
 			if len(lost) > 0 && !bytes.HasPrefix(text, []byte(generatedNote)) {
 				list = append(list, ch.unreadProtection(file, l.adviceToSet(lost)))
@@ -163,14 +164,14 @@ func (ch *containerChoice) unreadZkEnvs(l *layout, inForce settingsInForce) (lis
 	return list
 }
 
-// settingsInFile returns the lines of a file of properties, and what its options for Java stand for.
-// A script's quotes and line breaks would mislead parseProperties.
+// settingsInFile returns the settings in a file that may be a properties file or a shell script. It parses the file
+// both ways, because a script's quotes and line breaks would mislead parseProperties.
 func (ch *containerChoice) settingsInFile(text []byte) []property {
 	return append(ch.withVariables(text), asSettings(apparentOptions("", text))...)
 }
 
-// Confluent's template takes a value from a variable as in key={{ env['NAME'] | default('x') }},
-// or by a table with entries such as 'NAME' : 'key'.
+// These patterns match the two ways in which Confluent's template takes a value from a variable: an expression such as
+// key={{ env['NAME'] | default('x') }}, or a table with entries such as 'NAME' : 'key'.
 var (
 	templateValues = []*regexp.Regexp{ // without spaces and quotes
 		regexp.MustCompile(`^\{\{env\[(\w+)\](?:\|default\((\w+)\))?\}\}$`),

@@ -16,8 +16,8 @@ import (
 
 const removeVariable = "; to ignore it, remove the variable"
 
-// unusedVariables has one entry for each such variable. The entry replaces what the translation has
-// said about it.
+// unusedVariables returns one entry for each variable that has no effect. The entry replaces any warning that the
+// translation to a zoo.cfg has produced for the same variable.
 func (ch *containerChoice) unusedVariables(l *layout, inForce settingsInForce) (list unusedList) {
 	all := slices.Concat( // the more important ones first
 		l.protectionsBesideZooCfg(inForce),
@@ -57,13 +57,14 @@ func switchOf(p property) string {
 	return p.file
 }
 
-// unusedAnonymousLogin reports an ALLOW_ANONYMOUS_LOGIN with which Bitnami's image refuses to start.
+// unusedAnonymousLogin reports an ALLOW_ANONYMOUS_LOGIN that forbids anonymous clients while no logins are enabled.
+// Bitnami's image refuses to start in that case.
 func (ch *containerChoice) unusedAnonymousLogin(l *layout, inForce settingsInForce) (list unusedList) {
 	name := anonymousLogin
 	value := ch.values[name]
 	if file := ch.values[name+"_FILE"]; file != "" {
 		name += "_FILE"
-		text, _ := ch.files.Read(file) // one that cannot be read allows nothing
+		text, _ := ch.files.Read(file) // an unreadable file counts as "no"
 		value = strings.TrimSpace(string(text))
 	}
 	value = strings.Trim(value, `"'`) // a list in YAML and docker's --env-file keep the quotes
@@ -79,8 +80,8 @@ func (ch *containerChoice) unusedAnonymousLogin(l *layout, inForce settingsInFor
 	return list
 }
 
-// unusedOptionFiles reports variables such as JVMFLAGS_FILE, which Bitnami's image reads. Reading
-// them now could lock out the clients of an upgraded server.
+// unusedOptionFiles reports variables such as JVMFLAGS_FILE, which Bitnami's image reads. This server does not read
+// them, because starting to do so could lock out the clients of an upgraded server.
 func (ch *containerChoice) unusedOptionFiles() (list unusedList) {
 	const what = "the options in this file have no effect"
 	for _, name := range slices.Sorted(maps.Keys(ch.values)) {
@@ -165,7 +166,8 @@ func (ch *containerChoice) variablesBesideZooCfg(l *layout, inForce settingsInFo
 	return list
 }
 
-// overrules reports whether the server lacks a generated line that the operator has asked for.
+// overrules reports whether the operator's zoo.cfg overrides line p, which was generated from one of the operator's
+// variables.
 func (l *layout) overrules(p property, inForce settingsInForce) bool {
 	switch {
 	case p.key == jaasKey, p.file == "$"+adminDefault:

@@ -4,8 +4,9 @@
 // Every reader reports all mistakes at once, as Problems with file, line, value and fix.
 // Something that works but looks wrong is a warning, not a mistake.
 //
-// Early versions read a zoo.cfg by its words, and later ones as ZooKeeper's source does. Three
-// rules choose between the readings (design note "The safer reading of a setting wins"):
+// Early versions of zabkeeper took the values in a zoo.cfg at face value. Later ones parse them exactly as ZooKeeper's
+// source does, where skipACL=true means "no", for example. Three rules choose between the two readings
+// (design note "The safer reading of a setting wins"):
 //
 //  1. A line that one version obeyed, and another ignored or refused, is obeyed, with a warning.
 //  2. If the line decides who gets access, the reading that gives less wins.

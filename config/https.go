@@ -8,11 +8,11 @@ import (
 // HTTPS has the TLS settings of an HTTP address.
 type HTTPS struct {
 	Certificates
-	// Address accepts TLS. If it equals the plain address, that one accepts both.
+	// Address is an address that accepts TLS. If it equals the plain HTTP address, that port accepts both.
 	Address string `toml:"address"`
 }
 
-// Effective returns the certificates to use. Without its own, they are those for clients.
+// Effective returns the certificates to use. If h has no certificate of its own, it uses the one for clients.
 func (h *HTTPS) Effective(clients *Certificates) *Certificates {
 	if h.Certificate != "" {
 		return &h.Certificates

@@ -15,8 +15,8 @@ const (
 	debianDefaults  = "/etc/default/zookeeper"
 )
 
-// addDefaults adds debianDefaults to the shell files of a directory. Debian's service reads it last, and others before they run
-// the start script.
+// addDefaults adds debianDefaults to the shell files of a directory. Debian's service reads it last. Other services
+// read it first, before they run the start script.
 func (e *javaEnvironment) addDefaults(dir string, files []string) []string {
 	if dir != debianDirectory || e.client || e.withoutDefaults {
 		return files
@@ -27,9 +27,9 @@ func (e *javaEnvironment) addDefaults(dir string, files []string) []string {
 	return slices.Insert(files, 0, debianDefaults)
 }
 
-// evaluateServer is like evaluate, for a server. The file debianDefaults may add and change settings, but it cannot remove
-// one. If it is not a readable shell script, the server still starts: systemd accepts another syntax, and reads the file as
-// root.
+// evaluateServer is like evaluate, for a server. The file debianDefaults may add and change settings, but it cannot
+// remove one. If the file is not a readable shell script, the server still starts, because the file may be meant for
+// systemd, which accepts another syntax and reads it as root.
 func (e *javaEnvironment) evaluateServer() (all []property, skipped *shellscript.Place, evalErr *shellscript.Error) {
 	if e.directory() != debianDirectory {
 		return e.evaluate(true)
@@ -48,12 +48,13 @@ func (e *javaEnvironment) evaluateServer() (all []property, skipped *shellscript
 	return append(all, e.removedByDefaults(plain, all)...), skipped, nil
 }
 
-// ignoreDefaults continues without debianDefaults, and records the required logins that the file seems to have as ignored.
+// ignoreDefaults continues without debianDefaults. If the file appears to have options that require a login, it records
+// them as ignored.
 func (e *javaEnvironment) ignoreDefaults(evalErr *shellscript.Error) {
 	e.withoutDefaults = true
 	const fix = "write it as a shell script that the server's user can read, or let the service pass its variables to the server"
 	e.warnings.add(evalErr.File, evalErr.Line, shownCommand(evalErr.Text), "the server ignores "+debianDefaults+": "+evalErr.Why, fix)
-	text, _ := e.readScript(debianDefaults) // the note says if it cannot be read
+	text, _ := e.readScript(debianDefaults) // the warning above covers an unreadable file
 	for _, p := range apparentOptions(debianDefaults, text) {
 		if requiresLogin(p) {
 			e.ignored = append(e.ignored, ignoredOption{property: p, why: "the server cannot evaluate this file", fix: fix})
@@ -61,7 +62,8 @@ func (e *javaEnvironment) ignoreDefaults(evalErr *shellscript.Error) {
 	}
 }
 
-// removedByDefaults returns the settings of plain that all lacks, and the mandatory logins that it turns off.
+// removedByDefaults returns the settings that debianDefaults has removed, and the required logins that it has turned
+// off. plain has the options without that file, and all has those with it.
 func (e *javaEnvironment) removedByDefaults(plain, all []property) (removed []property) {
 	before := e.settingsOf(plain)
 	after := e.settingsOf(all)

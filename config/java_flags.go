@@ -27,9 +27,9 @@ var (
 		"KAFKA_OPTS", "EXTRA_ARGS"}
 )
 
-// variables returns the variables with Java's options, of which later ones win: own for the start script in use, and others
-// for the other one (ZooKeeper's or Kafka's). A file named *.properties means Kafka. If the link zkServer.sh, which sets
-// ZOOBINDIR, is given such a file, both sets apply.
+// variables returns the names of the variables that hold Java's options; later ones win. ZooKeeper and Kafka each have
+// a start script: own has the variables of the script in use, and others has those of the other script. A file named
+// *.properties means Kafka. If the link zkServer.sh, which sets ZOOBINDIR, is given such a file, both sets apply.
 func (e *javaEnvironment) variables() (own, others []string) {
 	if e.client {
 		return clientVariables, nil
@@ -49,10 +49,11 @@ func (e *javaEnvironment) variables() (own, others []string) {
 // startScriptVariables are set by ZooKeeper's start script, from the place where it is installed.
 var startScriptVariables = []string{"ZOOBIN", "ZOOBINDIR", "ZOOKEEPER_PREFIX"}
 
-// javaEnvironment is where the start script finds Java's command line.
+// javaEnvironment finds the options that ZooKeeper's start script would pass to Java, from environment variables and
+// shell files.
 type javaEnvironment struct {
 	zoocfg string
-	dir    string // with the shell files; empty for $ZOOCFGDIR, or that of zoocfg
+	dir    string // the directory of the shell files; empty for $ZOOCFGDIR, or that of zoocfg
 	client bool   // the script is zkCli.sh
 	read   func(string) ([]byte, error)
 	staged *staging.Folder // see Launch
@@ -273,11 +274,13 @@ func (e *javaEnvironment) readScript(file string) ([]byte, error) {
 	return text, err
 }
 
-// options returns the command line of an outcome, or why a part that could be a setting is unknown. It notes what is ignored.
+// options returns the Java options of one outcome of the shell files. It returns an error if a part that could be a
+// setting is unknown. It records ignored options in e.ignored.
 func (e *javaEnvironment) options(o *shellscript.Outcome) (all []property, evalErr *shellscript.Error) {
 	own, others := e.variables()
-	// A server that no script has started may have been Kafka's, whatever its file is called, so an ignored login is a
-	// mistake. In lenient mode it is harmless, because the server has already run with 0.4.0, which ignored it too.
+	// An ignored option that requires a login is normally an error: if no script has started this server, it may be
+	// replacing Kafka's ZooKeeper, whatever its settings file is called. In lenient mode it is harmless, because the
+	// server has already run with 0.4.0, which ignored the option too.
 	bin, _ := e.lookUp("ZOOBINDIR")
 	ignore := func(name, why, fix string) {
 		harmless := e.lenient || bin != "" && !isJVMVariable(name)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// This file has what the JVM itself does with its options: variables with quotation marks, and files with further options.
+// This file parses options as the JVM itself does: quotation marks in its variables, and files with further options.
 
 // The variables that the JVM reads. The first two come before the command line, and the last one after it.
 const (
@@ -51,8 +51,8 @@ func splitJavaOptions(text string) (words []string, err error) {
 	return words, nil
 }
 
-// splitArgumentFile splits the file of an argument @FILE. It also has comments, and escapes between quotation marks, which end
-// with the line unless a backslash continues it.
+// splitArgumentFile splits the file of an argument @FILE into words. Such a file may have comments, and escapes inside
+// quotation marks. A quoted string ends at the end of its line, unless a backslash continues it.
 func splitArgumentFile(text string) (words []string) {
 	var word strings.Builder
 	var quote byte

@@ -22,7 +22,8 @@ func systemProperties(options []property) javaProperties {
 	return all
 }
 
-// lookUp returns a property, also one that Java sets itself and that means the same here.
+// lookUp returns a system property. It also knows the properties that Java sets itself and that have the same meaning
+// here, such as user.home.
 func (all javaProperties) lookUp(name string) (value string, found bool) {
 	if p, defined := all[name]; defined {
 		return p.value, true
@@ -66,8 +67,9 @@ func (all javaProperties) expand(text string) (expanded string, ok bool) {
 // javaTrustKey names the JVM's own trust store. Other properties of that store begin with it.
 const javaTrustKey = "javax.net.ssl.trustStore"
 
-// defaultTrust applies the JVM's own trust store, which ZooKeeper uses if its settings name none. Without it, every public
-// authority would be trusted. That also happens, as in Java, if the file does not exist.
+// defaultTrust applies the JVM's own trust store (javax.net.ssl.trustStore), which ZooKeeper uses if its settings name
+// none. Otherwise every public CA would be trusted. If the store's file does not exist, every public CA is trusted
+// after all, as in Java.
 func (all javaProperties) defaultTrust(c *Certificates, read func(string) ([]byte, error)) (warnings Problems) {
 	store := all[javaTrustKey]
 	if c.Trusted != "" || store.value == "" {

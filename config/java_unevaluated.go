@@ -10,9 +10,10 @@ import (
 	"strings"
 )
 
-// readZkEnv looks for settings that someone has added to zkEnv.sh, as some guides advise, or to files that it sources. The
-// original zkEnv.sh has no settings, and runs too many commands to be evaluated. So any settings are recorded as ignored,
-// which keeps the server from starting if they require a login. In lenient mode, they are returned and obeyed in that case.
+// readZkEnv looks for settings that someone has added to zkEnv.sh, as some guides advise, or to files that it sources.
+// The original zkEnv.sh has no settings, and runs too many commands to be evaluated. So any settings found are recorded
+// as ignored, and the server does not start if one of them requires a login. In lenient mode, the server starts
+// instead, and readZkEnv returns the settings so that they are obeyed.
 func (e *javaEnvironment) readZkEnv() (obeyed []property) {
 	bin, _ := e.lookUp("ZOOBINDIR")
 	file := zkEnvFile(bin, e.directory())

@@ -23,7 +23,8 @@ var kinds = []struct {
 	}},
 }
 
-// orOtherKind replaces the problems in a file by a single one if the file is of another kind than the one that flag names.
+// orOtherKind checks whether a file with problems was passed to the wrong flag, such as a zoo.cfg to --nodes. If so, it
+// replaces the problems with a single one that names the right flag.
 func orOtherKind(problems error, file string, text []byte, flag string) error {
 	var other error
 	for _, k := range kinds {

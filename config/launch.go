@@ -15,15 +15,16 @@ type Launch struct {
 	Variables map[string]string
 	// Sourced is set if a shell has already run those files. Variables is then complete, and the files are not read.
 	Sourced bool
-	// Lenient turns errors into warnings for options that cannot be evaluated, if version 0.4.0 did not look for them
-	// either.
+	// Lenient turns errors about options that cannot be evaluated into warnings, but only for options that version
+	// 0.4.0 did not read either.
 	Lenient bool
-	// Kept names the earlier version whose interpretation of the files these variables preserve. It is "" if the current
-	// interpretation applies.
+	// Kept names an earlier version of zabkeeper if Variables preserve that version's interpretation of the shell
+	// files. It is "" if the current interpretation applies.
 	Kept string
 	// EarlierLogins is set if the server has run with version 0.7.0 or an earlier one; see SASL.EarlierLogins.
 	EarlierLogins bool
-	// MappedLogins is set if its cluster gives clients only their mapped names, as a new one and a replacement of ZooKeeper do.
+	// MappedLogins is set if the server's cluster gives Kerberos clients only the names that auth_to_local maps them
+	// to. New clusters do that, and so do clusters that have replaced ZooKeeper.
 	MappedLogins bool
 	// Staged has files that are about to be installed, for a check; nil for none.
 	Staged *staging.Folder `json:"-"`

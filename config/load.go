@@ -74,7 +74,7 @@ func LoadStaged(path string, staged *staging.Folder, complete func(*Config)) (*C
 	return c, nil
 }
 
-// include assigns the settings in the file that the one at path includes.
+// include reads the file that c.Include names, and assigns its settings. path is the including file.
 func (c *Config) include(path string, read func(string) ([]byte, error)) error {
 	resolve(path, []*string{&c.Include})
 	file := c.Include
@@ -186,7 +186,7 @@ func decode(name string, text []byte) (map[string]any, error) {
 		if parseErr, ok := errors.AsType[toml.ParseError](err); ok {
 			p := Problem{File: name, Line: parseErr.Position.Line, What: parseErr.Message, Fix: badSyntax(parseErr.Message, text, parseErr.Position.Line)}
 			for key, line := range keyLines(text) {
-				if line == p.Line && isSecret(key) { // both may quote the password
+				if line == p.Line && isSecret(key) { // both texts may quote the password
 					p.What, p.Fix = "a password without quotation marks, or another mistake", `write KEY = "PASSWORD"`
 				}
 			}

@@ -8,11 +8,13 @@ import (
 	"time"
 )
 
-// MisplacedSettings returns a warning for each user who has the name of a top-level setting, and stands below a header such as
-// [sasl.users]. A line that is appended to the file ends up there. Such a user has no login if it is include or has an underscore.
+// MisplacedSettings returns a warning for each entry below a header such as [sasl.users] whose name is that of a
+// top-level setting. A setting that is appended to the file ends up there, and would become a user. If the name is
+// "include" or has an underscore, no such user is created.
 func (s *SASL) MisplacedSettings() Problems { return s.misplaced }
 
-// noteSettingsAmongUsers finds the misplaced settings of one file, and removes those from flat that get no login.
+// noteSettingsAmongUsers finds the misplaced settings in one file (see MisplacedSettings). It removes the ones that
+// must not become users from flat.
 func (c *Config) noteSettingsAmongUsers(file string, flat map[string]any, lines map[string]int) {
 	for _, table := range c.settings() {
 		if _, hasFreeKeys := table.field.(*map[string]string); !hasFreeKeys {
@@ -28,7 +30,7 @@ func (c *Config) noteSettingsAmongUsers(file string, flat map[string]any, lines 
 				continue
 			}
 			what := fmt.Sprintf("this setting has no effect below [%s], where it is a user whose password is its value", table.key)
-			if name == "include" || strings.Contains(name, "_") { // an operator would hardly name a user so
+			if name == "include" || strings.Contains(name, "_") { // hardly a real user's name
 				what = fmt.Sprintf("this setting has no effect below [%s], and is no user either", table.key)
 				delete(users, name)
 				c.SASL.hasRefusedUsers = c.SASL.hasRefusedUsers || table.key == usersKey

@@ -37,7 +37,8 @@ type Row struct {
 
 	isZero bool // the node table calls it 0
 	valid  bool // parsing the row has found no problem
-	// Only from a zoo.cfg: where clients connect if not to Host, and where they connect with TLS.
+	// Only a zoo.cfg sets these: the host for clients if it differs from Host, and the host and port for clients with
+	// TLS.
 	clientHost, secureHost string
 	securePort             uint16
 }
@@ -74,7 +75,7 @@ func (r *Row) ClientHost() string {
 // dial.
 func (r *Row) isUnspecified() bool { return wire.EnsembleAddress{Host: r.Host}.Anywhere() }
 
-// RowOf returns the row of a server line. It and Server are the only conversions between the two.
+// RowOf converts a ZooKeeper server line to a row. RowOf and Row.Server are the only conversions between the two types.
 func RowOf(s *wire.EnsembleServer) Row {
 	return Row{ID: s.Number, Host: s.Host, ServerPort: s.ElectionPort, LeaderPort: s.QuorumPort, Observer: s.Observer,
 		ClientPort: s.ClientPort, clientHost: s.ClientHost, secureHost: s.SecureHost, securePort: s.SecurePort, Weight: 1, valid: true}
@@ -237,7 +238,7 @@ func parseRow(name string, line int, fields []string, problems *Problems) Row {
 				problems.add(name, line, fields[i], "not a server number",
 					fmt.Sprintf("write a number from 0 to %d, or # before a heading", ServerNumberMax))
 				if !strings.ContainsAny(strings.Join(fields, ""), "0123456789") {
-					return r // a heading, whose other words are no further mistakes
+					return r // a heading; do not report its other words as mistakes
 				}
 			}
 			r.isZero = r.ID != 0 && strings.Trim(f, "0") == ""

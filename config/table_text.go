@@ -21,7 +21,7 @@ func (t *Table) Text() string {
 
 func (r *Row) text() string { return r.textWith(r.ID) }
 
-// written is text for a message about the user's file.
+// written is like text, but with the server's number as the user wrote it. Use it in messages.
 func (r *Row) written() string { return r.textWith(r.Number()) }
 
 func (r *Row) textWith(number uint32) string {
@@ -81,7 +81,7 @@ func Differences(own, other *Table) []Problem {
 	return differences
 }
 
-// line returns what servers compare of a row, as in a zoo.cfg.
+// line formats the parts of a row that servers compare, in the notation of a zoo.cfg.
 func (r *Row) line() string {
 	text := fmt.Sprintf("server.%d=%s:%d", r.ID, r.LeaderAddress(), r.ServerPort)
 	if r.Observer {
@@ -153,10 +153,13 @@ func (r *Row) takeAddress(from *Row) {
 	r.ClientPort = from.ClientPort
 }
 
-// Compare compares the table of this server, whose number is own, with the text of the table of the server from. It returns
-// a KnownAsError if this server lacks its own address and the other table has it. Otherwise it returns the differences. It
-// does not count as a difference if the other server lacks its own address, because it learns that from this table. In a
-// zoo.cfg, the same applies to any address in a server's own line; see OwnLineError.
+// Compare compares this server's table with text, the table of the server with the number from. own is this server's
+// number.
+//
+// If this server's own row has an unspecified address and the other table has the real one, it returns a KnownAsError.
+// Otherwise it returns the differences. An unspecified address in the other server's own row is no difference, because
+// that server learns its address from this table. With a zoo.cfg, the same applies to any address in a server's own
+// line; see OwnLineError.
 func (t *Table) Compare(own, from uint32, text string) error {
 	other, err := parseTable(fmt.Sprintf("the node table of server %d", from), []byte(text))
 	if err != nil {

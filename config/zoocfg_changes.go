@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// ChangesFromZooKeeper returns a sentence for each thing that an operator will notice when this server replaces a ZooKeeper, although
-// no line of the zoo.cfg is wrong. They are no warnings, because they would be repeated at every start.
+// ChangesFromZooKeeper returns a sentence for each thing that an operator will notice when this server replaces a
+// ZooKeeper, although no line of the zoo.cfg is wrong. They are not returned as warnings, because warnings are repeated
+// at every start.
 func (c *Config) ChangesFromZooKeeper() (changes []string) {
 	if c.adminUnmentioned && c.Admin.Address == "" {
 		changes = append(changes, "The admin server on port 8080 closes. If monitoring or probes use it, add admin.enableServer=true. "+

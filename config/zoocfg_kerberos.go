@@ -17,10 +17,11 @@ const (
 	authToLocalFix  = "write rules like RULE:[1:$1@$0](.*@EXAMPLE.ORG)s/@.*// DEFAULT"
 )
 
-// kerberosNames sets how principals become names. Versions up to 0.7.0 ignored the rules, so a
-// server still starts with unreadable ones, and its clients keep the rights of their unmapped
-// names. An upgraded server applies the rules only once the file has keepUnmappedKey, which no file
-// for those versions has (design note "Kerberos principals keep their rights").
+// kerberosNames sets how Kerberos principals are mapped to user names (the auth_to_local rules).
+//
+// Versions up to 0.7.0 ignored the rules. A server therefore still starts if it cannot parse them, and its clients keep
+// the rights of their unmapped names. An upgraded server applies the rules only once the zoo.cfg has keepUnmappedKey,
+// which no file written for those versions has (design note "Kerberos principals keep their rights").
 func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 	s := &z.config.SASL
 	if s.Keytab == "" {
@@ -64,8 +65,9 @@ func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 	z.checkDefaultRealm(read)
 }
 
-// lenientRemoval returns a key that shortens names here, but not in ZooKeeper; "" for none. Together with rules, it could give a client
-// of another realm the name of a local user.
+// lenientRemoval returns a key that removes the realm or host from principals here, although ZooKeeper reads it as off.
+// It returns "" if there is none. Together with auth_to_local rules, such a key could give a client of another realm
+// the name of a local user.
 func (z *zooCfg) lenientRemoval() string {
 	for _, name := range []string{"kerberos.removeRealmFromPrincipal", "kerberos.removeHostFromPrincipal"} {
 		if v := z.values[name]; v.parsed == true && (v.prefixed || v.value != "true") {
@@ -86,7 +88,7 @@ func (z *zooCfg) checkDefaultRealm(read func(string) ([]byte, error)) {
 		return
 	}
 	realm := z.system["java.security.krb5.realm"].value
-	text, _ := read(cmp.Or(z.system["java.security.krb5.conf"].value, "/etc/krb5.conf")) // the server needs no such file
+	text, _ := read(cmp.Or(z.system["java.security.krb5.conf"].value, "/etc/krb5.conf")) // the file is optional
 	if line := defaultRealmLine.FindSubmatch(text); line != nil {
 		realm = cmp.Or(realm, string(line[1]))
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Versions 0.1.0 and 0.2.0 interpreted the values in a zoo.cfg by what they say, and 0.3.0 exactly
-// as ZooKeeper does. This file keeps files that were written for either working
+// Versions 0.1.0 and 0.2.0 took the values in a zoo.cfg at face value, and 0.3.0 parsed them exactly as ZooKeeper does.
+// The code here makes sure that a zoo.cfg written for either interpretation still works
 // (design note "The safer reading of a setting wins").
 
 // securitySettings are the settings that decide who gets access, each with its safer value; "" stands for no value at all.
@@ -30,8 +30,8 @@ func (k *zooKey) classifySecurity(value any) (isSecurity, safe bool) {
 	return isSecurity, isSecurity && value == k.rule.read(safer)
 }
 
-// yesNoSwitches are the switches for which earlier versions accepted yes and no, in upper or lower case. They also did for
-// all switches with flagRule, for which ZooKeeper refuses these words.
+// yesNoSwitches are the switches for which earlier versions accepted yes and no, in upper or lower case. They also
+// accepted them for all switches with flagRule, although ZooKeeper refuses these words there.
 var yesNoSwitches = []string{"enforceQuota", "extendedTypesEnabled", "readonlymode.enabled", "fips-mode", "skipACL", "allowSaslFailedClients",
 	"connection_throttle_weight_enabled", "DigestAuthenticationProvider.enabled", "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal"}
 
@@ -44,7 +44,7 @@ func (k *zooKey) readLine(text string) any {
 	switch {
 	case k.name == "admin.enableServer":
 		ours = word == "true"
-	case word == "yes" && (k.name == "sslQuorum" || k.name == "portUnification"): // it was read as off
+	case word == "yes" && (k.name == "sslQuorum" || k.name == "portUnification"): // earlier versions read it as off
 	case isSwitch && (k.rule.text == flagRule.text || slices.Contains(yesNoSwitches, k.name)):
 		ours = on
 	case theirs == nil && err == nil && k.effect.sets != "" && k.rule.what == isNumber: // too large for Java
@@ -71,7 +71,8 @@ func (z *zooCfg) addLine(name string, key *zooKey, p property) {
 	z.add(name, key, p, value)
 }
 
-// addPrefixed adds a line whose key has the prefix of Java's command line, after all other lines. ZooKeeper ignores it.
+// addPrefixed adds a zoo.cfg line whose key starts with "zookeeper.", the prefix for Java's command line. ZooKeeper
+// ignores such lines. It is called after all other lines have been added.
 func (z *zooCfg) addPrefixed(name string, key *zooKey, p property) {
 	value, fix := key.readLine(p.value), "write "+name
 	before, written := z.values[name]
@@ -95,8 +96,8 @@ func (z *zooCfg) addPrefixed(name string, key *zooKey, p property) {
 	}
 }
 
-// onlyPrefixedTLS reports whether a key belongs to TLS that ZooKeeper would not offer, because it finds no certificate. Then
-// ZooKeeper has no interpretation that could be safer.
+// onlyPrefixedTLS reports whether name is a TLS key, and the key store is either unset or set only with the prefix
+// "zookeeper.". ZooKeeper then finds no certificate and offers no TLS, so it has no safer interpretation of the key.
 func (z *zooCfg) onlyPrefixedTLS(name string) bool {
 	store, set := z.values[name[:strings.LastIndexByte(name, '.')+1]+"keyStore.location"]
 	return strings.HasPrefix(name, "ssl.") && (!set || store.prefixed)

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// rule is how ZooKeeper's source turns a text into a value. What an operator wrote can mean something else there:
-// skipACL=true is false.
+// rule is how ZooKeeper's source parses the text of a setting. The result can differ from what the operator meant:
+// skipACL=true means false, for example.
 type rule struct {
 	what string // what the value should be, for messages: "a number"
 	text string // how ZooKeeper reads it, for the documentation
@@ -123,7 +123,8 @@ func readHours(s string) any {
 	return nil
 }
 
-// misleadingValue returns what to tell the operator if a switch or a number does not mean what it says.
+// misleadingValue returns a warning if ZooKeeper's reading of a switch or a number differs from what the text seems to
+// say. Otherwise it returns "".
 func misleadingValue(text string, value any) string {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && len(text) > 1 && text[0] == '0' {
 		if octal, ok := value.(int64); ok && octal != n {

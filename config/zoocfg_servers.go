@@ -118,7 +118,7 @@ func (z *zooCfg) clientAddress() {
 		z.config.ClientAddress, z.config.TLS.Address, z.config.TLS.Required = z.config.TLS.Address, "", true
 	case text == "" && port.key == nil:
 		z.problems.add(z.file, 0, "clientPort", "the client port is missing", "set clientPort")
-	case text == "": // an invalid one, which is a problem already
+	case text == "": // the port is invalid, which has already been reported
 	case !isPortNumber(text, 1):
 		z.problem(port.property, "not a port", "write a number from 1 to 65535")
 	default:

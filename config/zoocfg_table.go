@@ -37,8 +37,8 @@ type effect struct {
 	unsupported string // it is not supported; this is the warning if the value is not ZooKeeper's default
 	refused     string // why the server does not start, unless the value is ZooKeeper's default
 
-	difference string // with sets: in what it differs from ZooKeeper
-	unit       int64  // with sets: ZooKeeper's unit in ours; for durations, in nanoseconds
+	difference string // with sets: how it differs from ZooKeeper
+	unit       int64  // with sets: the factor from ZooKeeper's unit to ours (nanoseconds for durations)
 	lowest     int64  // with sets: ZooKeeper replaces values below this one by fallback
 	// fallback is in our unit.
 	fallback      int64
@@ -69,7 +69,7 @@ var zooTable = slices.Concat(zooBasics, zooMembers, zooRequests, zooStorage, zoo
 		{"operatorProof", ownKey, inFileOrFlag, flagRule, "true", "not in ZooKeeper", sets("operator_proof")},
 	})
 
-// ownKey is zooKey.since of a setting that ZooKeeper does not have, and ignores.
+// ownKey is the value of zooKey.since for a setting that only zabkeeper has. ZooKeeper ignores such a setting.
 const ownKey = "—"
 
 var zooByName = func() map[string]*zooKey {
@@ -100,7 +100,7 @@ type ZooKeeperSetting struct {
 	Option   bool     // ZooKeeper only reads it on Java's command line
 	Values   []string // several spellings, valid and invalid; empty for any text
 	Differs  bool     // the documentation names a difference
-	NeedsNot bool     // nothing is lost without it, so a value that ZooKeeper refuses is ignored
+	NeedsNot bool     // zabkeeper does not need it, so it ignores even a value that ZooKeeper refuses
 	rule     rule
 }
 

@@ -55,7 +55,8 @@ func (z *zooCfg) finishTLS(read func(string) ([]byte, error)) {
 	locate(z.file, clientTLS.paths(), z.config.ServerTLS.paths())
 }
 
-// warnOfRevocation warns of Java's own switch for revocation lists. Unlike ssl.crl, it stops no server, because ZooKeeper 3.9 ignores it too.
+// warnOfRevocation warns that Java's own switch for revocation lists has no effect. Unlike ssl.crl, it does not prevent
+// the start, because ZooKeeper 3.9 ignores it too.
 func (z *zooCfg) warnOfRevocation() {
 	if p := z.system["com.sun.net.ssl.checkRevocation"]; strings.EqualFold(p.value, "true") {
 		z.warn(p, "no effect: this server does not check whether certificates were revoked",

@@ -43,7 +43,7 @@ func (z *zooCfg) collect(file string, text []byte) {
 	}
 }
 
-// warnOfUnknownKey warns of a line, and suggests the key meant, unless that is empty.
+// warnOfUnknownKey warns about a line with an unknown key. It suggests the key in meant, unless that is empty.
 func (z *zooCfg) warnOfUnknownKey(p property, meant string) {
 	fix := ""
 	if meant != "" {
@@ -205,7 +205,8 @@ func (z *zooCfg) assign(s setting, v zooValue) {
 	if what == "" {
 		return
 	}
-	lenient := n > 0 || v.key.readFrom != inFile // ZooKeeper checks only what zoo.cfg alone can have
+	// ZooKeeper validates only the keys that cannot also be set on Java's command line.
+	lenient := n > 0 || v.key.readFrom != inFile
 	if limit := min(max(n, s.lowest), s.highest); isNumber && lenient && s.assignNumber(limit) == "" {
 		z.warn(v.property, fmt.Sprintf("out of range, using %d", limit/effect.unit), s.fix())
 		return

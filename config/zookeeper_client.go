@@ -64,7 +64,8 @@ func loadZooClient(dir, file string, withoutStores bool) (*ZooClient, error) {
 		return nil, fs.ErrNotExist
 	}
 	options, _, evalErr := e.evaluate(true)
-	// A login that is missing gives the shell fewer rights, but encryption that is missing would expose its data.
+	// Ignore unevaluable files only if they cannot turn TLS on. A missing login merely gives the shell fewer rights,
+	// but missing encryption would expose its data.
 	mayEncrypt := !withoutStores || slices.ContainsFunc(e.texts, mentionsTLS.MatchString)
 	if evalErr != nil && !mayEncrypt {
 		c.Warnings.add(evalErr.File, evalErr.Line, shownCommand(evalErr.Text), "the shell ignores the files in "+dir+": "+evalErr.Why,
@@ -96,7 +97,8 @@ func loadZooClient(dir, file string, withoutStores bool) (*ZooClient, error) {
 	return c, c.readTLS(settings)
 }
 
-// readLogin returns why the login that the settings ask for is impossible.
+// readLogin reads the SASL login from the JAAS file that the settings name. It returns an error if that login is
+// impossible.
 func (c *ZooClient) readLogin(settings javaProperties) error {
 	jaas := settings[jaasKey]
 	if enabled, set := settings["zookeeper.sasl.client"]; jaas.value == "" || set && !strings.EqualFold(enabled.value, "true") {

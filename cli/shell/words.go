@@ -51,8 +51,9 @@ func splitWords(line string, limit int) (words []string, rest string, err error)
 	}
 }
 
-// quoted returns the text between the quotation marks with which s begins, and its length with them. The length is 0 if s
-// does not begin with one, or if it is not closed. \" is a quotation mark between double ones, unless it is the last.
+// quoted returns the text between the quotation marks with which s begins, and the length of that text including the
+// marks. The length is 0 if s does not begin with a quotation mark, or if the mark is not closed. Between double
+// quotes, \" stands for a quotation mark, unless no closing mark follows it.
 func quoted(s string) (text string, length int) {
 	if s[0] != '\'' && s[0] != '"' {
 		return "", 0

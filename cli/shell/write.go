@@ -75,7 +75,8 @@ func fileFlag(f *pflag.FlagSet) {
 	f.StringP("file", "f", "", "read the data from `FILE`, or from standard input if it is -")
 }
 
-// dataBytesMax is more than zabkeeper's servers take, unless the user has raised the limit on requests further.
+// dataBytesMax limits the data that a command reads from a file or from standard input. It is more than zabkeeper's
+// servers accept, and grows if the user raises the limit on requests.
 func (sh *shell) dataBytesMax() int {
 	return min(max(textfile.BytesMax, sh.requestBytesMax()), cluster.OperatorFrameBytesMax)
 }
@@ -86,7 +87,8 @@ func (sh *shell) requestBytesMax() int {
 	return cmp.Or(sh.link.frameBytesMax, max(chosen, 0), wire.FrameBytesMax)
 }
 
-// data returns the second argument, what --file names, or what standard input has if either is "-".
+// data returns a command's data: the second argument, or the content of the file that --file names. If either is "-",
+// it reads standard input.
 func (sh *shell) data(ctx context.Context, in *input) ([]byte, error) {
 	text, ok := in.arg(1)
 	file := in.string("file")
@@ -189,7 +191,7 @@ func (sh *shell) explainMissingParent(in *input, err error) error {
 	return sh.noParent(in.args[0])
 }
 
-// warnOfShortSession is for a command that has created an ephemeral znode.
+// warnOfShortSession warns that an ephemeral znode disappears at once, if the session ends with this single command.
 func (sh *shell) warnOfShortSession() {
 	if sh.mode == oneCommand {
 		_, _ = fmt.Fprintln(sh.Stderr,
@@ -204,7 +206,7 @@ func (sh *shell) noParent(path string) error {
 	return fmt.Errorf("%s, the root of this connection, does not exist; create it first", sh.cluster.Chroot)
 }
 
-// requiredData is data for a command that cannot do without.
+// requiredData is like data, but returns an error if no data is given.
 func (sh *shell) requiredData(ctx context.Context, in *input) ([]byte, error) {
 	switch file := in.string("file") != ""; {
 	case file && len(in.args) > 1:
@@ -215,7 +217,7 @@ func (sh *shell) requiredData(ctx context.Context, in *input) ([]byte, error) {
 	return sh.data(ctx, in)
 }
 
-// setData is requiredData for set, which can decode it.
+// setData is like requiredData, and also decodes base64 for 'set -b'.
 func (sh *shell) setData(ctx context.Context, in *input) ([]byte, error) {
 	data, err := sh.requiredData(ctx, in)
 	if err != nil || !in.bool("base64") {

@@ -19,7 +19,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 )
 
-// link has what applies only under the name zkCli.sh, where scripts expect ZooKeeper's behaviour.
+// link holds the options that apply only if the program runs through a link named zkCli.sh, where scripts expect
+// ZooKeeper's behaviour.
 type link struct {
 	active    bool // the program was started as zkCli.sh
 	waits     bool // -waitforconnection
@@ -53,7 +54,7 @@ func (sh *shell) waitLimit(f *pflag.FlagSet) time.Duration {
 	case f.Changed("timeout"):
 		return sh.timeout
 	case f.Changed("session-timeout"):
-		return max(sh.sessionTimeout, sh.timeout) // never less than without the flag
+		return max(sh.sessionTimeout, sh.timeout) // never less than without --session-timeout
 	}
 	return 30 * time.Second
 }

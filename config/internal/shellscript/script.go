@@ -68,7 +68,7 @@ type Outcome struct {
 	unknown   []Place            // what each placeholder stands for
 }
 
-// PartsFrom returns the first condition about which two outcomes assume different things.
+// PartsFrom returns the first condition at which o and other take different branches.
 func (o *Outcome) PartsFrom(other *Outcome) *Place {
 	for i, c := range o.choices {
 		if i >= len(other.choices) || c != other.choices[i] {
@@ -89,7 +89,7 @@ func Evaluate(m *Machine, files ...string) ([]*Outcome, error) {
 			r.source(file, Place{File: file})
 		}
 		switch {
-		case r.exited: // nothing would start then
+		case r.exited: // the script would start no server, so drop this outcome
 			exited = r.err
 		case r.err != nil:
 			return nil, r.err

@@ -31,7 +31,8 @@ func (o *Outcome) Exported(name string) bool {
 	return inherited || !assigned
 }
 
-// Unknown returns the text before the first placeholder in a value, and what that stands for, or nil if there is none.
+// Unknown returns the text before the first placeholder in value, and the place in a script that the placeholder stands
+// for. cause is nil if value has no placeholder.
 func (o *Outcome) Unknown(value string) (before string, cause *Place) {
 	at := strings.IndexFunc(value, isPlaceholder)
 	if at < 0 {
@@ -40,7 +41,7 @@ func (o *Outcome) Unknown(value string) (before string, cause *Place) {
 	if c, _ := utf8.DecodeRuneInString(value[at:]); int(c-firstPlaceholder) < len(o.unknown) {
 		return value[:at], &o.unknown[c-firstPlaceholder]
 	}
-	return value[:at], &Place{Text: value} // a script has such a character
+	return value[:at], &Place{Text: value} // the script itself contains a private-use character
 }
 
 // placeholder returns a new placeholder for the unknown text that comes from at.

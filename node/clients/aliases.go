@@ -23,11 +23,11 @@ type (
 	Counters = counters.Counters
 	// LongMessage is a request or a reply that was close to its limit, or above it.
 	LongMessage = clientlog.LongMessage
-	// Namespace says how much clients do below one child of the root node.
+	// Namespace counts the traffic below one child of the root node.
 	Namespace = counters.Namespace
-	// Namespaces holds all of them.
+	// Namespaces holds the counters of every Namespace.
 	Namespaces = counters.Namespaces
-	// Part is a part of the state that clients can make grow.
+	// Part is a kind of memory that clients can make grow: the tree, the watches or the sessions.
 	Part = usage.Part
 	// Slowdown limits the requests and new sessions of some clients for a time.
 	Slowdown = slowdown.Slowdown
@@ -37,11 +37,11 @@ type (
 	TokenDeficit = handshake.TokenDeficit
 	// Traffic counts requests, replies and events.
 	Traffic = stats.Traffic
-	// Usage is the memory of a Part.
+	// Usage is the memory that a Part uses, and its limit.
 	Usage = usage.Usage
 )
 
-// The parts.
+// The values of Part.
 const (
 	PartTree     = usage.Tree
 	PartWatches  = usage.Watches

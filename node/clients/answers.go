@@ -33,7 +33,7 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 	c.s.writes.Leave(1, r.InFlight)
 	c.window.Complete(int(r.BodyBytes), c.s.batch.time(c.s.host), z)
 	code := res.Err
-	if r.Forbidden != nil { // on trial
+	if r.Forbidden != nil { // an access rule in dry-run mode has objected to the write
 		c.who.Resolve(r.Forbidden, code == wire.ErrNodeExists)
 	}
 	if code == wire.ErrSessionMoved || code == wire.ErrSessionExpired {
@@ -68,9 +68,9 @@ func (c *Conn) answerable(r *pipeline.Request) bool {
 	return r.Kind == pipeline.AfterEarlier
 }
 
-// advance answers requests from the front of the queue until one must wait. Requests before a submitted write
-// must be answered now, before the write is applied. The others may be left to a sender until the client
-// has read earlier replies. The state is locked, and mu is held.
+// advance answers requests from the front of the queue until one must wait. Requests that precede a submitted write
+// must be answered now, before the write is applied. If no write is in flight, advance may stop early, and a sender
+// continues once the client has read the earlier replies. The state is locked, and mu is held.
 func (c *Conn) advance() {
 	c.flow.Defer(false)
 	c.resetCost()
@@ -108,8 +108,9 @@ func (c *Conn) advance() {
 	c.noteProgress()
 }
 
-// execute answers a request whose earlier ones are answered, unless it must wait for a turn, or closes the connection instead. The
-// state is locked, and mu is held.
+// execute answers a request after all earlier ones have been answered. It returns false if it has written no reply,
+// because the request must wait for a turn at the budget for long replies, or has closed the connection. The state is
+// locked, and mu is held.
 func (c *Conn) execute(r *pipeline.Request, turns *budget.Turns) (answered bool) {
 	if f := r.Forbidden; f != nil {
 		exists := c.who.Resolve(f, f.MayExist() && c.s.exists(pipeline.PathOf(r.Op, r.Body)))
@@ -119,7 +120,7 @@ func (c *Conn) execute(r *pipeline.Request, turns *budget.Turns) (answered bool)
 	}
 	z := c.s.state.Current().Zxid
 	header := wire.ReplyHeader{Xid: r.Xid, Zxid: int64(z), Err: r.Code}
-	// ZooKeeper has no zxid in the answer to an unknown operation, to a login, and to a client that it disconnects.
+	// ZooKeeper sends no zxid in the reply to an unknown operation, to a login, or to a client that it disconnects.
 	unknownOp := r.Code == wire.ErrUnimplemented && (r.Op.Class() == wire.ClassUnknown || r.Op.IsKeeperWrite())
 	if unknownOp {
 		header.Zxid = -1
@@ -162,7 +163,7 @@ func (c *Conn) appendBody(r *pipeline.Request, reply output.Reply) {
 	}
 }
 
-// appendSync returns the path of the request, valid or not.
+// appendSync completes the reply to a sync, which echoes the request's path even if that is invalid.
 func appendSync(request []byte, reply output.Reply) {
 	var p wire.PathRequest
 	body := wire.NewReader(request)
@@ -174,7 +175,8 @@ func appendSync(request []byte, reply output.Reply) {
 	reply.Set(p.Append(reply.Buffer()))
 }
 
-// finishReply counts a complete reply of this many bytes to a request that was no transaction.
+// finishReply updates the step's cost and the statistics after a reply of size bytes to a request that needed no
+// transaction.
 func (c *Conn) finishReply(r *pipeline.Request, size int) {
 	c.cost += 1 + size>>10 // copying a KiB takes about as long as visiting a znode
 	took := c.countReply(r, c.s.state.Current().Zxid, size, c.replyTime(c.s.host))

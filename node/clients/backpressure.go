@@ -10,9 +10,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// A server under load refuses no request, unless a setting asks for that. It stops reading from the connection, so that further requests
-// wait in the client. Each such pause has one reason, and package flowcontrol has the table of reasons. This file has the only ways into a pause
-// and out of it, and the order in which a request is checked against the limits:
+// A server under load refuses no request, unless a setting asks for that. It stops reading from the connection, so that
+// further requests wait in the client. Each such pause has one reason, and package flowcontrol has the table of
+// reasons. Every pause begins and ends through the functions of this file. A request is checked against the limits in
+// this order:
 //
 //	Question                                 Asked by         Reasons                                       Owner of the limit
 //	is there memory to receive it?           frameMustWait    FrameMemory                                   input, with a budget
@@ -27,8 +28,11 @@ import (
 //	                                                          Slowed                                        slowdown
 //	may its reply be encoded now?            read (read.go)   ReplyTurn                                     output, with a budget
 //
-// The other reasons concern the beginning of a connection (handshake.go) and its end (closing.go). A step asks again after every
-// pause, so a needless wake-up is harmless. A read that is queued behind a write waits for its turn without a pause; see answerDeferred.
+// The other reasons concern the beginning of a connection (handshake.go) and its end (closing.go). After every pause,
+// the next step checks the limits again, so a needless wake-up is harmless.
+//
+// A turn is a permit for costly work; see package budget. If a read that is queued behind a write needs a turn, the
+// connection does not pause; see answerDeferred.
 
 // queueBytesMax limits the bytes of a client's queued requests.
 const queueBytesMax = 4 << 20
@@ -47,7 +51,8 @@ func (c *Conn) pause(reason flowcontrol.Reason) worker.State {
 func (c *Conn) deadlineOf(reason flowcontrol.Reason) time.Duration {
 	switch reason {
 	case flowcontrol.LoopStalled:
-		// This also covers a loop token that expired while the loop was renewing it. The loop then wakes no connection.
+		// The deadline also covers a race: if the loop token (see package lease) expires just as the event loop renews
+		// it, the loop wakes no connection.
 		return c.s.host.Now() + c.s.loopToken.Grace()
 	case flowcontrol.Slowed:
 		return c.pace.Until()
@@ -95,7 +100,8 @@ func (c *Conn) Paused() flowcontrol.Reason {
 	return c.flow.Paused()
 }
 
-// sessionMustWait pauses a client that asks for a new session, if an operator has slowed it.
+// sessionMustWait pauses a client that asks for a new session if an operator has limited its rate, and reports whether
+// it did.
 func (c *Conn) sessionMustWait() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,7 +120,8 @@ func (c *Conn) sessionMustWait() bool {
 	return slowed
 }
 
-// frameMustWait returns why the rest of a long frame cannot be received yet. Otherwise it has claimed its memory. mu is held.
+// frameMustWait returns why the rest of a long frame cannot be received yet. If it returns None, the memory for the
+// whole frame is reserved. mu is held.
 func (c *Conn) frameMustWait() flowcontrol.Reason {
 	if !c.frame.Begun() {
 		b := c.s.frames.Unauthenticated
@@ -136,8 +143,8 @@ func (c *Conn) frameMustWait() flowcontrol.Reason {
 	return flowcontrol.None
 }
 
-// serverMustWait returns why the server accepts no step that begins with this request. Otherwise the admission has counted it if it
-// is a long write. mu is held.
+// serverMustWait returns why the server cannot accept this request, which is the first of a step. If it returns None
+// for a long write, the write's bytes already count as in flight. mu is held.
 func (c *Conn) serverMustWait(payload []byte, tokenValid bool) flowcontrol.Reason {
 	if !tokenValid {
 		return flowcontrol.LoopStalled
@@ -160,7 +167,8 @@ func (c *Conn) serverMustWait(payload []byte, tokenValid bool) flowcontrol.Reaso
 	return flowcontrol.None
 }
 
-// backlogBlocks returns why the connection must get rid of earlier requests or replies first. mu is held.
+// backlogBlocks returns why the connection must wait for its queued requests or unread replies to shrink, or None. mu
+// is held.
 func (c *Conn) backlogBlocks() flowcontrol.Reason {
 	queueHasSpace := !c.queued.IsLong() && c.queue.Len() < c.s.opt.RequestsPerClient && c.queue.Bytes() < queueBytesMax
 	if queueHasSpace && !c.outputFull() {
@@ -169,7 +177,8 @@ func (c *Conn) backlogBlocks() flowcontrol.Reason {
 	return c.flow.Blocks(c.observeBacklog())
 }
 
-// observeBacklog is backlog for a connection that has a further request. mu is held.
+// observeBacklog returns the backlog of a connection that has a further request waiting. It also tells flow control if
+// the output is full. mu is held.
 func (c *Conn) observeBacklog() flowcontrol.Backlog {
 	b := c.backlog()
 	if b.OutputFull {

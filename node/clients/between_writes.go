@@ -5,10 +5,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// The reads between two writes in flight cannot wait for a turn or for the client. So before the second write is submitted, the
-// lengths of their replies are looked up, and the write waits if they are too long. A read that no write follows needs no lookup.
+// A read that lies between two writes in flight must be answered before the second write is applied. It can neither
+// wait for memory, nor for the client to read earlier replies. So before the connection submits the second write, it
+// looks up how long the replies to those reads will be, and holds the write back if they are too long. A read that no
+// write follows needs no lookup.
 
-// measureAndEncode encodes the writes that only wait for such lengths. The state is locked, and mu is held.
+// measureAndEncode looks up the lengths of the replies that the next writes wait for, and encodes each write that may
+// then be submitted. The state is locked, and mu is held.
 func (c *Conn) measureAndEncode() {
 	for c.queue.NeedsLength() {
 		length := c.replyLength(c.queue.Unmeasured())
@@ -33,8 +36,8 @@ func (c *Conn) submitBehindReads() bool {
 	return c.submit()
 }
 
-// growthDiscount is by how much possible growth counts less than bytes that exist. Even if all of it comes true, the replies stay far
-// below outBytesMax.
+// growthDiscount divides the bytes that writes in flight might add to a reply, so that they count less than bytes that
+// already exist. Even if every reply grows as much as it can, the replies stay far below outBytesMax.
 const growthDiscount = 16
 
 // replyLength returns about how long the reply to a queued request will be. The state is locked, and mu is held.

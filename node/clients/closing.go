@@ -18,8 +18,8 @@ func (c *Conn) closeGracefully() {
 	c.mu.Unlock()
 }
 
-// closeWhenSent closes the connection as soon as all output is sent. The client learns of it, even behind a balancer that carries
-// connections. mu is held.
+// closeWhenSent closes the connection as soon as all output is sent. If the client is behind a sidecar, the sidecar is
+// told not to resume the connection on another server, so that the client notices the end. mu is held.
 func (c *Conn) closeWhenSent() {
 	if c.carried != nil && c.stage != closed {
 		if told := c.carried.Stay(); told {
@@ -29,7 +29,8 @@ func (c *Conn) closeWhenSent() {
 	c.handOver()
 }
 
-// handOver is closeWhenSent for a reason that concerns only this server, so a balancer may continue the connection elsewhere. mu is held.
+// closeResumable is like closeWhenSent, but lets a sidecar resume the connection on another server. Use it if the
+// reason for closing concerns only this server. mu is held.
 func (c *Conn) handOver() {
 	c.stage = max(c.stage, flushing)
 	if c.out.Len() == 0 && !c.sending {

@@ -38,11 +38,11 @@ const (
 	inSession                  // handling the requests of a session
 	forwarded                  // another cluster serves the client
 	ending                     // everything was answered; further input is dropped
-	unwatching                 // the client is gone, but its watches are not
+	unwatching                 // the client has disconnected, and its watches are being removed
 )
 
-// stage says how far a connection has come toward its end. It only advances. Any goroutine may advance it, with
-// Conn.mu, and the phase follows at the connection's next step.
+// stage says how far a connection has come toward its end, and only ever advances. Any goroutine may advance it while
+// it holds Conn.mu. The connection adjusts its phase at its next step.
 type stage uint8
 
 const (
@@ -61,10 +61,11 @@ type Conn struct {
 	openedMs int64 // since the Unix epoch
 
 	// Only the goroutine that steps the connection changes these:
-	phase       phase
-	in          input.Buffer
-	attempt     handshake.Attempt
-	tls         usage.TLSShare
+	phase   phase
+	in      input.Buffer
+	attempt handshake.Attempt
+	tls     usage.TLSShare
+	// stepTurns holds the permits for costly work, called turns, that a step waits for or uses; see package budget.
 	stepTurns   budget.Turns
 	repeatsRead bool          // the first request in the buffer has passed all checks, and waits for a turn
 	parked      bool          // the last step has ended with a pause
@@ -77,8 +78,8 @@ type Conn struct {
 	active      atomic.Bool  // a frame was received since the last sweep
 	isForwarded atomic.Bool  // another cluster serves the client
 
-	// deadline is when a sweep closes the connection; 0 for never. It limits the wait for the connect request, and the
-	// lingering after the last reply. In between, the session's timeout applies instead.
+	// deadline is when Service.Sweep closes the connection; 0 for never. It limits the wait for the connect request,
+	// and the lingering after the last reply. In between, the session's timeout applies instead.
 	deadline atomic.Int64
 
 	// isClient is set when the connect request arrives, which tells a client from a four-letter word. awaitsLeader is
@@ -94,18 +95,20 @@ type Conn struct {
 	who     identity.Client
 	dialect dialect.Client
 	terms   sessionTerms
-	carried *sidecar.Conn // nil unless a balancer has offered to carry it to other servers
+	carried *sidecar.Conn // nil unless a sidecar has offered to move the connection between servers
 
 	// Its requests:
-	frame          input.LongFrame
-	queue          pipeline.Queue
-	queueTurns     budget.Turns // for the first request in the queue
-	replyClaim     replyClaim
-	longReplyBytes int  // what the trial of the read that waits for a turn has found; 0 if there is none
-	waitsForIndex  bool // it is among Service.syncs
+	frame      input.LongFrame
+	queue      pipeline.Queue
+	queueTurns budget.Turns // like stepTurns, for the first request in the queue
+	replyClaim replyClaim
+	// longReplyBytes is the length of the reply to the read that waits for a turn, as its first attempt measured it. It
+	// is 0 if no such read waits.
+	longReplyBytes int
+	waitsForIndex  bool // the connection is listed in Service.syncs
 	stepState
 
-	// What makes them wait:
+	// What makes its requests wait:
 	flow      flowcontrol.State
 	tokenWait lease.TokenWait
 	pace      slowdown.Pace
@@ -130,13 +133,15 @@ type sessionTerms struct {
 	timeoutMs   int32
 	password    [wire.PasswordBytes]byte
 
-	zxidAdvanced bool // the client has taken the zxid of a reply on this connection as the last one that it has seen
+	// zxidAdvanced is set once this connection has sent a reply whose zxid the client records as the last one that it
+	// has seen. Replies to pings, logins and setWatches do not count.
+	zxidAdvanced bool
 }
 
 // stepState belongs to the current step or request. Conn.mu guards it, because the event loop and the senders answer requests, too.
 type stepState struct {
 	stateLocked bool       // the step holds the state's read lock, so it may answer reads at once
-	cost        int        // of reading the state, in the tree's units
+	cost        int        // the work of reading the state so far, in the units of tree.ReadResult.Cost
 	large       int        // size of the request if it is a large one
 	pending     submission // transactions that go to the event loop together, at the end of the step
 
@@ -154,8 +159,8 @@ func (s *stepState) resetCost() {
 // clockCost is the work after which replyTime reads the clock again: some tens of microseconds.
 const clockCost = 100
 
-// replyTime returns when a read counts as answered. Short reads that leave together share one reading of the clock, which would
-// otherwise take 2 % of their time.
+// replyTime returns the time to record for the reply to a read. Short reads that are sent together share one reading of
+// the clock, which would otherwise take 2 % of their time.
 func (s *stepState) replyTime(host worker.Host) time.Duration {
 	if s.cost >= s.clockValidUntilCost {
 		s.clockAt = host.Now()
@@ -171,8 +176,8 @@ func (c *Conn) Buffer() []byte {
 	return c.in.Space(mayWait)
 }
 
-// ReleaseBuffer frees the buffer, unless it holds the beginning of a request, and reports whether it did. A caller
-// that must block in a read calls it first, and waits with memory of its own.
+// ReleaseBuffer frees the buffer, unless it holds the beginning of a request, and reports whether it did. A caller that
+// must block in a read calls it first, and then reads into a buffer of its own.
 func (c *Conn) ReleaseBuffer() bool {
 	if len(c.in.Bytes()) > 0 {
 		return false
@@ -193,7 +198,7 @@ func (c *Conn) Received(n int, err error) {
 	}
 }
 
-// longestRecord returns how long a TLS record can have been in a read of n bytes.
+// longestRecord returns an upper bound for the length of the TLS records in a read of n bytes.
 func (c *Conn) longestRecord(n int) int {
 	if records, ok := c.socket.(usage.RecordReader); ok {
 		return min(n, records.LongestRecord())
@@ -307,7 +312,7 @@ func (c *Conn) moreOfLongFrame() worker.State {
 	return worker.Input
 }
 
-// endLongFrame releases the claim and the buffer of a long frame, once that is handled or dropped.
+// endLongFrame releases a long frame's reserved memory and its buffer, once the frame has been handled or dropped.
 func (c *Conn) endLongFrame() {
 	if len(c.in.Bytes()) > 0 {
 		return

@@ -9,7 +9,7 @@ import (
 // drainingClients are the connections of a server that is about to stop. Only the event loop uses them.
 type drainingClients struct {
 	staying   []*Conn // still served
-	leaving   []*Conn // no further requests are accepted, and they get their last answers
+	leaving   []*Conn // accept no further requests, and get their last replies
 	groupSize int     // how many begin to leave at a time
 	inDoubt   int     // how many have disconnected with writes in flight, as when a hold ends
 }
@@ -20,7 +20,8 @@ const (
 	groupMin  = 20
 )
 
-// TurnAway refuses all further clients. Those that have a session go on until they are disconnected.
+// TurnAway begins a drain: the server refuses all further clients. Clients that have a session are served until the
+// returned function disconnects them, one group in each call.
 func (s *Service) TurnAway() (disconnectGroup func() (remaining, inDoubt int)) {
 	s.serving.Advance(serving.Refusing) // first, so that the list has every connection that gets a session
 	all := s.directory.All()
@@ -28,9 +29,9 @@ func (s *Service) TurnAway() (disconnectGroup func() (remaining, inDoubt int)) {
 	return d.disconnectGroup
 }
 
-// disconnectGroup stops accepting the requests of one more group of clients, and closes the connections that have all their
-// answers (rule drain-leaves-no-doubt). It returns how many clients are still connected, and how many have disconnected
-// without the answer to a write.
+// disconnectGroup stops accepting the requests of one more group of clients, and closes the connections that have got
+// all their replies (rule drain-leaves-no-doubt). It returns how many clients are still connected, and how many have
+// disconnected without the reply to a write.
 func (d *drainingClients) disconnectGroup() (remaining, inDoubt int) {
 	n := min(d.groupSize, len(d.staying))
 	d.leaving = append(d.leaving, d.staying[:n]...)
@@ -45,7 +46,7 @@ func (d *drainingClients) disconnectGroup() (remaining, inDoubt int) {
 	return len(d.staying) + len(d.leaving), d.inDoubt
 }
 
-// leftInDoubt reports whether a connection has ended without the answer to a write.
+// leftInDoubt reports whether a connection has ended without the reply to a write.
 func (c *Conn) leftInDoubt() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -66,14 +67,15 @@ func (c *Conn) stepDrain() (done bool) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stage == closed { // closing the socket before the client does could destroy the last answers
+	if c.stage == closed { // closing the socket before the client does could destroy the last replies
 		now := c.s.host.Now()
 		return int64(now) >= c.deadline.Load() && !c.delivery.MustLinger(now)
 	}
 	c.stage = max(c.stage, leaving)
 	awaitsSession := !c.terms.established && c.attempt.Begun()
 	if c.queue.Len() == 0 && !awaitsSession {
-		// The other servers may have started after its last reply.
+		// Tell the sidecar the current zxid. The other servers may have started after the connection's last reply, and
+		// could not resume it from that far back.
 		if c.carried != nil && c.stage < flushing {
 			if told := c.carried.TellPosition(c.s.state.Applied()); told {
 				c.sendSoon()

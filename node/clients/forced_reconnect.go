@@ -5,11 +5,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 )
 
-// A recipe that has got an error, or whose event was withheld, waits until its client reconnects.
-// So the server closes such a connection once the cause is gone. Its session continues
-// (design note "Refusals suit the client libraries").
+// If a client library's recipe, such as a lock or a cache, gets an error or misses an event, it does not try again
+// until its client reconnects. So after the server has refused a request or withheld an event, it closes the connection
+// as soon as the cause is gone. The session continues (design note "Refusals suit the client libraries").
 
-// reconnectBelow makes a later sweep close the connection, once the part uses fewer than these bytes. mu is held.
+// reconnectBelow arranges for Sweep to close the connection once the memory of part has fallen below bytes. mu is held.
 func (c *Conn) reconnectBelow(part Part, bytes int64) {
 	if !c.dialect.SurvivesReconnect() {
 		return
@@ -43,8 +43,9 @@ func (s *Service) reconnectRefusedClients() {
 	}
 }
 
-// applyReloadedPolicy visits all connections after users, passwords and access rules were reloaded, and closes those that earlier
-// rules have refused. The caller holds no lock.
+// applyReloadedPolicy acts on a reload of the users, passwords and access rules, if there was one. It logs the clients
+// with outdated passwords, and closes the connections that earlier rules have refused something. The caller holds no
+// lock.
 func (s *Service) applyReloadedPolicy() {
 	current := s.opt.Auth.Policy()
 	if current == s.policy {

@@ -7,9 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
-// forward passes the client on to the cluster that this one copies, or that is taking its place. If
-// there is none, it turns the client away. The copy answers nothing itself
-// (design note "New servers proxy their clients").
+// forward proxies the client to another cluster during a migration: to the cluster that this one copies, or to the one
+// that is replacing this one. If there is no such cluster, it closes the connection. This server answers none of the
+// client's requests itself (design note "New servers proxy their clients").
 func (c *Conn) forward() worker.State {
 	c.s.state.RLock()
 	m := c.s.state.Current().Tree.Mirror()
@@ -34,9 +34,10 @@ func (c *Conn) forward() worker.State {
 // awaitsOtherCluster reports whether the client was forwarded, and no server of the other cluster has answered yet.
 func (c *Conn) awaitsOtherCluster() bool { return c.isForwarded.Load() && c.deadline.Load() != 0 }
 
-// Forwarded reports whether a server of the other cluster has answered the client. If not, that cluster may have ended,
-// and this one is about to take over. So the client waits here, and is not sent away: many clients pause for up to a
-// second before they connect again.
+// Forwarded receives the result of Socket.Forward: whether a server of the other cluster has answered the client. If
+// none has, that cluster may have stopped, and this one may be about to take over. So the connection stays open, and
+// its connect request is handled again. Closing it would be slower, because many clients pause for up to a second
+// before they reconnect.
 func (c *Conn) Forwarded(answered bool) {
 	if answered {
 		c.deadline.Store(0)

@@ -15,15 +15,21 @@ import (
 // AccessRules returns the rules in force; nil for none.
 func (s *Service) AccessRules() *access.Rules { return s.gate.Rules() }
 
-// Admit asks the gate about a client without a login, and logs a refusal.
+// Admit returns nil if a client without a login has the right that need names. Otherwise it logs and returns the
+// refusal.
 func (s *Service) Admit(need auth.Need, from *auth.Connection, remote string) *auth.RefusalError {
 	return s.gate.Admit(need, from, remote)
 }
 
 // Govern returns an error unless a client with these credentials, as in an auth request, may use the admin commands
-// that concern the whole server. Operators may. So may the owner of the root znode, as in ZooKeeper. But anyone can
-// make up a login and take an open root, so the access lists of all other znodes must also give the owner the permissions in
-// the parameter everywhere. With access rules in force, only operators may; AdmitCommand also reports that for rules on trial.
+// that concern the whole server.
+//
+// Operators may use them. So may the owner of the root znode, as in ZooKeeper. But anyone can make up a login and take
+// over a root whose ACL is open, so the owner must also have the permissions in the parameter everywhere on all other
+// znodes.
+//
+// If access rules are enforced, only operators are admitted. For rules in dry-run mode (trial = true), AdmitCommand
+// logs the clients that would be refused.
 func (s *Service) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
 	return s.gate.Govern(scheme, credentials, from, remote, everywhere)
 }
@@ -67,15 +73,16 @@ func (c *Conn) MayNotOperate() string {
 }
 
 // MayCauseWrite reports whether a client without a session may use the tree, or is an operator. It logs no refusal,
-// because the caller answers others, too.
+// because the caller also answers the clients for which it returns false.
 func (c *Conn) MayCauseWrite() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.who.May(auth.UseTree) || c.who.May(auth.Manage)
 }
 
-// Operator logs in a client without a session, unless scheme is empty, and returns an error unless it may manage the
-// cluster. It logs a refusal, unless probing is set, which means that the client only wants to know whether it may.
+// Operator logs in a client without a session, unless scheme is empty, and returns an error unless the client may
+// manage the cluster. It logs a refusal, unless probing is set, which means that the client only wants to know whether
+// it is an operator.
 func (c *Conn) Operator(scheme string, credentials []byte, probing bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,7 +93,8 @@ func (c *Conn) Operator(scheme string, credentials []byte, probing bool) error {
 	return err
 }
 
-// PathOf returns the path of a message, as far as a client that has sent a four-letter word may know it. The caller holds no lock.
+// PathOf returns the path of a long message for a client that has sent a four-letter word. Names that this client may
+// not see are left out. The caller holds no lock.
 func (c *Conn) PathOf(m *LongMessage) string {
 	c.mu.Lock()
 	viewer := c.who.Viewer()

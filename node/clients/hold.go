@@ -13,7 +13,7 @@ import (
 // disconnected.
 func (s *Service) Hold() {
 	if s.serving.State() != serving.ReadWrite && !s.holding() {
-		return // only the clients of ReadWrite can go on with a new leader
+		return // only the clients of a server in ReadWrite mode can continue with a new leader
 	}
 	s.door.ExpectLeader() // first, so that a client that connects in between waits, too
 	s.serving.Become(serving.Holding)
@@ -31,8 +31,9 @@ func (s *Service) endHold() {
 	}
 }
 
-// LimitHold disconnects the held clients that should try another server. isolated is how long this server has had
-// reason to think that others serve clients. alone reports that it has no contact with a quorum.
+// LimitHold disconnects the clients that wait for a leader, if they should try another server instead. isolated is for
+// how long this server has suspected that other servers are serving clients. alone is set if it has no contact with a
+// quorum.
 func (s *Service) LimitHold(isolated time.Duration, alone bool) {
 	now := s.host.Now()
 	for _, c := range s.directory.All() {
@@ -55,8 +56,8 @@ func (c *Conn) limitHold(now, isolated time.Duration, alone bool) {
 	timeout := time.Duration(c.terms.timeoutMs) * time.Millisecond
 	// A client waits here for at most a quarter of its timeout while it could be served elsewhere.
 	isolatedTooLong := isolated > timeout/4
-	// A majority that this server cannot reach may be counting the timeout down. The client needs the last third to
-	// reconnect, which is also what its own timer leaves it.
+	// A majority that this server cannot reach may be counting down the session's timeout. The client needs the last
+	// third of the timeout to reconnect; its own read timeout leaves it the same third.
 	mayExpire := alone && c.lease.Age(now) >= timeout*2/3
 	if isolatedTooLong || mayExpire {
 		c.abortLocked()
@@ -87,8 +88,8 @@ func (c *Conn) confirmAwaited(txn *tree.Transaction) bool {
 	return c.stage < flushing
 }
 
-// Abandon implements replica.Waiters. A local session ends, because nothing could keep the write from being applied
-// after its client has reconnected.
+// Abandon implements replica.Waiters. It closes the connection that waits for txn. If the session is a local one, it
+// also ends the session, because nothing else could keep the write from being applied after the client has reconnected.
 func (s *Service) Abandon(txn *tree.Transaction) {
 	if txn.Settings&tree.SettingLocalSession != 0 {
 		s.locals.Remove(txn.Session)

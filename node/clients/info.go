@@ -22,7 +22,7 @@ type Info struct {
 	LastOp         wire.OpCode
 	LastXid        int32
 	LastZxid       zxid.Zxid
-	LastResponse   time.Duration // of the server's clock
+	LastResponse   time.Duration // when the last reply was written, by the server's clock
 	LastLatency    time.Duration
 	Latency        latency.Sum
 }
@@ -55,15 +55,15 @@ func (c *Conn) Info() Info {
 	}
 }
 
-// Client returns who is connected.
+// Client returns the client's address and identities.
 func (c *Conn) Client() tree.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return tree.ClientOf(c.who.List())
 }
 
-// Session returns the client's session, or 0 if it has none or the connection is closing, and its address with the
-// port.
+// Session returns the client's session id, and its address with the port. The id is 0 if the client has no session, or
+// the connection is closing.
 func (c *Conn) Session() (id uint64, remote string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

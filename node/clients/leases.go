@@ -7,15 +7,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 )
 
-// LeaseStart returns the earliest time from which any leader can be counting the session's timeout; 0 without a global
-// session.
+// LeaseStart returns the start of the session's lease, which is the time for which the session is sure to last; see
+// package lease. No leader can have begun to count down the session's timeout earlier. It returns 0 if the connection
+// has no global session.
 func (c *Conn) LeaseStart() time.Duration { return c.lease.Start() }
 
 // ReadIndexConfirmed notes that a leader with a quorum has granted the read indexes up to this round. This server need
 // not have applied them.
 func (s *Service) ReadIndexConfirmed(round uint64) { s.reports.Confirm(round, s.host.Now()) }
 
-// renewLease extends c's lease by the confirmed reports. It closes the connection if they were confirmed too late.
+// renewLease extends c's lease if the leader has confirmed a report of the session's activity. It closes the connection
+// if the confirmation came too late.
 func (s *Service) renewLease(c *Conn) {
 	inTime := s.reports.Renew(&c.lease, c.session.Load() != 0)
 	if !inTime {
@@ -26,8 +28,9 @@ func (s *Service) renewLease(c *Conn) {
 // hasLeasedSession reports whether the connection has a global session.
 func (c *Conn) hasLeasedSession() bool { return c.lease.Exists() && c.session.Load() != 0 }
 
-// forgetReports gives up the reports that are not confirmed, and marks their sessions as active, so that they are reported
-// again. They may be lost with the link, so the grant of a later round must not confirm them.
+// forgetReports discards the reports of active sessions that the leader has not confirmed, and marks these sessions as
+// active, so that they are reported again. The reports may have been lost with the link to the leader, so the grant of
+// a later read index must not confirm them.
 func (s *Service) forgetReports() {
 	for _, c := range s.directory.All() {
 		s.renewLease(c)
@@ -38,11 +41,15 @@ func (s *Service) forgetReports() {
 	s.reports.Forget()
 }
 
-// EndLeases disconnects the clients whose leases are ending. It does nothing while this server applies the read indexes
-// of its reports within interval: then only silent clients can lose their sessions, and this server learns of it at
-// once. Prompt grants are not enough for that, because the record that ends a session may be among those that wait.
+// EndLeases disconnects the clients whose sessions the leader may be about to expire; see package lease.
 //
-// The event loop calls it once in every period of that length, which renews the loop token for the connections that stay.
+// A read index follows each report of active sessions. As long as this server applies these read indexes within
+// interval, EndLeases disconnects no client: only silent clients can then lose their sessions, and this server learns
+// of it at once. It is not enough that the leader grants the read indexes promptly, because the record that ends a
+// session may still be waiting to be applied.
+//
+// The event loop calls EndLeases once in every interval. Each call also renews the loop token, without which
+// connections accept no requests.
 func (s *Service) EndLeases(interval time.Duration) {
 	now := s.host.Now()
 	s.renewLoopToken(now, interval)
@@ -72,8 +79,9 @@ func (c *Conn) abortUnconfirmed() {
 	c.who.Refuse(clientlog.LeaseEnded, clientlog.Details{})
 }
 
-// renewLoopToken renews the token. If that had expired, it first disconnects the clients whose sessions may have expired by
-// now, or could expire before the loop knows whether it still has a leader. Then it wakes the remaining connections.
+// renewLoopToken renews the token that tells connections that the event loop is running. If the token had expired, the
+// loop has stalled. It then first disconnects the clients whose sessions may have expired by now, or could expire
+// before the loop knows whether it still has a leader, and afterwards wakes the remaining connections.
 func (s *Service) renewLoopToken(now, period time.Duration) {
 	if period == 0 { // the end of a hold, and not the periodic call
 		return
@@ -94,7 +102,8 @@ func (s *Service) renewLoopToken(now, period time.Duration) {
 	}
 }
 
-// checkLoopToken reports whether the loop token is valid. If not, it closes the connection itself when its lease is ending. mu is held.
+// checkLoopToken reports whether the loop token is valid. If it is not, the event loop has stalled and cannot end
+// leases, so the connection closes itself when its lease is about to end. mu is held.
 func (c *Conn) checkLoopToken() bool {
 	valid, leaseEnds := c.tokenWait.Check(&c.s.loopToken, &c.lease, c.s.host.Now())
 	if leaseEnds {
@@ -103,8 +112,9 @@ func (c *Conn) checkLoopToken() bool {
 	return valid
 }
 
-// checkLeaseOfQueue closes the connection if its lease is ending while the loop token is expired. A sender calls it
-// before it answers queued requests: a slow reader may take long over those, and causes no checkLoopToken until then. mu is held.
+// checkLeaseOfQueue closes the connection if its lease is about to end while the loop token is expired. A sender calls
+// it before it answers queued requests. If the client reads slowly, answering them can take long, and checkLoopToken
+// does not run in that time. mu is held.
 func (c *Conn) checkLeaseOfQueue() {
 	now := c.s.host.Now()
 	if c.s.loopToken.Expired(now) && c.lease.NearlyExpired(now) {

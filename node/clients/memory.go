@@ -13,7 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// ConnectionBytes is what an idle connection takes, with its goroutine.
+// ConnectionBytes is the memory of an idle connection, including its goroutine.
 const ConnectionBytes = 10 << 10
 
 // Bytes estimates the memory of the connection while it is idle.
@@ -40,16 +40,17 @@ func (s *Service) memoryWithoutTLS() [usage.Parts]Usage {
 	}
 }
 
-// Holders says who has the most of a part. Its texts are short and valid UTF-8, and empty if nothing stands out.
+// Holders names the subtree and the client that use the most memory of a Part. Its strings are short and valid UTF-8,
+// and empty if no subtree or client stands out.
 type Holders struct {
 	Subtree      string
 	SubtreeBytes int64
-	Client       string // of this server: an address, with a port unless the part is PartSessions
+	Client       string // a client of this server: its address, with a port unless the part is PartSessions
 	Session      uint64
 	ClientBytes  int64
 }
 
-// Largest finds the holders of a part. It visits every connection. The caller holds no lock.
+// Largest finds the largest users of the part u.Part. It visits every connection. The caller holds no lock.
 func (s *Service) Largest(u Usage) Holders {
 	switch u.Part {
 	case PartTree:
@@ -61,7 +62,8 @@ func (s *Service) Largest(u Usage) Holders {
 	}
 }
 
-// largestInTree names the largest subtree, and the client that has added the most, if that is more than a hundredth.
+// largestInTree names the largest subtree. It also names the client that has added the most bytes, if these are more
+// than 1 % of the tree.
 func (s *Service) largestInTree(treeBytes int64) (h Holders) {
 	for _, c := range s.directory.All() {
 		grown := c.treeGrowth.Load()
@@ -85,7 +87,7 @@ func (s *Service) largestWatcher() Holders {
 	return holder(list[0].Conn, list[0].bytes)
 }
 
-// largestAddress names the address whose connections and recent sessions take the most.
+// largestAddress names the address whose connections and recent sessions use the most memory.
 func (s *Service) largestAddress() (h Holders) {
 	bytes := map[string]int64{}
 	for _, c := range s.directory.All() {
@@ -111,7 +113,7 @@ type watcher struct {
 	bytes int64
 }
 
-// watchers returns the connections with watches, those with the most first.
+// watchers returns the connections that have watches, sorted by the memory of their watches, largest first.
 func (s *Service) watchers() (list []watcher) {
 	for conns := range slices.Chunk(s.directory.All(), 1000) {
 		s.state.RLock()
@@ -128,7 +130,7 @@ func (s *Service) watchers() (list []watcher) {
 	return list
 }
 
-// warnOfMemory logs the parts that are near their limits, each once a minute, and that they no longer are.
+// warnOfMemory logs a warning once a minute for each part that is near its limit, and one line when it no longer is.
 func (s *Service) warnOfMemory(now time.Duration) {
 	for _, u := range s.Memory() {
 		warnedAt := s.warnedAt[u.Part]

@@ -33,7 +33,7 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 	for _, c := range s.directory.All() {
 		c.retryConnect()
 		if next == serving.ReadWrite && c.awaitsOtherCluster() {
-			c.socket.Recall() // a server of the other cluster may accept clients, but never answer
+			c.socket.Recall() // a server of the other cluster may have accepted the connection, but never answer
 		}
 	}
 }

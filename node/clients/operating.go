@@ -2,7 +2,7 @@ package clients
 
 import "github.com/zabkeeper/zabkeeper/tree"
 
-// EndLocalSessions ends the local sessions that match, and returns how many they were.
+// EndLocalSessions ends the local sessions that match, and returns their number.
 func (s *Service) EndLocalSessions(matches func(session uint64, c tree.Client) bool) (ended int) {
 	for _, session := range s.locals.List() {
 		c := s.locals.Connection(session.ID)

@@ -29,17 +29,19 @@ type Limits struct {
 	// The memory of each Part. The leader enforces the limit of the tree; a Service only warns.
 	TreeBytesMax, WatchesBytesMax, SessionsBytesMax int64
 	WriteBytesMax                                   int64 // of all writes in flight, if that is less than 64 MiB
-	// IntakeBytesMax is the memory for long requests that are being received; 0 for four times the writes in flight.
+	// IntakeBytesMax is the memory for long requests that are being received; 0 for four times the limit for the bytes
+	// of writes in flight.
 	IntakeBytesMax int64
-	// RoomBytes is the memory that the three parts share with the buffers of TLS; 0 for no limit. Only the buffers that do not fit
-	// into it count toward SessionsBytesMax.
+	// RoomBytes is the total memory for the tree, the watches, the sessions and the buffers of TLS; 0 for no limit.
+	// Only the TLS buffers that do not fit into it count toward SessionsBytesMax.
 	RoomBytes int64
 
 	// HistoryBytes is the memory for the recent watch events; 0 for no history.
 	HistoryBytes int64
-	// ResultHistoryBytes is the memory for the replies to recent writes, with which a balancer can carry connections; 0 for none.
+	// ResultHistoryBytes is the memory for the replies to recent writes; 0 for none. The server needs them to resume
+	// the connections that a sidecar moves here.
 	ResultHistoryBytes int64
-	// CheapResults saves processor time for each write, at the price that this memory holds about half as many replies.
+	// CheapResults saves CPU time on each write, but ResultHistoryBytes then holds only about half as many replies.
 	CheapResults bool
 	// ReplayEvents sends missed events to clients that do not ask for them.
 	ReplayEvents bool
@@ -56,17 +58,18 @@ type Options struct {
 	Settings tree.Settings
 	Auth     *auth.Providers
 
-	// StepBytes is how many bytes of replies may wait for one client, over any number of steps. From there on, its requests wait until
-	// it reads. Events do not count. 0 for DefaultStepBytes.
+	// StepBytes is how many bytes of unread replies one client may have, over any number of steps. Beyond that, its
+	// requests wait until it reads. Events do not count. 0 for DefaultStepBytes.
 	StepBytes     int
 	LocalSessions LocalSessions
 
-	// LongBytes is the length from which a reply is long, and the narrowest window for a connection's writes; 0 for 32 KiB.
+	// LongBytes is the length from which a reply counts as long. It is also how many bytes of writes a connection may
+	// always have in flight. 0 for 32 KiB.
 	LongBytes int
-	// CostlySteps is the number of turns for long replies: how many connections may encode one at the same time. Changes of many
-	// watches have a single turn of their own. 0 lifts both limits.
+	// CostlySteps is how many connections may encode a long reply at the same time. Independently of that, only one
+	// connection at a time may change many watches. 0 lifts both limits.
 	CostlySteps int
-	// Senders is how many connections can be sent events and replies to writes at the same time; 0 for one.
+	// Senders is the number of workers that send events and the replies to writes in parallel; 0 for one.
 	Senders int
 
 	Reconfig   bool
@@ -90,8 +93,8 @@ type LocalSessions struct {
 	Upgrade bool
 }
 
-// LocalIDs returns the part of local session ids that is unique to this run of this server. The data
-// directory counts its runs, and a new directory has a new incarnation.
+// LocalIDs returns the part of local session ids that is unique to this run of this server. boot is the number of
+// starts that the data directory has counted, and incarnation distinguishes the directory from earlier ones.
 func LocalIDs(server zxid.ServerID, incarnation [16]byte, boot uint64) uint64 {
 	return localsession.IDs(server, incarnation, boot)
 }

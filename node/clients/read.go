@@ -15,10 +15,11 @@ import (
 // How a read is answered:
 //
 //  1. It waits for the connection's earlier requests (see answerOrEnqueue), and for the client to read their replies (outputFull).
-//  2. It is tried with the budget of a short reply. Nearly all reads end here.
-//  3. A long reply needs a turn of the budget for replies, because it takes a processor and memory. So do many short replies in a
-//     row, if the server has a crowd of clients or is short of memory. The read is withdrawn, and begins again in its turn.
-//  4. In its turn, it takes the reply that other readers of the znode have got, or else it is encoded.
+//  2. It is attempted with a size limit that fits only a short reply. Nearly all reads end here.
+//  3. A long reply takes CPU time and memory, so it needs a turn: a permit from the budget for replies (see package
+//     budget). Many short replies in a row need one too, if the server has very many clients or is short of memory. The
+//     partial reply is withdrawn, and the read begins again when its turn comes.
+//  4. In its turn, the read reuses the reply that other readers of the znode have got, or else encodes its own.
 //
 // Only a read between two writes in flight cannot wait, because the second write would change its result (between_writes.go).
 
@@ -64,13 +65,14 @@ func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, turns *budget.
 	return true
 }
 
-// trialInTurn returns the budget for the trial of a read that may be long, so that no work is done twice.
+// firstAttemptBytes returns the size limit for the first attempt at a read that may have a long reply. It chooses the
+// limit so that no work is done twice: a reply that may be in the cache is not encoded.
 func (c *Conn) trialInTurn(op wire.OpCode, knownBytes, allowed int) int {
 	if !replycache.Shareable(op) {
 		return allowed
 	}
 	if knownBytes > 0 {
-		return 0 // it only checks the permission, and finds the watch
+		return 0 // the attempt only checks the permission, and finds the watch
 	}
 	return c.s.thresholds.longReply
 }
@@ -81,7 +83,7 @@ type query struct {
 	body   []byte
 	reply  output.Reply
 	result tree.ReadResult
-	shared *replycache.Reply // the body of the reply, if that is not in reply
+	shared *replycache.Reply // the cached body of the reply; nil if the body is in reply
 }
 
 // unwrap replaces a linearizable read by the read inside it, and reports whether that is well formed.
@@ -116,8 +118,8 @@ type replyClaim struct {
 	bytes int           // of the reply alone
 }
 
-// awaitReplyTurn asks for a turn in which a reply takes this much memory; 0 for a shared reply. What the client has yet to read counts
-// too, so that clients that keep up pass those that do not.
+// awaitReplyTurn asks for a turn to encode a reply of this many bytes; bytes is 0 for a reply from the cache. The claim
+// also includes the replies that the client has not read yet, so that prompt readers overtake slow ones.
 func (c *Conn) awaitReplyTurn(turns *budget.Turns, bytes int) {
 	if bytes == 0 {
 		turns.Await(c.s.unread.Budget(), 0)
@@ -126,8 +128,8 @@ func (c *Conn) awaitReplyTurn(turns *budget.Turns, bytes int) {
 	c.replyClaim = replyClaim{turns.Await(c.s.unread.Budget(), bytes+c.unreadBytes()), bytes}
 }
 
-// shrinkReplyClaim lets a client that has caught up pass those that have not. The socket gives no sign of that, so each sweep calls it
-// too. mu is held.
+// shrinkReplyClaim lowers the claim of a waiting read once the client has read earlier replies, so that it overtakes
+// clients that have not. The socket does not signal when the client reads, so Sweep calls this too. mu is held.
 func (c *Conn) shrinkReplyClaim() {
 	if r := &c.replyClaim; r.claim != nil && !r.claim.Shrink(r.bytes+c.unreadBytes()) {
 		r.claim = nil
@@ -136,7 +138,8 @@ func (c *Conn) shrinkReplyClaim() {
 
 func (c *Conn) unreadBytes() int { return c.out.ReplyBytes() + c.delivery.InSocket() }
 
-// tryRead appends the body of the reply, or returns how long that is if it exceeds bytesMax.
+// tryRead appends the body of the reply, and returns 0. If the body would exceed bytesMax, it returns the length that
+// the body needs instead.
 func (c *Conn) tryRead(q *query, bytesMax int) int {
 	b, needs := c.s.state.Current().Tree.TryRead(q.op, q.body, c.who.Reader(), q.reply.Buffer(), bytesMax, &q.result)
 	q.reply.Set(b)
@@ -144,8 +147,8 @@ func (c *Conn) tryRead(q *query, bytesMax int) int {
 	return needs
 }
 
-// readLong finds or encodes a reply that is known to need this many bytes. If that must wait for a turn, it returns the memory
-// to claim, which is 0 for a shared reply.
+// readLong finds in the cache, or encodes, a reply that is known to need this many bytes. If the read must first wait
+// for a turn, ready is false, and claim is the memory to ask for, which is 0 for a cached reply.
 func (c *Conn) readLong(q *query, needs, allowed int) (claim int, ready bool) {
 	key := c.cacheKey(q)
 	if key != nil {
@@ -166,8 +169,8 @@ func (c *Conn) readLong(q *query, needs, allowed int) (claim int, ready bool) {
 	return 0, true
 }
 
-// cacheKey returns the name of a reply in the cache, or nil if clients may get different replies. The trial has checked the
-// client's permission.
+// cacheKey returns the key of a reply in the cache, or nil if clients may get different replies. The first attempt at
+// the read has already checked the client's permission.
 func (c *Conn) cacheKey(q *query) *replycache.Read {
 	if !replycache.Shareable(q.op) || string(q.result.Path) == dialect.ConfigPath {
 		return nil

@@ -12,11 +12,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Limits for one step of a connection, because the event loop must wait for the state while the step reads
-// it.
+// Limits for one step of a connection. A step holds the state's read lock, so the event loop must wait for it to end.
 const (
 	stepRequestsMax = 256
-	stepCostMax     = 5_000 // in the tree's units; about a millisecond
+	stepCostMax     = 5_000 // in the units of tree.ReadResult.Cost; about a millisecond
 	// DefaultStepBytes is about what a socket accepts at once. A larger buffer would be copied as it grows,
 	// and clients that do not read large replies would cause a lot of garbage.
 	DefaultStepBytes = 256 << 10
@@ -95,8 +94,8 @@ func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
 	return true, c.queue.Len() == 0 && readsState(payload)
 }
 
-// readsState reports whether a request reads the state. It is called for the first request of a step: if that
-// one must wait, so must all that follow.
+// readsState reports whether a request needs the state's read lock. It is enough to ask for the first request of a
+// step: if that request is queued, all later ones are queued behind it.
 func readsState(payload []byte) bool {
 	if len(payload) < wire.RequestHeaderBytes {
 		return false
@@ -163,7 +162,8 @@ func (c *Conn) endRequests() worker.State {
 	return c.endInput()
 }
 
-// request handles one request, unless it is a read that must wait for a turn. mu is held.
+// request handles one request. It returns false for a read that must wait for a turn at the budget for long replies,
+// and must then be passed again. mu is held.
 func (c *Conn) request(payload []byte) (handled bool) {
 	if c.stage == leaving {
 		return true
@@ -178,7 +178,7 @@ func (c *Conn) request(payload []byte) (handled bool) {
 	}
 	if r.Code != wire.OK {
 		if op == wire.OpMulti {
-			r.Multi, _ = c.checkMulti(body) // a malformed one has no steps to answer
+			r.Multi, _ = c.checkMulti(body) // the reply to a malformed multi lists no steps
 		}
 		if r.Code == wire.ErrNotReadOnly && c.needsLaterFormat(op) {
 			r.Code = wire.ErrUnimplemented
@@ -210,7 +210,7 @@ func (c *Conn) request(payload []byte) (handled bool) {
 // count. mu is held.
 func (c *Conn) waitedTooLong(op wire.OpCode) bool {
 	slowed, changedAt := c.pace.Slowed()
-	if slowed || admission.NeverRefused(op) { // an operator who slows a client was promised that no request fails
+	if slowed || admission.NeverRefused(op) { // slowdowns promise that no request fails
 		return false
 	}
 	since := max(c.in.At(), time.Duration(c.s.releasedAt.Load()), changedAt)
@@ -231,7 +231,7 @@ func (c *Conn) connectionRequest(r *pipeline.Request, body []byte) {
 		r.Body = (&wire.SASLToken{Token: token}).Append(nil)
 	case wire.OpSetReplyLimit:
 		r.Body = body
-	default: // whoAmI is answered in turn
+	default: // whoAmI is answered later, in the order of the requests
 	}
 	if !answered {
 		c.closeWhenSent()
@@ -240,8 +240,8 @@ func (c *Conn) connectionRequest(r *pipeline.Request, body []byte) {
 	c.answerOrEnqueue(r)
 }
 
-// answerOrEnqueue answers r at once if nothing is before it, or queues it. Only a read that must wait for a turn is not handled.
-// mu is held.
+// answerOrEnqueue answers r at once if no request is before it, and otherwise queues it. It returns false only for a
+// read that must wait for a turn. mu is held.
 func (c *Conn) answerOrEnqueue(r *pipeline.Request) (handled bool) {
 	if c.answersAtOnce() {
 		answered := c.execute(r, &c.stepTurns)

@@ -16,19 +16,21 @@ import (
 
 // The event loop calls these methods with the results of the records that it applies, and then Flush.
 
-// batch is what the event loop collects while it applies a batch of records, so that it takes the locks of shared things only once.
+// batch is what the event loop collects while it applies a batch of records, so that it takes each shared lock only
+// once.
 type batch struct {
 	dirty        []*Conn           // connections with new output
 	writes       latency.Histogram // how long the answered writes took
 	writtenBytes counters.Tally    // bytes that the clients of all servers have written
 	at           time.Duration     // when the first write was answered; 0 before that
 
-	// spent is the work that replies and events have cost the event loop since the last call of Spent, in the tree's units. The
-	// replica adds it to the cost of applying, to decide when a step has taken long enough.
+	// spent is the work that replies and events have cost the event loop since the last call of Spent, in the units of
+	// tree.Result.Cost. The replica adds it to the cost of applying, to decide when a step has taken long enough.
 	spent int
 }
 
-// time returns when the first write was answered. The replies of a batch leave together, so one reading of the clock serves for all.
+// time returns when the batch's first write was answered. The replies of a batch are sent together, so they share one
+// reading of the clock.
 func (b *batch) time(host worker.Host) time.Duration {
 	if b.at == 0 {
 		b.at = host.Now()
@@ -64,7 +66,8 @@ func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tre
 	s.markDirty(c)
 }
 
-// noteResult reports and counts the result of a client's write, and gives a refusal an error that the client can handle. c.mu is held.
+// noteResult audits and counts the result of a client's write. If the write has failed, it may replace the error by one
+// that the client's library can handle. c.mu is held.
 func (s *Service) noteResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
 	audited := txn.Format3 && c.who.ReportLateRefusal(txn, res)
 	if s.audit != nil && !audited {
@@ -88,7 +91,7 @@ func (s *Service) noteResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
 
 // Written implements replica.Sink.
 func (s *Service) Written(txn *tree.Transaction, res *tree.Result) {
-	if txn.Op == tree.OpMirror { // a copy sets Stats as it likes
+	if txn.Op == tree.OpMirror { // copying another cluster can change a znode without changing its Stat
 		s.replyCache.Clear()
 	}
 	if txn.Op != tree.OpMulti && !txn.Format3 {
@@ -104,7 +107,7 @@ func (s *Service) Written(txn *tree.Transaction, res *tree.Result) {
 	}
 }
 
-// eventCost is what delivering an event to one connection costs the event loop, in the tree's units.
+// eventCost is what delivering an event to one connection costs the event loop, in the units of tree.Result.Cost.
 const eventCost = 2
 
 // WatchEvent implements tree.EventSink.
@@ -170,8 +173,9 @@ func (s *Service) auditEnd(c *Conn, res *tree.Result) {
 	s.audit.SessionEnd(who, res.Ephemerals)
 }
 
-// findForReply returns the connection with this id, or nil. A batch usually has several writes of a connection in a row, and only the
-// first needs the directory's lock. As with the directory, the connection may have been closed by the time that the caller locks it.
+// findForReply returns the connection with this id, or nil. A batch usually has several writes of one connection in a
+// row, and only the first needs to lock the table of connections. Either way, the connection may be closed by the time
+// that the caller locks it.
 func (s *Service) findForReply(id uint64) *Conn {
 	if n := len(s.batch.dirty); n > 0 && s.batch.dirty[n-1].id == id {
 		return s.batch.dirty[n-1]

@@ -6,16 +6,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
-// outBytesMax is the limit for a client's pending output; above it the connection is closed. Only watch
-// events can reach it, and replies between two writes that have grown since their lengths were looked up.
+// outBytesMax is the limit for a client's pending output; above it the connection is closed. Only two kinds of output
+// can reach it: watch events, and replies to reads between two writes that have grown since their lengths were looked
+// up (see between_writes.go).
 const outBytesMax = 64 << 20
 
-// senders serve connections whose own goroutines wait for input. Each kind of work has its own, so that the reply to a write never
-// waits behind long replies or a replay. The order of a connection's output does not depend on them: it is fixed in Conn.out, from which
-// one goroutine at a time sends.
+// senders are the workers that produce and send output while a connection's own goroutine waits for input. Each kind of
+// work has its own senders, so that the reply to a write never waits behind long replies or replayed events. They
+// cannot reorder a connection's output: Conn.out fixes the order, and only one goroutine at a time sends from it.
 type senders struct {
 	answers *sender.Group[*Conn]  // sends the event loop's replies, and answers the requests that were queued behind them
-	turns   *sender.Sender[*Conn] // answers queued reads in their turns
+	turns   *sender.Sender[*Conn] // answers queued reads once package budget has granted them a turn
 	events  *sender.Group[*Conn]  // encodes long series of events, a buffer at a time
 }
 
@@ -57,8 +58,8 @@ func (c *Conn) answerDeferred() {
 	c.send()
 }
 
-// outputFull reports whether the client must read some replies before it gets more. Events do not count: a watcher that stays behind
-// them would never be answered. mu is held.
+// outputFull reports whether the client must read some replies before it gets more. Events do not count, or a client
+// that always lags behind its events would never get a reply. mu is held.
 func (c *Conn) outputFull() bool { return c.out.ReplyBytes() >= c.s.opt.StepBytes }
 
 // checkOutput counts the output and closes the connection of a client that does not read it. mu is held.
@@ -114,7 +115,7 @@ func (c *Conn) sendAll() {
 			break
 		}
 		if c.out.SourceIsNext() {
-			if encoded { // other clients must not wait until a thousand watchers have got a megabyte each
+			if encoded { // requeue, or other clients would wait until a thousand watchers have got a megabyte each
 				c.scheduled = true
 				c.s.senders.events.Add(c)
 				break
@@ -132,8 +133,8 @@ func (c *Conn) sendAll() {
 	}
 }
 
-// sendNext passes the next bytes to the socket, and reports whether that has accepted all. Otherwise Sent continues, unless the connection
-// was aborted.
+// sendNext passes the next bytes to the socket, and reports whether the socket has accepted all of them. If it has not,
+// either the connection was aborted, or the socket calls Sent later, which continues sending.
 func (c *Conn) sendNext() (accepted bool) {
 	b := c.out.Next()
 	if len(b) == 0 {

@@ -36,7 +36,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Loop is the connections' view of the event loop. No method waits.
+// Loop is the connections' view of the event loop. No method blocks.
 type Loop interface {
 	// Submit copies framed transactions of one connection and queues them in the order of the calls. The
 	// caller then calls Wake.
@@ -73,10 +73,12 @@ type Service struct {
 	writes    *admission.Writes
 	queues    *admission.Queues
 	unread    *output.Memory
-	renewals  *budget.Budget // turns for renewing many watches
-	drops     *budget.Budget // for dropping them, which frees the memory that renewals need, and so must not wait behind these
+	renewals  *budget.Budget // grants turns, or permits, for renewing many watches
+	// drops grants turns for dropping many watches. Dropping frees the memory that renewals need, so it must not wait
+	// behind them.
+	drops *budget.Budget
 
-	// What may refuse one:
+	// What may refuse a request:
 	large      *admission.Large
 	watchLimit *watches.Limit
 	tlsBuffers usage.TLSBuffers
@@ -97,14 +99,15 @@ type Service struct {
 
 	// refuseUntil is the time until which Open refuses every connection; see Relieve.
 	refuseUntil atomic.Int64
-	// releasedAt is when the last hold ended. The time that a request has spent in a hold does not count as overload.
+	// releasedAt is when the last hold, or wait for a new leader, ended. The time that a request has spent in a hold
+	// does not count as overload.
 	releasedAt atomic.Int64
 
 	// Only the event loop uses these:
 	batch    batch
 	reports  lease.Reports
 	expiries clientlog.Expiries
-	policy   *policy.Policy             // that the last sweep has seen
+	policy   *policy.Policy             // the users and access rules as of the last Sweep
 	warnedAt [usage.Parts]time.Duration // when each part was last logged as near its limit; 0 if it is not
 }
 

@@ -24,8 +24,8 @@ func (s *Service) Relieve() int {
 	return len(list)
 }
 
-// shedder is the worker that closes connections when clients leave too much unread, or have too many watches. The code that
-// notices this holds locks, and cannot visit other connections.
+// shedder is the worker that closes connections when clients leave too much unread, or have too many watches. It is a
+// separate worker because the code that notices the overflow holds locks, and so cannot visit other connections.
 type shedder struct {
 	s    *Service
 	wake func()
@@ -49,7 +49,8 @@ func (w *shedder) Step() worker.Next {
 	return worker.Next{State: worker.Parked}
 }
 
-// shedWatches closes the connections with the most watches until the others may keep theirs. Their sessions continue.
+// shedWatches closes the connections with the most watches until the remaining watches no longer overflow their limit.
+// The sessions of these clients continue.
 func (s *Service) shedWatches() {
 	bytes := s.Memory()[PartWatches].Bytes
 	if !s.watchLimit.Overflows(bytes) {
@@ -69,8 +70,9 @@ func (s *Service) shedWatches() {
 	}
 }
 
-// shedTLSBuffers closes idle connections whose buffers for records have grown, while these keep new sessions out. Nothing else
-// frees such a buffer. The clients reconnect, and their sessions continue.
+// shedTLSBuffers closes idle connections whose TLS record buffers have grown, for as long as these buffers push the
+// sessions over their memory limit. Nothing else frees such a buffer. The clients reconnect, and their sessions
+// continue.
 func (s *Service) shedTLSBuffers() {
 	limit := s.opt.SessionsBytesMax
 	if limit == 0 || !s.tlsBuffers.InUse() {

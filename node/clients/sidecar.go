@@ -7,9 +7,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// A balancer can carry a connection from one server to another; see package sidecar. Conn.carried is nil unless it has offered that.
+// A sidecar can move a client's connection from one server to another; see package sidecar. Conn.sidecar is nil unless
+// a sidecar has offered to do that.
 
-// noteOffer reads the bytes after a connect request.
+// noteOffer looks for a sidecar's offer in the bytes after a connect request.
 func (c *Conn) noteOffer(rest []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -23,7 +24,8 @@ func (c *Conn) noteOffer(rest []byte) {
 	})
 }
 
-// refuseContinuation answers a balancer that this server cannot continue its connection, and reports whether it did.
+// refuseContinuation refuses a sidecar's connect request if this server cannot resume the connection, and reports
+// whether it did.
 func (c *Conn) refuseContinuation() bool {
 	if c.carried == nil {
 		return false
@@ -39,7 +41,8 @@ func (c *Conn) refuseContinuation() bool {
 	return true
 }
 
-// refreshPosition keeps the balancer of a quiet connection up to date. Only the event loop calls it. mu is held.
+// refreshPosition periodically tells the sidecar of an idle connection the zxid from which another server could resume
+// it. Only the event loop calls it. mu is held.
 func (c *Conn) refreshPosition(now time.Duration) {
 	if c.carried == nil || c.stage >= flushing {
 		return
@@ -57,7 +60,8 @@ func (c *Conn) sendSoon() {
 	}
 }
 
-// ResultBytes returns the memory of the recent results. The caller holds no lock.
+// ResultBytes returns the memory of the results of recent writes, which the server keeps to resume connections. The
+// caller holds no lock.
 func (s *Service) ResultBytes() int64 {
 	s.state.RLock()
 	defer s.state.RUnlock()

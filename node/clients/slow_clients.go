@@ -26,8 +26,9 @@ func (s *Service) closeStalledSenders(now time.Duration) {
 	}
 }
 
-// relieveReplies helps the reads that wait for memory. It lets clients pass that have caught up, and closes the connections of those
-// that hold replies and read nothing.
+// relieveReplies helps the reads that wait for memory. It lowers the claims of clients that have read their earlier
+// replies, so that they are served sooner. It closes the connections of clients that hold memory with unread replies,
+// and have stopped reading.
 func (s *Service) relieveReplies(now time.Duration) {
 	memory := s.unread.Budget()
 	if !memory.Contended() {
@@ -45,8 +46,8 @@ func (s *Service) relieveReplies(now time.Duration) {
 	}
 }
 
-// shedOutput closes the connections with the most unread output until the rest is within the limit. Replies stop well
-// below it, so this is for output that cannot wait.
+// shedOutput closes the connections with the most unread output until the total is within the limit. Reads are paused
+// well below that limit, so only output that cannot wait, such as watch events, makes this necessary.
 func (s *Service) shedOutput() {
 	if !s.unread.Overflows() {
 		return

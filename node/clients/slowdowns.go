@@ -7,7 +7,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 )
 
-// Slow puts a slowdown in force, in place of one with the same name.
+// Slow puts a slowdown in force. It replaces a slowdown with the same name.
 func (s *Service) Slow(d Slowdown) error {
 	defer s.wakeSlowed()
 	return s.slowdowns.Set(d, s.host.Now())
@@ -19,10 +19,10 @@ func (s *Service) Release(name string) bool {
 	return s.slowdowns.Release(name)
 }
 
-// Slowdowns returns those in force.
+// Slowdowns returns the slowdowns in force.
 func (s *Service) Slowdowns() []Slowdown { return s.slowdowns.List(s.host.Now()) }
 
-// endSlowdowns removes those whose time is over.
+// endSlowdowns removes the slowdowns that have expired.
 func (s *Service) endSlowdowns(now time.Duration) {
 	for _, name := range s.slowdowns.Expire(now) {
 		s.opt.Log.Info().Str("target", clientlog.Escaped([]string{name})).Msg("clients are no longer slowed, because the time is over")

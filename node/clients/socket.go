@@ -1,6 +1,6 @@
 package clients
 
-// Socket sends a client's bytes and runs the connection's worker. No method waits.
+// Socket sends bytes to a client, and runs the connection's worker. No method blocks.
 type Socket interface {
 	// Send sends as much as the socket accepts now. If some of b is left, the caller passes it to SendRest.
 	Send(b []byte) (int, error)

@@ -34,8 +34,9 @@ func (s *Service) Sweep(every time.Duration) (activeSessions []uint64) {
 	return activeSessions
 }
 
-// sweepConnections closes the connections that have timed out, and returns the active global sessions. It asks for the
-// read index whose grant will confirm that the leader got this report; see package lease.
+// sweepConnections closes the connections that have timed out, and returns the active global sessions, which the caller
+// reports to the leader. It also asks for a read index, whose grant will confirm that the leader got this report; see
+// package lease.
 func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) {
 	expectsLeader := s.door.ExpectsLeader()
 	holding := s.holding()
@@ -65,11 +66,11 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 			continue
 		}
 		if holding {
-			c.active.Store(true) // for the first report after the hold
+			c.active.Store(true) // keep the activity for the first report to the next leader
 			continue
 		}
 		activeSessions = append(activeSessions, id)
-		if open { // otherwise the report may reach no leader, and this connection only waits for its last answers to leave
+		if open { // otherwise the report may reach no leader, and this connection only waits until its last replies are sent
 			c.lease.Reported(now)
 		}
 	}
@@ -79,8 +80,9 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 	return activeSessions
 }
 
-// sweepDeparted returns the global sessions that were active on connections that have ended since. Their timeouts, too, must count
-// from the last request. During a hold, they wait for the first report after it.
+// sweepDeparted returns the global sessions that were active on connections that have ended since the last sweep. Their
+// timeouts, too, must count from their last requests. While the server waits for a new leader, it keeps these sessions
+// for the first report to that leader.
 func (s *Service) sweepDeparted(now time.Duration) (activeSessions []uint64) {
 	if s.holding() {
 		return nil
@@ -93,7 +95,8 @@ func (s *Service) sweepDeparted(now time.Duration) (activeSessions []uint64) {
 	return activeSessions
 }
 
-// timedOut reports whether the connection is past its deadline, and need not stay for an answer that is on its way.
+// timedOut reports whether the connection is past its deadline, and need not stay open for a reply that is still in
+// transit.
 func (c *Conn) timedOut(now time.Duration) bool {
 	deadline := c.deadline.Load()
 	if deadline == 0 || int64(now) < deadline {
@@ -104,10 +107,11 @@ func (c *Conn) timedOut(now time.Duration) bool {
 	return !c.delivery.MustLinger(now)
 }
 
-// takeActivity reports whether the client was active since the last call, or waits for this server. It also reports its reads,
-// and its position.
+// takeActivity reports whether the client was active since the last call, or is waiting for this server. It also adds
+// the connection's reads to the shared counters, and updates its sidecar, if it has one.
 //
-// A paused connection does not read up to the end of its stream, so the system must tell whether the client is still there.
+// A paused connection does not read, and so cannot see the end of its stream. The operating system must then tell
+// whether the client is still connected.
 func (c *Conn) takeActivity(now time.Duration) bool {
 	active := c.active.Swap(false)
 	c.mu.Lock()
@@ -115,7 +119,7 @@ func (c *Conn) takeActivity(now time.Duration) bool {
 	c.stats.Report()
 	c.refreshPosition(now)
 	repliesWait := c.out.ReplyBytes() > 0 && c.out.Len() >= c.s.opt.StepBytes
-	// A balancer that carries the connection holds back a write until earlier reads are answered, and all pings behind it.
+	// A sidecar holds back a write until the earlier reads are answered, and the client's pings wait behind that write.
 	pingsMayWait := c.carried != nil && c.queue.Len() > 0
 	return active || c.flow.Alive(c.stage >= flushing, repliesWait || pingsMayWait) && !c.delivery.HungUp()
 }

@@ -34,7 +34,7 @@ func (s *syncs) take() []*Conn {
 
 // ReadIndexReached answers the syncs up to this round.
 func (s *Service) ReadIndexReached(round uint64) {
-	s.syncs.reached.Store(max(round, s.syncs.reached.Load())) // writes have passed the syncs of that round
+	s.syncs.reached.Store(max(round, s.syncs.reached.Load())) // never go back: writes were already submitted past the syncs of that round
 	s.ReadIndexConfirmed(round)
 	s.reports.Reach(round)
 	for _, c := range s.syncs.take() {

@@ -5,11 +5,14 @@ import "math"
 // defaultLongBytes is about where copying a reply takes longer than everything else that a read needs.
 const defaultLongBytes = 32 << 10
 
-// thresholds say from which size work is costly. The simulator scales them together, through Options.LongBytes.
+// thresholds say from which size work is so costly that it needs a turn, which is a permit from package budget. The
+// simulator scales them together, through Options.LongBytes.
 type thresholds struct {
-	longReply       int // bytes of a reply that needs a turn, and is shared; also the length of a turn while others wait
+	// longReply is the length from which a reply needs a turn, and is cached for other readers. It is also how many
+	// bytes a connection may encode in one turn while others wait.
+	longReply       int
 	freeReplies     int // bytes of short replies in a row that never need a turn
-	crowd           int // connections above which further short replies need one
+	crowd           int // number of connections above which short replies beyond freeReplies need a turn
 	manyWatches     int // bytes of a request, or of a connection's watches, above which changing them needs a turn
 	replayStep      int // bytes of missed events that are encoded at a time
 	narrowestWindow int // bytes of writes that a connection may always have in flight
@@ -29,8 +32,10 @@ func scaleThresholds(longBytes int) thresholds {
 // crowded reports whether the server has so many connections that their pipelines could keep the event loop from running.
 func (s *Service) crowded() bool { return s.directory.Count() > s.thresholds.crowd }
 
-// replyTurns returns how many connections may work on long replies at a time. A crowd leaves a processor free even if there are only
-// two. The links wait until all connections that were woken before them have run, and on that processor each only takes a moment to pause.
+// replyTurns returns how many connections may work on long replies at a time. With very many connections, it leaves one
+// CPU free, even if there are only two. The links to other servers run only after all connections that were woken
+// before them. On the free CPU, each of these connections gets no turn and pauses at once, so the links do not wait
+// long.
 func (s *Service) replyTurns() int {
 	switch turns := s.opt.CostlySteps; {
 	case turns == 0:
@@ -42,8 +47,8 @@ func (s *Service) replyTurns() int {
 	}
 }
 
-// watchTurns returns how many connections may change many watches at a time. Watches have one lock, so more than one would only wait
-// with the state locked.
+// watchTurns returns how many connections may change many watches at a time. All watches share one lock, so a second
+// connection would only wait for that lock while it keeps the state locked.
 func (s *Service) watchTurns() int {
 	if s.opt.CostlySteps == 0 {
 		return math.MaxInt

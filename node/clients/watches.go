@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// watchRequest answers an operation on watches, or closes the connection instead. Events that a renewal finds are sent before the reply.
+// watchRequest answers an operation on watches, or closes the connection instead. A renewal is a setWatches, with which
+// a client restores its watches after a reconnect. The events that a renewal triggers are sent before its reply.
 //
 // A client with many watches sends several setWatches. If the connection breaks between their replies, it must ask again from
 // the same zxid, so these replies do not advance its zxid (rule events-before-zxids). The state is locked, and mu is held.
@@ -43,7 +44,8 @@ func (c *Conn) watchRequest(r *pipeline.Request, header wire.ReplyHeader) (answe
 	return true
 }
 
-// catchUp answers the renewal with which a balancer continues the connection of another server, or closes the connection instead.
+// resumeWatches answers the setWatches with which a sidecar resumes a connection from another server. If the connection
+// cannot be resumed, it closes it instead.
 func (c *Conn) catchUp(r *pipeline.Request, header wire.ReplyHeader) (answered bool) {
 	if complete := c.carried.CatchUp(r.Body); !complete {
 		c.closeWhenSent()
@@ -85,8 +87,9 @@ func (e eventsTo) WatchEvent(_ tree.WatcherID, ev *tree.Event) {
 	}
 }
 
-// mayStillReply reports whether a reply can follow the present output. Until then, the client must get its events, because the zxid
-// of that reply would hide them from setWatches (rule events-before-zxids). mu is held.
+// mayStillReply reports whether the connection may still send a reply after its present output. As long as it may, the
+// client must also get its events. Otherwise that reply would advance the client's zxid past them, and its next
+// setWatches would not find them (rule events-before-zxids). mu is held.
 func (c *Conn) mayStillReply() bool {
 	if c.stage == flushing {
 		return c.queue.Writes() > 0
@@ -94,7 +97,8 @@ func (c *Conn) mayStillReply() bool {
 	return c.stage != closed
 }
 
-// dropWatches removes the watches of a connection that has ended. If they are many, that needs a turn.
+// dropWatches removes the watches of a connection that has ended. If they are many, it first waits for a turn; see
+// package budget.
 func (c *Conn) dropWatches() worker.State {
 	c.mu.Lock()
 	peak := int(c.watcher.Peak())
@@ -116,7 +120,8 @@ func (s *Service) HistoryBytes() int64 {
 	return used
 }
 
-// countDroppedEvents counts as unread output the events that only the replays of slow clients keep alive. The event loop calls it.
+// countDroppedEvents finds the events that the history has dropped, but that are still in memory because they are being
+// replayed to slow clients. It counts them as unread output. The event loop calls it.
 func (s *Service) countDroppedEvents() {
 	s.events.ForgetDropped()
 	for _, c := range s.directory.All() {

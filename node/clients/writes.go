@@ -16,9 +16,9 @@ import (
 //  1. The connection's own goroutine checks its form and the access rules (write), so that this work does not fall on the event loop.
 //     Existence, version, ACL and quota are not checked yet, because writes that are still in flight may change them.
 //  2. It takes its place in the connection's queue, since replies leave in the order of the requests. Even a refusal waits there.
-//  3. It becomes a transaction (encode): the client's own bytes, with the session, its identities and a request number. Only the
-//     text after auth: in an ACL is erased. The event loop gets all transactions of a step at once (submit), so a pipeline wakes it
-//     only once.
+//  3. It becomes a transaction (encode): the client's own bytes, with the session, its identities and a request number.
+//     The only change to these bytes is that the text after "auth:" in an ACL is erased. The event loop gets all
+//     transactions of a step at once (submit), so pipelined writes wake it only once.
 //  4. A follower forwards it. The leader adds its clock and settings (node/replica/ordering.go), because nothing local may influence
 //     the outcome. Writes that arrive before a batch is committed form the next one, so batches grow with the load, without a timer.
 //  5. The leader encodes a record once, and the same bytes go to all followers and logs (zab/broadcast.go). A server acknowledges only
@@ -58,7 +58,7 @@ func (c *Conn) write(r *pipeline.Request, body []byte) {
 	}
 	if r.Forbidden.Enforced() {
 		r.Code = wire.ErrNoAuth
-		r.Body = body // so that the queue counts the memory of the refusal
+		r.Body = body // so that the queue counts the memory of the refused write
 	}
 	if r.Code != wire.OK {
 		c.answerOrEnqueue(r)
@@ -111,14 +111,15 @@ func (c *Conn) encode(r *pipeline.Request, body []byte) {
 		}
 	}
 	if c.queue.Writes() == 0 && r.InFlight <= input.ShortBytes {
-		r.InFlight = 0 // the admission holds back no such write, so many of them could keep long writes out forever
+		r.InFlight = 0 // such a short write is never held back, so if it counted, many of them could keep long writes out forever
 	}
 	c.pending.add(&txn)
 	c.pending.writes++
 	c.pending.bytes += r.InFlight
 }
 
-// inFormat3 completes a transaction with writes of ClickHouse Keeper. A pointer would move every transaction to the heap.
+// inFormat3 completes a transaction that has operations of ClickHouse Keeper, which need data format 3. It takes txn by
+// value, because a pointer would make every transaction escape to the heap.
 func (c *Conn) inFormat3(txn tree.Transaction) tree.Transaction {
 	txn.Format3 = true
 	txn.Restrict(c.who.Guard())
@@ -143,8 +144,8 @@ type submission struct {
 	framed   []byte // transactions
 	writes   int
 	bytes    int
-	counted  int    // bytes that the admission has counted in advance
-	upgraded uint64 // a session that becomes global with them
+	counted  int    // bytes that serverMustWait has already counted as in flight
+	upgraded uint64 // the local session that these transactions make global; 0 for none
 }
 
 func (s *submission) add(txn *tree.Transaction) {
@@ -179,8 +180,8 @@ func (c *Conn) needsLaterFormat(op wire.OpCode) bool {
 	return op.IsKeeperWrite() && !c.s.state.Format3()
 }
 
-// checkMulti validates the form of a multi. Until format 3 is on, its steps are as unknown as in earlier releases. The client's own
-// server must see to that, because the leader may run such a release.
+// checkMulti validates the form of a multi. Until data format 3 is on, it refuses the steps that need this format, as
+// earlier releases do. The client's own server must check this, because the leader may run an earlier release.
 func (c *Conn) checkMulti(body []byte) (tree.MultiShape, wire.ErrorCode) {
 	shape, code := tree.CheckMulti(body)
 	if shape.Format3 && !c.s.state.Format3() {
@@ -189,8 +190,8 @@ func (c *Conn) checkMulti(body []byte) (tree.MultiShape, wire.ErrorCode) {
 	return shape, code
 }
 
-// checkReconfig validates the form of a reconfig and checks that reconfigs are enabled. That setting is about ZooKeeper's
-// operation; operators' commands always work. The leader checks the rest.
+// checkReconfig validates the form of a reconfig, and checks that reconfigs are enabled. Options.Reconfig restricts
+// only ZooKeeper's clients; zabkeeper's own commands always work for an operator. The leader checks the rest.
 func (c *Conn) checkReconfig(body []byte) wire.ErrorCode {
 	var p wire.ReconfigRequest
 	r := wire.NewReader(body)

@@ -14,7 +14,7 @@ type Queues struct {
 // NewQueues returns a limit for this many bytes.
 func NewQueues(bytesMax int) *Queues { return &Queues{bytesMax: int64(bytesMax)} }
 
-// Bytes returns the size of the long queues.
+// Bytes returns the total memory of the queues. Queues shorter than queueUnit do not count.
 func (q *Queues) Bytes() int64 { return q.bytes.Load() }
 
 // Full reports whether the queues of all connections together are beyond their limit.
@@ -23,7 +23,7 @@ func (q *Queues) Full() bool { return q.Bytes() > q.bytesMax }
 // QueueShare is one connection's part of Queues. The caller guards it with a lock.
 type QueueShare struct{ bytes int }
 
-// IsLong reports whether the connection's queue counts at all.
+// IsLong reports whether the connection's queue has at least queueUnit bytes, and so counts toward the limit.
 func (s *QueueShare) IsLong() bool { return s.bytes > 0 }
 
 // Set counts the memory of the connection's queue.

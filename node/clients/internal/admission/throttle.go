@@ -19,8 +19,8 @@ type Throttle struct {
 	// RefuseWait is how long a request may wait before it is handled. After that it gets an error and is not
 	// executed. 0 for no limit.
 	RefuseWait time.Duration
-	// Requests of more than LargeThreshold bytes are large. LargeBytesMax limits the bytes of all large
-	// requests together. 0 for no limit. Those of more than FrameBytesMax, which only some clients may send, always are.
+	// Requests of more than LargeThreshold bytes are large. So are all requests of more than FrameBytesMax, which only
+	// some clients may send. LargeBytesMax limits the bytes of all large requests together; 0 for no limit.
 	LargeThreshold int
 	LargeBytesMax  int
 }
@@ -42,10 +42,11 @@ func NewLarge(t Throttle, frameBytesMax int) *Large {
 	return &Large{threshold: min(cmp.Or(t.LargeThreshold, frameBytesMax), frameBytesMax), bytesMax: int64(t.LargeBytesMax)}
 }
 
-// IsLarge reports whether a request of n bytes counts.
+// IsLarge reports whether a request of n bytes counts toward the limit.
 func (l *Large) IsLarge(n int) bool { return n > l.threshold }
 
-// Reserve counts a request of n bytes in share, unless it is small or counted already. At the limit, it reports that the client is refused.
+// Reserve counts a request of n bytes toward the limit, and stores n in *share for Release. It does nothing if the
+// request is small, or is already counted. If the request does not fit, it logs the refusal and returns false.
 func (l *Large) Reserve(share *int, n int, who *identity.Client) (fits bool) {
 	if !l.IsLarge(n) || *share > 0 {
 		return true
@@ -72,5 +73,5 @@ func (l *Large) Release(share *int) {
 	}
 }
 
-// Bytes returns what is reserved.
+// Bytes returns the reserved bytes.
 func (l *Large) Bytes() int64 { return l.bytes.Load() }

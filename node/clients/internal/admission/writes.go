@@ -1,8 +1,8 @@
 // Package admission limits the memory of the requests that a server has received from all its clients, and not answered yet: writes in
 // flight, requests that wait in queues, and large requests.
 //
-// Contract. At the first two limits the server stops reading, so further bytes wait in the client,
-// and short requests pass (design note "Memory is counted or given back"). Only the limits of
+// Contract. At the limits for writes and for queues, the server stops reading from a connection, so further bytes wait
+// in the client, while short requests still pass (design note "Memory is counted or given back"). Only the limits of
 // Throttle, which ZooKeeper has too, refuse anything. All methods may be called with any lock held.
 package admission
 
@@ -11,8 +11,9 @@ import (
 	"sync/atomic"
 )
 
-// Writes limits the writes in flight of all clients of this server. At the limit, connections that already
-// have writes in flight are not read from. At the limit for bytes, long writes wait too. No request is refused.
+// Writes limits the writes in flight of all clients of this server. At the limit, the server stops reading from
+// connections that already have writes in flight. At the limit for bytes, long writes of other connections wait too. No
+// request is refused.
 type Writes struct {
 	writesMax int
 	bytesMax  int
@@ -40,7 +41,7 @@ func NewWrites(writesMax, bytesMax, throttle int) *Writes {
 // OverLimit reports whether the writes have too many bytes. It takes no lock.
 func (a *Writes) OverLimit() bool { return a.overLimit.Load() }
 
-// InFlight returns what is counted.
+// InFlight returns the number and the bytes of the writes in flight.
 func (a *Writes) InFlight() (writes, bytes int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -90,10 +91,11 @@ func (a *Writes) full() bool {
 
 func (a *Writes) throttled() bool { return a.throttle > 0 && a.writes > a.throttle }
 
-// Admits reports whether a connection may send more requests. If not, the connection is woken when it should
-// ask again. writing is set if it has writes in flight. If it begins with a long write, longBytes is the size of that write.
-// These bytes count from now on, or all connections that are woken together could pass before the first of them has
-// submitted its write.
+// Admits reports whether a connection may submit more requests. If not, w is woken when it should ask again. writing is
+// set if the connection has writes in flight.
+//
+// If the connection's next request is a long write, longBytes is its size. Admits counts these bytes at once. Otherwise
+// all connections that are woken together could pass before the first of them has submitted its write.
 func (a *Writes) Admits(w Waiter, writing bool, longBytes int) (ok, throttled bool) {
 	long := longBytes > 0
 	if !writing && !long && a.throttle == 0 {

@@ -46,7 +46,7 @@ type Trail struct {
 	wallMs func() int64
 }
 
-// New returns a trail that calls write, or nil if that is nil.
+// New returns a trail that calls write for each entry. It returns nil if write is nil.
 func New(write func(*Audited), wallMs func() int64) *Trail {
 	if write == nil {
 		return nil

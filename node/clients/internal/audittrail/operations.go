@@ -29,14 +29,15 @@ func (t *Trail) Write(who Actor, txn *tree.Transaction, res *tree.Result) {
 			return
 		}
 	}
-	// There is no single znode to name. A write that the leader has refused has lost its path on the way.
+	// There is no single znode to name: either a multi has failed, or the leader has refused the write and dropped its
+	// body.
 	e.Operation = txn.Op.AuditName()
 	if e.Operation != "" {
 		t.write(e)
 	}
 }
 
-// step records what a step has changed, with the client and the result in e.
+// step writes the entry for one operation of a transaction. The caller has set the client and the result in e.
 func (t *Trail) step(e *Audited, step *tree.Step, res *tree.OpResult) {
 	if res.Skipped {
 		return

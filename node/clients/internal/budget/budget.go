@@ -16,7 +16,7 @@ const (
 	Reserve
 )
 
-// reserveDivisor says which part of the free reserve one claim may take.
+// reserveDivisor limits one claim to this fraction of the free reserve.
 const reserveDivisor = 4
 
 // Limits are the limits of a budget.
@@ -27,7 +27,7 @@ type Limits struct {
 	Claims func() int
 }
 
-// laneCount is enough for a lane for each power of two up to 2 GiB.
+// laneCount is the number of queues, or lanes, of waiting claims: one for each power of two up to 2 GiB.
 const laneCount = 32
 
 // Budget grants claims.
@@ -59,7 +59,8 @@ type Claim struct {
 	granted atomic.Bool
 }
 
-// Claim queues a claim. wake is called when that is granted, perhaps before Claim returns, and must take no lock of a connection.
+// Claim queues a claim for this many bytes. wake is called when the claim is granted, perhaps before Claim returns, and
+// must take no lock of a connection.
 func (b *Budget) Claim(bytes int, wake func()) *Claim {
 	c := &Claim{budget: b, bytes: int64(bytes), wake: wake}
 	b.change(func() {
@@ -99,7 +100,8 @@ func (c *Claim) Release() {
 	})
 }
 
-// Charge counts memory that outlives its claim, or that had none. A negative number returns it.
+// Charge counts memory that stays in use after its claim is released, or that never had a claim. A negative number
+// frees it again.
 func (b *Budget) Charge(pool Pool, bytes int64) {
 	b.change(func() { b.used[pool] += bytes })
 }
@@ -124,7 +126,7 @@ func (b *Budget) Idle() bool {
 	return b.granted == 0 && b.waiting == 0 && b.used == [2]int64{}
 }
 
-// change calls do with the lock held, and then grants what has become possible.
+// change calls do with the lock held, and then grants the waiting claims that now fit.
 func (b *Budget) change(do func()) {
 	b.mu.Lock()
 	do()
@@ -169,7 +171,8 @@ func (b *Budget) next() *Claim {
 	return nil
 }
 
-// mainHasSpace reports whether the main pool can take a claim. One of any size fits into a pool that is half empty. mu is held.
+// mainHasSpace reports whether the main pool can take a claim. A claim of any size fits if the pool is at least half
+// empty. mu is held.
 func (b *Budget) mainHasSpace(c *Claim) bool {
 	limit := b.limits.MainBytes
 	return limit == 0 || b.used[Main]+min(c.bytes, limit/2) <= limit

@@ -2,14 +2,15 @@ package budget
 
 import "math"
 
-// Turns holds the claims of a worker whose costly work takes one step at a time. A granted claim is a turn. It is good for one step,
-// and a worker keeps its place in a queue only while each step asks again. So no turn is held while its worker waits for something else.
+// Turns holds the claims of a worker that does its costly work one step at a time. A granted claim is called a turn,
+// and is valid for one step. The worker keeps its place in a budget's queue only if it calls Await in every step. So a
+// worker never holds a turn while it waits for something else.
 type Turns struct {
 	wake    func()
 	current *Claim // the turn of this step; usually nil
 	next    *Claim // what the worker waits for; usually nil
 	asked   bool   // this step has called Await
-	spent   int    // the bytes that it has produced
+	spent   int    // the bytes that the current turn has produced
 }
 
 // NewTurns returns the turns of a worker. wake is as for Budget.Claim.
@@ -46,8 +47,9 @@ func (t *Turns) Await(b *Budget, bytes int) *Claim {
 // Waiting reports whether the worker has asked for a turn, and will be woken for it.
 func (t *Turns) Waiting() bool { return t.next != nil }
 
-// Allowance returns how many bytes the next piece of work may take in the current turn; 0 if the turn is over. While others wait, it
-// is over after a quantum, so that a thousand clients can have theirs before one of them gives up.
+// Allowance returns how many bytes the next piece of work may take in the current turn; 0 if the turn is over. While
+// other workers wait, a turn ends after quantum bytes, so that even a thousand waiting clients are all served before
+// any of them times out.
 func (t *Turns) Allowance(quantum int) int {
 	c := t.current
 	if t.spent >= quantum && c.budget.Contended() {

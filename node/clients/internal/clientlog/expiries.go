@@ -23,7 +23,7 @@ const (
 	burstExamples      = 5
 )
 
-// Expiries says which sessions have expired. Only the event loop uses it.
+// Expiries logs the sessions that have expired. Only the event loop uses it.
 type Expiries struct {
 	began time.Duration // when the current period began
 	lines int           // how many expiries got a line in it

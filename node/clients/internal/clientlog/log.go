@@ -12,10 +12,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/counters"
 )
 
-// Interval is how often each line is logged.
+// Interval is the shortest time between two identical lines in the log.
 const Interval = time.Minute
 
-// Log counts refusals, and collects their lines.
+// Log counts refusals, and queues their log lines.
 type Log struct {
 	logger   *zerolog.Logger
 	counters *counters.Counters
@@ -47,7 +47,7 @@ type Details struct {
 	code diagnosis.Code
 }
 
-// Count counts a refusal that is not worth a line.
+// Count counts a refusal without logging it.
 func (l *Log) Count(r *Refusal) {
 	if r.metric.Of != nil {
 		r.metric.Of(l.counters).Add(1)
@@ -85,14 +85,15 @@ func (l *Log) Refuse(r *Refusal, client string, d Details) {
 	})
 }
 
-// Notice is a line that is logged once a minute for each client's identities, and not once for all clients. An operator who introduces
-// rules or changes a password needs the list of all that are affected.
+// Notice is a line that is logged once a minute for each set of identities, whereas a Refusal is logged once a minute
+// for all clients together. An operator who introduces access rules or changes a password needs to see every client
+// that is affected.
 type Notice struct {
 	Message string
 	Who     string // the client's identities
 	Rule    string // the path of an access rule; "" for none
 	Needs   string // "read" or "write": the rule's list that would admit the client; or "admin rights"
-	Command string // a word or an admin command that needs those
+	Command string // the four-letter word or admin command that needs admin rights
 }
 
 // Request is the first request that has caused a notice.
@@ -100,7 +101,7 @@ type Request struct {
 	Client, Operation, Path string
 }
 
-// Notify reports whether the notice will be logged.
+// Notify queues a notice unless it was logged recently or too many were, and reports whether it did.
 func (l *Log) Notify(n Notice, first Request) (logged bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

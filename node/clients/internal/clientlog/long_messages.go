@@ -20,13 +20,14 @@ type LongMessage struct {
 	at   time.Duration
 }
 
-// longMessagesKept is how many of the latest long messages are kept, each for another znode.
+// longMessagesKept is how many of the latest long messages are kept, at most one for each znode.
 const longMessagesKept = 3
 
-// PathOf returns the znode of a message, which not every client may see.
+// PathOf returns the path of a message's znode. The field is unexported because not every client may see it.
 func PathOf(m *LongMessage) string { return m.path }
 
-// RefuseLong is Refuse for a long "request" or "reply". It keeps the message if that names a znode.
+// RefuseLong is Refuse for a long message, whose kind is "request" or "reply". If d has a path, it also keeps the
+// message for LongMessages.
 func (l *Log) RefuseLong(kind string, r *Refusal, client string, d Details) {
 	if d.Path == "" {
 		l.Refuse(r, client, d)
@@ -42,7 +43,7 @@ func (l *Log) RefuseLong(kind string, r *Refusal, client string, d Details) {
 	l.longMessages = append(l.longMessages[max(0, len(l.longMessages)+1-longMessagesKept):], m)
 }
 
-// LongMessages returns the latest long messages within a time before now.
+// LongMessages returns the latest long messages that are no older than within.
 func (l *Log) LongMessages(within time.Duration) []LongMessage {
 	since := l.now() - within
 	l.mu.Lock()

@@ -14,11 +14,12 @@ func PrintablePath(path string) string {
 	if len(path) > printedPathBytesMax {
 		path = path[:printedPathBytesMax] + "…"
 	}
-	quoted := strconv.Quote(strings.ToValidUTF8(path, "")) // so that no character of a client reorders the line
+	quoted := strconv.Quote(strings.ToValidUTF8(path, "")) // so that a client cannot reorder the line with control characters
 	return quoted[1 : len(quoted)-1]
 }
 
-// Escaped lists texts of a client, shortened and with an escape sequence for every character that is not printable.
+// Escaped joins the first few of these strings, which come from a client, for a log line. It shortens each one, and
+// escapes every character that is not printable.
 func Escaped(texts []string) string {
 	var list []string
 	for _, text := range texts[:min(len(texts), burstExamples)] {

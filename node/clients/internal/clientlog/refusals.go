@@ -6,7 +6,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 )
 
-// Refusal is a reason to refuse, disconnect or warn of a client.
+// Refusal is a reason to refuse or disconnect a client, or to log a warning about it.
 type Refusal struct {
 	message string          // a %s stands for Details.Subject
 	metric  counters.Metric // counts all refusals of this kind; may be empty

@@ -14,7 +14,7 @@ const linesMax = 1000
 type throttle struct {
 	loggedAt map[Notice]time.Duration
 	due      []func(*zerolog.Event)
-	omitted  bool          // a line has found no space
+	omitted  bool          // a line was dropped because of linesMax
 	purgedAt time.Duration // when the old entries of loggedAt were last removed
 }
 
@@ -36,7 +36,7 @@ func (t *throttle) add(line Notice, now time.Duration, write func(*zerolog.Event
 	return true
 }
 
-// take returns the queued lines. Once in an Interval, it also reports whether any has found no space.
+// take returns the queued lines. Once in an Interval, it also reports whether a line was dropped because of linesMax.
 func (t *throttle) take(now time.Duration) (due []func(*zerolog.Event), omitted bool) {
 	due, t.due = t.due, nil
 	if now-t.purgedAt < Interval {

@@ -1,7 +1,7 @@
 // Package conntable finds a server's connections by number and by session, and limits how many there are.
 //
-// Contract. Lists have the connections in order of creation, because a walk over a map would make the simulator's runs differ. The
-// directory's lock may be taken while any other is held.
+// Contract. Lists have the connections in order of creation, because iterating over a map would make the simulator's
+// runs differ. The table's lock may be taken while any other is held.
 package conntable
 
 import (
@@ -25,9 +25,9 @@ type Directory[C comparable] struct {
 	byID      map[uint64]*entry[C]
 	bySession map[uint64]C   // global sessions attached to this server
 	byHost    map[string]int // how many connections each address has
-	order     []*entry[C]    // an entry that is removed leaves nil, until more than half are nil
+	order     []*entry[C]    // a removed entry leaves nil; the slice is compacted when more than half are nil
 
-	// departed are the sessions whose connections have ended with activity that no sweep has seen.
+	// departed are the sessions whose connections have ended before their last activity was reported to the leader.
 	departed []uint64
 }
 
@@ -41,10 +41,10 @@ type entry[C any] struct {
 // counts from the previous report.
 const departedMax = 100_000
 
-// New returns an empty directory with limits for each address and for all; 0 for none.
+// New returns an empty table, with limits for the connections of each address and for all connections; 0 for none.
 //
-// The first number is one of 2^47. So a transaction that an earlier run of this server has submitted is not taken for the request of a
-// new connection.
+// Connection numbers begin at a random one of 2^47 values. So a transaction that an earlier run of this server has
+// submitted is not mistaken for the request of a new connection.
 func New[C comparable](host worker.Host, machine *serving.Machine, perHostMax, totalMax int) *Directory[C] {
 	var b [8]byte
 	host.Random(b[:])
@@ -63,7 +63,8 @@ type Limit struct {
 	Setting     string
 }
 
-// Add adds a connection from an address, unless it returns a limit. It first passes the new number to prepare.
+// Add adds a connection from the address host, and returns nil. Before the connection becomes visible, Add passes its
+// new number to prepare. If a limit is reached, Add returns that limit instead.
 func (d *Directory[C]) Add(c C, host string, prepare func(id uint64)) *Limit {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -85,7 +86,8 @@ func (d *Directory[C]) Add(c C, host string, prepare func(id uint64)) *Limit {
 	return nil
 }
 
-// Remove removes a connection. session is 0 if it had none, and active is set if no sweep has seen its last request.
+// Remove removes a connection. session is 0 if it had none. active is set if its last request has not been reported as
+// activity of the session yet.
 func (d *Directory[C]) Remove(id, session uint64, active bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -134,7 +136,8 @@ func (d *Directory[C]) Find(id uint64) (c C) {
 	return c
 }
 
-// Attach stores which connection has a session now, nil if it is on another server, and returns the previous one.
+// Attach records that a session now belongs to c, and returns the session's previous connection. c is nil if the
+// session is no longer on this server.
 func (d *Directory[C]) Attach(session uint64, c C) (old C) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -161,7 +164,7 @@ func (d *Directory[C]) All() []C {
 	return list
 }
 
-// Count returns their number. It takes no lock.
+// Count returns the number of connections. It takes no lock.
 func (d *Directory[C]) Count() int { return int(d.size.Load()) }
 
 // NewestOfLargestHosts returns the newest connections of the addresses that have the most, up to a tenth of all.

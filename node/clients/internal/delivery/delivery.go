@@ -1,7 +1,8 @@
-// Package delivery tracks the answers to a connection's writes on their way to the client. A server that stops must not destroy
-// one, because the client could not tell whether its write was carried out (rule drain-leaves-no-doubt).
+// Package delivery tracks the replies to a connection's writes on their way to the client. A server that stops must not
+// destroy such a reply, because the client could not tell whether its write was executed (rule drain-leaves-no-doubt).
 //
-// Contract. The caller guards a Tracker with the lock of its output. HungUp and NoteInputDropped need none.
+// Contract. The caller guards a Tracker with the same lock as the connection's output. HungUp and NoteInputDropped need
+// no lock.
 package delivery
 
 import (
@@ -22,7 +23,8 @@ const (
 	checkEvery = time.Second
 	// LingerTimeout is how long the input of a closed connection is still read.
 	LingerTimeout = time.Second
-	// lingerMax is the limit for that while the answer to a write may still be on its way. It is longer than any drain.
+	// lingerMax is how long the input is read at most while the reply to a write may still be in transit. It is longer
+	// than any drain.
 	lingerMax = 10 * time.Second
 )
 
@@ -31,20 +33,20 @@ type Tracker struct {
 	out    *output.Output
 	socket Inspector // nil if the socket cannot tell
 
-	// answered is set by the first answer to a write, and stays set: the protocol never tells the server that the
-	// client has read an answer.
+	// answered is set by the first reply to a write, and stays set: the protocol never tells the server that the client
+	// has read a reply.
 	answered bool
 
-	// inTransit is set by every answer to a write, and cleared once the system reports that the client's machine has
-	// received all output. Later output that does not arrive, such as watch events or the end of a TLS stream, leaves
-	// no write in doubt.
+	// inTransit is set by every reply to a write, and cleared once the operating system reports that the client's
+	// machine has received all output. If later output does not arrive, such as watch events or the end of a TLS
+	// stream, that leaves no write in doubt.
 	inTransit bool
 
 	// checkAt is the earliest time at which input from the client makes the connection ask the system. Every write
 	// postpones it, so a client that keeps writing causes no system call.
 	checkAt time.Duration
 
-	// lost is set if the connection was aborted with writes in flight, or during a drain with an answer in transit.
+	// lost is set if the connection was aborted with writes in flight, or during a drain with a reply in transit.
 	lost bool
 
 	// closedAt is when the sending side was closed after the last reply; 0 before that, and after an abort.
@@ -74,15 +76,15 @@ func (t *Tracker) InSocket() int {
 
 func (t *Tracker) allArrived() bool { return t.out.Len()+t.InSocket() == 0 }
 
-// NoteAnswer records the answer to a write that was received at this time.
+// NoteReply records that the output has the reply to a write. received is when the write arrived.
 func (t *Tracker) NoteAnswer(received time.Duration) {
 	t.answered = true
 	t.inTransit = true
 	t.checkAt = received + checkEvery
 }
 
-// NoteInput checks whether the answers have arrived, because the client has sent something at this time. That is the best moment: its
-// packet also acknowledges what it has received.
+// NoteInput records that the client has sent something at this time, and checks whether the replies have reached it.
+// That is the best moment to check, because the client's TCP packet also acknowledges what it has received.
 func (t *Tracker) NoteInput(at time.Duration) {
 	if t.inTransit && at >= t.checkAt {
 		t.checkAt = at + checkEvery
@@ -105,7 +107,7 @@ func (t *Tracker) NoteClose(now time.Duration) {
 	t.closedAt = now
 }
 
-// NoteAbort must be called before the output is dropped. writes is the number of those in flight.
+// NoteAbort must be called before the output is dropped. writes is the number of the connection's writes in flight.
 func (t *Tracker) NoteAbort(writes int, serverStops bool) {
 	losesAnswers := serverStops && t.inTransit && !t.HungUp() && !t.allArrived()
 	if writes > 0 || losesAnswers {
@@ -114,10 +116,11 @@ func (t *Tracker) NoteAbort(writes int, serverStops bool) {
 	t.closedAt = 0
 }
 
-// Lost reports whether an abort has left the client without the answer to a write.
+// Lost reports whether an abort has left the client without the reply to a write.
 func (t *Tracker) Lost() bool { return t.lost }
 
-// MustLinger reports whether closing the socket of a connection that has sent everything could still destroy the answer to a write.
+// MustLinger reports whether the socket must stay open although everything was sent, because closing it could still
+// destroy the reply to a write.
 func (t *Tracker) MustLinger(now time.Duration) bool {
 	if !t.answered {
 		return false

@@ -1,9 +1,9 @@
 // Package dialect shapes requests and replies for the library at the other end. ZooKeeper's clients, ClickHouse and zabkeeper's own
 // client differ in how long their messages may be, in the errors that they survive, and in the list of members that they need.
 //
-// Contract. A client that has shown no extension gets only what ZooKeeper would send
-// (design note "Refusals suit the client libraries"). The caller guards a Client with the lock of
-// its identity.
+// Contract. A client that has used no extension of the protocol gets only what ZooKeeper would send
+// (design note "Refusals suit the client libraries"). The caller guards a Client with the same lock as the connection's
+// identity.Client.
 package dialect
 
 import (
@@ -26,7 +26,7 @@ type Settings struct {
 type Client struct {
 	settings      *Settings
 	who           *identity.Client
-	reader        *tree.Reader // that of who, in which the tree notes the kind of library
+	reader        *tree.Reader // who.Reader(), in which the tree notes the kind of library
 	frameBytesMax int
 }
 

@@ -10,12 +10,12 @@ import (
 // ConfigPath is the znode with the members. Not all clients get the same data from it.
 const ConfigPath = "/zookeeper/config"
 
-// callsServerZero reports whether the client knows the server wire.NumberOfZero as 0. Our own commands use its number
-// here.
+// callsServerZero reports whether the client knows the server wire.NumberOfZero by the number 0. zabkeeper's own
+// commands always use wire.NumberOfZero.
 func (c *Client) callsServerZero() bool { return c.settings.ServerZero && !c.who.IsCommand() }
 
-// memberList returns the text of /zookeeper/config as this client gets it. zabkeeper's commands and Go programs of all releases
-// find the servers by the stored addresses.
+// memberList returns the text of /zookeeper/config as this client gets it. zabkeeper's commands and its Go client get
+// the stored addresses unchanged, because all their releases find the servers by these addresses.
 func (c *Client) memberList(stored []byte) []byte {
 	text := stored
 	if !c.who.IsCommand() && !c.reader.Native {
@@ -29,7 +29,8 @@ func (c *Client) memberList(stored []byte) []byte {
 	return text
 }
 
-// ShowMemberList changes a reply that has the data and the stat of /zookeeper/config.
+// ShowMemberList rewrites a reply that has the data and the stat of /zookeeper/config, so that it has the member list
+// for this client.
 func (c *Client) ShowMemberList(reply output.Reply) {
 	config := c.shownConfig(reply.Body())
 	reply.Clear()
@@ -53,7 +54,8 @@ func (c *Client) shownConfig(body []byte) (config wire.DataResponse) {
 	return config
 }
 
-// ShowMemberListTo changes the reply to a read of /zookeeper/config. That to exists must agree with that to getData. The state is locked.
+// ShowMemberListTo rewrites the reply to a read of /zookeeper/config for this client. It also rewrites the reply to
+// exists, whose stat must match the one that getData returns. The state is locked.
 func (c *Client) ShowMemberListTo(op wire.OpCode, request []byte, reply output.Reply, t *tree.Tree) {
 	if op == wire.OpGetData {
 		c.ShowMemberList(reply)
@@ -69,7 +71,8 @@ func (c *Client) ShowMemberListTo(op wire.OpCode, request []byte, reply output.R
 	}
 }
 
-// TranslateReconfig returns a reconfig with the numbers that the servers use.
+// TranslateReconfig returns the body of a reconfig request, with server 0 renamed to the number that the servers use
+// for it.
 func (c *Client) TranslateReconfig(body []byte) []byte {
 	var p wire.ReconfigRequest
 	r := wire.NewReader(body)

@@ -9,23 +9,23 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// ErrNoAnswer is a result that makes the server close the connection instead of answering. Libraries retry after that, and their
-// recipes start again, but they take every error as final.
+// ErrNoReply is a result that makes the server close the connection instead of replying. After a lost connection,
+// client libraries retry and their recipes start again, whereas they treat every error code as final.
 const ErrNoAnswer = wire.ErrConnectionLoss
 
 // MemoryLimitCode returns the error for a request that a memory limit refuses.
 func (c *Client) MemoryLimitCode() wire.ErrorCode {
 	if c.reader.ReplyBytesMax == 0 {
-		return wire.ErrMarshalling // ZooKeeper's clients before 3.7 fail with an internal error at the other code
+		return wire.ErrMarshalling // ZooKeeper's clients before 3.7 fail with an internal error on ErrQuotaExceeded
 	}
 	return wire.ErrQuotaExceeded
 }
 
-// ExplainFailure reports a write that has failed because of a limit, and gives the result an error that the client can handle. It
-// returns true if the client must reconnect once the tree has space again. The state is locked.
+// ExplainFailure logs a write that has failed because of a limit, and gives the result an error that the client can
+// handle. It returns true if the client must reconnect once the tree has space again. The state is locked.
 func (c *Client) ExplainFailure(txn *tree.Transaction, res *tree.Result, t *tree.Tree) (reconnectLater bool) {
 	if res.Err == wire.ErrNoAuth && identity.ManagesMembers(txn.Op, txn.Body) {
-		_ = c.who.Require(auth.Manage) // logs why the client is no operator, so that the ACL had to decide
+		_ = c.who.Require(auth.Manage) // only to log why the client is not an operator, which left the decision to the ACL
 	}
 	if why, refused := txn.Refused(); refused && res.Err == wire.ErrMarshalling {
 		c.explainLeader(why, res)

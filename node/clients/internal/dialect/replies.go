@@ -64,7 +64,7 @@ func (c *Client) LimitReadReply(r *pipeline.Request, reply output.Reply) (refuse
 	return true
 }
 
-// refuseReply replaces the reply by an error, and reports it.
+// refuseReply replaces the reply by an error, and logs the refusal.
 func (c *Client) refuseReply(r *pipeline.Request, reply output.Reply, limit int, code wire.ErrorCode) {
 	size := reply.PayloadBytes()
 	c.Fail(reply, code)
@@ -72,9 +72,12 @@ func (c *Client) refuseReply(r *pipeline.Request, reply output.Reply, limit int,
 		clientlog.Details{Subject: r.Op.String(), Path: string(pipeline.PathOf(r.Op, r.Body)), Size: int64(size), Limit: int64(limit)})
 }
 
-// RefuseLongRead reports a read that has exceeded its budget. A client that has combined several reads loses its connection, as
-// it does with ZooKeeper when the reply exceeds its own limit: Pulsar then repeats them one at a time, but takes an error as final.
-// zabkeeper's own client and ClickHouse get the error.
+// RefuseLongRead logs a read whose result exceeds the client's limit, and reports whether the connection must be
+// closed.
+//
+// It must be closed for a multiRead with several reads, which is also what happens with ZooKeeper when a reply exceeds
+// the client's own limit. Pulsar then repeats the reads one at a time, whereas it treats an error as final. zabkeeper's
+// own client and ClickHouse always get the error.
 func (c *Client) RefuseLongRead(op wire.OpCode, body, path []byte) (disconnect bool) {
 	limit := int64(c.reader.BytesMax())
 	if op == wire.OpMultiRead && !c.reader.Native && !c.reader.Keeper && hasSeveralReads(body) {
@@ -93,10 +96,10 @@ func hasSeveralReads(multiRead []byte) bool {
 	return more
 }
 
-// NoteReply warns of a reply that is, or will soon be, too long for a client with the same limit as the server. A multiRead
-// is long because of its client's batch, not because of one znode.
+// NoteReply warns of a reply that is, or will soon be, too long for a client with the same limit as the server. It does
+// not warn of a multiRead, which is long because of the client's batching, and not because of one znode.
 func (c *Client) NoteReply(op wire.OpCode, path []byte, size int) {
-	if size > c.settings.FrameBytesMax/2 { // small enough to be inlined
+	if size > c.settings.FrameBytesMax/2 { // the rest is in noteLongReply, so that this function is inlined
 		c.noteLongReply(op, path, size)
 	}
 }

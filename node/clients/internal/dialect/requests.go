@@ -32,8 +32,8 @@ func (c *Client) NoteLibrary() {
 	}
 }
 
-// NextRequest is Buffer.Frame with the limit for the request's operation. Only the goroutine that steps the connection calls it, and
-// needs no lock.
+// NextRequest is input.Buffer.Frame with the size limit for the request's operation. Only the goroutine that steps the
+// connection calls it, and needs no lock.
 func (c *Client) NextRequest(in *input.Buffer) (payload []byte, ok bool) {
 	if payload, ok = in.Frame(c.settings.FrameBytesMax); ok {
 		return payload, true
@@ -57,7 +57,8 @@ func (c *Client) requestLimit(op wire.OpCode) int {
 	return c.frameBytesMax
 }
 
-// RefuseFrame reports a frame that is too long or has no valid length. In a session, its first bytes usually have the path.
+// RefuseFrame logs a frame that is too long or has no valid length. b has the frame's first bytes, which usually
+// include the path if the client is in a session.
 func (c *Client) RefuseFrame(b []byte, inSession bool) {
 	const tlsHandshake, tlsMajorVersion = 0x16, 3
 	if !inSession && b[0] == tlsHandshake && b[1] == tlsMajorVersion {
@@ -78,8 +79,8 @@ func (c *Client) nearsFrameLimit(bytes int) bool {
 	return bytes > c.settings.FrameBytesMax/4*3 && !c.reader.Keeper
 }
 
-// NoteWrite warns of a write that will soon be refused if it grows. zabkeeper's own commands fill their multis on purpose,
-// and so does a live migration with the batches that it copies (OpMirror).
+// NoteWrite warns of a write that is close to the size limit. It ignores writes that are long on purpose: the multis of
+// zabkeeper's own commands, and the batches that a live migration copies (OpMirror).
 func (c *Client) NoteWrite(op wire.OpCode, body []byte) {
 	size := wire.RequestHeaderBytes + len(body)
 	if !c.nearsFrameLimit(size) || op == wire.OpMirror || op == wire.OpMulti && c.reader.Native {

@@ -5,7 +5,8 @@
 //
 //   - A client gets only the events that it may see, live or replayed, in the order of their transactions.
 //   - Batches and replays are encoded only when the socket is writable, so the event loop does little for each watcher.
-//   - The caller guards a Feed with the lock of its output. Only the event loop calls the methods of Hub.
+//   - The caller guards a Feed with the same lock as the connection's output. Only the event loop calls the methods of
+//     Hub.
 package events
 
 import (
@@ -24,7 +25,8 @@ type Hub struct {
 	replayToAll bool // clients get missed events even if they do not ask for them
 	replayStep  int  // bytes of missed events that are encoded at a time
 
-	dropped map[uint32]*output.Shared // the parts of the history that only replays keep alive
+	// dropped has the parts that the history of events has dropped, but that are still being replayed to clients.
+	dropped map[uint32]*output.Shared
 
 	// While the event loop applies a batch of records:
 	event       *tree.Event // the latest event
@@ -55,7 +57,8 @@ func (h *Hub) flushEvent() {
 	}
 }
 
-// CountBatch must be called before a feed gets events of a batch. It returns how many events it has counted.
+// CountBatch adds a batch to the metrics, once, and must be called before any feed gets events of it. It returns how
+// many events it has counted.
 func (h *Hub) CountBatch(batch *tree.EventBatch) (counted int) {
 	if h.batch == batch {
 		return 0
@@ -76,7 +79,7 @@ func (h *Hub) Flush() {
 	h.batchMemory = nil
 }
 
-// Feed is the events of one connection.
+// Feed adds watch events to the output of one connection.
 type Feed struct {
 	hub   *Hub
 	out   *output.Output
@@ -98,7 +101,8 @@ func (f *Feed) Add(ev *tree.Event) {
 	}
 }
 
-// fewEventBytes is the length up to which a connection copies its events at once, and does not keep the whole batch alive.
+// fewEventBytes is the length up to which a connection copies its events out of a batch at once, instead of keeping the
+// whole batch in memory until they are sent.
 const fewEventBytes = 1 << 10
 
 // AddBatch adds the connection's events of the batch that the hub has last counted.
@@ -118,7 +122,7 @@ func (f *Feed) AddBatch(events *tree.Events) {
 type heldEvents struct {
 	*tree.Events
 	feed *Feed
-	ids  tree.Identities // that the client had when the events happened
+	ids  tree.Identities // the client's identities when the events happened
 }
 
 func (h *heldEvents) Next(empty []byte) ([]byte, bool) {

@@ -25,7 +25,8 @@ type Replay struct {
 	exact   bool // the client wants all events or none, and the reply tells it which
 }
 
-// ReplayRequest returns which events a request asks for, by itself or through the server's settings.
+// ReplayRequest decodes a setWatches, and reports whether its client gets missed events: either because the request
+// asks for them, or because the server replays them to all clients.
 func (f *Feed) ReplayRequest(op wire.OpCode, body []byte, timeoutMs int32) (req Replay, asks bool) {
 	r := wire.NewReader(body)
 	switch {
@@ -42,8 +43,8 @@ func (f *Feed) ReplayRequest(op wire.OpCode, body []byte, timeoutMs int32) (req 
 	since, asked := watchreplay.Decode(r.Rest())
 	req.exact = asked && op == wire.OpSetWatches2
 	if !req.exact {
-		// Such a client's zxid is that of its last reply, which may be days old. It has certainly got the events from before
-		// its connection broke.
+		// A client that does not ask for a replay sends the zxid of its last reply, which may be days old. It has
+		// certainly got the events from before its connection broke, so limit the age of the replayed events.
 		since = req.watches.RelativeZxid
 		req.absence.AgeMsMax = 2 * int64(timeoutMs)
 	}
@@ -85,7 +86,8 @@ func (f *Feed) Replay(req *Replay, sessionBegan zxid.Zxid, dst []byte) []byte {
 	return dst
 }
 
-// eventsSuffice reports whether the events after z are all that a client lacks. Otherwise it must read everything again.
+// eventsSuffice reports whether the transaction z is part of this server's history, so that the events after z are all
+// that the client lacks. Otherwise the client must read everything again.
 func (f *Feed) eventsSuffice(z zxid.Zxid) bool {
 	// If the disks were rolled back, the client may have seen transactions that no longer exist.
 	return slices.ContainsFunc(f.hub.state.Current().Spans, func(s record.Span) bool { return s.Epoch == z.Epoch() && s.Last >= z.Counter() })
@@ -104,8 +106,8 @@ func (f *Feed) noteShortHistory(t *tree.Tree) {
 type cursor struct {
 	*tree.MissedEvents
 	feed     *Feed
-	receipts []byte // frames that go between the events; see Continue
-	pinned   int    // how many parts it keeps alive, although the history has dropped them
+	receipts []byte // frames of replies that go between the events; see Continue
+	pinned   int    // how many parts of the history it keeps in memory after the history has dropped them
 }
 
 func (c *cursor) Next(b []byte) ([]byte, bool) {
@@ -124,7 +126,8 @@ func (c *cursor) Next(b []byte) ([]byte, bool) {
 	return b, c.Done()
 }
 
-// CountDropped counts as unread output the events that only this feed's replays keep alive. The event loop calls it, with the state locked.
+// CountDropped counts as unread output the events that the history has dropped, but that this feed is still replaying.
+// The event loop calls it, with the state locked.
 func (f *Feed) CountDropped() {
 	for source, pin := range f.out.Sources() {
 		if c, ok := source.(*cursor); ok {

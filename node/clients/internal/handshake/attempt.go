@@ -14,13 +14,14 @@ import (
 type Attempt struct {
 	wanted      tree.Session // its id is 0 for a new one
 	mode        state.Mode   // of the server when the client was admitted
-	hasReadOnly bool         // the client has asked with the read-only byte
+	hasReadOnly bool         // the connect request had the optional read-only byte
 
 	// submitted is set once the transaction for the session is with the event loop. From then on the replicated session
 	// table decides, and the connection only waits for the result.
 	submitted bool
 
-	// overtaken is set from when the leader's refusal of an attach is applied until the connection's next step. The caller's lock guards it.
+	// overtaken is set when the leader's refusal of an attach is applied, and cleared at the connection's next step.
+	// The caller's lock guards it.
 	overtaken bool
 
 	// waitsUntil is the time until which the client is sure to wait for its session; 0 before it has asked. After that
@@ -44,7 +45,7 @@ func (a *Attempt) Begin(req *wire.ConnectRequest, timeoutMs int32, mode state.Mo
 // Begun reports whether the client has asked for a session.
 func (a *Attempt) Begun() bool { return a.waitsUntil.Load() != 0 }
 
-// Wanted returns the session that it has asked for. The id is 0 for a new one.
+// Wanted returns the session that the client has asked for. The id is 0 for a new one.
 func (a *Attempt) Wanted() tree.Session { return a.wanted }
 
 // Mode returns the mode in which the client was admitted.
@@ -71,8 +72,9 @@ func (a *Attempt) Submit(connection uint64, host worker.Host) tree.Transaction {
 	return txn
 }
 
-// NoteOvertaken notes that the leader has refused the attach, because another one of the same session was ordered first. Only the client
-// knows which of the two it wants, so this one is repeated only while the client is sure to wait for it. The event loop calls it.
+// NoteOvertaken notes that the leader has refused the attach, because it has ordered another attach of the same session
+// first. It reports whether to repeat the attach. Only the client knows which of the two connections it wants, so the
+// attach is repeated only while the client is sure to be still waiting here. The event loop calls it.
 func (a *Attempt) NoteOvertaken(now time.Duration) (repeat bool) {
 	if a.MayHaveGivenUp(now) {
 		return false
@@ -81,7 +83,7 @@ func (a *Attempt) NoteOvertaken(now time.Duration) (repeat bool) {
 	return true
 }
 
-// Repeat reports whether the attach must be submitted again, and prepares that.
+// Repeat reports whether the attach must be submitted again. If so, it resets the attempt to unsubmitted.
 func (a *Attempt) Repeat() bool {
 	if !a.overtaken {
 		return false
@@ -91,7 +93,8 @@ func (a *Attempt) Repeat() bool {
 	return true
 }
 
-// Answer returns the frame that gives the client a session. An empty session means that its own has expired.
+// Reply returns the frame that answers the connect request with the session s. An empty s tells the client that its
+// session has expired.
 func (a *Attempt) Answer(s *tree.Session, readOnly bool) []byte {
 	answer := wire.ConnectResponse{TimeoutMs: s.TimeoutMs, SessionID: int64(s.ID), Password: s.Password,
 		ReadOnly: readOnly, HasReadOnly: a.hasReadOnly}

@@ -34,8 +34,8 @@ func (d *Door) isAhead(seen zxid.Zxid, who *identity.Client) bool {
 	return true
 }
 
-// mayOnlyLag reports whether the usual lag can explain that a client is ahead. Every follower of a healthy cluster is a few
-// transactions behind at times, so that is worth a warning only once the server has failed to catch up.
+// mayOnlyLag reports whether the usual lag can explain that a client is ahead. Every follower of a healthy cluster is a
+// few transactions behind at times, so the server warns only if it has not caught up within catchUpTime.
 func (d *Door) mayOnlyLag(seen, applied zxid.Zxid) bool {
 	if seen.Epoch() != applied.Epoch() {
 		return false

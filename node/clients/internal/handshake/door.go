@@ -1,7 +1,9 @@
-// Package handshake decides whether a client that asks for a session is served here, and follows its request until it has one.
+// Package handshake decides whether this server serves a client that asks for a session (Admitter), and tracks the
+// client's request until it has the session (Attempt).
 //
-// Contract. A client that is turned away gets no answer, so that it tries its next server. Door has its own locks, and Decide locks the
-// state, so its caller holds none. Only the goroutine that steps a connection changes its Attempt, unless a method says otherwise.
+// Contract. A client that is turned away gets no reply, so that it tries its next server. Admitter has its own locks,
+// and Decide locks the state, so its caller holds none. Only the goroutine that steps a connection changes its Attempt,
+// unless a method says otherwise.
 package handshake
 
 import (
@@ -19,7 +21,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Options are the settings of a Door.
+// Options are the settings of an Admitter.
 type Options struct {
 	Throttle         ConnectionThrottle
 	LocalSessions    bool  // new sessions are local ones
@@ -27,7 +29,7 @@ type Options struct {
 	SessionsBytes    func() int64
 }
 
-// Door admits the clients of a server.
+// Admitter decides which connect requests a server accepts.
 type Door struct {
 	opt   Options
 	state *state.Shared
@@ -37,14 +39,15 @@ type Door struct {
 	bucket          tokenBucket
 	sessionRequests sessionRequests
 
-	// leaderUntil is the time until which a closed server lets new clients wait for a leader, instead of turning them away.
+	// leaderUntil is the time until which a server without a leader lets new clients wait for one, instead of turning
+	// them away.
 	leaderUntil atomic.Int64
 
 	mu          sync.Mutex
-	missingZxid missingZxid // the oldest one that this server has not caught up with
+	missingZxid missingZxid // the oldest zxid that a client has seen, and this server has not applied
 }
 
-// NewDoor returns the door of a server that has just started.
+// NewAdmitter returns the Admitter of a server that has just started.
 func NewDoor(o Options, shared *state.Shared, host worker.Host, log *clientlog.Log) *Door {
 	d := &Door{opt: o, state: shared, host: host, log: log}
 	d.bucket.init(o.Throttle, host.Now())
@@ -56,11 +59,11 @@ func NewDoor(o Options, shared *state.Shared, host worker.Host, log *clientlog.L
 // takes a fraction of it.
 const leaderWaitMax = time.Second
 
-// ExpectLeader lets new clients wait for a leader during the next moments. Many clients pause for up to a second before they
-// connect again.
+// ExpectLeader lets new clients wait for a leader during the next leaderWaitMax. That is faster than turning them away,
+// because many clients pause for up to a second before they connect again.
 func (d *Door) ExpectLeader() { d.leaderUntil.Store(int64(d.host.Now() + leaderWaitMax)) }
 
-// ExpectsLeader reports whether they still may.
+// ExpectsLeader reports whether new clients may still wait for a leader.
 func (d *Door) ExpectsLeader() bool { return int64(d.host.Now()) < d.leaderUntil.Load() }
 
 // NewSessionsAreLocal reports whether a client that asks for a new session in this mode gets a local one.
@@ -74,9 +77,9 @@ type Verdict uint8
 // The verdicts.
 const (
 	Accept      Verdict = iota
-	TurnAway            // close the connection without an answer
+	TurnAway            // close the connection without a reply
 	AwaitLeader         // decide again after the election
-	Forward             // the tree is a hidden copy of another cluster, which serves the client
+	Forward             // proxy the client to the cluster that this one is copying, hidden from clients
 )
 
 // Decide judges a connect request while the server is in this mode. It counts and logs refusals.
@@ -121,7 +124,7 @@ func (d *Door) modeAdmits(req *wire.ConnectRequest, who *identity.Client, mode s
 	}
 }
 
-// seesMirror reports whether a client may connect while the tree is a copy of another cluster'd.
+// seesMirror reports whether a client may connect while the tree is a copy of another cluster's.
 func (d *Door) seesMirror(req *wire.ConnectRequest, who *identity.Client, mode state.Mode) bool {
 	if !d.beganHere(uint64(req.SessionID)) {
 		return false // sessions of that cluster must stay there
@@ -129,8 +132,8 @@ func (d *Door) seesMirror(req *wire.ConnectRequest, who *identity.Client, mode s
 	if mode == state.Mirrored {
 		return true
 	}
-	// A hidden copy is only for operators. Our own commands say that they are, and may still have to log in; see
-	// identity.Client.Check.
+	// A hidden copy is only for operators. zabkeeper's own commands claim that in their connect request, and may still
+	// have to log in; see identity.Client.Check.
 	if req.Operator {
 		return true
 	}
@@ -139,8 +142,9 @@ func (d *Door) seesMirror(req *wire.ConnectRequest, who *identity.Client, mode s
 	return req.ReadOnly && who.May(auth.Manage)
 }
 
-// beganHere reports whether a session began in this cluster. Here the first byte of its id is 0, except for local
-// sessions. In ZooKeeper it is the number of a server, which can be 0 too.
+// beganHere reports whether a session began in this cluster, and not in the one that it copies. The first byte of
+// zabkeeper's session ids is 0, except for local sessions. In ZooKeeper it is the number of a server, which can be 0
+// too, so the tree is also asked.
 func (d *Door) beganHere(session uint64) bool {
 	if !tree.IsLocalSession(session) && session>>56 != 0 {
 		return false

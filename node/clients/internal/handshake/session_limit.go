@@ -11,8 +11,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// admitsSession reports whether the client may have the session that it asks for. One that exists is never refused. Beyond the
-// limit, there is a reserve for addresses that ask for few sessions, and a further one for operators.
+// admitsSession reports whether the memory limit for sessions lets the client have the session that it asks for. An
+// existing session is never refused. Beyond the limit, there is a reserve for addresses that ask for few sessions, and
+// a further reserve for operators.
 func (d *Door) admitsSession(req *wire.ConnectRequest, who *identity.Client) bool {
 	limit := d.opt.SessionsBytesMax
 	if req.SessionID != 0 || limit == 0 {
@@ -36,8 +37,8 @@ func (d *Door) admitsSession(req *wire.ConnectRequest, who *identity.Client) boo
 	return false
 }
 
-// sessionRequests counts how often each address has asked for a new session in the current period. An address that leaks sessions
-// may have no connection left.
+// sessionRequests counts how often each address has asked for a new session in the current period. Counting connections
+// would not do, because a client that leaks sessions may have no connection left.
 type sessionRequests struct {
 	mu     sync.Mutex
 	since  time.Duration
@@ -71,7 +72,8 @@ func (n *sessionRequests) add(address string, now time.Duration) (few bool) {
 	return n.counts[address] <= sessionRequestsAllowance
 }
 
-// SessionRequests returns how many new sessions each address has asked for lately, while they were near their limit.
+// SessionRequests returns how many new sessions each address has asked for lately. Requests count only while the
+// sessions use more than half of their memory limit.
 func (d *Door) SessionRequests() map[string]int {
 	n := &d.sessionRequests
 	n.mu.Lock()

@@ -11,9 +11,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// accessState is what a Client knows about the access rules. Its guard is in Client.reader.
+// accessState is what a Client knows about the access rules. The access.Guard, which applies the rules to this client,
+// is in Client.reader.
 type accessState struct {
-	rules     *access.Rules // for which the guard was made; nil if it must be made again
+	rules     *access.Rules // the rules for which the guard was made; nil if it must be made again
 	refusedBy *access.Rules // the first rules that have refused the client; see RefusedByOtherRules
 	names     string        // its identities, for the log; "" until they are needed
 }
@@ -21,7 +22,8 @@ type accessState struct {
 // Rules returns the access rules in force; nil for none.
 func (c *Client) Rules() *access.Rules { return c.gate.Rules() }
 
-// Guard returns the client's guard under the current rules, without an earlier refusal. It is nil if no rule applies to the client.
+// Guard returns the guard that applies the current rules to the client, after clearing any refusal that the guard still
+// holds. It returns nil if no rule applies to the client.
 func (c *Client) Guard() *access.Guard {
 	if rules := c.gate.Rules(); rules != c.access.rules {
 		c.access.rules = rules
@@ -78,8 +80,9 @@ func publicNames(ids []tree.Identity) string {
 	return strings.Join(names, " ")
 }
 
-// ReportRead reports what the guard has refused during a read, if anything. A refusal goes to the audit log only if it is
-// also logged, because the audit log could otherwise fill up with reads and lose the entries for changes.
+// ReportRead counts and logs what the guard has refused during a read, if anything. A refusal goes to the audit log
+// only if it passes the rate limit of the server's log. Otherwise reads could fill up the audit log, which would lose
+// the entries for changes.
 func (c *Client) ReportRead(op wire.OpCode) {
 	if !c.reader.Guard.Refused() {
 		return
@@ -90,7 +93,7 @@ func (c *Client) ReportRead(op wire.OpCode) {
 	}
 }
 
-// ReportEvents reports the events that the guard has withheld, if any.
+// ReportEvents counts and logs that the guard has withheld events, if it has.
 func (c *Client) ReportEvents() {
 	if c.reader.Guard.Refused() {
 		c.reportRefusal("event", c.reader.Guard.Take())
@@ -107,11 +110,13 @@ func (c *Client) MaySee(ev *tree.Event) bool {
 	return allowed
 }
 
-// RefusedByRules reports whether rules have refused the client something, not counting those on trial.
+// RefusedByRules reports whether the access rules have ever refused the client anything, ignoring rules in dry-run mode
+// (trial = true).
 func (c *Client) RefusedByRules() bool { return c.access.refusedBy != nil }
 
-// RefusedByOtherRules reports whether the client has been refused by rules that are no longer in force. A recipe that has got an error,
-// or whose event was withheld, waits until its client reconnects.
+// RefusedByOtherRules reports whether the client has been refused by rules that are no longer in force. The server then
+// closes the connection, because a recipe such as a lock or a cache that has got an error, or has missed an event,
+// tries again only after a reconnect.
 func (c *Client) RefusedByOtherRules(current *access.Rules) bool {
 	return c.access.refusedBy != nil && c.access.refusedBy != current
 }

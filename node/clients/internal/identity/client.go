@@ -24,7 +24,7 @@ type Client struct {
 	admitted bool // authentication is not enforced, or has succeeded
 	access   accessState
 
-	command  bool // it says that it manages the cluster
+	command  bool // it claims to be one of zabkeeper's commands for operators
 	hidden   bool // it has connected while only operators were served
 	readOnly bool // it has connected while there was no leader
 }
@@ -38,13 +38,13 @@ func (c *Client) Init(g *Gate, from auth.Connection, remote string, reader tree.
 // Remote returns the client's address with its port.
 func (c *Client) Remote() string { return c.remote }
 
-// Address returns it without the port.
+// Address returns the client's address without its port.
 func (c *Client) Address() string { return c.from.Address }
 
 // From describes the connection.
 func (c *Client) From() *auth.Connection { return &c.from }
 
-// Reader returns the client as the tree knows it.
+// Reader returns the client's identities, session and limits in the form that the tree's reads take.
 func (c *Client) Reader() *tree.Reader { return &c.reader }
 
 // Session returns its session; 0 before it has one.
@@ -53,10 +53,11 @@ func (c *Client) Session() uint64 { return c.reader.Session }
 // List returns its identities.
 func (c *Client) List() []tree.Identity { return c.list }
 
-// IsCommand reports whether it says that it is one of zabkeeper's commands for operators.
+// IsCommand reports whether the client claims to be one of zabkeeper's commands for operators.
 func (c *Client) IsCommand() bool { return c.command }
 
-// Introduce notes what the connect request says, and in which mode the server has accepted it.
+// Introduce records whether the connect request claims to come from a command for operators, and in which mode the
+// server has accepted it.
 func (c *Client) Introduce(command bool, mode state.Mode) {
 	c.command = command
 	c.hidden = mode == state.Hidden
@@ -69,7 +70,7 @@ func (c *Client) ReadOnly() bool { return c.readOnly }
 // Refuse counts and logs a refusal of the client.
 func (c *Client) Refuse(r *clientlog.Refusal, d clientlog.Details) { c.gate.log.Refuse(r, c.remote, d) }
 
-// May reports whether the gate admits the client.
+// May reports whether the client's address and logins give it the right that need names.
 func (c *Client) May(need auth.Need) bool { return c.gate.admit(need, &c.from, c.list) == nil }
 
 // Require is May, but logs and returns the refusal.

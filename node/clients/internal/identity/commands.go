@@ -12,8 +12,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Govern returns an error unless a client with these credentials is an operator, or owns the root znode and has these permissions
-// everywhere. With access rules in force, it must be an operator.
+// Govern returns an error unless a client with these credentials may use the admin commands for the whole server. The
+// client must be an operator, or else own the root znode and have the permissions in everywhere on all znodes. If
+// access rules are enforced, it must be an operator.
 func (g *Gate) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
 	ids, err := g.providers.Identify(scheme, credentials, from)
 	if err != nil {
@@ -67,7 +68,8 @@ func (g *Gate) AdmitCommand(name, scheme string, credentials []byte, from *auth.
 	return g.refuseWholeTree(verdict, err, publicNames(ids), clientlog.Request{Client: remote, Operation: name})
 }
 
-// refuseWholeTree reports a refusal, and returns its cause unless the rules are on trial.
+// refuseWholeTree counts and logs the refusal of a command that concerns all znodes. It returns cause, or nil if the
+// rules are in dry-run mode (trial = true).
 func (g *Gate) refuseWholeTree(verdict access.Refusal, cause error, who string, first clientlog.Request) error {
 	g.reportRefusal(verdict, who, first)
 	if verdict.Trial {
@@ -107,14 +109,14 @@ func (c *Client) AdmitWord(word string) error {
 	return c.gate.refuseWholeTree(verdict, errors.New(explain(refusal, &c.from)), c.names(), first)
 }
 
-// Viewer is what a client that has sent a four-letter word, and so has no login, may know of paths.
+// Viewer decides which parts of a path a client may see in the reply to a four-letter word. Such a client has no login.
 type Viewer struct {
 	gate                *Gate
 	isOperator, mayRead bool
 	reader              tree.Reader
 }
 
-// Viewer returns the client's view, which needs no lock of the connection.
+// Viewer returns the client's Viewer, which can be used without the connection's lock.
 func (c *Client) Viewer() Viewer {
 	return Viewer{
 		gate:       c.gate,
@@ -124,8 +126,9 @@ func (c *Client) Viewer() Viewer {
 	}
 }
 
-// Show returns a path in which the names that the client could not list itself are replaced by an ellipsis, unless it is an operator.
-// Names that the access rules hide from anonymous clients are always replaced, because the web page asks as an operator. It locks the state.
+// Show returns path, cut off with an ellipsis at the first name that the client could not list itself. Operators can
+// list every name. Names that the access rules hide from anonymous clients are cut off even for operators, because the
+// web page sends its words as an operator. Show locks the state.
 func (v Viewer) Show(path string) string {
 	anonymous := v.gate.Rules().Guard(nil)
 	v.gate.state.RLock()

@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Gate is what the clients of a server share: its ways to log in, its operators and its access rules.
+// Authorizer decides what the clients of a server may do. It has what they share: the login providers, the operators
+// and the access rules.
 type Gate struct {
 	providers *auth.Providers
 	operators auth.Operators
@@ -19,7 +20,7 @@ type Gate struct {
 	audit     *audittrail.Trail // nil for none
 }
 
-// NewGate returns the gate of a server.
+// NewAuthorizer returns the Authorizer of a server.
 func NewGate(providers *auth.Providers, operators auth.Operators, settings tree.Settings, shared *state.Shared, log *clientlog.Log,
 	audit *audittrail.Trail,
 ) *Gate {
@@ -34,7 +35,8 @@ func (g *Gate) admit(need auth.Need, from *auth.Connection, ids []tree.Identity)
 	return gate.Admit(need, from, ids)
 }
 
-// Admit returns and logs the refusal of a client without a login, or returns nil.
+// Admit returns nil if a client without a login has the right that need names. Otherwise it logs and returns the
+// refusal.
 func (g *Gate) Admit(need auth.Need, from *auth.Connection, remote string) *auth.RefusalError {
 	return g.logRefusal(g.admit(need, from, nil), remote)
 }

@@ -57,7 +57,8 @@ func (c *Client) Authenticate(body []byte) (code wire.ErrorCode, answered bool) 
 	return wire.OK, true
 }
 
-// identify returns the identities that credentials prove. A command of an operator needs none to become the superuser.
+// identify returns the identities that credentials prove. One of zabkeeper's commands becomes the superuser without
+// credentials, if its client is already an operator.
 func (c *Client) identify(scheme string, credentials []byte) ([]tree.Identity, error) {
 	if scheme == wire.SchemeOperator && c.command && c.May(auth.Manage) {
 		return []tree.Identity{tree.Super}, nil
@@ -89,10 +90,10 @@ func (c *Client) SASL(body []byte) (token []byte, code wire.ErrorCode, answered 
 		code = wire.ErrAuthFailed
 	}
 	c.loginFailed("sasl", err)
-	return token, code, !errors.Is(err, sasl.ErrUndecided) // after a refusal, Java's client would try no other server
+	return token, code, !errors.Is(err, sasl.ErrUndecided) // if the login is undecided, send no error: after one, Java's client would try no other server
 }
 
-// countEnsemble counts requests with the name of an ensemble.
+// countEnsemble counts an auth request with the scheme "ensemble", by whether the client has named this cluster.
 func (g *Gate) countEnsemble(name []byte, err error) {
 	switch n := &g.log.Counters().Ensemble; {
 	case errors.Is(err, auth.ErrElsewhere):
@@ -109,8 +110,8 @@ func (c *Client) loginFailed(scheme string, err error) {
 	c.Refuse(clientlog.LoginFailed, clientlog.Details{Cause: fmt.Errorf("%.20s: %w", scheme, err)})
 }
 
-// Certificate checks the certificate of a connection that From shows as encrypted. That may take long, so it needs no lock. Pass
-// the results to Certify.
+// Certificate checks the client certificate in From().TLS, and returns its identities. The check may take long, so the
+// caller need not hold the lock. Pass the results to Certify.
 func (c *Client) Certificate() ([]tree.Identity, error) { return c.gate.providers.Secured(&c.from) }
 
 // Certify adds the identities from a certificate, and reports whether the client may stay.

@@ -12,7 +12,8 @@ import (
 // Super are the identities of transactions that the server makes for operators.
 var Super = tree.NewIdentities([]tree.Identity{tree.Super})
 
-// Forbidden is a write that the access rules refuse, in force or on trial, until it is answered.
+// Forbidden describes a write that an access rule objects to, until the write is answered. The rule is either enforced,
+// or in dry-run mode (trial = true).
 type Forbidden struct {
 	refusal   access.Refusal
 	op        wire.OpCode
@@ -30,8 +31,9 @@ func (f *Forbidden) Step() int32 { return f.step }
 // MayExist reports whether the result depends on whether the znode exists.
 func (f *Forbidden) MayExist() bool { return f.mayExist }
 
-// CheckWrite returns nil unless the access rules object to a well-formed write, and something is left to decide. A refusal is reported
-// at once, unless it depends on whether the znode exists.
+// CheckWrite applies the access rules to a well-formed write. It returns nil if the write simply proceeds: no rule
+// objects, or only a dry-run rule does, whatever the state of the tree. It logs a refusal at once, unless the outcome
+// depends on whether the znode exists; Resolve then logs it.
 func (c *Client) CheckWrite(code wire.OpCode, body []byte) *Forbidden {
 	guard := c.Guard()
 	if guard == nil {
@@ -56,8 +58,8 @@ func (c *Client) CheckWrite(code wire.OpCode, body []byte) *Forbidden {
 	return f
 }
 
-// Resolve ends a forbidden write once all earlier requests are answered. found tells whether its znode was there. It reports
-// whether the client only learns that.
+// Resolve finishes the logging of a forbidden write, once all earlier requests are answered. found tells whether its
+// znode existed. It returns true if the write does not count as refused, and the client just gets ErrNodeExists.
 func (c *Client) Resolve(f *Forbidden, found bool) (exists bool) {
 	if f.mayExist && found {
 		return true
@@ -71,8 +73,8 @@ func (c *Client) Resolve(f *Forbidden, found bool) (exists bool) {
 	return false
 }
 
-// ReportLateRefusal reports a createIfNotExists to which the access rules object, because its znode was missing. It returns true if
-// the audit log needs no other entry for the transaction.
+// ReportLateRefusal logs a createIfNotExists that the access rules object to only because its znode turned out to be
+// missing. It returns true if the audit log needs no other entry for the transaction.
 func (c *Client) ReportLateRefusal(txn *tree.Transaction, res *tree.Result) (audited bool) {
 	refusal, found := txn.LateRefusal(c.Guard(), res)
 	if !found {

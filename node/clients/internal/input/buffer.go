@@ -1,8 +1,8 @@
 // Package input receives a client's bytes, and cuts them into frames.
 //
-// Contract. An idle connection holds no memory, and a buffer grows with the bytes that have arrived, not with the length that a frame
-// announces. Only the goroutine that steps the connection uses a Buffer. A LongFrame is also read by sweeps, so the caller changes it
-// under a lock.
+// Contract. An idle connection holds no memory, and a buffer grows with the bytes that have arrived, not with the
+// length that a frame announces. Only the goroutine that steps the connection uses a Buffer. The event loop also reads
+// a LongFrame, so the caller changes it under a lock.
 package input
 
 import (
@@ -16,12 +16,12 @@ import (
 // one when the socket has data.
 const PooledBytes = 32 << 10
 
-// ShortBytes is the size of new buffers while the server is short of memory for requests. A connection that must
-// wait keeps what it has read.
+// ShortBytes is the size of new buffers while the server is short of memory for requests. They are small because a
+// connection that must wait keeps the buffer with what it has read.
 const ShortBytes = 4 << 10
 
-// growthMax is by how much a full buffer grows at most. Each step copies what has arrived, so there should be few. The frame budget has
-// counted the whole frame by then.
+// growthMax is the largest factor by which a full buffer grows. It is large because each growth copies the bytes that
+// have arrived. By then, the whole frame is already counted in its budget (see LongFrame).
 const growthMax = 8
 
 var pool = sync.Pool{New: func() any { b := make([]byte, PooledBytes); return &b }}
@@ -44,13 +44,13 @@ func (in *Buffer) Err() error { return in.err }
 // At returns when the latest bytes arrived.
 func (in *Buffer) At() time.Duration { return in.at }
 
-// Stamp sets that time.
+// Stamp records that bytes have arrived at this time.
 func (in *Buffer) Stamp(now time.Duration) { in.at = now }
 
 // Need returns the length of the first frame, as far as it is known.
 func (in *Buffer) Need() int { return in.need }
 
-// Expect sets that length.
+// Expect sets the length that Need returns.
 func (in *Buffer) Expect(bytes int) { in.need = bytes }
 
 // Size returns the memory that the buffer holds.
@@ -67,7 +67,8 @@ func (in *Buffer) IsLong() bool {
 	return in.need > PooledBytes || len(in.b) != PooledBytes
 }
 
-// Space returns the buffer for the next bytes. If it needs a new one, that is short or from the pool.
+// Space returns the free part of the buffer, for the next bytes. If there is no buffer, it allocates one of ShortBytes
+// if short is set, and otherwise takes one from the pool.
 func (in *Buffer) Space(short bool) []byte {
 	if in.start > 0 {
 		in.end = copy(in.b, in.b[in.start:in.end])

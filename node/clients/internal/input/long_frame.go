@@ -9,14 +9,15 @@ import (
 // unauthenticatedBytesMax is the budget for long frames of clients that have not logged in yet. Only a Kerberos ticket needs it.
 const unauthenticatedBytesMax = 256 << 10
 
-// Budgets are the memory for frames that do not fit into an ordinary buffer. A client needs to send
-// only four bytes to make a claim, so those without a session or a required login must not compete
-// with the others (design note "Memory is counted or given back").
+// Budgets are the memory for frames that do not fit into an ordinary buffer. A client can claim memory by sending only
+// the four bytes of a length. So clients that lack a session or a required login have a separate budget, and cannot
+// starve the others (design note "Memory is counted or given back").
 type Budgets struct {
 	Admitted, Unauthenticated *budget.Budget
 }
 
-// NewBudgets returns budgets with this many bytes for the longest frames, and a third more for shorter ones that pass them.
+// NewBudgets returns the budgets. Admitted clients get this many bytes, and a third more as a reserve, with which
+// shorter frames overtake the longest ones.
 func NewBudgets(bytes int64) Budgets {
 	return Budgets{
 		Admitted:        budget.New(budget.Limits{MainBytes: bytes, ReserveBytes: bytes / 3}),
@@ -43,14 +44,14 @@ func (f *LongFrame) Begun() bool { return f.claim != nil }
 // Granted reports whether the rest of the frame may be received.
 func (f *LongFrame) Granted() bool { return f.claim.Granted() }
 
-// AwaitClient notes that the frame keeps its memory until the client does something.
+// AwaitClient notes that the frame holds its memory while it waits for the client to send or to read.
 func (f *LongFrame) AwaitClient(now time.Duration) { f.silentSince = max(now, 1) }
 
-// Continue notes that it has.
+// Continue notes that the frame no longer waits for the client.
 func (f *LongFrame) Continue() { f.silentSince = 0 }
 
-// Blocks returns the frame's length if others wait for its memory, and its client has been silent since before a time. Otherwise it
-// returns 0.
+// Blocks returns the frame's length if other clients wait for its memory, and its own client has been silent since
+// silentBefore or longer. Otherwise it returns 0.
 func (f *LongFrame) Blocks(silentBefore time.Duration) int {
 	if f.silentSince > 0 && f.silentSince <= silentBefore && f.budget.Contended() {
 		return f.bytes

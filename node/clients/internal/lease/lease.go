@@ -1,12 +1,13 @@
 // Package lease tells how long a client's session is sure to last.
 //
-// A server may be cut off without knowing it, while a majority expires the sessions of its clients. So each report of
-// active sessions is followed by a read index. Its grant proves that a leader with a quorum got the report, and later
-// leaders give a full timeout. A client whose reports are not confirmed is disconnected in time
+// A server may be cut off without knowing it, while a majority expires the sessions of its clients. So each time that a
+// server reports its active sessions to the leader, it also asks for a read index, as for a sync. The grant of the read
+// index proves that a leader with a quorum got the report. Any later leader restarts the session's full timeout. If a
+// session's reports are not confirmed in this way, its client is disconnected before the session can expire
 // (rule leave-before-expiry).
 //
-// The grant alone is that proof. The records up to its index do not matter here, and may wait for a slow disk for a
-// long time.
+// The grant alone is the proof. The server need not have applied the records up to the read index, which may wait for a
+// slow disk for a long time.
 //
 // Contract. Only the event loop uses Reports, and the methods of a Lease that concern reports. All else may be read by any goroutine.
 package lease

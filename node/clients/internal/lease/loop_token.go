@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Connections answer reads and pings without the event loop, but only the loop reports sessions and ends leases. If it
-// stalls, the other servers may expire a session whose client still gets answers. So a connection accepts requests only
-// while the loop has looked at the leases a moment ago (rule answer-only-with-a-loop-token).
+// Connections answer reads and pings without the event loop, but only the loop reports sessions and ends leases. If the
+// loop stalls, the other servers may expire a session whose client still gets replies. So a connection accepts requests
+// only if the loop has checked the leases recently (rule answer-only-with-a-loop-token).
 
 // LoopToken is the event loop's permission for connections to accept requests. It expires unless the loop renews it.
 type LoopToken struct {
@@ -34,8 +34,8 @@ func (t *LoopToken) Expired(now time.Duration) bool {
 	return until != 0 && int64(now) > until
 }
 
-// Grace returns how long connections wait for a stalled loop before they look at their leases themselves. After a pause of the whole
-// process, the loop is only a moment behind.
+// Grace returns how long connections wait for a stalled loop before they check their leases themselves. They wait
+// because after a pause of the whole process, the loop continues only a moment later than they do.
 func (t *LoopToken) Grace() time.Duration { return 2 * time.Duration(t.period.Load()) }
 
 // Renew issues a token, and promises the next one within a period.
@@ -55,7 +55,8 @@ type TokenWait struct {
 	since time.Duration // 0 if no request waits
 }
 
-// Check reports whether the token is valid, and if not, whether the connection must be closed without the loop.
+// Check reports whether the token is valid. If it is not, leaseEnds reports whether the connection must close itself,
+// because the loop has not continued within Grace and the lease has nearly expired.
 func (w *TokenWait) Check(t *LoopToken, l *Lease, now time.Duration) (valid, leaseEnds bool) {
 	if !t.Expired(now) {
 		w.since = 0

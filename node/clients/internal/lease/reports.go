@@ -14,8 +14,8 @@ type Reports struct {
 	confirmed, confirmedAt time.Duration
 	// pending are the reports whose read indexes this server has not applied yet, granted or not, oldest first.
 	pending []report
-	// reached is the time of the newest report whose read index is applied. This server has applied whatever a leader
-	// had committed by then.
+	// reached is the time of the newest report whose read index this server has applied. So the server has applied
+	// everything that a leader had committed by that time.
 	reached time.Duration
 }
 
@@ -42,7 +42,7 @@ func (r *Reports) Confirm(round uint64, now time.Duration) {
 	}
 }
 
-// Reach notes that this server has applied their read indexes.
+// Reach notes that this server has applied the read indexes of the rounds up to this one.
 func (r *Reports) Reach(round uint64) {
 	at, found := takeReports(&r.pending, round)
 	if found {
@@ -66,22 +66,24 @@ func takeReports(list *[]report, round uint64) (newest time.Duration, found bool
 	return newest, n > 0
 }
 
-// Forget gives up the reports that are not confirmed. They may be lost with the link, so the grant of a later round must not confirm them.
+// Forget discards the reports that are not confirmed. They may have been lost with the link to the leader, so the grant
+// of a later round must not confirm them.
 func (r *Reports) Forget() {
 	r.unconfirmed = nil
 	r.pending = nil
 }
 
-// Renew extends a lease by the confirmed reports. hasSession tells whether the transaction for its session is applied. It returns
-// false if they were confirmed too late.
+// Renew extends a lease by the confirmed reports. hasSession tells whether the transaction that creates or attaches the
+// session has been applied. Renew returns false if the reports were confirmed only after the lease had expired.
 func (r *Reports) Renew(l *Lease, hasSession bool) (inTime bool) {
 	from := l.from.Load()
 	if from == 0 {
 		return true
 	}
 	if !hasSession {
-		// The transaction was not committed at the time that this server has reached. A leader counts the timeout only from when it
-		// applies that transaction.
+		// This server has applied everything that was committed at r.reached, so the session's transaction was not
+		// committed then. A leader counts the timeout only from when it applies that transaction, so the lease cannot
+		// start earlier.
 		l.from.Store(max(from, int64(r.reached)))
 		return true
 	}

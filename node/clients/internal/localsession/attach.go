@@ -37,7 +37,7 @@ func (l *Table[C]) Attach(c C, req Request, wake func()) (Outcome, tree.Session)
 		outcome = l.takeOver(c, &req.Session, wake)
 	}
 	if outcome == Unknown && req.Mode == state.ReadOnly {
-		// It may be a global session that continues, and that a server without a leader does not know.
+		// A server without a leader may not know a global session that is still alive, so it must not call it expired.
 		outcome = Elsewhere
 	}
 	return outcome, req.Session
@@ -89,7 +89,7 @@ func (l *Table[C]) add(s *session[C], mode state.Mode, now time.Duration) bool {
 	defer l.mu.Unlock()
 	current := l.state.Serving().State()
 	if current == serving.Holding {
-		current = serving.ReadWrite // a hold keeps the sessions of that mode
+		current = serving.ReadWrite // the sessions of ReadWrite continue while the server waits for a new leader
 	}
 	if current != serving.State(mode) {
 		return false
@@ -118,7 +118,8 @@ func (l *Table[C]) takeOver(c C, wanted *tree.Session, wake func()) Outcome {
 	return outcome
 }
 
-// move is one attempt of takeOver. If it returns a connection, that must be closed first. The new one then waits for its writes.
+// move is one attempt of takeOver. If it returns an old connection, the caller must close it and try again. The new
+// connection then waits until the writes of the old one are applied.
 func (l *Table[C]) move(c C, wanted *tree.Session, wake func()) (_ Outcome, old C) {
 	var none C
 	l.mu.Lock()

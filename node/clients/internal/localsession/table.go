@@ -72,7 +72,7 @@ func (s *session[C]) wakeWaiting() {
 	s.waiting = nil
 }
 
-// RemoveAll ends all sessions. The caller has closed the service, so add refuses those that arrive afterwards.
+// RemoveAll ends all sessions. The caller has stopped serving clients, so add refuses sessions that arrive afterwards.
 func (l *Table[C]) RemoveAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -92,7 +92,7 @@ func (l *Table[C]) sorted() []uint64 {
 	return ids
 }
 
-// Beginning returns what the server had applied when it created a session.
+// Beginning returns the last zxid that the server had applied when it created a session.
 func (l *Table[C]) Beginning(id uint64) (z zxid.Zxid, exists bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -202,7 +202,7 @@ func (l *Table[C]) List() []tree.Session {
 	return out
 }
 
-// Count returns their number.
+// Count returns the number of local sessions.
 func (l *Table[C]) Count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -22,17 +22,18 @@ func NewMemory(limit int64, turns func() int, overflow func()) *Memory {
 	return &Memory{limit: limit, budget: budget.New(limits), overflow: overflow}
 }
 
-// Budget returns the budget in which long replies take turns.
+// Budget returns the budget that limits how many long replies are encoded and held at a time.
 func (m *Memory) Budget() *budget.Budget { return m.budget }
 
 // Bytes returns the unread output.
 func (m *Memory) Bytes() int64 { return m.total.Load() }
 
-// Overflows reports whether that is beyond the limit.
+// Overflows reports whether the unread output exceeds the limit.
 func (m *Memory) Overflows() bool { return m.limit > 0 && m.Bytes() > m.limit }
 
-// shareMax is the most that one connection is charged, besides one reply that has had its turn. It can have more, because reads between
-// two writes cannot wait. If the rest counted too, one slow client could make all others wait.
+// shareMax is the most that one connection is charged to the budget, in addition to the longest reply that the budget
+// has granted it. A connection can hold more than that, because reads between two writes cannot wait. If the excess
+// were charged too, one slow client could make all others wait.
 func (m *Memory) shareMax() int64 { return m.limit / 8 }
 
 func (m *Memory) add(bytes int64) {
@@ -49,10 +50,10 @@ type Shared struct {
 	holders atomic.Int32
 }
 
-// SharedReply returns the account of a reply's body.
+// SharedReply returns a Shared for the body of a reply with this many bytes.
 func SharedReply(bytes int) *Shared { return &Shared{bytes: int64(bytes), isReply: true} }
 
-// SharedEvents returns the account of events.
+// SharedEvents returns a Shared for this many bytes of events.
 func SharedEvents(bytes int64) *Shared { return &Shared{bytes: bytes} }
 
 // Held reports whether any connection holds the memory.

@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/budget"
 )
 
-// Output is what one client has not received yet: the piece that the socket has, further pieces, and the open buffer.
+// Output holds the bytes that one client has not received yet. In order, they are: the piece that the socket is
+// sending, further complete pieces, and the open buffer, to which new output is appended.
 type Output struct {
 	memory *Memory
 
@@ -25,7 +26,8 @@ type Output struct {
 	progress   progress
 	progressAt time.Duration // when progress last changed
 
-	// longestInTurn is the longest reply from a turn of the budget, until all replies are sent. Even small buffers count then.
+	// longestInTurn is the length of the longest reply that was encoded during a turn, which is a grant of the budget.
+	// It is reset when all replies are sent. While it is set, even small buffers are counted.
 	longestInTurn int
 
 	pool    budget.Pool
@@ -75,7 +77,7 @@ func (o *Output) ReplyBytes() int { return o.closed.replies + len(o.buf) - o.buf
 // Memory returns the bytes that the output keeps alive, as of the last Count.
 func (o *Output) Memory() int64 { return o.counted.Load() + o.pinned.Load() }
 
-// Write adds the answer to a four-letter word or to a connect request.
+// Write adds the reply to a four-letter word or to a connect request.
 func (o *Output) Write(b []byte) {
 	o.open()
 	o.buf = append(o.buf, b...)
@@ -91,7 +93,8 @@ func (o *Output) AddEvents(frames []byte) {
 	o.bufEvents += len(frames)
 }
 
-// AddSource adds events of about this length. They keep the shared memory alive, or else as much memory of their own if that is nil.
+// AddSource adds a source of about length bytes of events. If shared is not nil, the source keeps that memory alive.
+// Otherwise it counts as length bytes of the connection's own memory.
 func (o *Output) AddSource(s Source, length int, shared *Shared) {
 	p := piece{sizes: sizes{length: length}, source: s}
 	if shared == nil {
@@ -201,7 +204,8 @@ func (o *Output) Next() []byte {
 	return o.sending.bytes
 }
 
-// PutFirst inserts frames before the result of Next, and returns the new result. It cannot if that is the shared body of a reply.
+// PutFirst inserts frames before the bytes that Next has just returned, and returns the combined bytes. It inserts
+// nothing if those bytes are the shared body of a reply.
 func (o *Output) PutFirst(frames []byte) (next []byte, inserted bool) {
 	p := &o.sending
 	if p.pins != nil {
@@ -214,7 +218,8 @@ func (o *Output) PutFirst(frames []byte) (next []byte, inserted bool) {
 	return p.bytes, true
 }
 
-// Sending reports whether the socket has bytes from Next. That ends early if the output is dropped.
+// Sending reports whether the socket is still sending bytes from Next. It becomes false at once if the output is
+// dropped.
 func (o *Output) Sending() bool { return o.sending.bytes != nil }
 
 // Accepted notes that the socket has taken the first n bytes from Next at once, and reports whether those were all.
@@ -239,7 +244,8 @@ func (o *Output) AcceptedRest() {
 	o.sending = piece{}
 }
 
-// Stalled returns for how long its calls have seen the client read nothing. inSocket is what the socket has yet to deliver.
+// Stalled returns for how long the client has read nothing, as observed by successive calls of Stalled. inSocket is the
+// number of bytes that the socket has yet to deliver.
 func (o *Output) Stalled(inSocket int, now time.Duration) time.Duration {
 	if seen := (progress{o.sends, inSocket}); seen != o.progress || !o.Sending() {
 		o.progress = seen
@@ -265,7 +271,7 @@ func (o *Output) Drop() {
 	o.Count()
 }
 
-// ChargeTo notes that a turn from this pool has added a reply of this length.
+// ChargeTo notes that a reply of this length was added during a turn, and makes pool pay for the output's replies.
 func (o *Output) ChargeTo(pool budget.Pool, replyBytes int) {
 	o.moveTo(pool)
 	o.longestInTurn = max(o.longestInTurn, replyBytes)
@@ -278,7 +284,8 @@ func (o *Output) moveTo(pool budget.Pool) {
 	}
 }
 
-// IsLarge reports whether additions need a Count at once. Otherwise one before each send is enough.
+// IsLarge reports whether the output is so large that the caller must call Count after each addition. Otherwise one
+// call before each send is enough.
 func (o *Output) IsLarge() bool { return o.Len() > BufferBytesMax }
 
 // Count updates the Memory and its budget.

@@ -15,8 +15,8 @@ type Reply struct {
 
 const headersBytes = wire.FrameHeaderBytes + wire.ReplyHeaderBytes
 
-// appendBytesMax is the length from which a buffer gets no further reply. Each would copy all of it again, and none of its memory would
-// be free until the client has read the last.
+// appendBytesMax is the length from which no further reply is appended to a buffer. Each further reply would copy the
+// whole buffer again, and none of its memory would be freed until the client has read the last reply.
 const appendBytesMax = 512 << 10
 
 // Begin begins a reply.
@@ -68,7 +68,7 @@ func (r Reply) Fail(code wire.ErrorCode) {
 // Withdraw removes the reply.
 func (r Reply) Withdraw() {
 	r.o.buf = r.o.buf[:r.start]
-	if r.start == 0 { // thousands of connections may wait with a buffer that a trial has enlarged
+	if r.start == 0 { // a first attempt at a read may have enlarged the buffer, and thousands of connections may wait
 		Recycle(r.o.buf)
 		r.o.buf = nil
 	}

@@ -4,11 +4,13 @@ import "unsafe"
 
 // Queue holds a connection's unanswered requests.
 //
-// Writes are submitted to the event loop before earlier requests are answered; otherwise no batches would
-// form. But the requests between two writes must be answered after the first write is applied and before the
-// second, whatever they cost. So a write is submitted early only if the cost of the requests before it is
-// limited, and all of them are sure to be answered in time: it is the first request in the queue, or the
-// first request is a submitted write.
+// Writes are submitted to the event loop before earlier requests are answered; otherwise no batches would form. But the
+// requests between two writes must be answered after the first write is applied and before the second, whatever they
+// cost.
+//
+// So a write is submitted early only under two conditions. The cost of the requests before it must be limited. And
+// these requests must be sure to be answered in time, which holds if there are none, or if the first of them is a
+// submitted write.
 type Queue struct {
 	items         []Request
 	head          int
@@ -17,8 +19,8 @@ type Queue struct {
 	// Of the requests from head up to submittedUpTo:
 	writes     int
 	others     int
-	unmeasured int    // the last ones, whose replies have no length yet
-	replyBytes int    // of those that have one
+	unmeasured int    // how many of the others, counted from the end, have no known length of their reply
+	replyBytes int    // the total length of the replies whose length is known
 	round      uint64 // the read index that covers all syncs
 
 	// Totals of the queue:
@@ -31,10 +33,10 @@ type Queue struct {
 // Len returns the number of requests.
 func (q *Queue) Len() int { return len(q.items) - q.head }
 
-// Bytes returns the length of their bodies. A submitted write has none.
+// Bytes returns the total length of the requests' bodies. A submitted write has no body.
 func (q *Queue) Bytes() int { return q.bytes }
 
-// Memory returns what the requests take, except for the writes in flight.
+// Memory returns the bytes that the queued requests use, not counting the writes in flight.
 func (q *Queue) Memory() int { return q.bytes + (q.Len()-q.writes)*int(unsafe.Sizeof(Request{})) }
 
 // Writes returns the number of writes in flight.
@@ -110,7 +112,7 @@ func (q *Queue) count(r *Request, n int) {
 	}
 }
 
-// Pop removes the first request, which NextWrite has passed.
+// Pop removes the first request. NextWrite must have advanced past it.
 func (q *Queue) Pop() {
 	r := q.First()
 	q.count(r, -1)
@@ -153,12 +155,13 @@ func (q *Queue) MaySubmit(reached uint64) bool {
 		return true
 	}
 	if q.round > reached {
-		return false // the answer to a sync may come after the write is applied
+		return false // the reply to a sync may come after the write is applied
 	}
 	return q.unmeasured == 0 && q.mayPass()
 }
 
-// mayPass reports whether a write may pass the requests before it, as far as their lengths are known.
+// mayPass reports whether the next write may be submitted ahead of the requests before it, judging by the replies whose
+// lengths are known.
 func (q *Queue) mayPass() bool {
 	return q.First().Submitted && q.others <= betweenRequestsMax && q.replyBytes <= BetweenBytesMax
 }
@@ -166,10 +169,10 @@ func (q *Queue) mayPass() bool {
 // NeedsLength reports whether the next write waits for the length of a reply.
 func (q *Queue) NeedsLength() bool { return q.unmeasured > 0 && !q.AllSubmitted() && q.mayPass() }
 
-// Unmeasured returns the request that NeedsLength means.
+// Unmeasured returns the first request whose reply's length must be looked up. Call it only if NeedsLength is true.
 func (q *Queue) Unmeasured() *Request { return &q.items[q.submittedUpTo-q.unmeasured] }
 
-// SetLength notes the length of its reply, which is positive.
+// SetLength records the length of the reply to the request that Unmeasured returns. bytes must be positive.
 func (q *Queue) SetLength(bytes int) {
 	bytes = min(bytes, BetweenBytesMax+1)
 	q.Unmeasured().replyBytes = int32(bytes)

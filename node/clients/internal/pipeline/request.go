@@ -32,7 +32,7 @@ type Request struct {
 	Code      wire.ErrorCode      // an error that is already known; OK to execute the request
 	BodyBytes int32               // of a submitted write, which no longer has its body
 	Multi     tree.MultiShape     // of a well-formed multi
-	Forbidden *identity.Forbidden // nil unless the access rules refuse it, in force or on trial
+	Forbidden *identity.Forbidden // nil unless an access rule objects to it, even in dry-run mode
 	Sequence  uint64              // AfterCommit: the number of its transaction
 	Round     uint64              // AfterReadIndex: the read index that covers it
 	At        time.Duration       // its arrival, for the latency
@@ -40,7 +40,7 @@ type Request struct {
 	InFlight  int // its share of the bytes of the writes in flight
 	Large     int // its share of the bytes of large requests
 
-	replyBytes int32 // 0 until a later write needs to know
+	replyBytes int32 // the length of its reply; 0 until a later write needs to know it
 }
 
 // OpOf returns the operation of a request that has a complete header.
@@ -48,7 +48,7 @@ func OpOf(payload []byte) wire.OpCode {
 	return wire.OpCode(int32(binary.BigEndian.Uint32(payload[4:])))
 }
 
-// XidOf returns its number.
+// XidOf returns the xid of a request, which is the number that its client has given it.
 func XidOf(payload []byte) int32 { return int32(binary.BigEndian.Uint32(payload)) }
 
 // IsLogin reports whether op is a step of a login.

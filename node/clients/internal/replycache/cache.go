@@ -3,7 +3,8 @@
 //
 // Contract.
 //
-//   - A body never changes, and is found only with the Stat that its znode had. The caller checks each reader's permission.
+//   - A body never changes, and is found only while its znode has the same Stat. The caller checks each reader's
+//     permission.
 //   - The cache holds at most two generations, each of which may exceed its limit by one reply. Connections keep what they have yet to send.
 //   - Its lock may be taken while any other is held.
 package replycache
@@ -16,7 +17,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Read names a reply.
+// Read identifies a cached reply.
 type Read struct {
 	Op   wire.OpCode
 	Path string
@@ -40,8 +41,8 @@ type key struct {
 	path string
 }
 
-// Cache holds replies in two generations. One that is read again moves to the newer generation. The older one is dropped by Age, or
-// when the newer one is full.
+// Cache holds replies in two generations. A reply that is read again moves to the newer generation. The older
+// generation is dropped by Age, or when the newer one is full.
 type Cache struct {
 	bytesMax int // of a generation
 
@@ -131,7 +132,7 @@ func (c *Cache) rotate() {
 	c.bytes = 0
 }
 
-// Age drops the replies that were not read since the call before.
+// Age drops the replies that were not read since the previous call.
 func (c *Cache) Age() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -32,7 +32,8 @@ func (g *Group[C]) Add(conns ...C) {
 	}
 }
 
-// senderOf uses Fibonacci hashing. A remainder would leave half of the senders idle if each client probes the server before it connects.
+// senderOf chooses a sender by Fibonacci hashing. With a simple modulo, half of the senders would be idle if each
+// client opens a probing connection before its real one.
 func (g *Group[C]) senderOf(c C) *Sender[C] {
 	const goldenRatio = 0x9e3779b97f4a7c15
 	i, _ := bits.Mul64(g.number(c)*goldenRatio, uint64(len(g.senders)))

@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Pace says how a connection is slowed.
+// Pace applies the slowdowns to one connection. Each request that is slowed gets a turn, which is the time at which it
+// may pass.
 type Pace struct {
 	table *Table
 	who   *identity.Client
@@ -26,20 +27,19 @@ type Pace struct {
 	due   time.Duration // when the next request may pass; 0 if it has not been given a turn yet
 	until time.Duration // when to look again, if the current step waits
 
-	// confirmedAt is when the client last asked the leader to confirm a lease; 0 if it never has.
+	// confirmedAt is when the client last asked the leader to confirm its lease on a lock; 0 if it never has.
 	confirmedAt time.Duration
-	// exempted counts the requests that have passed for the sake of a lease since exemptedSince.
+	// exempted counts the requests that have bypassed the slowdown to protect that lease since exemptedSince.
 	exempted      int
 	exemptedSince time.Duration
 	// restoring is how many further requests pass, because the client continues a session and must restore its logins and watches.
 	restoring int
 }
 
-// A holder of a lock asks the leader eight times in a session timeout whether it still has it, and
-// gives the lock up if the answers are late
-// (design note "The leader confirms that a lock is still held"). So such a confirmation never
-// waits. When the next one is overdue, it is probably behind other requests of the connection, so
-// these pass, too. The times are in 32nds of the timeout.
+// The holder of a lock asks the leader eight times in a session timeout whether it still holds the lock, and gives the
+// lock up if the replies are late (design note "The leader confirms that a lock is still held"). So such a confirmation
+// never waits. When the next confirmation is overdue, it is probably stuck behind other requests of the connection, so
+// these requests pass, too. The times below are in 32nds of the session timeout.
 const (
 	confirmationPeriod  = 4
 	confirmationOverdue = 5
@@ -58,10 +58,11 @@ func NewPace(table *Table, who *identity.Client, now func() time.Duration) Pace 
 // Until returns when to ask again after a delay.
 func (p *Pace) Until() time.Duration { return p.until }
 
-// Slowed reports whether a slowdown held at the last request, and when that last changed.
+// Slowed reports whether a slowdown applied to the last request, and when the client's slowdown last changed.
 func (p *Pace) Slowed() (slowed bool, changedAt time.Duration) { return p.slowdown != nil, p.changedAt }
 
-// DelaysRequest reports whether a request, which has at least a header, must wait. A long one has had its turn in DelaysLongFrame.
+// DelaysRequest reports whether a request, which has at least a header, must wait. A long request does not, because it
+// has already waited in DelaysLongFrame.
 func (p *Pace) DelaysRequest(request []byte, long bool, timeoutMs int32) bool {
 	op := pipeline.OpOf(request)
 	confirms := isConfirmation(op, request[wire.RequestHeaderBytes:])
@@ -74,7 +75,8 @@ func (p *Pace) DelaysRequest(request []byte, long bool, timeoutMs int32) bool {
 	return p.waitsForTurn(op == wire.OpPing || op == wire.OpCloseSession, confirms, timeoutMs)
 }
 
-// IgnoresReads reports whether DelaysRequest need not see a plain read, because nobody is slowed and a read changes nothing here.
+// IgnoresReads reports whether the caller may skip DelaysRequest for a plain read, because no client is slowed and the
+// read would not change the Pace.
 func (p *Pace) IgnoresReads() bool {
 	return p.table.list.Load() == nil && p.chosenFrom == nil && p.restoring == 0
 }
@@ -88,7 +90,8 @@ func (p *Pace) DelaysNewSession(timeoutMs int32) bool {
 	return p.choose() != nil && p.awaitTurn(timeoutMs)
 }
 
-// Restore lets the first requests of a client pass that continues its session.
+// Restore lets the next few requests pass. A client that continues its session needs them to restore its logins and
+// watches.
 func (p *Pace) Restore() { p.restoring = restoringMax }
 
 // waitsForTurn applies the slowdown to a request. neverSlowed is set for the kinds of request that always pass, and confirms
@@ -145,8 +148,8 @@ func isConfirmation(op wire.OpCode, body []byte) bool {
 	return false
 }
 
-// awaitTurn takes a turn at the connection's slowdown, unless it has one. If the turn has not come, it sets p.until and returns
-// true. No turn is more than a fifth of the session's timeout away.
+// awaitTurn reserves a turn in the connection's slowdown, unless the connection already has one. If the turn has not
+// come, it sets p.until and returns true. No turn is more than a fifth of the session's timeout away.
 func (p *Pace) awaitTurn(timeoutMs int32) (waits bool) {
 	now := p.now()
 	if p.due == 0 {

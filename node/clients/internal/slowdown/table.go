@@ -1,7 +1,8 @@
 // Package slowdown limits the rate of the clients that an operator has named.
 //
-// Contract. A slowed request waits, and never fails. No connection waits so long that its client hangs up or loses a lock. The lock of
-// a Table may be taken while any other is held. The caller guards a Pace with the lock of its identity.
+// Contract. A slowed request waits, and never fails. No connection waits so long that its client hangs up or loses a
+// lock. The lock of a Table may be taken while any other is held. The caller guards a Pace with the same lock as the
+// connection's identity.Client.
 package slowdown
 
 import (
@@ -14,9 +15,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Slowdown limits the requests and new sessions of some clients for a time. They share the rate, so more connections do not help
-// them. Their requests wait, and none fails. Each connection still gets an answer in a fifth of its session's timeout, so that its
-// client does not give it up, and the confirmations of leases pass.
+// Slowdown limits the requests and new sessions of some clients for a time. These clients share the rate, so more
+// connections do not help them. Their requests wait, and none fails. Each connection still gets a reply within a fifth
+// of its session's timeout, so that its client does not hang up. Requests that confirm that a lock is still held are
+// not slowed.
 type Slowdown struct {
 	Name    string
 	Matches func(tree.Client) bool
@@ -64,7 +66,7 @@ func (s *Table) remove(drop func(*slowdown) bool) (removed []*slowdown) {
 	return removed
 }
 
-// timerSlack is how far requests may catch up, because timers are late.
+// timerSlack is how much unused time later requests may use, so that late timers do not lower the rate.
 const timerSlack = 20 * time.Millisecond
 
 // takeTurn returns when the next request may pass the slowdown d. If that is after latest, it passes at latest instead, and
@@ -81,7 +83,7 @@ func (s *Table) takeTurn(d *slowdown, now, latest time.Duration) time.Duration {
 	return turn
 }
 
-// Set puts a slowdown in force, in place of one with the same name.
+// Set puts a slowdown in force. It replaces a slowdown with the same name.
 func (s *Table) Set(d Slowdown, now time.Duration) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -101,7 +103,7 @@ func (s *Table) Release(name string) bool {
 	return len(s.remove(func(d *slowdown) bool { return d.Name == name })) > 0
 }
 
-// List returns those in force.
+// List returns the slowdowns in force.
 func (s *Table) List(now time.Duration) (list []Slowdown) {
 	for _, d := range s.all() {
 		if left := d.until - now; left > 0 {
@@ -111,7 +113,7 @@ func (s *Table) List(now time.Duration) (list []Slowdown) {
 	return list
 }
 
-// Expire removes those whose time is over, and returns their names.
+// Expire removes the slowdowns that have expired, and returns their names.
 func (s *Table) Expire(now time.Duration) (names []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -20,7 +20,7 @@ type Latest struct {
 	LastOp       wire.OpCode
 	LastXid      int32
 	LastZxid     zxid.Zxid
-	LastResponse time.Duration // of the server's clock
+	LastResponse time.Duration // when the last reply was written, by the server's clock
 	LastLatency  time.Duration
 	Latency      latency.Sum
 }
@@ -57,7 +57,7 @@ func (c *Conn) AddTo(sum *Traffic) { sum.add(&c.latest.Traffic) }
 // Word counts a four-letter word.
 func (c *Conn) Word() { c.latest.Traffic.Received++ }
 
-// Connect counts a connect request, and its answer of this length.
+// Connect counts a connect request, and its reply of this length.
 func (c *Conn) Connect(answerBytes int, now time.Duration) {
 	c.latest.Traffic.Received++
 	c.latest.Traffic.addReply(answerBytes, int64(now))
@@ -111,7 +111,7 @@ func (c *Conn) Event(path string, bytes int) {
 	c.Events(1, bytes)
 }
 
-// Events counts a series of them.
+// Events counts several watch events, which have this many bytes in all.
 func (c *Conn) Events(count, bytes int) {
 	c.counters.WatchBytes.Add(uint64(bytes))
 	c.latest.Traffic.Sent += uint64(count)

@@ -45,7 +45,8 @@ type Total struct {
 	base Traffic // what is not in the counters of open connections
 }
 
-// Base returns the traffic to which Conn.AddTo adds that of the open connections.
+// Base returns the traffic that is in no open connection's counters. The caller adds the open connections with
+// Conn.AddTo.
 func (t *Total) Base() Traffic { return t.base }
 
 // Take moves the counters of a connection to the total.
@@ -60,7 +61,7 @@ func (t *Total) Reset() { t.base = Traffic{} }
 // Discount keeps a connection's traffic so far out of the total, but leaves its own counters.
 func (t *Total) Discount(c *Conn) {
 	own := &c.latest.Traffic
-	// This wraps around, until the connection's own counters are added.
+	// The unsigned counters may wrap around here. The sum is right again once the connection's own counters are added.
 	t.base.Received -= own.Received
 	t.base.Sent -= own.Sent
 	t.base.BytesReceived -= own.BytesReceived

@@ -1,13 +1,13 @@
 // Package watches sets and drops the watches of a connection, within the server's limit for their memory.
 //
-// Libraries take an error for a watch as final: a cache or an election that gets one stops until
-// its client reconnects. So at the limit, a server refuses only what has no other bound, ever more
-// watches on znodes that do not exist, and it makes that client reconnect when memory is free
-// again. For all other watches, it disconnects the largest watchers
+// Libraries treat an error for a watch as final: a cache or an election that gets one stops until its client
+// reconnects. So at the limit, a server refuses only further watches on znodes that do not exist, because nothing else
+// bounds their number. It makes a refused client reconnect when memory is free again. It accepts all other watches, and
+// if they grow far beyond the limit, it disconnects the clients that have the most
 // (design note "Refusals suit the client libraries").
 //
-// Contract. The package locks the registry of watches itself. Unless a method says otherwise, the caller has locked the state for
-// reading, and guards the Watcher with the lock of its identity.
+// Contract. The package locks the registry of watches itself. Unless a method says otherwise, the caller has locked the
+// state for reading, and guards the Watcher with the same lock as the connection's identity.Client.
 package watches
 
 import (
@@ -30,12 +30,12 @@ func NewLimit(shared *state.Shared, bytesMax int64, overflow func()) *Limit {
 	return &Limit{shared, bytesMax, overflow}
 }
 
-// ResumeBytes returns the bytes below which watches are accepted again. The gap to the limit keeps the watches that fire from
-// counting as freed memory.
+// ResumeBytes returns the memory below which refused watches are accepted again. It is somewhat below the limit,
+// because watches that fire free their memory only until they are set again.
 func (l *Limit) ResumeBytes() int64 { return l.bytesMax - l.bytesMax/16 }
 
-// Overflows reports whether watches of this size are so far beyond their limit that clients must leave. The margin leaves space
-// for the clients that move here when another server fails.
+// Overflows reports whether watches of this size are so far beyond their limit that clients must be disconnected. It
+// tolerates 50 % more than the limit, for the clients that move here when another server fails.
 func (l *Limit) Overflows(bytes int64) bool { return l.bytesMax > 0 && bytes > l.bytesMax+l.bytesMax/2 }
 
 // Watcher is the owner of one connection's watches.
@@ -44,9 +44,11 @@ type Watcher struct {
 	id    tree.WatcherID
 	who   *identity.Client
 
-	// peak is the most that its watches have taken. It may always return to that, because watches that fire are set again.
+	// peak is the most memory that the connection's watches have used. The connection may always use that much again,
+	// because clients set a watch again after it has fired.
 	peak int64
-	// borrowed is by how much it has raised peak since the watches were last below their limit; at most borrowedBytesMax.
+	// borrowed is by how much the connection has raised peak since the server's watches were last below their limit; at
+	// most borrowedBytesMax.
 	borrowed int64
 }
 
@@ -85,7 +87,8 @@ func (w *Watcher) Add(res *tree.ReadResult) (added bool) {
 	return true
 }
 
-// Request carries out an operation on watches, and appends the body of its reply. Events that a renewal finds go to sink.
+// Request executes an operation on watches, and appends the body of its reply to dst. Events that a setWatches triggers
+// go to sink.
 func (w *Watcher) Request(op wire.OpCode, body []byte, sink tree.EventSink, dst []byte) ([]byte, wire.ErrorCode) {
 	shared := w.limit.state
 	shared.Watches.Lock()
@@ -96,7 +99,8 @@ func (w *Watcher) Request(op wire.OpCode, body []byte, sink tree.EventSink, dst 
 	return dst, code
 }
 
-// Continue sets the watches that another connection of the session had, and returns the events that they have got since.
+// Continue sets the watches that another connection of the session had, and returns the events that these watches have
+// missed since.
 func (w *Watcher) Continue(req *wire.SetWatches) *tree.MissedEvents {
 	shared := w.limit.state
 	shared.Watches.Lock()
@@ -107,7 +111,7 @@ func (w *Watcher) Continue(req *wire.SetWatches) *tree.MissedEvents {
 	return missed
 }
 
-// count must be called when the watches change. They are locked.
+// count updates peak and checks for an overflow. Call it after each change of the watches, with the registry locked.
 func (w *Watcher) count(registry *tree.WatchRegistry) {
 	_, own := registry.Of(w.id)
 	w.peak = max(w.peak, own)
@@ -146,8 +150,8 @@ func (w *Watcher) RefusesRenewal(op wire.OpCode, body []byte) bool {
 	return true
 }
 
-// DropAll removes the watches of a connection that has ended. The caller holds no lock. The locks are released in between, so that other
-// clients need not wait until a million watches are removed.
+// DropAll removes the watches of a connection that has ended. The caller holds no lock. DropAll works in small batches
+// and releases its locks between them, so that other clients need not wait until a million watches are removed.
 func (w *Watcher) DropAll() {
 	shared := w.limit.state
 	for more := true; more; {

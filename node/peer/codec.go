@@ -43,7 +43,8 @@ const (
 	fieldHasClients
 )
 
-// firstOptional is the first of the fields that earlier releases do not send.
+// firstOptional is the first of the fields that earlier releases do not send. The decoder requires all fields before
+// it.
 const firstOptional = fieldAdoptsNothing
 
 // content says what the second element of a message holds.
@@ -56,10 +57,16 @@ const (
 	payload
 )
 
-// layout is the wire format of one kind. An element may be added at the end if 0 is the right value
-// when it is missing. It needs a new constant at the end of the fields, even if another kind has
-// the same value: the decoder requires those before firstOptional, so it would refuse what released
-// servers send. Any other change needs a new protocol version. released_test.go pins all layouts.
+// layout is the wire format of one kind of message. released_test.go pins all layouts. To stay compatible with released
+// servers, follow these rules.
+//
+// You may add an element at the end of a layout, if 0 is the right value for it when an older server leaves it out.
+//
+// Give the new element a new field constant, at the end of the list, even if another kind already sends the same value.
+// The decoder requires every field before firstOptional, so if you reused one of them, it would refuse the messages of
+// released servers.
+//
+// Any other change needs a new protocolVersion.
 type layout struct {
 	known  bool // false for a kind that does not exist
 	second content
@@ -218,8 +225,8 @@ func (d *decoder) messages(from zxid.ServerID, fn func(*zab.Message) error) erro
 	})
 }
 
-// each calls fn for every message in a frame, which reads the elements after the first one, the kind. It
-// skips unknown kinds, which come from newer servers.
+// each calls fn for every message in a frame. It has already read the message's first element, the kind; fn reads the
+// others. It skips unknown kinds, which come from newer servers.
 func (d *decoder) each(known func(kind uint64) bool, fn func(kind uint64, elements int) error) error {
 	for count := 1; d.left() > 0; count++ {
 		if count > MessagesPerFrameMax {
@@ -263,7 +270,7 @@ func (d *decoder) message(from zxid.ServerID, m *zab.Message, n int) {
 	if m.Kind < zab.PassThrough && m.Kind != zab.Proposal {
 		m.Zxid = zxid.New(d.epoch(), uint32(d.uint(1<<32-1)))
 	} else {
-		d.skip(2) // redundant: other elements contain it
+		d.skip(2) // the zxid is redundant here: other elements contain it
 	}
 	if got := d.uint(1<<32 - 1); d.err == nil && got != uint64(from) {
 		d.fail("%v by originator %d, want %d", m.Kind, got, from)
@@ -315,8 +322,8 @@ func (d *decoder) epoch() zxid.Epoch { return zxid.Epoch(d.uint(uint64(zxid.Epoc
 // zxid rejects numbers that would be negative as an int64.
 func (d *decoder) zxid() zxid.Zxid { return zxid.Zxid(d.uint(1<<63 - 1)) }
 
-// spans grows its result while decoding instead of allocating it at once, because each one-byte element
-// becomes eight bytes.
+// spans decodes a list of spans. It grows the result while decoding instead of allocating the announced length at once,
+// because one byte on the wire can become several bytes in memory.
 func (d *decoder) spans() []record.Span {
 	n := d.array(0)
 	if n%2 != 0 {

@@ -3,19 +3,22 @@
 //
 // # Connections
 //
-// Server i connects to j's server_port and only sends there; j sends its messages on its own
-// connection to i. A follower connects to its leader's leader_port, and both send on that link.
-// Every connection begins with a hello in both directions (rule introduce-first). A hello with
-// the wrong magic, version, port, cluster or server number is refused. The dialling side learns
-// the reason, and both sides report the hello to their Handler.
+// Server i connects to j's server_port and only sends there; j sends its messages on its own connection to i. A
+// follower connects to its leader's leader_port, and both send on that connection, which is called a link. Every
+// connection begins with a hello in both directions (rule introduce-first). A hello with the wrong magic, version,
+// port, cluster or server number is refused. The dialling side learns the reason, and both sides report the hello to
+// their Handler.
 //
-// A command that follows the cluster opens both connections to a server_port, so nobody has to reach
-// it; see Options.CallsOnly. It opens the second one only if the answer to its hello asks for that.
+// A command that follows the cluster, such as a backup, opens the connections for both directions itself, so servers
+// need not be able to reach it; see Options.CallsOnly. It opens the second connection only if the reply to its hello
+// asks for that.
 //
-// With Options.Login, a login comes before the hellos. A caller that fails it gets no hello, and Greet never sees it.
+// With Options.Login, a login comes before the hellos. A caller whose login fails gets no hello, and Options.Greet is
+// not called for it.
 //
-// Two machines can run with one server number. Options.Greet chooses between them in both directions, and when another
-// data directory connects, the connection to that number is dialled again.
+// Two machines can run with the same server number. They differ in their incarnation, which is the random id of a data
+// directory. Options.Greet chooses between them, for both directions. When a machine with another incarnation connects,
+// this server dials that number again.
 //
 // # Wire
 //

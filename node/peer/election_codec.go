@@ -23,8 +23,8 @@ const heartbeatExtras = 3
 // syncElements is [sync time], which follows the extras since 0.7.0.
 const syncElements = 1
 
-// heardMax limits election.Message.Heard, the servers from which the sender receives heartbeats. It allows for the members
-// of two configurations, and for servers that are not members.
+// heardMax limits the length of election.Message.Heard, which lists the servers from which the sender receives
+// heartbeats. It allows for the members of two configurations, and for servers that are not members.
 const heardMax = 4096
 
 // appendElection appends the encoding of m to dst.

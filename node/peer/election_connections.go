@@ -23,15 +23,15 @@ type electionSender struct {
 	peerIsBack chan struct{} // the peer has connected to us: retry at once
 	reconnect  chan struct{} // the peer's hello may be outdated: reconnect
 
-	askFrames chan []byte // frames with a question or an answer; see Transport.Ask
+	askFrames chan []byte // frames with a question or a reply; see Transport.Ask
 
-	returns chan *connection // from a peer without places; see return_connections.go
+	returns chan *connection // connections opened by a peer that has no address; see return_connections.go
 
 	mu    sync.Mutex
 	queue []election.Message
-	// dialled is the data directory of the server that answered the last successful dial.
+	// dialled is the incarnation (the id of the data directory) of the server that answered the last successful dial.
 	dialled zab.Incarnation
-	// direct is the connection while the sender's goroutine has nothing to write to it, and nil otherwise.
+	// direct lets other goroutines write to the connection. It is set only while the sender's own goroutine is idle.
 	direct *socket.Sender
 	// unsent is the part of a heartbeat that direct has not accepted. It is sent before the queue, on the same connection.
 	unsent []byte
@@ -76,7 +76,8 @@ func (s *electionSender) allowDirect(c *socket.Sender) {
 	s.direct = c
 }
 
-// forbidDirect reserves the connection for the sender's goroutine, and returns what that must write first.
+// forbidDirect reserves the connection for the sender's goroutine. It returns the rest of a direct write, which the
+// goroutine must send first.
 func (s *electionSender) forbidDirect() (unsent []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -120,7 +121,7 @@ func (s *electionSender) run() {
 	var retry backoff
 	for attempt := 0; s.ctx.Err() == nil; attempt++ {
 		select {
-		case <-s.peerIsBack: // outdated by this attempt
+		case <-s.peerIsBack: // discard an old signal, because this attempt makes it obsolete
 		default:
 		}
 		select {
@@ -154,8 +155,8 @@ func (s *electionSender) run() {
 	}
 }
 
-// dropQueued drops the messages that have waited for a connection, because outdated ones do more
-// harm than none.
+// dropQueued drops the messages that have waited for a connection, because an outdated election message does more harm
+// than a lost one.
 func (s *electionSender) dropQueued() {
 	s.t.Counters.ElectionDropped.Add(uint64(len(s.take(nil))))
 	for len(s.askFrames) > 0 {
@@ -163,8 +164,8 @@ func (s *electionSender) dropQueued() {
 	}
 }
 
-// noteDialled records which data directory has answered a dial. Another one may have connected to this server since h was
-// checked.
+// noteDialled records the incarnation of the server that has answered a dial. If a machine with the same number but
+// another incarnation has connected to this server since h was checked, it reconnects.
 func (s *electionSender) noteDialled(h *Hello) {
 	s.mu.Lock()
 	s.dialled = h.Incarnation
@@ -174,8 +175,8 @@ func (s *electionSender) noteDialled(h *Hello) {
 	}
 }
 
-// noteIncoming reconnects if the peer's incoming connection is from another data directory than the one to which this server
-// sends.
+// noteIncoming reconnects if the peer's incoming connection comes from another incarnation than the one to which this
+// server sends. Both directions must lead to the same machine.
 func (s *electionSender) noteIncoming(incoming zab.Incarnation) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -45,7 +45,7 @@ func isTimeout(err error) bool {
 // repeatedWords matches the beginning of an error that adds nothing to the address and the step.
 var repeatedWords = regexp.MustCompile(`^(peer|TLS with \S+): `)
 
-// describeFailure continues the words "cannot connect to server N".
+// describeFailure returns the end of a sentence that begins with "cannot connect to server N".
 func describeFailure(address string, step dialStep, err error) string {
 	if _, is := errors.AsType[*EncryptionError](err); is { // a refusal can arrive in a later step
 		step = stepTLS
@@ -60,7 +60,8 @@ func describeFailure(address string, step dialStep, err error) string {
 	return fmt.Sprintf("at %s: the %s failed: %s", address, step, repeatedWords.ReplaceAllString(err.Error(), ""))
 }
 
-// failedDialLifetime is how long a failure is shown. A leader_port may never be dialled again.
+// failedDialLifetime is how long a failed dial is reported. It must expire, because a leader_port may never be dialled
+// again.
 const failedDialLifetime = time.Minute
 
 // failedDials has the last dial of each peer's ports, if it has failed recently.
@@ -81,13 +82,13 @@ type failedDial struct {
 
 func (f failedDial) isRecent() bool { return time.Since(f.at) < failedDialLifetime }
 
-// note records the end of a dial. A refused hello shows that the connection works, and the Handler
-// reports it.
+// note records the result of a dial. A refused hello counts as a success here: the connection works, and the Handler
+// reports the refusal.
 func (d *failedDials) note(to peerPort, address string, step dialStep, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil || errors.Is(err, ErrHello) {
-		if _, wasDown := d.last[to]; wasDown { // that also explains a failure at the other port
+		if _, wasDown := d.last[to]; wasDown { // the outage that has just ended also explains a failure at leader_port
 			delete(d.last, peerPort{to.id, portLeader})
 		}
 		delete(d.last, to)

@@ -8,9 +8,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/network/socket"
 )
 
-// handshakes holds the accepted connections without a hello, oldest first. If there are too many, one is
-// closed, from the address that has the most. So an unknown host that opens many connections loses its own, not
-// those of the other servers.
+// handshakes holds the accepted connections that have not sent a hello yet, oldest first. If there are too many, it
+// closes one from the address that has the most. So a host that opens many connections loses its own, and not those of
+// the other servers.
 type handshakes struct {
 	mu   sync.Mutex
 	open []net.Conn
@@ -33,7 +33,7 @@ func (h *handshakes) end(c net.Conn) {
 	h.open = slices.DeleteFunc(h.open, func(o net.Conn) bool { return o == c })
 }
 
-// mostCommon returns the oldest connection from the address with the most connections.
+// mostCommon returns the index of the oldest connection from the address with the most connections.
 func (h *handshakes) mostCommon() (oldest int) {
 	first, count := map[string]int{}, map[string]int{}
 	most := 0

@@ -57,11 +57,13 @@ type Hello struct {
 	Boot        uint64
 	TableHash   uint64
 	TableText   string
-	Row         string    // the server's line in /zookeeper/config; empty from older versions
-	Proof       string    // proof of an operator's invitation; empty for members
-	Progress    zxid.Zxid // how far the data directory has got; before 0.8.0, at the start; 0 before 0.4.0
-	// VotesAsOf is the newest committed configuration in which, as far as the server knows, the vote of its data directory
-	// counts. It is 0 if there is none, and from versions before 0.6.0.
+	Row         string // the server's line in /zookeeper/config; empty from older versions
+	Proof       string // proof of an operator's invitation; empty for members
+	// Progress is the highest zxid or epoch that the server's data directory has stored; see roster.Progress. Releases
+	// before 0.8.0 send its value at their start, and those before 0.4.0 send 0.
+	Progress zxid.Zxid
+	// VotesAsOf is the zxid of the newest committed configuration in which, as far as the server knows, its data
+	// directory has a vote. It is 0 if there is none, and in hellos from versions before 0.6.0.
 	VotesAsOf zxid.Zxid
 	// Realms is how the server treats Kerberos principals. It is 0 if the server does not know, and before 0.9.0.
 	Realms realms.Mode
@@ -76,19 +78,21 @@ type Hello struct {
 	ServerAddress string
 	// Follows is set if the other server connected to this one's leader_port.
 	Follows bool
-	// Receives is set if the other server has opened a return connection, to get this one's messages.
+	// Receives is set if the other server has opened this connection in order to receive this server's election
+	// messages; see Options.CallsOnly.
 	Receives bool
-	// Present is the data directory of the server with the same number that is already connected; zero if
-	// there is none.
+	// Present is the incarnation of the server with the same number that is already connected; zero if there is none.
 	Present zab.Incarnation
-	// ReachedAt is set by Options.Greet if the other server asks for its own host, and this server's node table has an
-	// outdated one. The table in the answer then has this host instead.
+	// ReachedAt is the host at which this server has reached the other one. Options.Greet sets it if the other server
+	// needs to learn its own host, and this server's node table has an outdated host for it. The node table in the
+	// reply then has ReachedAt instead.
 	ReachedAt string
 	// Refused is the reason why this server refuses the other one; nil if it does not.
 	Refused error
 
 	port port
-	// awaitsReturn answers CallsOnly. Earlier releases do not set it, and dial the caller instead.
+	// awaitsReturn is set in the reply to a hello with CallsOnly, and asks the caller to open the second connection.
+	// Earlier releases do not set it, and dial the caller instead.
 	awaitsReturn bool
 	// format1 is set for servers of format 1, which do not understand this version's messages.
 	format1 bool
@@ -96,9 +100,8 @@ type Hello struct {
 	refusal string
 }
 
-// appendHello encodes [magic, version, cluster, server, incarnation, boot, table
-// hash, table text, port, refusal, row, proof, progress, votes as of, realms, flags]. It leaves out
-// the last four as far as they are zero.
+// appendHello encodes [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row,
+// proof, progress, votes as of, realms, flags]. Of the last four, it leaves out trailing zeros.
 func appendHello(dst []byte, h *Hello) []byte {
 	e := newEncoder(dst)
 	var flags uint64
@@ -199,7 +202,7 @@ func (t *Transport) hello(p port, refused error) *Hello {
 	return h
 }
 
-// answer returns the hello for a server that has introduced itself with h.
+// replyTo returns this server's hello for a server that has introduced itself with h.
 func (t *Transport) answer(h *Hello, p port, refused error) *Hello {
 	own := t.hello(p, refused)
 	own.awaitsReturn = h.CallsOnly
@@ -239,7 +242,7 @@ func (t *Transport) checkHello(h *Hello, p port, want zxid.ServerID) (replace bo
 	}
 	h.Follows = !h.Dialled && p == portLeader
 	h.Receives = !h.Dialled && p == portReturn
-	h.Present = t.connectedIncarnation(h.Server, p) // also after dialling, so that both directions use the same data directory
+	h.Present = t.connectedIncarnation(h.Server, p) // also after dialling, so that both directions lead to the same machine
 	if t.opt.Greet == nil {
 		if _, known := t.roster.Load().peers[h.Server]; !known {
 			return false, refusal.Errorf("server %d is not in the node table", h.Server)
@@ -271,7 +274,8 @@ func (t *Transport) repeatHandshake(id zxid.ServerID) {
 	}
 }
 
-// connectedIncarnation returns the data directory of the server that is connected to this port, or else to the other one.
+// connectedIncarnation returns the incarnation of the server with this number that is connected to port p. If none is,
+// it returns that of the server at the other port, or zero.
 func (t *Transport) connectedIncarnation(id zxid.ServerID, p port) (inc zab.Incarnation) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

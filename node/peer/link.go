@@ -12,9 +12,9 @@ import (
 
 // link is a connection to or from a leader_port.
 //
-// It uses up to three goroutines: the reader, which also sets up and closes the link; the writer; and one for
-// the disk while a snapshot is transferred. The sender of a small message may write it directly instead of
-// the writer (push).
+// A link uses up to three goroutines: the reader, which also sets up and closes the link; the writer; and one for the
+// disk while a snapshot is transferred. The goroutine that sends a small message may also write it to the socket
+// itself, without waking the writer; see push.
 type link struct {
 	t            *Transport
 	id           zab.LinkID
@@ -23,10 +23,10 @@ type link struct {
 	conn         *connection
 	goroutines   sync.WaitGroup // writer and snapshot goroutines
 	wake         chan struct{}  // wakes the writer
-	out          output         // used by the goroutine that has set writing
+	out          output         // belongs to the goroutine that has set the field writing
 	lastArriving time.Time      // when the reader last delivered zab.Arriving
-	resumeOffset int64          // how many bytes of an interrupted snapshot this server has offered to resume after
-	// ended is closed when the link has failed. No goroutine of the link waits longer.
+	resumeOffset int64          // the offset at which this server has offered to resume an interrupted snapshot
+	// ended is closed when the link has failed, which ends every wait of the link's goroutines.
 	ended chan struct{}
 
 	mu         sync.Mutex
@@ -98,7 +98,7 @@ func (t *Transport) runLink(l *link, accepted bool) {
 }
 
 // fail closes the link at once. Only the first reason is kept. If the link is draining, the reason given to drain takes
-// precedence, because draining causes the end of the stream.
+// precedence, because the read error is then only a result of the drain.
 func (l *link) fail(why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -195,7 +195,8 @@ func (l *link) read() error {
 	}
 }
 
-// arriving tells the handler that bytes come in, although no message is complete (rule bytes-are-life).
+// arriving tells the handler that bytes are coming in, although no message is complete yet. So a slow transfer is not
+// mistaken for a dead server (rule bytes-are-life).
 func (l *link) arriving() {
 	if now := time.Now(); now.Sub(l.lastArriving) >= arrivingEvery && !l.closing() {
 		l.lastArriving = now

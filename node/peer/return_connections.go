@@ -8,14 +8,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/network/socket"
 )
 
-// A command such as 'backup create' may run where no server can call it. So it also opens the
-// connection on which a server sends to it: the return connection. That has the same TLS, login and
-// hellos as any other, and Options.Greet decides about it. Its messages are those for the caller's
-// number, so it is used only for a peer without places. A peer with an address is always dialled
+// A command such as 'backup create' may run where no server can connect to it. So the command also opens the connection
+// on which a server sends to it: the return connection. A return connection has the same TLS, login and hellos as any
+// other, and Options.Greet decides whether to accept it.
+//
+// Whoever opens a return connection gets the messages for the number that it claims. So a server uses one only for a
+// peer that has no address (no Places), and always dials a peer that has one
 // (design note "A backup opens its own connections").
 
-// serveBothWays is serve for a peer that waits for a return connection. That belongs to c, because
-// the next hello may come from a release that does not know it.
+// serveBothWays is serve for a peer that waits for a return connection. It keeps the return connection only as long as
+// c lasts, because after a reconnect the peer may run a release that does not support return connections.
 func (s *electionSender) serveBothWays(c *connection, address string) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	var receiving sync.WaitGroup
@@ -48,7 +50,7 @@ func (t *Transport) serveServerPort(c *connection, h Hello) {
 		t.receiveElection(c, h)
 		return
 	}
-	// The caller tries again if SetPeers has not named it yet.
+	// If SetPeers has not listed the caller yet, close the connection; the caller tries again.
 	if s := t.roster.Load().senders[h.Server]; s == nil || !s.adopt(c) {
 		socket.Abort(c)
 	}
@@ -69,13 +71,14 @@ func (s *electionSender) adopt(c *connection) bool {
 	return false
 }
 
-// awaitReturnConnections is run for a peer without places.
+// awaitReturnConnections replaces the dialling in run for a peer that has no address. It sends on each return
+// connection that the peer opens.
 func (s *electionSender) awaitReturnConnections() {
 	for {
 		select {
 		case c := <-s.returns:
 			select {
-			case <-s.reconnect: // it was meant for the connection before
+			case <-s.reconnect: // the signal was meant for the previous connection
 			default:
 			}
 			s.dropQueued()

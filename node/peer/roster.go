@@ -10,9 +10,9 @@ import (
 // Peer is another server.
 type Peer struct {
 	ID zxid.ServerID
-	// Places holds the addresses at which the server may be reached. Several are tried in turn, because
-	// the node table and the configuration in the log may differ while servers move. A peer without
-	// any is never dialled, and gets its messages on a connection that it opens; see Options.CallsOnly.
+	// Places holds the addresses at which the server may be reached. Several are tried in turn, because the node table
+	// and the configuration in the log may differ while servers move. A peer without an address is never dialled, and
+	// gets its messages on a connection that it opens; see Options.CallsOnly.
 	Places []Place
 }
 
@@ -69,7 +69,8 @@ func (t *Transport) SetPeers(peers []Peer) {
 	if t.closed {
 		return
 	}
-	// A sender looks its peer up as soon as that answers, so it starts only after the roster is stored.
+	// A sender looks its peer up in the roster as soon as the peer answers, so start it only after the roster is
+	// stored.
 	for _, s := range added {
 		t.wg.Go(s.run)
 	}

@@ -9,9 +9,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// If a link breaks during a snapshot, the receiver keeps what it has written, and says so first on its next link to the same
-// server. If that server is to send the same snapshot again, it resumes there. The checksum at the end covers the whole file.
-// Releases before 0.4.0 skip the offer as a message of an unknown type, and start over.
+// If a link breaks during a snapshot, the receiver keeps what it has written. Its first message on the next link to the
+// same server is an offer that says how many bytes it has. If that server sends the same snapshot again, it resumes at
+// that offset. The checksum at the end covers the whole file. Releases before 0.4.0 skip the offer as a message of an
+// unknown type, and start over.
 
 // partialRetention is how long the receiver keeps a partial snapshot, which takes as much disk space as the complete one.
 const partialRetention = 5 * time.Minute
@@ -23,7 +24,7 @@ type ResumableSink interface {
 	Resume(id zab.LinkID)
 }
 
-// partial is a snapshot as far as it was written.
+// partial is the part of a snapshot that has been written so far.
 type partial struct {
 	sink    SnapshotSink
 	from    zxid.ServerID
@@ -33,8 +34,8 @@ type partial struct {
 	sum     uint32
 }
 
-// partials keeps the last snapshot that began, if its link broke. Sinks are aborted under the lock, so that the next sink may use
-// the same file.
+// partials keeps the most recent incoming snapshot if its link has broken. Sinks are aborted while mu is held, so that
+// the next sink can safely use the same file.
 type partials struct {
 	mu     sync.Mutex
 	latest *partial
@@ -64,7 +65,7 @@ func (s *partials) open(l *link, in *incoming) (*partial, error) {
 	return p, err
 }
 
-// release returns the snapshot that was kept, or nil. s.mu is held.
+// release stops the expiry of the kept snapshot and returns it; nil if none is kept. s.mu is held.
 func (s *partials) release() *partial {
 	if s.expiry == nil {
 		return nil
@@ -95,7 +96,7 @@ func (s *partials) discard() {
 
 // offer tells the server at the other end of a new link how much of its snapshot this server already has.
 func (s *partials) offer(l *link) {
-	if !s.mu.TryLock() { // the link must not wait for a disk
+	if !s.mu.TryLock() { // the lock may be held during disk I/O, for which the link must not wait
 		return
 	}
 	defer s.mu.Unlock()

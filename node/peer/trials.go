@@ -15,11 +15,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A trial is a connection to a leader_port that ends before the hello. So it replaces no link, and
-// no release logs a good one (design note "The next election is tried in advance").
+// A probe tests in advance whether a follower could connect to another server's leader_port, should that server become
+// the leader. The probing connection ends before the hello. So it replaces no link, and no release logs it if it
+// succeeds (design note "The next election is tried in advance").
 const (
-	// These texts are a question and the beginning of its answer. Releases before 0.13.0 answer
-	// something else.
+	// These texts are the question that asks for a probe, and the beginning of its reply. Releases before 0.13.0 send a
+	// different reply.
 	trialQuestion = "try leader_port %d"
 	trialAnswer   = "tried: "
 
@@ -29,8 +30,8 @@ const (
 	obstacleBytesMax = 600
 )
 
-// TryLink asks a follower of this server to connect to the leader_port of a candidate. It returns
-// the address and what has failed there; "" if the follower has connected, or does not say.
+// TryLink asks a follower of this server to probe the leader_port of a candidate for leadership. It returns the address
+// and what has failed there. It returns "" if the follower has connected, or gives no usable reply.
 func (t *Transport) TryLink(follower, candidate zxid.ServerID) (obstacle string) {
 	ctx, cancel := context.WithTimeout(t.ctx, trialAnswerWait)
 	defer cancel()
@@ -42,7 +43,7 @@ func (t *Transport) TryLink(follower, candidate zxid.ServerID) (obstacle string)
 	return obstacle
 }
 
-// answerQuestion leaves all questions but that of TryLink to Options.Answer.
+// answerQuestion answers the question from TryLink itself, and passes all others to Options.Answer.
 func (t *Transport) answerQuestion(from zxid.ServerID, text []byte) []byte {
 	var candidate zxid.ServerID
 	if _, err := fmt.Sscanf(string(text), trialQuestion, &candidate); err != nil {
@@ -68,8 +69,8 @@ func (t *Transport) dialledLink(to zxid.ServerID) *link {
 	return nil
 }
 
-// tryLeaderPort makes two attempts, because one may get lost. The second one waits as long as an
-// election ever would. Neither changes the timeouts of real dials.
+// tryLeaderPort probes the leader_port of a candidate. It makes two attempts, because a packet may get lost. The second
+// attempt has the longest timeout that a real election would use. Neither attempt changes the timeouts of real dials.
 func (t *Transport) tryLeaderPort(candidate zxid.ServerID, leader *link) (obstacle string) {
 	for _, timeout := range []time.Duration{2*dialTimeout + t.dialTimeouts.Allowance(candidate), t.dialTimeouts.Longest()} {
 		if obstacle != "" {
@@ -78,7 +79,7 @@ func (t *Transport) tryLeaderPort(candidate zxid.ServerID, leader *link) (obstac
 		for _, place := range t.roster.Load().peers[candidate].Places {
 			address := t.resolveUnspecified(candidate, place.LeaderAddress)
 			step, err := t.tryAddress(address, timeout, leader)
-			lacksFiles := errno.Is(err, syscall.EMFILE) // an election would take some from clients
+			lacksFiles := errno.Is(err, syscall.EMFILE) // no obstacle: a real election would free descriptors by closing clients
 			if err == nil || lacksFiles || t.ctx.Err() != nil {
 				return ""
 			}
@@ -107,17 +108,18 @@ func (t *Transport) tryAddress(address string, timeout time.Duration, leader *li
 	if socket.TLSState(conn) != nil {
 		return stepTLS, awaitAcceptance(conn)
 	}
-	// Without TLS, nothing says who has answered. But no proxy can tell two servers apart at one address.
+	// Without TLS, nothing identifies the server that has answered. But if the address resolves to the current
+	// leader's, it cannot lead to the candidate: not even a proxy could tell the two servers apart.
 	if reached, ok := conn.RemoteAddr().(*net.TCPAddr); ok && reached.String() == leader.conn.RemoteAddr().String() {
 		return stepLookup, fmt.Errorf("it leads to server %d", leader.peer)
 	}
 	return stepTCP, nil
 }
 
-// awaitAcceptance hangs up, and waits until the other server does. In TLS 1.3, that server checks
-// the caller's certificate only after the caller has finished its handshake.
+// awaitAcceptance closes the sending side, and waits until the other server closes its side too. In TLS 1.3, the server
+// checks the caller's certificate only after the caller has finished its handshake, so a refusal shows up only here.
 func awaitAcceptance(conn net.Conn) error {
-	_ = socket.CloseWrite(conn) // the read has the better reason
+	_ = socket.CloseWrite(conn) // ignore the error; the read below returns a more telling one
 	_, err := conn.Read(make([]byte, 1))
 	err = asEncryptionError(conn, err)
 	if _, refused := errors.AsType[*EncryptionError](err); refused || isTimeout(err) {

@@ -58,7 +58,8 @@ func (c *client) Wake()                    { c.wake() }
 func (c *client) Forward([]byte, []string) {}
 func (c *client) Recall()                  {}
 
-// ask passes requests to the server, whose event loop then steps if it was woken. The disks wait for finish.
+// ask passes requests to the server, whose event loop then steps if it was woken. The log writers do not run until
+// finish is called.
 func (c *client) ask(requests []byte, count int) {
 	c.unread = requests
 	c.waiting += count

@@ -4,7 +4,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// discard is set once the servers have started. Their files then store nothing, because copying is the kernel's work.
+// discard is set once the servers have started. Their files then store nothing, because on a real disk the copying is
+// the kernel's work, which this program does not measure.
 var discard bool
 
 type files struct{ vfs.FS }

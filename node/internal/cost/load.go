@@ -10,11 +10,11 @@ import (
 
 const (
 	znodes = 1000
-	// variants is the number of different rounds.
+	// variants is the number of different batches of requests that each client cycles through.
 	variants = 10
 )
 
-// load is a kind of requests, and how many of them are under way.
+// load is a kind of request, and how many connections keep how many of them in flight.
 type load struct {
 	kind                  string // "set", "create", "get", "mix" or "list"
 	connections, inFlight int

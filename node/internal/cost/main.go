@@ -3,7 +3,7 @@
 //
 //	cost set|create|get|mix|list CONNECTIONS IN-FLIGHT ROUNDS
 //
-// Contract: this folder also builds in the source of the last release.
+// Contract: this folder must also build when it is copied into the source of the last release.
 package main
 
 import (

@@ -12,7 +12,7 @@ var now = time.Millisecond
 // tasks are all workers, in the order in which they run.
 var tasks []*task
 
-// task is what would be the goroutine of a worker.
+// task stands in for the goroutine of a worker.
 type task struct {
 	worker   worker.Worker
 	woken    bool

@@ -25,7 +25,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// servers are the cluster, by their numbers from 1.
+// servers are the cluster; server N is at index N-1.
 var servers []*server
 
 // server is the host and the transport of one engine.

@@ -1,6 +1,7 @@
 // Package counters holds the figures about a server's clients that monitoring reads.
 //
-// Contract. Any goroutine may change or read Counters, with any lock held. Package clients exports that type, so its fields are frozen.
+// Contract. Any goroutine may change or read Counters, with any lock held. Package clients exports that type, so its
+// fields are part of the released API, and cannot change.
 package counters
 
 import (
@@ -17,7 +18,7 @@ type Counters struct {
 	ReplyRefused  atomic.Uint64 // replies that were too long for the client
 	SlowClosed    atomic.Uint64 // connections closed because the client did not read
 	Unconfirmed   atomic.Uint64 // connections closed because their lease ended
-	HoldClosed    atomic.Uint64 // connections that were kept without a leader, and then closed
+	HoldClosed    atomic.Uint64 // connections that waited for a new leader, and were then closed
 	ThrottleWaits atomic.Uint64 // request_throttle_wait_count
 	Throttled     atomic.Uint64 // throttled_ops
 	LargeRejected atomic.Uint64 // large_requests_rejected
@@ -27,7 +28,7 @@ type Counters struct {
 	TooCostly     atomic.Uint64 // writes that change too much for one transaction
 	TooManyOwned  atomic.Uint64 // ephemeral znodes that were refused, because their sessions have too many
 	AccessRefused atomic.Uint64 // requests and events that the access rules have refused
-	AccessTrials  atomic.Uint64 // those that rules on trial would have refused
+	AccessTrials  atomic.Uint64 // requests and events that dry-run rules (trial = true) would have refused
 	GrowthRefused [usage.Parts]atomic.Uint64
 	Namespaces    Namespaces
 	Opened        atomic.Uint64 // connections

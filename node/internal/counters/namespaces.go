@@ -17,14 +17,14 @@ const (
 	namespaceBytesMax = 256
 )
 
-// Namespace says how much clients do below one child of the root node.
+// Namespace counts the traffic below one child of the root node.
 type Namespace struct {
 	Name          string
 	Read, Written latency.NumberSum // bytes of paths and data
 	QuotaExceeded uint64
 }
 
-// Namespaces holds all Namespaces. Its lock may be taken while any other is held.
+// Namespaces holds the counters of every Namespace. Its lock may be taken while any other is held.
 type Namespaces struct {
 	mu   sync.Mutex
 	list map[string]*Namespace
@@ -82,7 +82,8 @@ func namespaceOf(path []byte) []byte {
 	return name
 }
 
-// Tally collects sizes of requests, which usually have the same namespace, so that most need no lock.
+// Tally adds up the sizes of requests locally while they stay in the same namespace, as they usually do. So most
+// requests need no lock.
 type Tally struct {
 	name       string            // the namespace of the latest requests
 	sum        latency.NumberSum // their sizes, since the last flush
@@ -111,7 +112,8 @@ func (t *Tally) Add(path []byte, size int) {
 	t.sum.Add(len(path) + size)
 }
 
-// isAbove reports whether path is below the namespace of the latest requests, without searching it.
+// isAbove reports whether path is below the namespace of the latest requests. It is cheaper than namespaceOf, because
+// it need not search for a slash.
 func (t *Tally) isAbove(path []byte) bool {
 	end := 1 + len(t.name)
 	return end < len(path) && path[end] == '/' && string(path[1:end]) == t.name

@@ -12,7 +12,7 @@ import (
 // Mismatch is the result of a round in which the digests differ. It does not change once it is made.
 type Mismatch struct {
 	At zxid.Zxid
-	// Majority are the servers that have the tree of most voters; none if no tree has a majority.
+	// Majority are the servers whose digest more than half of all voters have; empty if there is no such digest.
 	Majority []zxid.ServerID
 	// Suspects are the other servers that have answered.
 	Suspects []zxid.ServerID

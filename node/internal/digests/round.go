@@ -1,9 +1,9 @@
 // Package digests finds servers whose trees differ although they have applied the same records
 // (design note "Servers compare their trees").
 //
-// A leader names a record, and gathers in a Round the digest that each server has after it. If they are not all equal, the result is a
-// Mismatch. It blames a server only if more than half of all voters agree on another digest, because an operator will discard that
-// server's data. The leader has one vote, like every voter.
+// The leader names a record, and collects in a Round the digest that each server's tree has after that record. If the
+// digests differ, the result is a Mismatch. A Mismatch blames a server only if more than half of all voters agree on
+// another digest, because an operator will discard that server's data. The leader has one vote, like every voter.
 //
 // The package does no I/O, and has no clock. Package node/replica sends the messages.
 package digests
@@ -29,12 +29,13 @@ type report struct {
 	digest uint64
 }
 
-// NewRound begins to compare the trees of the asked servers after a record. voters are all voters, also those that are down.
+// NewRound begins to compare the trees that the asked servers have after the record at. voters lists all voters,
+// including those that are down.
 func NewRound(at zxid.Zxid, asked, voters []zxid.ServerID) *Round {
 	return &Round{at: at, voters: voters, awaited: slices.Clone(asked)}
 }
 
-// Add notes a server's digest after a record. It ignores all but the first answer to this round's question.
+// Add notes a server's digest after a record. It ignores digests for other records, and all but a server's first reply.
 func (r *Round) Add(server zxid.ServerID, at zxid.Zxid, digest uint64) {
 	i := slices.Index(r.awaited, server)
 	if at != r.at || i < 0 {

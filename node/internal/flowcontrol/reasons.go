@@ -12,7 +12,7 @@ const (
 	Closing         // its last output is being sent
 
 	LoopStalled // the event loop has not checked the leases in time
-	NoLeader    // the server holds its clients through a change of leader
+	NoLeader    // the server keeps its clients connected while it waits for a new leader
 	Slowed      // an operator has limited the client's rate
 
 	WritesInFlight // the server has too many writes in flight, or too many bytes of them
@@ -21,12 +21,12 @@ const (
 
 	UnreadOutput // the client has not read its replies
 
-	FrameBehindQueue     // its long request would do nothing but wait in a queue, and the queues are full
-	FrameOfStalledReader // its long request would keep memory that reading clients need
+	FrameBehindQueue     // its long request would only wait in a queue, and the queues are full
+	FrameOfStalledReader // it does not read, and its long request would hold memory that other clients need
 	FrameMemory          // other long requests are being received
 
 	WatchTurn // other connections are renewing or dropping many watches
-	ReplyTurn // other connections are encoding long replies, or clients have yet to read too many
+	ReplyTurn // other connections are encoding long replies, or unread replies use too much memory
 
 	Reasons // the number of reasons
 )
@@ -37,7 +37,7 @@ type Event uint8
 // The events.
 const (
 	Closed          Event = 1 << iota // the connection is closed, or begins to close; this ends every pause
-	LeaderFound                       // the server serves again, or no longer expects to
+	LeaderFound                       // the server has a leader again, or has stopped waiting for one
 	LeasesChecked                     // the event loop runs again
 	SessionDecided                    // the client has got its session, or must ask again
 	SlowdownChanged                   // an operator has set or ended a slowdown
@@ -51,7 +51,8 @@ type Rule struct {
 	EndsAt Event
 	// Timed is set if the pause also has a deadline, at which the connection checks its reason again.
 	Timed bool
-	// Alive is set if the client counts as active, because its pings wait, too.
+	// Alive is set if the client's session counts as active during the pause, because the server is not reading its
+	// pings.
 	Alive bool
 }
 

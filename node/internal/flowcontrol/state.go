@@ -6,17 +6,19 @@ type State struct {
 	woken bool // an event has ended the pause, but the connection has not stepped yet
 
 	reader      reader
-	readerUntil int64 // when a reader that is behind becomes overdue
+	readerUntil int64 // the time at which the reader stops being merely behind; see NoteFullOutput
 
-	// deferred is set if the first request in the queue could be answered, but the step had no lock, budget or memory for it.
+	// deferred is set if the first request in the queue could be answered, but the step lacked the state's lock, the
+	// time or the memory to do so.
 	deferred bool
 }
 
 // reader says how the client keeps up with its output.
 //
-// A server stops reading from a client that has not read its replies. But kazoo reads nothing while it sends a request, so with a
-// long reply and a long request, each side would wait for the other. If the output stays full, the server therefore reads on. It
-// only queues these requests, and neither answers nor submits them until the client has read the output.
+// A server stops reading from a client that has not read its replies. But kazoo reads nothing while it sends a request,
+// so with a long reply and a long request, each side would wait for the other. If the output stays full, the server
+// therefore continues to read. It only queues the new requests, and neither answers nor submits them until the client
+// has read the output.
 type reader uint8
 
 const (
@@ -61,9 +63,9 @@ func (s *State) Wake(e Event) bool {
 	return true
 }
 
-// Alive reports whether the client counts as active although the server hears nothing from it. ZooKeeper's C client sends no
-// ping while it waits for a reply, so that includes a client whose requests or replies wait behind other output. If it has stopped
-// reading, its socket times out.
+// Alive reports whether the client counts as active although the server hears nothing from it. ZooKeeper's C client
+// sends no ping while it waits for a reply. So a client also counts as active while its requests or replies wait behind
+// other output. This cannot keep a dead client alive: if it has stopped reading, its socket times out.
 func (s *State) Alive(closing, repliesWait bool) bool {
 	if rules[s.pause].Alive {
 		return true
@@ -87,9 +89,9 @@ func (s *State) Blocks(b Backlog) Reason {
 	return None
 }
 
-// BlocksLongFrame is Blocks for a request that has yet to claim its memory. A request that would have to wait must not take
-// memory that others could use. A stalled reader may keep its memory for a long time if the queues fill up, so it gets none
-// while that memory is in demand.
+// BlocksLongFrame is Blocks for a long request that has yet to claim its memory. A request that would only wait must
+// not take memory that others could use. A client that has stopped reading could hold the memory for a long time if the
+// queues fill up, so it gets none while other clients want it.
 func (s *State) BlocksLongFrame(b Backlog, memoryInDemand bool) Reason {
 	if b.Requests > 0 && b.AllQueuesFull {
 		return FrameBehindQueue
@@ -106,8 +108,8 @@ func (s *State) BlocksLongFrame(b Backlog, memoryInDemand bool) Reason {
 // AwaitsProgress reports whether BelowLowWater can end the present pause.
 func (s *State) AwaitsProgress() bool { return rules[s.pause].EndsAt&Progress != 0 && !s.woken }
 
-// BelowLowWater reports whether the backlog has shrunk enough for the event Progress. The connection waits for more space than one request
-// needs, so that it is not woken for each.
+// BelowLowWater reports whether the backlog has shrunk enough for the event Progress. The connection waits for more
+// space than one request needs, so that it is not woken for every request.
 func (s *State) BelowLowWater(b Backlog) bool {
 	switch {
 	case s.pause == WriteWindow:

@@ -1,8 +1,9 @@
-// Package linkprobe has what a leader knows about the links that its successor would need, and
-// decides when to try each of them (design note "The next election is tried in advance").
+// Package linkprobe tracks whether a leader's voters could connect to each other, as they would have to if one of them
+// became the next leader. It decides when to probe each of these links
+// (design note "The next election is tried in advance").
 //
-// Contract: it is pure, and only the event loop uses it. A link has at most one trial at a time.
-// It counts as good unless its last trial has named an obstacle.
+// Contract: the package is pure, and only the event loop uses it. A link has at most one probe at a time. It counts as
+// good unless its last probe has reported an obstacle.
 package linkprobe
 
 import (
@@ -13,11 +14,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// The times between the beginnings of two trials of a link.
+// The times between the beginnings of two probes of a link.
 const (
 	goodEvery    clock.Millis = 55_000 // the caller adds a few seconds
 	blockedEvery clock.Millis = 9_000
-	demandEvery  clock.Millis = 500 // any client can demand trials
+	demandEvery  clock.Millis = 500 // a lower bound, because any client can demand probes
 )
 
 // obstaclesShown keeps the description short in a large cluster.
@@ -30,21 +31,21 @@ type Pair struct{ Follower, Candidate zxid.ServerID }
 type Link struct {
 	Pair
 	obstacle  string
-	began     clock.Millis // the last trial
+	began     clock.Millis // when the last probe began
 	running   bool
-	demanded  bool // a caller waits for a trial that has not begun
-	answering bool // a caller waits for the running trial
+	demanded  bool // a caller waits for a probe that has not begun
+	answering bool // a caller waits for the running probe
 }
 
-// Finish ends the trial that Links.Begin has begun. obstacle is "" if the follower has connected,
-// or could not be asked.
+// Finish ends the probe that Links.Begin has begun. obstacle is "" if the follower has connected, or could not be
+// asked.
 func (l *Link) Finish(obstacle string) {
 	l.obstacle = obstacle
 	l.running = false
 	l.answering = false
 }
 
-// Blocked reports whether the last trial has failed.
+// Blocked reports whether the last probe has failed.
 func (l *Link) Blocked() bool { return l.obstacle != "" }
 
 // Pending reports whether the link is new, or its result older than the last Links.Demand.
@@ -68,8 +69,8 @@ type Links struct {
 	byPair map[Pair]*Link
 }
 
-// Update sets the time, and the pairs that matter now. It forgets other pairs and epochs, along with
-// their running trials, so a server is not blamed for having been down.
+// Update sets the time, and the pairs that matter now. It forgets other pairs and earlier epochs, along with their
+// running probes, so that a server is not blamed for having been down.
 func (s *Links) Update(now clock.Millis, epoch zxid.Epoch, pairs []Pair) {
 	old := *s
 	*s = Links{now: now, epoch: epoch, byPair: map[Pair]*Link{}}
@@ -88,14 +89,14 @@ func (s *Links) Of(follower, candidate zxid.ServerID) *Link {
 	return s.byPair[Pair{follower, candidate}]
 }
 
-// Demand asks for a new trial of every link.
+// Demand asks for a new probe of every link.
 func (s *Links) Demand() {
 	for _, l := range s.all {
 		l.demanded = true
 	}
 }
 
-// Begin returns the links that the caller must try now, and then Finish.
+// Begin returns the links that are due for a probe. The caller must probe each one, and then call its Finish.
 func (s *Links) Begin() (due []*Link) {
 	for _, l := range s.all {
 		if l.running || s.now-l.began < l.interval() {

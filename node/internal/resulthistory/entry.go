@@ -9,8 +9,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Every server adds an entry for every write, and hardly any is read. So an entry is written in place, and leaves all that can wait to its
-// reader. It has a head with these offsets, the writer's identities, the request, and the body of the reply.
+// Every server adds an entry for every write, but hardly any entry is ever read. So an entry is written directly into
+// the ring, and all work that can wait is left to the reader. An entry consists of a head with these offsets, the
+// writer's identities, the request, and the body of the reply.
 const (
 	atPreviousZxid = 0
 	atPrevious     = 8
@@ -22,18 +23,19 @@ const (
 	headBytes      = 28
 )
 
-// An entry that does not copy its request has the request's fingerprint instead, and no operation.
+// An entry either has a copy of its request, of up to requestBytesMax bytes, or the request's fingerprint. In the
+// latter case its operation is fingerprinted.
 const (
 	requestBytesMax         = 255
 	fingerprinted   tree.Op = 0
 )
 
-// stepBytesMax is more than the reply to one operation needs besides its path, also in a multi.
+// stepBytesMax is an upper bound for the reply to one operation, also in a multi, not counting its path.
 const stepBytesMax = wire.StatBytes + 20
 
 var order = binary.LittleEndian
 
-// keep adds the entry for one of writes.
+// keep adds the entry for a write whose operation is in the table writes.
 func (h *History) keep(s *session, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
 	op, request := txn.Op, txn.Body
 	if len(request) > h.requestBytesMax {

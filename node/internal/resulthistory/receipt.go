@@ -21,9 +21,9 @@ type Receipt struct {
 	reply   []byte
 }
 
-// Frames returns the frames of the receipts, if the client has every identity that their writers had. ACLs and access rules have shown
-// those results to these identities, and not to whoever knows the session's password. The client may lack an address for which
-// hasRightsOf returns true.
+// Frames returns the frames of the receipts, but only if the client has every identity that their writers had. The ACLs
+// and access rules allowed those identities to see the results, and not everyone who knows the session's password. The
+// one exception is a writer's IP address, which the client need not have if hasRightsOf returns true for it.
 func Frames(receipts []Receipt, client tree.Identities, hasRightsOf func(netip.Addr) bool) (frames [][]byte, allowed bool) {
 	has := map[tree.Identity]bool{}
 	for _, id := range client.List() {
@@ -50,7 +50,7 @@ func Frames(receipts []Receipt, client tree.Identities, hasRightsOf func(netip.A
 	return frames, true
 }
 
-// frame returns the receipt as the balancer gets it.
+// frame encodes the receipt for the sidecar.
 func (r *Receipt) frame() []byte {
 	b := make([]byte, 0, wire.FrameHeaderBytes+wire.ReplyHeaderBytes+resume.FingerprintBytes+len(r.reply))
 	b = wire.ReplyHeader{Xid: resume.XidReceipt, Zxid: int64(r.zxid), Err: r.code}.Append(wire.BeginFrame(b))
@@ -62,7 +62,8 @@ func (r *Receipt) frame() []byte {
 	return wire.EndFrame(append(b, r.reply...), 0)
 }
 
-// writes has the requests whose replies every server can compute, and 0 for the others. The result of any other prevents a move.
+// writes maps the operation of a transaction to that of its request, for the requests whose replies every server can
+// compute. It has 0 for all others. A connection cannot be resumed if its client lacks the reply to one of those.
 var writes = byTransaction(wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateParents,
 	wire.OpDelete, wire.OpDeleteRecursive, wire.OpSetData, wire.OpSetACL, wire.OpMulti,
 	wire.OpKeeperCheckNotExists, wire.OpCreateIfNotExists, wire.OpRemoveRecursive, wire.OpCheckStat, wire.OpTryRemove)
@@ -75,7 +76,8 @@ func byTransaction(requests ...wire.OpCode) (table [256]wire.OpCode) {
 	return table
 }
 
-// dependsOnClient reports whether the client's own server would shape a failure for the client's library; see package dialect.
+// dependsOnClient reports whether the reply to a failed write depends on the client's library (see package dialect), so
+// that only the client's own server can compute it.
 func dependsOnClient(txn *tree.Transaction, res *tree.Result) bool {
 	if txn.Op == tree.OpMulti && res.Err != wire.OK {
 		return true

@@ -1,10 +1,13 @@
-// Package resulthistory remembers the replies to the latest writes of all sessions, and which connection has each session. Every server
-// computes both while it applies transactions. With them, any server can continue a connection of another one (package resume).
+// Package resulthistory remembers the replies to the latest writes of all sessions, and which connection has each
+// session. Every server computes both while it applies transactions. With them, any server can resume a connection that
+// a sidecar moves from another server (package resume).
 //
 // Contract.
 //
-//   - A History is only in memory, and not part of the replicated state. It must be told of every transaction after its floor.
-//   - Receipts returns all results that are asked for, or none. Only Frames opens them, for a client that has the writer's identities.
+//   - A History is only in memory, and not part of the replicated state. It begins after a zxid, its floor, and must be
+//     told of every later transaction.
+//   - Receipts returns all results that are asked for, or none. Only Frames reveals their content, and only to a client
+//     that has the writer's identities.
 //   - A nil History remembers nothing. The lock of the state guards a History.
 package resulthistory
 
@@ -18,7 +21,8 @@ import (
 )
 
 const (
-	// receiptsBytesMax limits the receipts of one move, which are copied while the state is locked.
+	// receiptsBytesMax limits the receipts for one resumed connection, because they are copied while the state is
+	// locked.
 	receiptsBytesMax = 4 << 20
 	sessionBytes     = 80
 )
@@ -30,23 +34,24 @@ type History struct {
 
 	ring          []byte
 	next          int   // where the next entry begins
-	lap           int64 // the position of the ring's first byte; positions count on when the ring wraps
+	lap           int64 // the position of the ring's first byte; positions keep growing when the ring wraps
 	entryBytesMax int   // one long reply must not push out those of all other sessions
 	fingerprint   [resume.FingerprintBytes]byte
 
 	requestBytesMax int // the longest request that is copied
 
-	// The writes of a session often come in a row.
+	// The session of the latest write is cached, because the writes of a session often come in a row.
 	latest   *session
 	latestID uint64 // 0 for none
 }
 
 func (h *History) end() int64 { return h.lap + int64(h.next) }
 
-// session is what has happened to a session after the floor; a zxid is 0 for what has not.
+// session records what has happened to a session since the history's floor. A zxid is 0 if its event has not happened
+// since then.
 type session struct {
-	attached       zxid.Zxid // gave it to its connection
-	attachedBefore zxid.Zxid // gave it to the previous one
+	attached       zxid.Zxid // the transaction that gave the session to its present connection
+	attachedBefore zxid.Zxid // the transaction that gave it to the previous connection
 	lastWrite      link
 }
 
@@ -73,14 +78,15 @@ func New(bytes int64, floor zxid.Zxid) *History {
 	}
 }
 
-// CopyRequests makes it copy short requests. That is far cheaper than computing their fingerprints, but about half as many results fit.
+// CopyRequests makes the history store copies of short requests instead of their fingerprints. Copying is far cheaper
+// than hashing, but only about half as many results fit.
 func (h *History) CopyRequests() {
 	if h != nil {
 		h.requestBytesMax = requestBytesMax
 	}
 }
 
-// Bytes returns its memory.
+// Bytes returns the history's memory.
 func (h *History) Bytes() int64 {
 	if h == nil {
 		return 0
@@ -100,7 +106,7 @@ func (h *History) Forget(z zxid.Zxid) {
 // Note remembers the result of a transaction. h must not be nil.
 func (h *History) Note(z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
 	switch {
-	case txn.Op == tree.OpMirror: // a copy changes sessions, too
+	case txn.Op == tree.OpMirror: // copying another cluster changes sessions, too
 		h.Forget(z)
 	case txn.Op == tree.OpCloseSession:
 		delete(h.sessions, txn.Session)
@@ -136,7 +142,8 @@ func (h *History) lookUp(id uint64) {
 	}
 }
 
-// Attached returns the transactions that gave a session to its connection and to the previous one; 0 for those up to the floor.
+// Attached returns the transactions that gave a session to its present connection and to the previous one. A result is
+// 0 if that transaction is older than the history.
 func (h *History) Attached(id uint64) (latest, before zxid.Zxid) {
 	if h == nil || h.sessions[id] == nil {
 		return 0, 0

@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Any server can claim a member's number, and with other name servers even its host name. So this server dials the member's
-// address, and notes which data directory answers there (rule a-number-is-no-identity).
+// Any server can claim a member's number, and with other DNS servers even its host name. So this server dials the
+// member's address, and notes which data directory answers there (rule a-number-is-no-identity).
 
 // parsedLine is a parsed line of /zookeeper/config.
 type parsedLine struct {
@@ -33,7 +33,7 @@ func parseLine(text string) parsedLine {
 	return l
 }
 
-// row is a server as a configuration or the node table has it.
+// row is a server's entry in a configuration or in the node table.
 type row struct {
 	zab.Member
 	parsedLine
@@ -41,33 +41,35 @@ type row struct {
 
 func newRow(m zab.Member) row { return row{m, parseLine(m.Line())} }
 
-// addresses says where a server is, according to each source. Views share these values, so a change replaces a field, and
-// never writes to what the field refers to.
+// addresses says where a server is, according to each source. A View shares these values with the Roster, so a change
+// must replace a field, and never write to the memory that the field refers to.
 type addresses struct {
 	// configured are its rows in the configurations in force, the newest first.
 	configured []row
 	// listed is its row in this server's node table; nil for none.
 	listed *row
-	// listedWasInForce is set once the members have had the address in listed. Until then, that row asks for a change.
+	// listedWasInForce is set once a configuration has had the address in listed. Until then, the row in the node table
+	// is only a request to change the address.
 	listedWasInForce bool
 	// moved is an address of its server_port that only the node table of another member has.
 	moved string
-	// edited is its row in this server's file, if that has got another address since the start.
+	// edited is its row in the file of this server's node table, if an operator has changed its address there since
+	// this server started.
 	edited parsedLine
 	// announced is the line that the server gives for itself. It is good for dialling, but proves nothing.
 	announced parsedLine
-	// answers says which data directory has answered where, the oldest first.
+	// replies says which data directory has answered at which address, the oldest first.
 	answers []answer
 }
 
-// answer is the data directory that last answered at an address.
+// reply records the data directory that last answered at an address.
 type answer struct {
 	address     string
 	incarnation zab.Incarnation
 }
 
-// answersMax limits the addresses of one server that are remembered. A server has fewer than that at any one time: two in
-// the configurations in force, those in node tables, and its own.
+// repliesMax limits the addresses that are remembered for one server. A server has fewer than that at any one time: two
+// in the configurations in force, those in node tables, and the one that it announces.
 const answersMax = 8
 
 // lineOf returns m's addresses. It parses them only if m is of a configuration that the roster has not seen yet.
@@ -83,8 +85,8 @@ func (a *addresses) lineOf(m *zab.Member) parsedLine {
 	return parseLine(m.Line())
 }
 
-// expected returns where the server belongs: by the configurations in force, the newest first, and by the node tables of
-// this server and other members.
+// expected returns the addresses at which the server should be: first those in the configurations in force, the newest
+// first, and then those in the node tables of this server and of other members.
 func (a *addresses) expected() []string {
 	var list []string
 	for i := range a.configured {
@@ -97,8 +99,8 @@ func (a *addresses) expected() []string {
 	return slices.DeleteFunc(list, func(address string) bool { return address == "" })
 }
 
-// verified reports whether a data directory has answered at one of the addresses where its server belongs. That is enough
-// for a copy of the data.
+// verified reports whether a data directory has answered at one of its server's expected addresses. That is enough to
+// let it receive the cluster's data, but not to let it vote; see View.AtAddress.
 func (a *addresses) verified(inc zab.Incarnation) bool {
 	expected := a.expected()
 	if len(expected) == 0 {
@@ -128,8 +130,9 @@ func (a *addresses) boundDirectory() zab.Incarnation {
 	return zab.Incarnation{}
 }
 
-// preferredDirectory returns the data directory that comes first if several use a member's number; zero if that is unknown. The
-// configuration does not follow an observer to a new directory, so its address decides.
+// preferredDirectory returns the data directory that wins if several use a member's number; zero if that is unknown.
+// For a voter, the configuration names it. The configuration is not updated when an observer gets a new data directory,
+// so for an observer it is the one that answers at its address.
 func (a *addresses) preferredDirectory() zab.Incarnation {
 	votes := slices.ContainsFunc(a.configured, func(m row) bool { return m.Voter })
 	if votes || len(a.configured) == 0 {
@@ -148,8 +151,9 @@ func (a *addresses) directoryAt(address string) zab.Incarnation {
 	return zab.Incarnation{}
 }
 
-// reachedAt returns a server's host if the node table with which this server was started has an outdated one; "" otherwise. That
-// is the host at which the data directory has answered: the one in the edited file, or the member's, as after 'node replace'.
+// reachedAt returns a server's current host if the node table with which this server was started has an outdated one;
+// "" otherwise. The current host is the one at which the data directory has answered. It comes from the edited file of
+// the node table, or from the configuration, as after 'node replace'.
 func (a *addresses) reachedAt(inc zab.Incarnation) string {
 	if n := len(a.answers); n > 0 && a.answers[n-1] == (answer{a.edited.dialable, inc}) {
 		return a.edited.server.Host
@@ -165,8 +169,9 @@ func (a *addresses) reachedAt(inc zab.Incarnation) string {
 	return ""
 }
 
-// Answered notes which data directory answered when this server dialled a server_port, and reports whether that is new. It
-// counts even if the other server refused the connection, as an empty one does until it knows its cluster.
+// Answered notes which data directory answered when this server dialled a server_port, and reports whether that is new.
+// The reply counts even if the other server refused the connection, as a server without data does until it knows its
+// cluster.
 func (r *Roster) Answered(id zxid.ServerID, inc zab.Incarnation, address string) (isNew bool) {
 	return r.recordUnlessFull(id).noteAnswer(address, inc)
 }
@@ -201,7 +206,8 @@ func (r *Roster) Announce(id zxid.ServerID, text string) (isNew bool) {
 	return true
 }
 
-// NoteFile stores the line that this server's file has for a server now, and reports whether Contacts may have changed.
+// NoteFile stores the line that the file of this server's node table now has for a server, and reports whether Contacts
+// may have changed.
 func (r *Roster) NoteFile(id zxid.ServerID, text string) (changed bool) {
 	s := r.servers[id]
 	if s == nil {
@@ -265,7 +271,8 @@ func (r *Roster) memberContacts() (contacts contactList) {
 			}
 		}
 	}
-	// A server that is alone looks for the others of its table: they may have a cluster of their own (RivalError).
+	// A server that is the only member also dials the others of its node table, because they may have bootstrapped a
+	// cluster of their own (RivalError).
 	alone := len(members) < 2
 	for _, listed := range r.opt.Contacts {
 		if alone || r.opt.Joins || members[listed.ID] {
@@ -284,11 +291,13 @@ func (r *Roster) memberContacts() (contacts contactList) {
 	return contacts
 }
 
-// isForeign reports whether nothing but the data directory leads to a configuration: the node table has none of its addresses, and
-// no member has announced one. The originals of a copy may run there, so it is not dialled (rule settings-lead-to-a-cluster).
+// isForeign reports whether this server knows a configuration only from its data directory: the node table has none of
+// its addresses, and no member has announced one of them. The data directory may then be a copy, as in a staging
+// cluster, and the original servers may run at those addresses. So they are not dialled
+// (rule settings-lead-to-a-cluster).
 func (r *Roster) isForeign(cfg *zab.Configuration) bool {
 	if r.foundCluster && cfg.Member(r.opt.Self) == nil {
-		return false // new members do not call a guest, so it follows them wherever they go
+		return false // this server is a guest; new members do not dial it, so it must dial them at any address
 	}
 	return !slices.ContainsFunc(cfg.Members, func(m zab.Member) bool {
 		s := r.find(m.ID)
@@ -297,7 +306,8 @@ func (r *Roster) isForeign(cfg *zab.Configuration) bool {
 	})
 }
 
-// isSameServer reports whether two lines share a host and a port. The ports between the servers may be changing.
+// isSameServer reports whether two lines have the same host, and the same server_port or client port. Either port is
+// enough, because the ports between the servers may be changing.
 func (l *parsedLine) isSameServer(other *wire.EnsembleServer) bool {
 	if l.dialable == "" || l.server.Host != other.Host {
 		return false
@@ -305,7 +315,8 @@ func (l *parsedLine) isSameServer(other *wire.EnsembleServer) bool {
 	return l.server.ElectionPort == other.ElectionPort || other.ClientPort != 0 && l.server.ClientPort == other.ClientPort
 }
 
-// StartedElsewhere reports whether this server avoids the addresses that its data directory has for the other members.
+// StartedElsewhere reports whether this server refuses to dial the addresses that its data directory has for the other
+// members, because its own settings name none of them; see isForeign.
 func (r *Roster) StartedElsewhere() bool {
 	return len(r.inForce) > 0 && r.isForeign(r.inForce[len(r.inForce)-1])
 }

@@ -2,23 +2,24 @@ package roster
 
 import "slices"
 
-// caller is a hello, and where its sender is. The checks of Greet only read it.
+// caller is a hello, together with what is known about where its sender runs. The checks of Greet only read it.
 type caller struct {
 	*Hello
 	claimed   parsedLine // the line that it gives for itself
-	record    *server    // of its number, before this hello
+	record    *server    // the record for its number, as it was before this hello
 	directory *directory // nil if its data directory is unknown
 
 	// addresses are those of record, with what this hello adds.
 	addresses addresses
-	// firstAnswer is set if its data directory has not answered at the dialled address before.
+	// firstReply is set if its data directory has not answered at the dialled address before.
 	firstAnswer bool
 	// moved is Verdict.Moved.
 	moved bool
 
 	// holder is the run of its data directory that has last answered at the member's address; 0 for none.
 	holder uint64
-	// answersAtAddress is set if this hello is an answer at that address, and runsAtAddress also if its run is the holder.
+	// answersAtAddress is set if this hello is the reply to a dial of the member's address. runsAtAddress is set in the
+	// same case, and also if the caller's run is holder.
 	answersAtAddress bool
 	runsAtAddress    bool
 }
@@ -46,12 +47,14 @@ func (r *Roster) locate(h *Hello) *caller {
 	return c
 }
 
-// isNewDirectory reports whether the caller has a member's number, but not the data directory that the members have for it.
+// isNewDirectory reports whether the caller has a member's number, but not the data directory that the configuration
+// has for that member.
 func (c *caller) isNewDirectory() bool {
 	return c.record.relation.isMember() && c.record.boundDirectory() != c.Incarnation
 }
 
-// asksForHost reports whether the caller has a host such as 0.0.0.0 in its own line, and learns the real one from the answer.
+// asksForHost reports whether the caller has a host such as 0.0.0.0 in its own line, and so needs to learn its real
+// host from the reply.
 func (c *caller) asksForHost() bool { return c.claimed.valid && c.claimed.dialable == "" }
 
 // belongsAt reports whether a configuration or a node table has this address for the server. A member without addresses belongs
@@ -64,8 +67,9 @@ func (s *server) belongsAt(address string) bool {
 	return slices.Contains(expected, address) || address != "" && address == s.edited.dialable
 }
 
-// hasMoved reports whether a server has a new address, and the same node table as a member. Then that member's table has the
-// address too. So a server that has moved gets data while the others are restarted, whichever of them leads.
+// hasMoved reports whether the caller has a new address, and the same node table as another member. That member's table
+// then has the new address too, which vouches for it. So a server that has moved can get data while the others are
+// restarted with the new table one by one, whichever of them leads.
 func (r *Roster) hasMoved(c *caller) bool {
 	if c.TableHash == 0 || c.claimed.dialable == "" || slices.Contains(c.record.expected(), c.claimed.dialable) {
 		return false

@@ -2,17 +2,17 @@ package roster
 
 import "fmt"
 
-// A command such as 'backup create' opens all its connections itself, because it may run where no
-// server can call it. Servers cannot do that: only their addresses say who they are.
+// A command such as 'backup create' opens all its connections itself, because it may run where no server can connect to
+// it. A server may not do that, because dialling its address is the only way to verify who it is.
 
-// isCommand reports whether the caller has a command's number. A node table may use such a number
-// too, which makes it a server's.
+// isCommand reports whether the caller has a number from the range for commands. If the members or the node table use
+// that number, it belongs to a server instead.
 func (c *caller) isCommand() bool {
 	return c.Server >= HelperNumbers && !c.record.relation.isMember() && c.record.listed == nil
 }
 
-// checkReceiver refuses a caller that asks for this server's messages, unless it is a command that
-// may follow. An unused token is enough, because only a leader redeems it.
+// checkReceiver refuses a caller that opens a connection to receive this server's messages, unless it is a command that
+// may follow the cluster. A valid token is enough even if it is not redeemed yet, because only a leader redeems tokens.
 func (r *Roster) checkReceiver(c *caller) error {
 	switch {
 	case !c.Receives:

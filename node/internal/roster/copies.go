@@ -10,8 +10,9 @@ import (
 )
 
 // A data directory that was replaced by an older copy has forgotten promises and records on which a majority may depend
-// (rule copies-do-not-vote). Two numbers of a directory only grow: its runs, and its progress. The other servers remember
-// them while they run. They do not store them, because then a cluster could not start from copies of all its disks.
+// (rule copies-do-not-vote). Two numbers of a data directory only ever grow: how often it was started, and its
+// Progress. So a decrease reveals a copy. The other servers remember these numbers only in memory. If they stored them,
+// a cluster could not start from copies of all its disks.
 
 // runBits is the size of the random part of a run number.
 const runBits = 20
@@ -20,17 +21,17 @@ const runBits = 20
 // runs of two copies of one directory.
 func RunNumber(boot, random uint64) uint64 { return boot<<runBits | random&(1<<runBits-1) }
 
-// bootOf returns how often a data directory had been started at a run.
+// bootOf extracts from a run number how often the data directory had been started.
 func bootOf(run uint64) uint64 { return run >> runBits }
 
-// Progress returns how far a data directory has got; never 0. A log loses records only to a leader whose epoch is higher
-// than theirs, and after the promise of that epoch is durable. So the higher of the last record and the promise never
-// decreases.
+// Progress returns how far a data directory has got: the higher of its last record and the start of the epoch that it
+// has promised to follow. It is never 0, and never decreases. A log loses records only to a leader of a higher epoch
+// than theirs, and only after the promise of that epoch is durable.
 func Progress(accepted zxid.Epoch, last zxid.Zxid) zxid.Zxid {
 	return max(last, zxid.New(accepted, 0), 1)
 }
 
-// Reported returns the progress of its sender that a message proves; 0 for none.
+// Reported returns the Progress that a message proves its sender to have; 0 for none.
 func Reported(m *zab.Message) zxid.Zxid {
 	switch m.Kind {
 	case zab.Acknowledge:
@@ -49,7 +50,8 @@ type directory struct {
 	progress    zxid.Zxid // the highest progress that it has reported as durable, from any address
 	unproven    bool      // it was accepted as a guest with neither permission nor data of this cluster
 
-	// answeredRun has answered at answeredAt. A server that lags learns only later whether that is the member's address.
+	// answeredRun is the run that has answered at answeredAt. Both are kept because this server, if it lags, learns
+	// only later whether answeredAt is the member's address.
 	answeredRun uint64
 	answeredAt  string
 
@@ -58,9 +60,9 @@ type directory struct {
 }
 
 const (
-	// directoriesMax limits the data directories that are remembered for one server number. Votes belong to directories,
-	// so a server that starts with another one must not erase what is known of the one that has the vote, or is about to
-	// get it.
+	// directoriesMax limits the data directories that are remembered for one server number. It is more than one because
+	// votes belong to data directories. A server that starts with another directory must not erase what is known about
+	// the one that has the vote, or is about to get it.
 	directoriesMax = 4
 	// runsMax limits each list of runs. More than one is in use only while a copy runs at the same time as its original.
 	runsMax = 8
@@ -112,7 +114,7 @@ func (s *server) noteAccepted(c *caller, pass *Pass) {
 		dir.answeredAt = c.Address
 	}
 	dir.noteCurrentRun(c)
-	// Only the epoch: the counter includes the records of a torn write, which the next run no longer knows of.
+	// Use only the epoch. The counter may include records of a torn write, which the server's next run no longer has.
 	dir.progress = max(dir.progress, Progress(c.Progress.Epoch(), 0))
 }
 
@@ -125,8 +127,9 @@ func (r *Roster) NoteDurable(id zxid.ServerID, inc zab.Incarnation, progress zxi
 	}
 }
 
-// checkOlderCopy bans a run of a voter that has fewer records or starts than its data directory has had. Only the starts of a run at
-// the member's address count: any other may be a copy that was started while the original runs.
+// checkOlderCopy refuses a voter whose data directory has fewer records, or has been started fewer times, than before.
+// It compares the starts only with a run that has answered at the member's address, because any other run may be a copy
+// that was started while the original runs.
 func (r *Roster) checkOlderCopy(c *caller) error {
 	if r.voter(c.Server) == nil || c.isNewDirectory() {
 		return nil // it has no vote
@@ -145,8 +148,8 @@ func (r *Roster) checkOlderCopy(c *caller) error {
 	return nil
 }
 
-// RefusedAsCopy reports whether a server of this one's cluster has refused it with an OlderCopyError. A hello has only the
-// text of a refusal.
+// RefusedAsCopy reports whether a server of the same cluster has refused this server with an OlderCopyError. It
+// compares texts, because a hello has only the text of a refusal.
 func (r *Roster) RefusedAsCopy(cluster [16]byte, refusal error) bool {
 	if r.cluster != noCluster && cluster != r.cluster {
 		return false

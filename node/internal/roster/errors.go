@@ -16,8 +16,8 @@ func (e *MisconfiguredError) Error() string { return e.Err.Error() }
 // Unwrap returns the problem.
 func (e *MisconfiguredError) Unwrap() error { return e.Err }
 
-// StrangerError refuses a server of an unknown cluster. It may be accepted later: if the cluster was founded
-// after the servers of the node table introduced themselves, this server learns of it when they reconnect.
+// StrangerError refuses a server of an unknown cluster. The server may be accepted later: if the cluster was
+// bootstrapped after the servers of the node table introduced themselves, this server learns of it when they reconnect.
 type StrangerError struct {
 	Server  zxid.ServerID
 	Cluster [16]byte
@@ -29,8 +29,8 @@ func (e *StrangerError) Error() string {
 		e.Server, e.Cluster)
 }
 
-// RivalError stops a server that founded its cluster alone, as another server of its node table did. Clients have written to
-// both; otherwise, the data directory would have been set aside.
+// RivalError stops a server that has bootstrapped a cluster alone, after another server of its node table did the same.
+// It means that clients have written to both; otherwise, the unused data directory would have been set aside.
 type RivalError struct {
 	Server zxid.ServerID // the other one
 	// What this server has, for the message:
@@ -47,8 +47,8 @@ func (e *RivalError) Error() string {
 // OlderCopyError refuses a member whose data directory was replaced by an older copy.
 type OlderCopyError struct {
 	Server zxid.ServerID
-	// It had reported Had as durable, but has started with Has. Both are 0 if the only evidence is that it has been started
-	// fewer times than before.
+	// The server had reported Had as durable, but has started with Has. Both are 0 if the only evidence is that it has
+	// been started fewer times than before.
 	Had, Has zxid.Zxid
 }
 

@@ -10,8 +10,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// checkForeignTable refuses a member if neither its settings lead here, nor this server's to it (rule settings-lead-to-a-cluster).
-// Copies call in spite of that rule if they run a release before 0.8.0, or have met a copy with the original settings.
+// checkForeignTable refuses a caller with a member's number if nothing but the data connects the two servers: the
+// caller's node table names no other member, and this server has not reached the caller at the member's address
+// (rule settings-lead-to-a-cluster). Such a caller is probably a copy, as in a staging cluster. A copy does not
+// normally dial the original cluster, but it does if it runs a release before 0.8.0, or has met a copy that has the
+// original settings.
 func (r *Roster) checkForeignTable(c *caller) error {
 	if c.empty() || c.TableText == "" || !c.record.relation.isMember() {
 		return nil
@@ -25,8 +28,9 @@ func (r *Roster) checkForeignTable(c *caller) error {
 		"staging cluster; if it has moved, run 'zabkeeper node replace' with its new address", c.Server)
 }
 
-// listsAnotherMember reports whether the node table of a hello has this server or a third member where this server has it. The
-// sender's own row does not count, because it may have learned that host from a copy.
+// listsAnotherMember reports whether the node table in a hello lists this server or a third member, at an address that
+// this server knows for it. The sender's own row does not count, because the sender may have learned that host from a
+// copy.
 func (r *Roster) listsAnotherMember(h *Hello) bool {
 	for line := range strings.Lines(h.TableText) {
 		var id zxid.ServerID
@@ -44,8 +48,9 @@ func (r *Roster) listsAnotherMember(h *Hello) bool {
 	return false
 }
 
-// NoteRefusedRun notes the run that has answered a dial which ended in a refusal. Otherwise two members with outdated node tables
-// would each wait for the other to accept it first.
+// NoteRefusedRun notes which run has answered at a member's address, although the dial ended in a refusal.
+// checkForeignTable then accepts that run. Otherwise two members with outdated node tables would each wait for the
+// other to accept it first.
 func (r *Roster) NoteRefusedRun(id zxid.ServerID, run uint64, address string) {
 	if s := r.servers[id]; s != nil && s.belongsAt(address) {
 		s.refusedRun = run

@@ -15,7 +15,7 @@ type Hello struct {
 	Server      zxid.ServerID
 	Incarnation zab.Incarnation
 	Run         uint64    // see RunNumber
-	Progress    zxid.Zxid // at present; before 0.8.0, when this run began; 0 before 0.4.0
+	Progress    zxid.Zxid // see Progress; before 0.8.0, as of the start of this run; 0 before 0.4.0
 	VotesAsOf   zxid.Zxid // the newest committed configuration that it knows to count its vote; 0 for none
 	Cluster     [16]byte
 	TableHash   uint64
@@ -28,8 +28,8 @@ type Hello struct {
 	Address string
 	// Follows is set if the other server wants a copy of the data.
 	Follows bool
-	// CallsOnly is set if it offers to open all connections itself, and Receives if it wants this
-	// server's election messages on this one.
+	// CallsOnly is set if the other server offers to open all connections itself. Receives is set if it wants to
+	// receive this server's election messages on this connection.
 	CallsOnly bool
 	Receives  bool
 	// Proof is the signature made with its token, and Permission the result of checking it.
@@ -48,11 +48,11 @@ func (h *Hello) empty() bool { return h.Cluster == noCluster }
 // Verdict says how to treat a server.
 type Verdict struct {
 	Replace  bool // it replaces the existing connection
-	NewGuest bool // it is a new guest
+	NewGuest bool // it is newly admitted as a guest: connected, but not a member
 	Moved    bool // dial the address in its row, even if it is refused for now
 	// MayReplaceLost is set if it seems to replace a lost voter, and has another node table; see AdoptTable.
 	MayReplaceLost bool
-	// ReachedAt is its host, if it does not know that and this server's node table has an outdated one.
+	// ReachedAt is the server's host, if the server needs to learn it and this server's node table has an outdated one.
 	ReachedAt string
 }
 
@@ -61,7 +61,7 @@ type Verdict struct {
 func (r *Roster) Greet(h *Hello) (Verdict, error) {
 	c := r.locate(h)
 	if err := r.checkIdentity(c); err != nil {
-		r.noteRefusal(c, err) // but nothing that a copy or a stranger says
+		r.noteRefusal(c, err) // remember the refusal, but nothing that such a caller claims
 		return Verdict{}, err
 	}
 	verdict, pass, err := r.decide(c)
@@ -87,7 +87,8 @@ func (r *Roster) checkIdentity(c *caller) error {
 	return cmp.Or(r.checkReceiver(c), r.checkCluster(c.Hello), r.checkForeignTable(c), r.checkOlderCopy(c), c.checkSecondRun())
 }
 
-// decide returns the verdict for a server that has passed checkIdentity, and its pass if it is a guest. It changes nothing.
+// decide returns the verdict for a server that has passed checkIdentity. If the server is not a member, it also returns
+// its Pass as a guest. It changes nothing.
 func (r *Roster) decide(c *caller) (verdict Verdict, pass *Pass, err error) {
 	verdict.MayReplaceLost = r.mayReplaceLost(c.Hello, &c.claimed)
 	verdict.Moved = c.moved
@@ -116,7 +117,8 @@ func (r *Roster) decide(c *caller) (verdict Verdict, pass *Pass, err error) {
 	return verdict, pass, err
 }
 
-// noteWhereabouts stores what a hello shows even if its sender is refused for now.
+// noteWhereabouts stores what a hello reveals about its sender's cluster, addresses and node table, even if the sender
+// is refused for now.
 func (r *Roster) noteWhereabouts(c *caller) {
 	if r.cluster == noCluster && !c.empty() {
 		r.expectedCluster = c.Cluster
@@ -142,9 +144,11 @@ func (r *Roster) noteRefusal(c *caller, err error) {
 	}
 }
 
-// checkCluster refuses servers of other clusters. If this server has no history, it may have lost its disk; then it belongs
-// to the cluster that knows it. Or it may be new, at an address that another cluster still dials. The servers of its own
-// node table tell which is true.
+// checkCluster refuses servers of other clusters.
+//
+// If this server has no data, there are two possibilities. It may have lost its disk, and then belongs to the cluster
+// that calls it. Or it may be new, at an address that an unrelated cluster still dials. The cluster of the servers in
+// its own node table decides which is true.
 func (r *Roster) checkCluster(h *Hello) error {
 	switch {
 	case h.empty() && r.cluster == noCluster && r.opt.NoBootstrap: // a new cluster needs every voter (rule found-together)
@@ -166,18 +170,21 @@ func (r *Roster) checkCluster(h *Hello) error {
 	return &StrangerError{h.Server, h.Cluster}
 }
 
-// checkAddress refuses an empty server that has a member's number, until it has answered where that member belongs. A server
-// that has data was admitted before, perhaps by a configuration that this server has missed.
+// checkAddress refuses a server without data that claims a member's number, until it has answered at that member's
+// address. A server with data needs no such check: it was admitted before, perhaps by a configuration that this server
+// has missed.
 func (r *Roster) checkAddress(c *caller) error {
 	if !c.isNewDirectory() {
 		return c.checkHostIsKnown()
 	}
-	// Founders greet each other at once. They have found each other by the time one of them follows.
+	// Servers that bootstrap a cluster accept each other's election connections at once. By the time that one of them
+	// follows, they have dialled each other, and the address can be checked.
 	founding := len(r.inForce) == 0 && !c.Follows
 	if c.empty() && !founding && !c.addresses.verified(c.Incarnation) {
 		return c.wrongAddress()
 	}
-	// Two addresses can lead to one server, and the transport stays with the first that works. So refuse that one once.
+	// Two addresses can lead to one server, and the transport stays with the first that works. If that is not the
+	// voter's own address, refuse the connection once, so that the transport also tries the other one.
 	voter := r.voter(c.Server)
 	if c.firstAnswer && voter != nil && !c.addresses.atAddress(voter, c.Incarnation) {
 		return fmt.Errorf("server %d answers at %s with a new data directory; looking for it at %s too",
@@ -186,8 +193,9 @@ func (r *Roster) checkAddress(c *caller) error {
 	return nil
 }
 
-// checkHostIsKnown lets a member that asks for its host wait while it may be at either of two. It asks only once in a run, and
-// an edited file does not say whether it has moved yet.
+// checkHostIsKnown refuses, for now, a member that needs to learn its own host while it could be at either its old or
+// its edited address. The member asks only once in a run, so the reply must be right, and the edited node table does
+// not say whether it has moved yet.
 func (c *caller) checkHostIsKnown() error {
 	edited := c.addresses.edited.dialable
 	if !c.asksForHost() || !c.record.relation.isMember() || edited == "" || c.runsAtAddress {
@@ -220,8 +228,8 @@ func (c *caller) wrongAddress() error {
 		"where this cluster has server %d: %s", where, c.Server, expected, c.Server, advice)
 }
 
-// mayHaveName reports whether an address has a host name, and the caller claims no other. A new pod keeps its name, but
-// name servers give out its former IP address for a while.
+// mayHaveName reports whether address has a host name, and the caller claims no other address. A new Kubernetes pod
+// keeps its name, but DNS returns its former IP address for a while.
 func (c *caller) mayHaveName(address string) bool {
 	_, notNumeric := netip.ParseAddrPort(address)
 	return notNumeric != nil && c.claimed.valid && (c.claimed.dialable == address || c.claimed.dialable == "")
@@ -242,11 +250,12 @@ func (c *caller) displaces() bool {
 	return c.addresses.verified(c.Incarnation) && !c.addresses.verified(c.Present)
 }
 
-// compareTables stops this server if it cannot go on with its node table. To found a cluster, servers must agree on the
-// table. Once the cluster exists, a different one is only a request.
+// compareTables returns an error that stops this server if it cannot continue with its node table. To bootstrap a
+// cluster, the servers must agree on the table. Once the cluster exists, a different table is only a request to change
+// the members.
 func (r *Roster) compareTables(h *Hello) error {
 	if !h.Dialled || r.find(h.Server).listed == nil {
-		return nil // only a server of the table that this one has dialled can stop it
+		return nil // only a server that is in the node table, and that this server has dialled, can stop it
 	}
 	if h.TableHash == 0 || h.TableHash == r.opt.TableHash || r.opt.TableDiffers == nil {
 		return nil
@@ -262,7 +271,8 @@ func (r *Roster) compareTables(h *Hello) error {
 	return nil
 }
 
-// passFor accepts a server that is not a member if the cluster exists and the server says how to reach it.
+// passFor returns the Pass that admits a server as a guest, which is a server that is not a member. The cluster must
+// exist, and the server must say how to reach it.
 func (r *Roster) passFor(c *caller) (*Pass, error) {
 	if r.cluster == noCluster && r.expectedCluster == noCluster && c.empty() {
 		return nil, fmt.Errorf("server %d is not in the node table, and this cluster does not exist yet", c.Server)
@@ -295,7 +305,8 @@ func (r *Roster) passFor(c *caller) (*Pass, error) {
 // mayFollow reports whether a server that is not a member may get a copy of the data. For the election it needs no
 // permission, because it may be a member of a configuration that this server has missed.
 func (r *Roster) mayFollow(c *caller) bool {
-	// A return connection earns no pass for the data. Otherwise a revoked one would outlast the leader.
+	// A command opens a connection to every server to receive its election messages, and that earns no pass for the
+	// data. Otherwise every server would keep a pass, and a later leader would honour it after it was revoked.
 	if r.opt.Open || c.Permission == LetIn && !c.Receives {
 		return true
 	}
@@ -305,9 +316,12 @@ func (r *Roster) mayFollow(c *caller) bool {
 	return c.addresses.listed != nil && c.addresses.verified(c.Incarnation)
 }
 
-// YieldsTo reports whether this server must stop, because another one that it has dialled belongs to another cluster: it is
-// alone in its own, and the other server has a lower number, or is not alone. Call it only for a server that has just
-// started; a server that has run for a while keeps running in any case. So does a restored one, to which the others are old servers.
+// YieldsTo reports whether this server must stop, because a server of its node table that it has dialled belongs to
+// another cluster. This server yields if it is the only member of its own cluster, and the other server either has a
+// lower number or shares its cluster with a third server.
+//
+// Call YieldsTo only for a server that has just started; a server that has run for a while keeps running in any case. A
+// server that was restored from a backup never yields, because the others then belong to the old cluster.
 func (r *Roster) YieldsTo(id zxid.ServerID, cluster [16]byte) bool {
 	alone := len(r.inForce) == 1 && len(r.inForce[0].Members) == 1
 	if !alone || r.inForce[0].AwaitsVoters() || r.find(id).listed == nil {

@@ -41,13 +41,13 @@ func GuestNumber(data []byte) zxid.ServerID {
 	return zxid.ServerID(parseLine(string(data)).server.Number)
 }
 
-// ServersOnly returns an entry of an access list that allows only the super user.
+// ServersOnly returns an ACL entry that no login matches, so that only the super user has access.
 func ServersOnly() wire.ACL {
 	return wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "digest", ID: "servers:only"}}
 }
 
-// PermissionOf returns the permission of a data directory with this proof: a public key, and its signature of the
-// directory's incarnation.
+// PermissionOf returns the permission of a data directory that presents this proof. The proof is a token's public key,
+// followed by the token's signature of the directory's incarnation.
 func PermissionOf(t *tree.Tree, inc zab.Incarnation, proof []byte, wallMs int64) Permission {
 	if t.Lives(GuestPath(inc), wallMs) {
 		return LetIn
@@ -95,15 +95,16 @@ var ErrToken = errors.New("the token is not valid: another server has used it, i
 var errEarlierWithoutToken = errors.New("a zabkeeper before 0.4.0, such as its 'backup create', cannot prove that it may " +
 	"follow; upgrade that program, and start it again")
 
-// isEarlierWithoutToken reports whether a new follower of a release before 0.4.0 has failed to invite itself.
+// isEarlierWithoutToken reports whether the hello comes from a new follower of a release before 0.4.0 that has no
+// token.
 func (h *Hello) isEarlierWithoutToken() bool {
 	earlier := h.Run != 0 && h.Progress == 0
 	joins := h.empty() && h.TableHash == 0
 	return earlier && joins && len(h.Proof) == 0
 }
 
-// UninvitedError refuses a server that wants to follow without permission. If it is Invited, it may follow when Redeem's
-// transaction is committed.
+// UninvitedError refuses a server that wants to follow without permission. If its Permission is Invited, it may follow
+// once the transaction from Redeem is committed.
 type UninvitedError struct{ Hello *Hello }
 
 func (e *UninvitedError) Error() string {

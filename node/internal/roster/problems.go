@@ -16,7 +16,7 @@ type Endpoint struct {
 // Failure is a connection that was refused or could not be made.
 type Failure struct {
 	Text string
-	// Normal is how many failures of this kind in a row are no reason to worry.
+	// Normal is how many failures of this kind in a row are expected, and are not logged.
 	Normal int
 	// Refusal is set if a server has refused a hello. A server can have several reasons for that, one after the other.
 	Refusal bool
@@ -38,7 +38,7 @@ type problem struct {
 	handshake          string // why TLS has failed last; "" if it has not
 	unknownHost        string // why the name did not resolve, if that was the last failure
 	fromCluster        bool   // Failure.FromCluster of the last failure
-	sweepsSinceFailure int    // counted only for callers
+	sweepsSinceFailure int    // counted only for the problems in Roster.callers
 }
 
 const (
@@ -111,8 +111,8 @@ type unlistedCaller struct {
 	sweepsSinceCall int
 }
 
-// UnlistedCaller returns the address from which a cluster keeps calling this server, which has no data and has not found that
-// cluster by its node table; "" for none.
+// UnlistedCaller returns the address of a server of an unknown cluster that keeps connecting to this one; "" for none.
+// It does so only while this server has no data, and has found no cluster through its own node table.
 func (r *Roster) UnlistedCaller() string {
 	if r.cluster != noCluster || r.expectedCluster != noCluster || r.unlisted.sweepsSinceCall > 1 {
 		return ""
@@ -136,7 +136,8 @@ func (r *Roster) Problem(id zxid.ServerID) string { return r.find(id).problem.ex
 // RefusedByCluster reports whether the last call to a server has failed, although it answered for an existing cluster.
 func (r *Roster) RefusedByCluster(id zxid.ServerID) bool { return r.find(id).problem.fromCluster }
 
-// AnyProblem is Problem for the server with the lowest number that has one, or else for the first caller.
+// AnyProblem returns the Problem of the lowest-numbered server that has one. If there is none, it returns the problem
+// with the calling host that sorts first.
 func (r *Roster) AnyProblem() (why string) {
 	var lowest zxid.ServerID
 	for id, s := range r.servers {

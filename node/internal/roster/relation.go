@@ -6,11 +6,11 @@ type Relation uint8
 const (
 	// Outsider is a server that may neither vote nor follow. It is known from the node table, or was a member or a guest.
 	Outsider Relation = iota
-	// Guest is a server that takes part in elections without a vote, and may follow if its pass allows that: a new server,
-	// a backup, or a removed member that still runs.
+	// Guest is a server that takes part in elections without a vote, and may follow if its Pass allows that: a new
+	// server, a backup, or a removed member that still runs.
 	Guest
-	// AddedGuest is a member that has come as a guest, and has stayed connected. It keeps its pass, because the record
-	// that adds it may not be committed.
+	// AddedGuest is a member that first connected as a guest, and has stayed connected. It keeps its Pass, because the
+	// record that adds it may not be committed.
 	AddedGuest
 	// Member is a server of a configuration in force, or of the node table if there is no configuration yet.
 	Member

@@ -9,9 +9,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A lost machine may start again after another one has got its vote. It still has the members as it
-// knew them, and says so in its hello. That tells it apart from a new data directory that waits for
-// its vote (design note "Two machines may run with one number").
+// A machine that was given up as lost may start again after its replacement has got its vote. Its hello then names an
+// old configuration in which it had the vote (Hello.VotesAsOf). That distinguishes it from a new data directory that is
+// still waiting for its vote (design note "Two machines may run with one number").
 
 // ReplacedError refuses a voter whose vote has gone to another data directory.
 type ReplacedError struct {
@@ -37,7 +37,7 @@ func replacedBy(id zxid.ServerID) string {
 	return fmt.Sprintf("the vote of server %d has gone to another data directory", id)
 }
 
-// NoteCommitted reports the record of the committed configuration. Call it with Configure.
+// NoteCommitted tells the roster the zxid of the committed configuration. Call it together with Configure.
 func (r *Roster) NoteCommitted(at zxid.Zxid) { r.committedAt = at }
 
 // checkReplaced refuses a data directory that has lost its vote, unless it answers at the member's address. There it may get the
@@ -65,7 +65,8 @@ type replacedMachine struct {
 	sweepsSinceCall int
 }
 
-// sweep forgets a machine that has not called between two sweeps. One that runs calls several times a second.
+// sweep forgets a machine that has not connected between two sweeps. A machine that still runs connects several times a
+// second.
 func (m *replacedMachine) sweep() {
 	m.sweepsSinceCall++
 	if m.sweepsSinceCall > 1 {

@@ -5,12 +5,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// An edited node table counts from a server's next start. But if one of three voters is lost, neither of the others may
-// restart until its replacement votes, and that needs their tables. So in this one case, a server adopts its edited table
-// while it runs (rule lost-row-needs-no-restart). The table still needs a quorum, like any other.
+// An edited node table normally takes effect at a server's next start. But suppose that one of three voters is lost.
+// Its replacement can vote only once the other two have the new table, and neither of them can restart before that
+// without losing the quorum. So in this one case, a server adopts its edited table while it runs
+// (rule lost-row-needs-no-restart). The table still needs a quorum, like any other.
 
-// mayReplaceLost reports whether an empty server with another node table has the number of a voter that is not connected,
-// and another address than that voter.
+// mayReplaceLost reports whether a hello seems to come from the replacement of a lost voter. The sender must have no
+// data, a different node table, and the number of a voter that is not connected, but another address than that voter.
 func (r *Roster) mayReplaceLost(h *Hello, claimed *parsedLine) bool {
 	if r.opt.TableHash == 0 || h.TableHash == 0 || h.TableHash == r.opt.TableHash {
 		return false

@@ -17,8 +17,8 @@ const HelperNumbers = 2_000_000_000
 const (
 	// guestsMax limits the servers that follow without being members.
 	guestsMax = 64
-	// recordsMax is the number of records at which outsiders no longer get one. Members and guests always get one; they have
-	// their own limits.
+	// recordsMax is the number of records beyond which servers that are neither members nor guests get no record.
+	// Members and guests always get one; they have their own limits.
 	recordsMax = 4000
 )
 
@@ -50,9 +50,9 @@ type Roster struct {
 	expectedCluster [16]byte
 	// inForce are the configurations in force, the oldest first.
 	inForce []*zab.Configuration
-	// committedAt is the record of the oldest of them, or of an earlier one.
+	// committedAt is the zxid of the oldest configuration in force, or of an earlier one.
 	committedAt zxid.Zxid
-	// foundCluster is set if this server was allowed to dial an earlier configuration.
+	// knewCluster is set once this server has had a configuration that it was allowed to dial; see isForeign.
 	foundCluster bool
 
 	servers map[zxid.ServerID]*server
@@ -75,13 +75,13 @@ type server struct {
 
 	// directories are the data directories that have used this number. The one that was accepted last comes last.
 	directories []*directory
-	// heartbeatDirectory is the one that was accepted last on server_port, and so the one that sends the heartbeats.
+	// heartbeatDirectory is the data directory that was accepted last on server_port, and so sends the heartbeats.
 	heartbeatDirectory zab.Incarnation
 	// replaced is a machine that was refused lately, because its vote has gone to another data directory.
 	replaced replacedMachine
 	// refusedRun is set by NoteRefusedRun.
 	refusedRun uint64
-	// tableHash is that of the node table with which a member was started.
+	// tableHash is the hash of the node table with which a member was started.
 	tableHash uint64
 	// otherCluster is the cluster of a server in the node table, if it is not this server's.
 	otherCluster [16]byte
@@ -91,7 +91,8 @@ type server struct {
 	transfer  Transfer
 }
 
-// Pass is a guest's admission: its addresses, and which data directory may follow.
+// Pass admits a guest, which is a server that is connected without being a member. It has the guest's addresses, and
+// says which data directory may follow.
 type Pass struct {
 	At wire.EnsembleServer
 	// Incarnation is the data directory that may follow; zero if none has permission yet.
@@ -154,8 +155,8 @@ func (r *Roster) recordUnlessFull(id zxid.ServerID) *server {
 // numbers returns the numbers of all records in ascending order.
 func (r *Roster) numbers() []zxid.ServerID { return slices.Sorted(maps.Keys(r.servers)) }
 
-// Configure reports the committed configuration, nil for none, and those in force. A removed member that is still connected
-// becomes a guest.
+// Configure tells the roster the committed configuration, nil for none, and the configurations in force. A removed
+// member that is still connected becomes a guest.
 func (r *Roster) Configure(committed *zab.Configuration, inForce []*zab.Configuration, connected func(zxid.ServerID) bool) {
 	if committed != nil {
 		r.cluster = committed.Cluster
@@ -170,7 +171,7 @@ func (r *Roster) Configure(committed *zab.Configuration, inForce []*zab.Configur
 	r.updateRelations()
 	r.noteRowsInForce()
 	for _, former := range formerRows {
-		if wasForeign { // its original may run at the former address
+		if wasForeign { // this server may be a copy, and the original cluster may run at the former address
 			former.parsedLine = r.find(former.ID).announced
 		}
 		if former.valid && r.find(former.ID).relation == Outsider && connected(former.ID) {
@@ -180,7 +181,8 @@ func (r *Roster) Configure(committed *zab.Configuration, inForce []*zab.Configur
 	}
 }
 
-// replaceRows gives each server its rows of these configurations. It returns a usable row of each server that had one.
+// replaceRows gives each server its rows from these configurations. For each other server that had a row with addresses
+// before, it returns one such row.
 func (r *Roster) replaceRows(inForce []*zab.Configuration) (former []row) {
 	for _, id := range r.numbers() {
 		s := r.servers[id]
@@ -217,7 +219,8 @@ func (r *Roster) updateRelations() {
 	}
 }
 
-// noteRowsInForce notes which rows of the node table the members have, or had when they were last brought in line with it.
+// noteRowsInForce sets listedWasInForce for the rows of the node table whose address a configuration in force has. It
+// sets it for all rows if a configuration was made from this very table.
 func (r *Roster) noteRowsInForce() {
 	tableFollowed := slices.ContainsFunc(r.inForce, func(cfg *zab.Configuration) bool { return cfg.Table == r.opt.TableHash })
 	for _, s := range r.servers {
@@ -293,8 +296,8 @@ func (r *Roster) isPermanent(id zxid.ServerID) bool {
 	return s.relation == Member || s.listed != nil || id == r.opt.Self
 }
 
-// RevokePass takes a server's pass away, as Sweep does with one that has left. It keeps the records of members, and the rows of
-// the node table.
+// RevokePass takes a guest's Pass away, as Sweep does when the guest has left, and removes its record. A member keeps
+// its record, and a server of the node table keeps its row.
 func (r *Roster) RevokePass(id zxid.ServerID) {
 	s := r.servers[id]
 	if s == nil {

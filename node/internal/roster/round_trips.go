@@ -5,9 +5,9 @@ import "github.com/zabkeeper/zabkeeper/zab/zxid"
 // Nanos is a time on a server's monotonic clock, or a duration, in nanoseconds.
 type Nanos int64
 
-// roundTrip measures the distance to another server with heartbeats, which never wait behind records. Each heartbeat has its
-// sender's time, and returns the time of the last one in the other direction, plus how long that one was held. So the two
-// clocks need not agree.
+// roundTrip measures the round-trip time to another server with heartbeats, which never wait behind records. Each
+// heartbeat has its sender's time. It also echoes the time in the last heartbeat from the other direction, plus how
+// long ago that heartbeat arrived. So the two clocks need not agree.
 type roundTrip struct {
 	sent    Nanos // by the other server's clock: when it sent its last heartbeat; 0 before the first
 	arrived Nanos // by this server's clock: when that heartbeat arrived
@@ -17,7 +17,7 @@ type roundTrip struct {
 // roundTripMax limits a measurement to 3 seconds. A longer one is an outage, and says nothing about distance.
 const roundTripMax Nanos = 3e9
 
-// Echo returns the time to return in a heartbeat to a server; 0 if none of its own has arrived.
+// Echo returns the time to echo in a heartbeat to a server; 0 if no heartbeat from that server has arrived.
 func (r *Roster) Echo(to zxid.ServerID, now Nanos) Nanos {
 	trip := &r.find(to).roundTrip
 	if trip.sent == 0 {

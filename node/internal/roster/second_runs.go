@@ -7,13 +7,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A clone of a machine says the same about itself as the original. Only the member's address tells them apart (rule
-// the-address-decides).
+// A clone of a machine sends the same number and data directory in its hello as the original. Only dialling the
+// member's address tells them apart (rule the-address-decides). A run is one start of a server; see RunNumber.
 
 // secondRun is a run that was refused, because another run of its data directory was connected.
 type secondRun struct {
 	number uint64
-	// confirmed is set once another run has answered at the member's address. Until then, the connection may have outlived its run.
+	// confirmed is set once another run has answered at the member's address. Until then, the existing connection may
+	// be a stale one from a run that has ended.
 	confirmed bool
 }
 
@@ -29,8 +30,9 @@ func (e *SecondRunError) Error() string {
 		"the old host, and restart it on the new one; a staging cluster needs a node table without any address of this cluster", e.Server)
 }
 
-// checkSecondRun keeps a run from taking the place of a connected one, unless it answers at the member's address. A confirmed
-// second run stays out, or it would take over when the original restarts.
+// checkSecondRun keeps a run from replacing the connected run of the same data directory, unless it answers at the
+// member's address. A run that is confirmed to be a second one is always refused. Otherwise it would take over when the
+// original restarts.
 func (c *caller) checkSecondRun() error {
 	if !c.record.relation.isMember() || c.directory == nil || c.runsAtAddress {
 		return nil

@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// View has the addresses of a Roster's servers at one moment. It never changes, so it answers the questions of the
-// broadcast without a lock.
+// View has the addresses of a Roster's servers at one moment. It never changes, so package zab can consult it without a
+// lock.
 type View struct {
 	servers []viewEntry // by ascending number
 }
@@ -40,15 +40,16 @@ func (v *View) find(id zxid.ServerID) *addresses {
 	return &v.servers[i].addresses
 }
 
-// AtAddress reports whether a data directory has answered at the address that m has in a configuration, as it must before it
-// gets the vote of m. The address in this server's node table is not enough, because a table counts only with a quorum.
+// AtAddress reports whether a data directory has answered at the address that the member m has in a configuration. A
+// data directory must do so before it gets m's vote. The address in this server's node table is not enough, because a
+// table takes effect only once a quorum has it.
 func (v *View) AtAddress(m *zab.Member, inc zab.Incarnation) bool {
 	return v.find(m.ID).atAddress(m, inc)
 }
 
-// Complete returns a member's address with the port for clients. A zoo.cfg may give that only in clientPort, so that only
-// the server itself knows it. Until the server has connected, its port in the committed configuration is used. committed may
-// be nil.
+// Complete returns a member's address with its client port filled in. A zoo.cfg may give that port only in clientPort,
+// so that only the server itself knows it. Until the server has connected, Complete uses its port in the committed
+// configuration. committed may be nil.
 func (v *View) Complete(m *zab.Member, committed *zab.Configuration) string {
 	addresses := v.find(m.ID)
 	given := addresses.lineOf(m)

@@ -1,5 +1,5 @@
-// Package serving holds the one answer to the question whether a server serves clients, and which
-// ones (design note "One state says whether clients are served").
+// Package serving is the single source of truth for whether a server serves clients, and which ones
+// (design note "One state says whether clients are served").
 //
 // Contract. A Machine has a State and a Shutdown. Only Become and Advance change them. The event loop decides the
 // state; any goroutine may read both, or advance the shutdown. Reading takes no lock. The package does not touch
@@ -29,15 +29,15 @@ const (
 	Hidden
 	// Mirrored lets clients read such a copy.
 	Mirrored
-	// Holding keeps the clients of ReadWrite connected while there is no leader. They get the
-	// answers to accepted requests as their records are applied, but the server accepts no further
-	// request (design note "Clients wait through a change of leader").
+	// Holding keeps the clients of ReadWrite connected while there is no leader. They get the replies to accepted
+	// requests as their records are applied, but the server accepts no further request
+	// (design note "Clients wait through a change of leader").
 	Holding
 )
 
 // transitions lists the states that may follow each state. A connection has the rights of the state in which it began,
-// so every change passes through Closed, which ends all connections. The exception is a hold, whose purpose is to keep
-// them.
+// so every change passes through Closed, which ends all connections. The exception is Holding, whose purpose is to keep
+// the connections.
 var transitions = [...][]State{
 	Closed:    {ReadWrite, ReadOnly, Hidden, Mirrored},
 	ReadWrite: {Closed, Holding},
@@ -53,9 +53,8 @@ func (s State) Allows(next State) bool { return slices.Contains(transitions[s], 
 // Open reports whether connections may accept requests.
 func (s State) Open() bool { return s != Closed && s != Holding }
 
-// Shutdown says how far a server has come on its way to stop. It only advances, and may skip
-// stages. It is separate from the State, because a server that drains still serves its clients, or
-// holds them through a change of leader
+// Shutdown says how far a server's shutdown has come. It only advances, and may skip stages. It is separate from the
+// State, because a server that drains still serves its clients, or keeps them connected through a change of leader
 // (design note "A stopping server answers what it has accepted").
 type Shutdown uint32
 
@@ -63,9 +62,9 @@ type Shutdown uint32
 const (
 	// Running is a server that has not been asked to stop.
 	Running Shutdown = iota
-	// Refusing gives no new connection a session. The server hands over its leadership, and waits for the new leader.
+	// Refusing gives no new connection a session. The server transfers its leadership, and waits for the new leader.
 	Refusing
-	// Disconnecting no longer waits for a leader, and disconnects each client after its last answer.
+	// Disconnecting no longer waits for a leader, and disconnects each client after its last reply.
 	Disconnecting
 	// Stopped accepts no connection. The State is Closed, and stays so.
 	Stopped

@@ -1,5 +1,5 @@
-// Package snapshotrule says how much a server may log before it takes a snapshot: what its settings
-// say, or more if that would not pay for a snapshot of its tree
+// Package snapshotrule says how much a server may log before it takes a snapshot. That is the amount in its settings,
+// or more if the tree is so large that such frequent snapshots would cost more than they save
 // (design note "Larger trees get fewer snapshots").
 //
 // Contract. The rule is a pure function. Only a setting can make its result exceed RecordsMax or BytesMax.
@@ -18,22 +18,25 @@ const (
 )
 
 const (
-	// recordBytes is what a record or a znode costs apart from its bytes. Up to this length, a value hardly adds to that.
+	// recordBytes is the fixed cost of a record or a znode, expressed in bytes. A value up to this length adds little
+	// to that cost.
 	recordBytes = 256
-	// recordsPerNode is how many records pay for one znode in a snapshot.
+	// recordsPerNode is how many records the log may have for each znode that a snapshot would write.
 	recordsPerNode = 2
-	// valueBytesPerRecord is how many bytes of longer values one record pays for.
+	// valueBytesPerRecord allows the log one more record for this many bytes of long values in the tree.
 	valueBytesPerRecord = 32
-	// logPercentOfValues is how long a log pays for them, too. It leaves room for more than the writes that have created them.
+	// logPercentOfValues is how long the log may become, in percent of the bytes of long values. It is above 100, so
+	// that the writes that create the values do not by themselves cause a snapshot.
 	logPercentOfValues = 150
 	// nodeBytes is about what a znode takes in a snapshot apart from its path and value, before compression.
 	nodeBytes = 100
-	// keptBytesMax bounds all the log that a server keeps because of long values, since a start checks it.
+	// keptBytesMax bounds the total log that a server keeps because of long values, since every start checks all of it.
 	keptBytesMax = 3 << 30
 )
 
-// Stretch returns how long a log may become because of long values, on a disk with this much free space. A server keeps one such log
-// for each snapshot, but even with fewer than three, the replay must stay short.
+// Stretch returns how long a log may become because of long values, on a disk with this much free space. A server keeps
+// one such log for each snapshot, so the space is divided by snapshotsKept. It is divided by at least three, so that
+// the replay at a restart stays short.
 func Stretch(freeBytes int64, snapshotsKept int) Log {
 	bytes := min(freeBytes/4, keptBytesMax) / int64(max(snapshotsKept, 3))
 	return Log{Records: bytes / recordBytes, Bytes: bytes}
@@ -56,11 +59,12 @@ func (t Tree) SnapshotBytes() int64 { return t.Bytes + t.Nodes*nodeBytes }
 // State is what the rule depends on.
 type State struct {
 	Settings Log
-	// RecordsChosen says that an operator has written Settings.Records. It then counts transactions, as ZooKeeper's snapCount does.
+	// RecordsChosen is set if an operator has set Settings.Records explicitly. That limit then counts transactions, as
+	// ZooKeeper's snapCount does.
 	RecordsChosen bool
 	Stretch       Log // see the function of that name; 0 where long values must not count
-	// Saved is the tree when the last snapshot began. Znodes count only once they are saved, because a tree that gains one with each
-	// record would never reach its limit.
+	// Saved is the tree when the last snapshot began. The rule counts these znodes and not the current ones, because
+	// otherwise a tree that gains a znode with each record would never reach its limit.
 	Saved Tree
 	// Current is the tree now. Long values count at once, because they load from the log as fast as from a snapshot.
 	Current Tree
@@ -68,13 +72,14 @@ type State struct {
 	Jitter  int64 // random for each snapshot, so that servers do not take theirs together
 }
 
-// Due reports whether a snapshot is due after this log. A multi counts as many records in replay, and as one of the transactions.
+// Due reports whether a snapshot is due after this much log. A multi counts as several records in replay, but as only
+// one in transactions.
 func (s *State) Due(replay Log, transactions int64) bool {
 	if !s.RecordsChosen {
 		return replay.reaches(s.Limit())
 	}
 	chosen := *s
-	chosen.Stretch.Records = 0 // a disk or a restart was sized by the setting
+	chosen.Stretch.Records = 0 // the operator may have sized the disk or the restart time by the setting
 	builtIn := *s
 	builtIn.Settings.Records = max(s.Settings.Records, DefaultRecords)
 	return transactions >= chosen.Limit().Records || replay.reaches(builtIn.Limit())
@@ -89,7 +94,7 @@ func (s *State) Limit() Log {
 	}
 }
 
-// worth returns the amount of log that pays for a snapshot of the tree.
+// worth returns the amount of log from which a snapshot of the tree is worth its cost.
 func (s *State) worth() Log {
 	records := recordsPerNode * s.Saved.Nodes
 	bytes := records*recordBytes + s.Saved.Bytes/2
@@ -103,7 +108,7 @@ func (s *State) worth() Log {
 	return Log{Records: min(records, RecordsMax), Bytes: min(bytes, BytesMax)}
 }
 
-// spread lowers a limit by up to one of this many parts.
+// spread lowers a limit by up to limit/parts, according to Jitter.
 func (s *State) spread(limit, parts int64) int64 {
 	early := float64(JitterMax-s.Jitter) / JitterMax
 	return limit - int64(early*float64(limit/parts))

@@ -10,7 +10,7 @@ import "sync"
 // Reconnect has a number of bytes for each Part. A connection is closed when the usage of that part falls below it; 0 for never.
 type Reconnect [Parts]int64
 
-// IsDue reports whether memory is free again.
+// IsDue reports whether the usage of some part has fallen below its threshold in r.
 func (r *Reconnect) IsDue(usage *[Parts]Usage) bool {
 	for part, below := range r {
 		if usage[part].Bytes < below {
@@ -20,7 +20,8 @@ func (r *Reconnect) IsDue(usage *[Parts]Usage) bool {
 	return false
 }
 
-// Reconnects has the highest Reconnect of all connections, so that a sweep seldom has to visit them.
+// Reconnects has, for each Part, the highest threshold of any connection. So the periodic check seldom has to visit the
+// connections.
 type Reconnects struct {
 	mu      sync.Mutex
 	highest Reconnect
@@ -35,7 +36,7 @@ func (h *Reconnects) Add(r Reconnect) {
 	}
 }
 
-// Take returns the highest, and forgets it.
+// Take returns the highest thresholds, and resets them.
 func (h *Reconnects) Take() Reconnect {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -15,10 +15,9 @@ type TLSBuffers struct{ bytes atomic.Int64 }
 // InUse reports whether any connection is encrypted.
 func (t *TLSBuffers) InUse() bool { return t.bytes.Load() > 0 }
 
-// Excess returns how much of the buffers does not fit into the memory that the parts leave free of
-// room, which is 0 for no limit. Only that counts toward the sessions, so a limit admits as many
-// sessions with TLS as without, unless the server runs short
-// (design note "An upgrade keeps the default limits").
+// Excess returns how many bytes of the TLS buffers do not fit into total, after the parts have taken their share of it.
+// total is 0 for no limit. Only the excess counts toward the sessions' memory, so their limit admits as many sessions
+// with TLS as without, unless the server runs short of memory (design note "An upgrade keeps the default limits").
 func (t *TLSBuffers) Excess(room int64, withoutTLS [Parts]Usage) int64 {
 	if room == 0 {
 		return 0
@@ -50,7 +49,7 @@ func (s *TLSShare) NoteRecord(all *TLSBuffers, n int) {
 	}
 }
 
-// RecordReader is a socket of which one read can return many TLS records.
+// RecordReader is a socket for which one read can return many TLS records.
 type RecordReader interface {
 	// LongestRecord returns the length of the longest record so far.
 	LongestRecord() int

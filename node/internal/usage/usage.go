@@ -27,11 +27,12 @@ type Usage struct {
 	Max   int64 // 0 for no limit
 }
 
-// NearLimit reports whether operators should act.
+// NearLimit reports whether at least three quarters of the limit are used, so that operators should act.
 func (u Usage) NearLimit() bool { return u.Max > 0 && u.Bytes >= u.Max-u.Max/4 }
 
-// TreeResumeBytes returns the bytes below which a tree that is full now accepts growth again. The leader's limit may be lower than
-// this server's, which is 0 for none.
+// TreeResumeBytes returns the size below which a tree that is full now, at this many bytes, accepts growth again. limit
+// is this server's limit, or 0 for none. The leader's limit, which is the one that counts, may be lower, so the present
+// size is used if it is smaller.
 func TreeResumeBytes(bytes, limit int64) int64 {
 	if limit > 0 {
 		bytes = min(bytes, limit)

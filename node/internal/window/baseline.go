@@ -12,21 +12,23 @@ import (
 
 // Baseline is how long a write of this server's clients takes on an idle cluster. Only the event loop changes it.
 //
-// It is the longer of two times. The estimate from heartbeats stays current during a flood, but misses any delay that only records
-// have. A lone write, which had no other before it in the whole cluster, misses nothing, but a flood leaves none.
+// It is the longer of two times, because each has a weakness. The estimate from heartbeats stays current under heavy
+// load, but misses any delay that affects only records. The latency of a lone write, which had no other write ahead of
+// it in the whole cluster, includes every delay. But under heavy load there are no lone writes.
 type Baseline struct {
 	estimate atomic.Int64
 	lone     atomic.Int64 // the quicker of the last two lone writes, so that one slow sync does not count
 	lastLone time.Duration
 }
 
-// Get returns the time.
+// Get returns the baseline.
 func (b *Baseline) Get() time.Duration { return time.Duration(max(b.estimate.Load(), b.lone.Load())) }
 
 // Set changes the estimate; see Distances.WriteTime.
 func (b *Baseline) Set(estimate time.Duration) { b.estimate.Store(int64(estimate)) }
 
-// loneExcessMax is what lone writes may add to the estimate. They may have met a stall, and a flood must not inherit all of it.
+// loneExcessMax is how far lone writes may raise the baseline above the estimate. They may have hit a stall, and a
+// heavy load that follows must not keep all of that stall in its baseline.
 const loneExcessMax = 100 * time.Millisecond
 
 func (b *Baseline) observeLoneWrite(took time.Duration) {
@@ -45,7 +47,8 @@ const shortBatchBytes = 256 << 10
 // Get returns the recent mean; 0 before the first sync.
 func (s *SyncTime) Get() time.Duration { return time.Duration(s.nanos.Load()) }
 
-// Observe notes a sync. A long batch can only lower the mean. Otherwise wider windows would raise their own target.
+// Observe notes a sync. A long batch can only lower the mean. Otherwise wider windows would cause longer syncs, and so
+// raise their own target.
 func (s *SyncTime) Observe(took time.Duration, bytes int) {
 	mean := s.Get()
 	if bytes <= shortBatchBytes || took < mean {
@@ -64,7 +67,7 @@ type distance struct {
 // silenceMax is the time after which a server no longer counts toward a quorum.
 const silenceMax = 500 * time.Millisecond
 
-// Heard notes a heartbeat. sync is 0 if its server does not tell, as before 0.7.0.
+// Heard notes a heartbeat. sync is 0 if the sender does not report its sync time, as before 0.7.0.
 func (d *Distances) Heard(id zxid.ServerID, roundTrip, sync, now time.Duration) {
 	if d.servers == nil {
 		d.servers = map[zxid.ServerID]distance{}
@@ -72,8 +75,9 @@ func (d *Distances) Heard(id zxid.ServerID, roundTrip, sync, now time.Duration) 
 	d.servers[id] = distance{roundTrip, sync, now}
 }
 
-// WriteTime estimates the Baseline: the way to the leader, and the time until the quickest quorum has synced a record. Distances
-// between other servers are taken to be those from this one. It forgets the servers that are not members.
+// WriteTime estimates the Baseline: the round trip to the leader, plus the time until the quickest quorum has synced a
+// record. It assumes that the leader's round trips to other servers equal this server's. It also forgets the servers
+// that are not members.
 func (d *Distances) WriteTime(members *zab.Configuration, self, leader zxid.ServerID, ownSync, now time.Duration) time.Duration {
 	acknowledges := map[zxid.ServerID]time.Duration{self: ownSync}
 	times := []time.Duration{ownSync}

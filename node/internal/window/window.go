@@ -1,12 +1,14 @@
 // Package window limits the writes that one connection has in flight.
 //
-// All writes pass through one queue, so every client waits behind whatever the others have in flight. A window narrows while its writes
-// take much longer than they would on an idle cluster. Time covers multis, watchers and disks alike, so no model of their costs is needed.
+// All writes pass through one queue, so every client waits behind whatever the others have in flight. A connection's
+// window therefore narrows while its writes take much longer than they would on an idle cluster. The measured latency
+// includes the effects of multis, watchers and disks alike, so no model of their costs is needed.
 //
 // Contract.
 //
 //   - One write of any size always fits.
-//   - The time on an idle cluster never comes from a write that has waited for another. So windows cannot move their own target.
+//   - The latency on an idle cluster (Baseline) is never measured with a write that has waited for another. So windows
+//     cannot move their own target.
 //   - The caller guards a Window with a lock, and only the event loop calls Complete. Baseline and SyncTime need no lock.
 package window
 
@@ -17,7 +19,7 @@ import (
 )
 
 const (
-	// delayMax is what writers may add to twice the time on an idle cluster. Large batches need tens of milliseconds.
+	// delayMax is added to twice the Baseline to give the target latency. Large batches need tens of milliseconds.
 	delayMax = 30 * time.Millisecond
 
 	// writeOverhead is the number of bytes that a write counts in addition to its body.
@@ -59,8 +61,8 @@ func (w *Window) LongBytes() int { return w.longBytes }
 // BelowLowWater reports whether a connection that waits for its window may continue.
 func (w *Window) BelowLowWater() bool { return w.bytes <= w.size/4*3 }
 
-// Add counts a submitted write. If it returns true, the caller must call Time. The write that fills the window is timed in place
-// of an earlier one, because it waits longest.
+// Add counts a submitted write. If it returns true, the caller must call Time to measure this write's latency. A write
+// that fills the window replaces an earlier measurement, because it waits longest.
 func (w *Window) Add(bodyBytes int) (timed bool) {
 	w.bytes += bodyBytes + writeOverhead
 	w.writes++
@@ -73,13 +75,14 @@ func (w *Window) Add(bodyBytes int) (timed bool) {
 // Time begins to time the latest write. applied is the last record that the server has applied.
 func (w *Window) Time(now time.Duration, applied zxid.Zxid) {
 	if w.size == 0 {
-		// The first size grows with the distance, because a burst would otherwise need many round trips to open the window.
+		// The first size grows with the baseline latency, because a burst would otherwise need many round trips to open
+		// the window.
 		w.size = int(min(int64(w.sizeMin)*(4+2*w.baseline.estimated().Milliseconds()), bytesMax))
 	}
 	w.sample = sample{position: w.writes, at: now, applied: applied, bytes: w.bytes}
 }
 
-// Complete counts the oldest write as applied in record z, and adjusts the window if that was timed.
+// Complete counts the oldest write as applied in record z. If that write was being timed, it adjusts the window.
 func (w *Window) Complete(bodyBytes int, now time.Duration, z zxid.Zxid) {
 	w.bytes -= bodyBytes + writeOverhead
 	w.writes--

@@ -25,8 +25,9 @@ func (n *Node) Handler() http.Handler { return n.monitor.Handler() }
 // Applied returns the last transaction that this server's clients can see.
 func (n *Node) Applied() zxid.Zxid { return n.state.Applied() }
 
-// ReadLog returns encoded records of this server's log that follow after. Only those up to an earlier result of Applied are
-// certainly committed. It may return none although there are some, if the disk is behind.
+// ReadLog returns the encoded records of this server's log that follow the zxid after. A record is certainly committed
+// only if an earlier call of Applied has returned its zxid or a later one. ReadLog may return nothing although there
+// are such records, if the disk is behind.
 func (n *Node) ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error) {
 	return n.engine.ReadLog(after, maxBytes)
 }
@@ -82,7 +83,8 @@ func (n *Node) Serving() bool { return n.state.Mode() == state.ReadWrite }
 // Members returns the members of the committed configuration as server lines; empty if there is none yet.
 func (n *Node) Members() string { return n.monitor.Members() }
 
-// MembersForTable is Members, but returns "" while they must not be written over this server's node table.
+// MembersForTable is Members, but returns "" while this server's node table must not be overwritten with them; see
+// engine.Engine.MembersSupersedeTable.
 func (n *Node) MembersForTable() string { return n.monitor.MembersForTable() }
 
 // TableWaits describes a membership change that this server's node table asks for, and what that change is waiting for. It
@@ -96,7 +98,7 @@ func (n *Node) Alive() bool { return n.monitor.Alive() == "" }
 func (n *Node) Admitted() bool {
 	role := n.engine.Role()
 	if n.opt.Helper && role.Epoch != 0 {
-		return true // its phase changes only when a snapshot has arrived completely
+		return true // a helper's phase changes only when a snapshot has arrived completely
 	}
 	return role.Phase == zab.Synchronization.String() || role.Phase == zab.Broadcast.String()
 }

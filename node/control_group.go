@@ -8,28 +8,30 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
-// What a server does about version 2 of control groups
-// (design note "Socket buffers are fixed in cgroups").
+// This file has a server's special handling of cgroup v2 (design note "Socket buffers are fixed in control groups").
 
 const (
-	// socketShare lets 400 full buffers fit into the tenth of the memory that the collector leaves free.
+	// socketShare divides the memory to give the size of one socket buffer. It lets 400 full buffers fit into the tenth
+	// of the memory that the garbage collector leaves free.
 	socketShare = 4096
 	// socketBytesMin holds the largest packet.
 	socketBytesMin = 64 << 10
-	// socketBytesMax is the share of a server so large that the kernel's own limit will do.
+	// socketBytesMax is the buffer size from which the server sets no limit: with that much memory, the kernel's own
+	// limit will do.
 	socketBytesMax = 2 << 20
 )
 
 // socketBytes returns the limit for each buffer of a client's socket; 0 to leave it to the kernel.
 func socketBytes(memory resources.MemoryLimit) int {
-	bytes := min(memory.Bytes, memory.WithSockets) / socketShare // a lower GOMEMLIMIT thus makes room for more clients
+	bytes := min(memory.Bytes, memory.WithSockets) / socketShare // so a lower GOMEMLIMIT leaves memory for more clients
 	if bytes == 0 || bytes >= socketBytesMax {
 		return 0
 	}
 	return int(max(bytes, socketBytesMin))
 }
 
-// limitSockets keeps the requests that the server does not read yet in their clients, if they would count as its memory.
+// limitSockets limits the buffers of the clients' sockets if the cgroup counts them as this server's memory. Requests
+// that the server does not read yet then stay in the clients.
 func (n *Node) limitSockets(memory resources.MemoryLimit) {
 	bytes := socketBytes(memory)
 	for _, l := range []*socket.Listener{n.ports.clients, n.ports.secured} {
@@ -50,8 +52,8 @@ func (n *Node) limitSockets(memory resources.MemoryLimit) {
 // softLimitInterval is how often the tree is compared with memory.high.
 const softLimitInterval = 5 * time.Second
 
-// watchSoftLimit warns whenever the tree becomes too large for memory.high, which its default limit allows. It returns when the
-// server stops.
+// watchSoftLimit warns whenever the tree becomes too large for the cgroup's memory.high, which the tree's default limit
+// does not prevent. It returns when the server stops.
 func (n *Node) watchSoftLimit(memory resources.MemoryLimit) {
 	fits := withoutMargin(memory.Bytes)
 	if !n.startsAlone() {

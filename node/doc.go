@@ -16,7 +16,7 @@
 //	shedder              closes connections at the limits for unread output and watches
 //	one per slow client  sends what its socket did not accept at once, short-lived
 //	peer transport       sockets to other servers; calls the engine
-//	peer watch           on a leader, starts a short-lived goroutine for each trial of a link
+//	peer watch           on a leader, starts a short-lived goroutine for each probe of a link
 //
 // With little load, a goroutine that has input for the loop makes the loop's step itself; see
 // the type loop.
@@ -28,8 +28,7 @@
 //  2. clients.Conn.mu: a connection's queue and output.
 //  3. state.Shared.Watches: the registry of watches, while the state is only read-locked.
 //
-// The engine's inbox and guests, and the internal packages, such as the connection table and
-// the budgets, have their own locks. Code that holds one of these takes no
-// other lock. No lock that the loop takes is held while a file is used, and only socket
-// operations that do not wait run under one.
+// The engine's inbox and roster, and the internal packages, such as the connection table and the budgets, have their
+// own locks. Code that holds one of these takes no other lock. No lock that the loop takes is held during file I/O, and
+// only non-blocking socket operations run under one.
 package node

@@ -6,8 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/engine"
 )
 
-// Drain prepares the server for Close, so that no client is left in doubt about a write: it refuses new clients, hands over
-// leadership, and disconnects each client after its last answer. It takes a few seconds at most.
+// Drain prepares the server for Close, so that no client is left in doubt about a write. It refuses new clients,
+// transfers the leadership, and disconnects each client after its last reply. It takes a few seconds at most.
 func (n *Node) Drain() {
 	n.drainOnce.Do(func() {
 		n.drainBegan = time.Now()

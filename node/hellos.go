@@ -20,15 +20,16 @@ func (n *Node) greet(h *peer.Hello) (replace bool, err error) {
 	}
 	isEmpty := n.disk.Identity().ClusterID == [16]byte{}
 	err = n.opt.Realms.Hear(h.Realms, isEmpty)
-	if err != nil && !isEmpty { // the cluster needs this server, and its provisional mode is safe
+	if err != nil && !isEmpty { // keep the connection: the cluster needs this server, and its provisional Kerberos mode is safe
 		n.log.Warn().Err(err).Msg("the server still refuses other Kerberos realms")
 		return replace, nil
 	}
 	return replace, err
 }
 
-// speaksForCluster reports whether a hello is from a server with data that this one has called, as its leader or as a row of its
-// node table. Callers and guests must not decide who can log in.
+// speaksForCluster reports whether a hello may tell this server how its cluster treats Kerberos realms. The sender must
+// have data, and this server must have dialled it, either as its leader or as a server of its node table. Servers that
+// merely connect here, or are not members, must not decide who can log in.
 func (n *Node) speaksForCluster(h *peer.Hello) bool {
 	isLeader := h.ServerAddress == ""
 	isListed := slices.ContainsFunc(n.opt.Members, func(m engine.Member) bool { return m.ID == h.Server })

@@ -2,9 +2,9 @@ package node
 
 import "github.com/zabkeeper/zabkeeper/internal/system/resources"
 
-// raiseLimitForLargeTree raises the default limit of the tree if this server has opened one that an
-// earlier version may have allowed. Versions up to 0.3.0 had no limit, and 0.4.0 had a higher one
-// for small servers. An upgrade must not stop the writes of a cluster that works
+// raiseLimitForLargeTree raises the default memory limit of the tree if the stored tree already exceeds it. An earlier
+// version may have allowed such a tree: versions up to 0.3.0 had no limit, and 0.4.0 had a higher one for small
+// servers. An upgrade must not stop the writes of a cluster that works
 // (design note "An upgrade keeps the default limits").
 func (n *Node) raiseLimitForLargeTree() {
 	bytes := n.state.Current().Tree.Bytes()
@@ -18,9 +18,9 @@ func (n *Node) raiseLimitForLargeTree() {
 			"above all when it needs a snapshot from the leader: add memory, or delete znodes")
 }
 
-// limitForLargeTree returns the limit for a server that has opened a tree of this size. A tree that exceeds its share of the
-// memory by no more than an eighth gets just that share. Otherwise each restart would raise the limit for a client that
-// leaks znodes.
+// limitForLargeTree returns the limit for a server that has opened a tree of this size. If the tree exceeds treeShare
+// by no more than an eighth, the limit is just treeShare. Otherwise a client that leaks znodes would get a higher limit
+// at every restart.
 func limitForLargeTree(bytes, defaultLimit, memory int64) int64 {
 	if bytes <= defaultLimit {
 		return defaultLimit

@@ -6,23 +6,24 @@ import (
 )
 
 const (
-	// marginBytes is the least memory that a server reserves in addition to its state, unless the server is very small. It
-	// is for the program, requests in flight, the buffers of log, snapshots and links, and the garbage collector.
+	// overheadBytes is the least memory that a server reserves in addition to its state, unless the server is very
+	// small. It is for the program, requests in flight, the buffers of log, snapshots and links, and the garbage
+	// collector.
 	marginBytes = 96 << 20
-	// marginWithGaps replaces marginBytes when the memory must hold two trees and unused gaps in the heap count against the
-	// limit. At most half of the memory is reserved this way.
+	// overheadWithGaps replaces overheadBytes when the memory must hold two trees and unused gaps in the heap count
+	// against the limit. At most half of the memory is reserved this way.
 	marginWithGaps = 128 << 20
 	// unreadBytesMin is the lowest default of UnreadBytesMax. It must be enough for the longest reply.
 	unreadBytesMin = 32 << 20
 	// writeBytesMin is the lowest default of WriteBytesMax.
 	writeBytesMin = 1 << 20
-	// The histories of watch events and of results may each take 1/historyShare of the memory. They come out of the margin.
+	// The histories of watch events and of results may each take 1/historyShare of the memory. They count as overhead.
 	historyShare = 16
 )
 
 // applyMachineLimits adapts the options to this machine's memory and its limit of open files.
 func (n *Node) applyMachineLimits() {
-	if n.opt.HistoryBytes == 0 { // no connection can move without its events
+	if n.opt.HistoryBytes == 0 { // a sidecar's connection cannot be resumed without its events, so results are useless
 		n.opt.ResultHistoryBytes = 0
 	}
 	n.limitMemory(resources.Memory())
@@ -64,9 +65,9 @@ func (n *Node) limitHistory(bytes *int64, of, setting string, memory resources.M
 	}
 }
 
-// setDefaultLimits sets the limits that the operator has not set
-// (design note "An upgrade keeps the default limits"). A follower holds two trees while it installs
-// a snapshot, but then has no clients. A server that is alone installs none.
+// setDefaultLimits sets the limits that the operator has not set (design note "An upgrade keeps the default limits"). A
+// follower holds two trees while it installs a snapshot, so the tree may take only half of its memory; it has no
+// clients at that time. A server that is alone never installs a snapshot, so its tree may be larger.
 func setDefaultLimits(o *clients.Limits, memory resources.MemoryLimit, alone bool) {
 	shared := sharedMemory(memory)
 	switch {
@@ -87,17 +88,20 @@ func setDefaultLimits(o *clients.Limits, memory resources.MemoryLimit, alone boo
 	setDefault(&o.RoomBytes, withoutMargin(memory.Bytes))
 }
 
-// treeShare returns the default limit of the tree, unless two such trees would leave too small a margin.
+// treeShare returns the default limit of the tree where there is enough memory; setDefaultLimits lowers it if two such
+// trees would leave too little for the overhead.
 func treeShare(memory int64) int64 { return memory / 8 * 3 }
 
-// withoutMargin returns how much memory the state may take. The margin is marginBytes, but between 1/4 and 3/8 of the memory.
+// withoutOverhead returns how much memory the state may take. The overhead is overheadBytes, but between 1/4 and 3/8 of
+// the memory.
 func withoutMargin(memory int64) int64 {
 	margin := min(max(memory/4, marginBytes), memory/8*3)
 	return memory - margin
 }
 
-// sharedMemory returns the amount of memory from which the default limits are computed. It includes what a soft limit
-// tolerates. Exceeding a soft limit can nearly stop a server, but stored trees rely on these defaults, so watchSoftLimit only warns.
+// sharedMemory returns the amount of memory from which the default limits are computed. If the limit is a cgroup's soft
+// limit (memory.high), it includes what the process may use beyond that before the OOM killer ends it. Exceeding a soft
+// limit can nearly stop a server. But existing trees rely on these defaults, so watchSoftLimit only warns.
 func sharedMemory(memory resources.MemoryLimit) int64 {
 	return memory.Bytes + min(memory.Tolerated, memory.Bytes)
 }

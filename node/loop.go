@@ -60,8 +60,9 @@ func (l *loop) step() (again bool) {
 	return l.advance()
 }
 
-// advance makes one step, and reports whether another should follow at once. It does nothing after a panic: until that has
-// ended the process, other goroutines must not use the half-changed state, or block on its lock. mu is held.
+// advance makes one step, and reports whether another should follow at once. After a panic in a step it does nothing:
+// until the panic has ended the process, other goroutines must not use the half-changed state, or block on its lock. mu
+// is held.
 func (l *loop) advance() (again bool) {
 	if l.stepping {
 		return false
@@ -87,8 +88,8 @@ func (l *loop) wakeBy(at time.Duration) {
 	l.alarm.Reset(at - now)
 }
 
-// wake makes the engine step again. If now is set, the lock is free and the load is low, this goroutine makes
-// the step; otherwise the loop's does.
+// wake makes the engine step again. If now is set, the lock is free and the load is low, the calling goroutine makes
+// the step; otherwise the loop's goroutine does.
 func (l *loop) wake(now bool) {
 	if !now || l.engine.Busy() || !l.mu.TryLock() {
 		l.signalLoop()

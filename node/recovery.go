@@ -18,8 +18,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// foundAloneDelayMs is how long a server with an empty directory waits before it founds a cluster alone. Servers of an
-// existing cluster dial at least twice a second, so they reach it before that.
+// bootstrapAloneDelayMs is how long a server with an empty data directory waits before it bootstraps a cluster alone.
+// Servers of an existing cluster dial at least twice a second, so they reach it before that.
 const foundAloneDelayMs = 1000
 
 // recover opens the data directory.
@@ -138,7 +138,7 @@ func (n *Node) replicaOptions(random *rand.Rand) replica.Options {
 	o.Reconfig = n.opt.Reconfig
 	if n.opt.hasNoTable() {
 		o.Reconfig.Address = n.self.Row
-	} else { // another server may know this one
+	} else { // an existing cluster may have this server as a member, so wait for its call
 		o.Zab.FoundAlone = foundAloneDelayMs
 	}
 	for _, m := range n.opt.Members {

@@ -5,7 +5,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// reportedLimits returns what an import compares its tree with.
+// reportedLimits returns the settings that decide whether this server's clients can use a tree. An import checks its
+// tree against them.
 func (o *Options) reportedLimits() diagnosis.Limits {
 	limits := diagnosis.Limits{FrameBytesMax: o.FrameBytesMax, ReadBytesMax: o.ReadBytesMax}
 	if o.Settings&tree.SettingSkipACL != 0 {

@@ -7,15 +7,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 )
 
-// leaderDelayMax is the injected delay from which a leader stops its whole cluster, because clients give up before their sessions
-// begin. A server that starts with such a delay leaves the leadership to another one.
+// leaderDelayMax is the injected delay (see Options.Faults) from which a leader would stop its whole cluster, because
+// clients give up before their sessions begin. A server that starts with such a delay leaves the leadership to another
+// one.
 const leaderDelayMax = 10 * time.Second
 
-// slowLeaderPause is the time between two attempts to hand the leadership over.
+// slowLeaderPause is the time between two attempts to transfer the leadership.
 const slowLeaderPause = 10 * time.Millisecond
 
-// awaitOtherLeader returns when this server serves as a follower, has handed its leadership over, or stops. One hand-over is enough:
-// if all servers are slow, they must not pass the leadership around for ever.
+// awaitOtherLeader returns when this server serves as a follower, has transferred its leadership, or stops. It makes
+// only one transfer: if all servers are slow, they must not pass the leadership around for ever.
 func (n *Node) awaitOtherLeader() {
 	for wait.For(slowLeaderPause, n.stop) {
 		settled := make(chan bool, 1)

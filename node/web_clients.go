@@ -21,7 +21,7 @@ type WebClient struct {
 // on which a client port listens.
 func (n *Node) AdmitWebClient(r *http.Request, confined bool) (*WebClient, error) {
 	w := &WebClient{n: n, from: n.overHTTP(r, confined), remote: r.RemoteAddr}
-	w.from.Program = nil // its session is shared by all requests from an address
+	w.from.Program = nil // grant no rights by the local process, because all requests from an address share one session
 	if refusal := n.clients.Admit(auth.Connect, &w.from, w.remote); refusal != nil {
 		return nil, refusal
 	}

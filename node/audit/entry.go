@@ -13,8 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/clients"
 )
 
-// text returns an entry in ZooKeeper's format: time, level, and the non-empty fields separated by tabs. No field
-// can forge another one or a line, or control the terminal of its reader.
+// text returns an entry in ZooKeeper's format: time, level, and the non-empty fields separated by tabs. Values are
+// escaped, so that they cannot forge another field or line, or control the reader's terminal.
 func text(e *clients.Audited) string {
 	level := "INFO"
 	if e.Result == clients.Failure {

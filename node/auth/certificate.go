@@ -7,7 +7,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// certificate identifies a client by the certificate that TLS verified.
+// certificate identifies a client by the certificate that mTLS has verified.
 type certificate struct{ policy *policy.Current }
 
 // Identify returns the subject of the client's certificate. It ignores the credentials of an auth request.

@@ -1,6 +1,6 @@
-// Package auth admits clients, see Gate, and authenticates them: it turns their credentials into identities. This happens once, on the
-// server that the client is connected to. From then on, transactions carry the identities, so their results
-// do not depend on any server's authentication settings.
+// Package auth decides whether clients are admitted (see Gate), and authenticates them: it turns their credentials into
+// identities. This happens once, on the server that the client is connected to. From then on, transactions contain the
+// identities, so their results do not depend on any server's authentication settings.
 //
 //	scheme    how                                    identity
 //	world     implicit                               anyone; ACLs match it without a login

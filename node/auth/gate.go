@@ -70,10 +70,11 @@ func (g Gate) Admit(need Need, c *Connection, ids []tree.Identity) *RefusalError
 	return nil
 }
 
-// checkPortDemands checks that a client port would have accepted a connection that came to an HTTP port.
+// checkPortDemands applies the TLS requirements of the client ports to a connection that came to an HTTP port. It
+// returns nil if at least one client port would have accepted the connection.
 func (c *Connection) checkPortDemands() *RefusalError {
 	if !c.HTTP {
-		return nil // the port has checked it
+		return nil // a client port has already checked its own requirements
 	}
 	refusal := ErrNoPort
 	for _, p := range c.Ports {

@@ -40,8 +40,8 @@ func (p *Providers) Respond(l *Login, token []byte) ([]byte, []tree.Identity, er
 	return p.RespondFrom(l, token, &Connection{})
 }
 
-// RespondFrom answers a client's token and returns the new identities when the login is complete. It always
-// answers null if the server has no SASL users, or if the login failed and KeepRefused is set.
+// RespondFrom answers a client's SASL token, and returns the new identities when the login is complete. The reply token
+// is always nil if the server has no SASL users, or if the login has failed and KeepRefused is set.
 func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byte, []tree.Identity, error) {
 	mechanisms := p.mechanisms()
 	if len(mechanisms) == 0 || l.failed {

@@ -7,9 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Operators are the addresses of clients that may manage the cluster without a login. A loopback address stands for this
-// machine. Clients on this machine must also run as root or as the server's user, and vouch for their connection, which
-// proves that they are not forwarding it for someone else.
+// Operators are the addresses of clients that may manage the cluster without a login. A loopback address stands for
+// this machine. Clients on this machine must also run as root or as the server's user. And they must prove that they
+// are not forwarding the connection for someone else, as an SSH tunnel does; see package localauth.
 type Operators []netip.Prefix
 
 // Include reports whether a client with these identities may manage the cluster. The super user may from anywhere.

@@ -27,7 +27,7 @@ var (
 // Connection is what the server knows about a client's connection.
 type Connection struct {
 	Address string               // without the port
-	Routed  bool                 // the address is that of a router, not the client's
+	Routed  bool                 // the address is that of a load balancer or proxy, not the client's
 	TLS     *tls.ConnectionState // nil without TLS
 	// Internal is set if the client is a part of this server. It is always admitted.
 	Internal bool
@@ -38,10 +38,12 @@ type Connection struct {
 
 	// SameAddress reports whether both ends have the same address, so that the client runs on this machine.
 	SameAddress func() bool
-	// Program looks for the client on this machine, and reports whether it runs there as root or as this server's user. That
-	// takes milliseconds. Both functions are nil if the client comes through a proxy.
+	// Program looks for the client's process on this machine, and reports whether it was found, and whether it runs as
+	// root or as this server's user. That takes milliseconds. SameAddress and Program are nil if the client comes
+	// through a proxy.
 	Program func() (found, trusted bool)
-	// MayForward reports whether that program does not vouch for what it sends. It is nil if no such proof is demanded.
+	// MayForward reports whether the client's process may be forwarding the connection for someone else, because it has
+	// given no proof to the contrary. It is nil if no such proof is demanded.
 	MayForward func() bool
 }
 
@@ -134,7 +136,7 @@ func (p *Providers) Identify(scheme string, credentials []byte, conn *Connection
 	return provider.Identify(credentials, conn)
 }
 
-// Secured returns the identities from a client's TLS certificate, if it has one.
+// Secured returns the identities from a client's TLS certificate (mTLS), if it has one.
 func (p *Providers) Secured(conn *Connection) ([]tree.Identity, error) {
 	x509 := p.byScheme["x509"]
 	if conn.TLS == nil || x509 == nil || len(conn.TLS.PeerCertificates) == 0 {

@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Clients is the minimum that the event loop needs of client connections. A clients.Service has more methods, and only with
-// those do connections survive a change of leader.
+// Clients is the minimum that the event loop needs of client connections. A clients.Service has more methods, without
+// which connections do not survive a change of leader.
 type Clients interface {
 	// Reply, WatchEvent, SessionMoved and SessionClosed are called with the state locked.
 	replica.Sink
@@ -20,8 +20,8 @@ type Clients interface {
 	// SetMode changes which clients are served. If gracefully is set, connections deliver their pending
 	// replies before they close.
 	SetMode(mode state.Mode, gracefully bool)
-	// Relieve sheds load: it closes some connections, because the machine has run out of file descriptors or memory. It returns
-	// how many.
+	// Relieve sheds load: it closes some connections, because the machine has run out of file descriptors or memory. It
+	// returns how many it closed.
 	Relieve() int
 	// Sweep is called periodically. It returns the sessions whose clients were active.
 	Sweep(every time.Duration) []uint64
@@ -34,12 +34,12 @@ type clientService interface {
 	replica.Waiters
 	// Hold makes the clients wait for a leader, until SetMode.
 	Hold()
-	// LimitHold disconnects the waiting clients that should try another server. isolated is how long other servers may
-	// have been serving clients. alone reports that this server hears no quorum.
+	// LimitHold disconnects the waiting clients that should try another server. isolated is for how long other servers
+	// may have been serving clients. alone is set if this server has no contact with a quorum.
 	LimitHold(isolated time.Duration, alone bool)
-	// TurnAway refuses new clients from now on. The loop calls the returned function at every tick; it disconnects the remaining
-	// clients after their last answers. It returns how many clients are still connected, and how many were disconnected
-	// without the answer to a write.
+	// TurnAway refuses new clients from now on. The loop calls the returned function at every tick. That function
+	// disconnects the remaining clients after their last replies, and returns how many clients are still connected, and
+	// how many were disconnected without the reply to a write.
 	TurnAway() (disconnectClients func() (left, inDoubt int))
 	// Expired logs an expiry.
 	Expired(x *tree.Expiry)

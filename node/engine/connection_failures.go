@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// uncertainFailuresUnlogged is the number of failures that are not logged if the other server may have ended, or not started yet.
+	// uncertainFailuresUnlogged is the number of failures that are not logged if the other server may just have
+	// stopped, or not have started yet.
 	uncertainFailuresUnlogged = 3
 	// refusalsUnlogged is the number of refusals that are not logged. While servers start, a few are normal.
 	refusalsUnlogged = 10
@@ -98,11 +99,11 @@ func (e *Engine) Why() string {
 	if lost := core.LostVotes(); lost != "" {
 		return lost
 	}
-	// The leader matters most, and others may have refused this server when they led.
+	// Prefer the problem with the leader. Problems with other servers may date from when those servers led.
 	leader, _ := core.Leader()
 	var problem string
 	e.members.roster.use(func(r *roster.Roster) { problem = cmp.Or(r.Problem(leader), r.AnyProblem()) })
-	if e.opt.Self.ID >= roster.HelperNumbers { // a command that hears nobody would take a healthy cluster for a new one
+	if e.opt.Self.ID >= roster.HelperNumbers { // for a command such as a backup, e.why could wrongly call an unreachable cluster a new one
 		return problem
 	}
 	if core.Configuration().AwaitsVoters() && core.Serving() {

@@ -25,7 +25,7 @@ type Counters struct {
 	ObserverSync            latency.Meter // the same, as an observer
 	Looking                 latency.Meter // how long each search for a leader took, until clients were served
 	LookingToLead           latency.Meter // the same, for searches after which this server led
-	Holds                   latency.Meter // how long clients were kept without a leader
+	Holds                   latency.Meter // how long clients waited, still connected, for a new leader
 	Resent                  atomic.Uint64 // transactions that were sent late or again
 	LeadsSince              atomic.Int64  // when it became leader, by the server's clock; 0 if it is not leader
 }

@@ -11,9 +11,11 @@ import (
 // for its next step. A follower then forwards them in one frame, together with its acknowledgement.
 
 const (
-	// deferringRecordsMin is the smallest batch behind which writes wait. A few clients with one request each would take turns.
+	// deferringRecordsMin is the smallest batch behind which writes wait. If writes also waited behind smaller batches,
+	// a few clients with one request each would alternate instead of overlapping.
 	deferringRecordsMin = 8
-	// deferredBytesMax is the size from which a frame of its own is cheaper than a larger buffer.
+	// deferredBytesMax is the size at which waiting writes stop waiting, because a frame of their own is then cheaper
+	// than a larger buffer.
 	deferredBytesMax = 8 << 10
 )
 
@@ -23,20 +25,22 @@ type logProgress struct {
 	diskWait                 time.Duration // how long the disk has had work without completing any
 }
 
-// defersWrites reports whether new writes may wait for the end of this server's sync. They never wait for a disk that is slow, or
-// that the cluster has overtaken.
+// defersWrites reports whether new writes may wait for the end of this server's sync. They never wait if the disk is
+// slow, or if the cluster has already committed records that this disk does not have.
 func (p logProgress) defersWrites() bool {
 	return p.last >= p.durable+deferringRecordsMin && p.durable >= p.committed && p.diskWait < TickEvery
 }
 
-// updateDeferral decides whether new writes wake the event loop. It reports whether some are waiting that must not wait any longer.
+// updateDeferral decides whether new writes wake the event loop. It returns true if deferred writes are waiting that
+// must now be handled.
 func (e *Engine) updateDeferral() (overdue bool) {
 	core := e.replica.Core()
 	progress := logProgress{last: core.Last(), durable: core.Durable(), committed: core.Committed(), diskWait: millis(core.DiskWait())}
 	return e.inbox.setDeferring(progress.defersWrites())
 }
 
-// setDeferring starts or ends the deferral. It returns true if it leaves transactions behind for which nobody may wake the event loop.
+// setDeferring starts or ends the deferral. It returns true if it has ended the deferral with transactions still
+// queued. Nothing else may wake the event loop for them, so the caller must step again.
 func (b *inbox) setDeferring(wanted bool) (overdue bool) {
 	if wanted == b.deferring.Load() {
 		return false

@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Holder is a Clients whose connections can outlast a leader.
+// Holder is a Clients that can hold its connections open while the cluster elects a new leader.
 //
 // Deprecated: Pass a clients.Service to Engine.Start, or a type that embeds one.
 type Holder interface {
@@ -19,7 +19,8 @@ type Holder interface {
 	Hold()
 	// LimitHold disconnects the waiting clients that should try another server.
 	LimitHold(isolated time.Duration, alone bool)
-	// TurnAway refuses new clients from now on. Calls of disconnectClients disconnect the others after their last answers.
+	// TurnAway refuses new clients from now on. Calls of disconnectClients disconnect the others after their last
+	// replies.
 	TurnAway() (disconnectClients func() (left, inDoubt int))
 	// Expired logs an expiry.
 	Expired(x *tree.Expiry)
@@ -39,7 +40,8 @@ func asService(c Clients, machine *serving.Machine) clientService {
 	}
 }
 
-// holderAdapter records the holds of a Holder, which knows only state.Mode, in the serving state.
+// holderAdapter adapts a Holder, which knows only state.Mode. It records in the serving state when the Holder's clients
+// begin and cease to wait for a leader.
 type holderAdapter struct {
 	Holder
 	machine *serving.Machine
@@ -59,7 +61,8 @@ func (a holderAdapter) SetMode(mode state.Mode, gracefully bool) {
 
 func (holderAdapter) ReadIndexConfirmed(uint64) {}
 
-// clientsAdapter closes connections instead of holding them, so none waits, and no transaction is sent again.
+// clientsAdapter adapts a plain Clients. When the leader is lost, it closes the connections instead of keeping them. So
+// no connection waits, and no transaction is sent again.
 type clientsAdapter struct{ Clients }
 
 func (a clientsAdapter) Hold()                        { a.SetMode(state.Closed, false) }

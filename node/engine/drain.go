@@ -12,12 +12,12 @@ type drain struct {
 	since time.Duration
 	limit time.Duration // how long it may take
 
-	// disconnectClients disconnects the clients that have all their answers. It returns how many clients remain, and how
-	// many have disconnected without the answer to a write.
+	// disconnectClients disconnects the clients that have all their replies. It returns how many clients remain, and
+	// how many have disconnected without the reply to a write.
 	disconnectClients func() (remaining, inDoubt int)
 
-	// clientsFirst reverses the usual order for a leader whose hand-over could take the whole limit. It keeps leading
-	// until its clients have left, or until only stepDownTime remains.
+	// clientsFirst reverses the usual order for a leader whose leadership transfer could take the whole limit. Such a
+	// leader keeps leading until its clients have left, or until only stepDownTime remains.
 	clientsFirst bool
 
 	// done is called at the end; complete reports that no client is left.
@@ -28,15 +28,15 @@ const (
 	// DrainMax is the longest drain. It leaves time to stop within the ten seconds after which Docker kills a
 	// container.
 	DrainMax = 7 * time.Second
-	// disconnectTime is what a drain needs without any wait for other servers: for all groups of clients to begin to
-	// leave, and for the last one to hang up.
+	// disconnectTime is how long a drain takes if it need not wait for other servers: the time for all groups of
+	// clients to begin to leave, and for the last group to hang up.
 	disconnectTime = 2 * time.Second
 	// stepDownTime is the part of the limit that a leader reserves for telling the others that it leaves.
 	stepDownTime = 500 * time.Millisecond
 )
 
 // Drain prepares the server to stop. It refuses new clients, gives up leadership, and then disconnects each client when
-// it has the answers to all its accepted requests. The event loop calls done when that is complete, or has taken too
+// it has the replies to all its accepted requests. The event loop calls done when that is complete, or has taken too
 // long. Any goroutine may call Drain; only the first call counts.
 func (e *Engine) Drain(done func(complete bool)) {
 	e.drainOnce.Do(func() {
@@ -89,7 +89,8 @@ func (e *Engine) continueDrain() {
 	drain.done(remaining == 0)
 }
 
-// awaitsSuccessor reports whether the other servers can elect a leader, and this one does not follow such a leader yet.
+// awaitsSuccessor reports whether the drain should wait for a new leader: the other servers can elect one, and this
+// server still leads or has no leader yet.
 func (e *Engine) awaitsSuccessor() bool {
 	if !e.replica.Election().RoomElsewhere() {
 		return false

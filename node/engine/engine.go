@@ -42,7 +42,7 @@ type Peers interface {
 
 // Observer lets the simulator check what the engine does.
 type Observer interface {
-	// Ready is called before the engine carries out what the replica asks for.
+	// Ready is called before the engine executes what the replica asks for.
 	Ready(rd *replica.Ready)
 	// Applied is called after records were applied; z is the last record before them.
 	Applied(z zxid.Zxid)
@@ -80,10 +80,11 @@ type Options struct {
 
 	TableHash uint64
 	// TableDiffers is called with another server's node table if it differs from this one's while the cluster
-	// is being founded. It returns the error with which this server must stop.
+	// bootstraps. It returns the error with which this server must stop.
 	TableDiffers func(server zxid.ServerID, text string) error
-	// ReadTable returns the node table as it is in its file now; a hash of 0 if that cannot be read. It is called, outside
-	// the event loop, when an empty server seems to replace a lost voter. It may be nil.
+	// ReadTable returns the node table as it is in its file now, with a hash of 0 if the file cannot be read. It is
+	// called outside the event loop: when a server with a different table connects, and while a member is missing. It
+	// may be nil.
 	ReadTable func() (members []Member, hash uint64)
 
 	Replica replica.Options
@@ -97,12 +98,14 @@ type Options struct {
 	SnapshotBytes   int64
 	// SnapshotRecordsSet says that an operator has chosen SnapshotRecords, for which a multi then counts as one transaction.
 	SnapshotRecordsSet bool
-	// SnapshotStretch is how much log may lie between two snapshots because the tree has long values.
+	// SnapshotStretch is how long the log between two snapshots may become if the tree has long values.
 	SnapshotStretch snapshotrule.Log
-	// LongLogBytes is the length from which an empty server may get a snapshot instead of the log; 0 for one that follows the tree.
+	// LongLogBytes is the length of the log from which a server without data may get a snapshot instead; 0 to derive it
+	// from the size of the tree.
 	LongLogBytes int64
-	// WantedLogBytes is how much log an operator wants between snapshots, if that is more than usual. No snapshot is written
-	// sooner to shorten a transfer, because it would trim the log, and with it the moments that can be restored.
+	// WantedLogBytes is how much log an operator wants between snapshots, if that is more than usual. The server then
+	// writes no earlier snapshot merely to shorten a transfer. Such a snapshot would trim the log, and with it the
+	// points in time that can be restored.
 	WantedLogBytes int64
 	// ScrubPause is the shortest time between two checks of all stored files for damage; 0 for the default.
 	ScrubPause time.Duration
@@ -158,7 +161,7 @@ type Engine struct {
 	distances window.Distances
 
 	// sweepEvery is how often active sessions are reported to the leader. It is at most an eighth of the shortest
-	// session, so that the lease of such a session has time left for the leader's answer.
+	// session timeout, so that even such a session has time left for the leader to confirm the report.
 	sweepEvery time.Duration
 
 	// lastServedAt is when the server last had a leader, or when it started. Options.ReadOnlyAfter counts from then.
@@ -179,7 +182,7 @@ type Engine struct {
 	// While the machine lacks disk space, file descriptors or memory:
 	diskFullLoggedAt time.Duration // when a full disk was last logged
 	lastShedAt       time.Duration // when connections were last closed to free resources
-	blockedSince     time.Duration // when the log had to wait for its next segment; 0 if it does not
+	blockedSince     time.Duration // since when the log has waited for its next segment; 0 if it does not
 
 	serverOfLink map[zab.LinkID]zxid.ServerID // the server at the other end of each link
 	timedBatch   timedBatch
@@ -258,5 +261,6 @@ const pendingOpsIdle = 1
 // Replica gives the simulator access to the event loop's state.
 func (e *Engine) Replica() *replica.Replica { return e.replica }
 
-// Sealed reports whether all disk work is done and the log is sealed.
+// Sealed reports whether all disk work is done and the log is sealed, which means that a mark at its end says that all
+// its records are durable.
 func (e *Engine) Sealed() bool { return e.log.pending.Load() == 0 && e.log.isSealed.Load() }

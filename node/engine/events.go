@@ -7,7 +7,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// noteDecisions logs the decisions of election and broadcast, and does what follows from them.
+// noteDecisions logs the decisions of election and broadcast, and acts on them.
 func (e *Engine) noteDecisions(rd *replica.Ready) {
 	for i := range rd.Advice {
 		e.why = rd.Advice[i].Reason
@@ -24,8 +24,8 @@ func (e *Engine) noteDecisions(rd *replica.Ready) {
 	}
 }
 
-// dropsRecords reports whether an operation removes records from the end of the log, and so perhaps an uncommitted configuration.
-// A snapshot does that too, but comes with the event MembersChanged.
+// dropsRecords reports whether an operation removes records from the end of the log, and so perhaps an uncommitted
+// configuration. Installing a snapshot does that too, but already causes the event MembersChanged.
 func dropsRecords(op zab.PersistOp) bool {
 	return op.Kind == zab.PersistTruncate
 }
@@ -78,7 +78,7 @@ func (e *Engine) noteLeaderFound() {
 	}
 }
 
-// noteSynchronized measures how long a follower took to get what it lacked.
+// noteSynchronized measures how long this server took to catch up with its leader.
 func (e *Engine) noteSynchronized() {
 	core := e.replica.Core()
 	if core.IsLeader() || e.followingSince == 0 {

@@ -8,16 +8,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// When the machine has run out of file descriptors, memory or disk space, nothing on the disk is lost: the
-// server tries again until it succeeds. In the meantime it does what can help: it closes some clients' connections, and
-// hands the leadership to a server that can write, if such servers are a quorum.
+// When the machine has run out of file descriptors, memory or disk space, nothing on the disk is lost: the server tries
+// again until it succeeds. In the meantime it does what can help. It closes some clients' connections, and it transfers
+// the leadership to a server that can write, if such servers are a quorum.
 
 const (
 	// diskFullLogEvery is how often a full disk is logged.
 	diskFullLogEvery = 10 * time.Second
 	// shedEvery is the least time between two rounds of closing connections, so that the last round can take effect.
 	shedEvery = time.Second
-	// blockedMax is how long the log of a leader may wait for a descriptor. Usually closed connections free one earlier.
+	// blockedMax is how long a leader's log may wait for a file descriptor before the leader gives way to another
+	// server. Usually closing connections frees one earlier.
 	blockedMax = time.Second
 )
 
@@ -30,12 +31,12 @@ type spaceWait struct {
 // WaitsForSpace reports whether a full disk keeps this server from storing the cluster's data. Any goroutine may call it.
 func (e *Engine) WaitsForSpace() bool { return e.space.records.Load() || e.space.snapshot.Load() }
 
-// onReserveFailed handles an error that keeps the log from getting its next segment. blocked reports that records already wait
-// for it.
+// onReserveFailed handles an error that keeps the log from getting its next segment. blocked is set if records are
+// already waiting for that segment.
 func (e *Engine) onReserveFailed(err error, blocked bool) {
 	now := e.host.Now()
 	if vfs.LacksSpace(err) && !e.DiskFull() {
-		// Otherwise only further records would lead to a cleanup, and there may be no space for them.
+		// Start a cleanup now. Normally only further records cause one, and there may be no space for them.
 		e.disk.AskTrim()
 		e.considerSnapshot()
 	}

@@ -15,7 +15,7 @@ type healing struct {
 	scrubAt   time.Duration // when the next scrub is due
 	logged    string        // the damage that was logged last; "" if there is none
 	since     time.Duration // when the present damage was found
-	trimRetry backoff       // of the requests to the log writer to remove or replace damaged files
+	trimRetry backoff       // spaces out the requests to the log writer to remove or replace damaged files
 }
 
 const (
@@ -26,7 +26,8 @@ const (
 	scrubPauseMin    = 30 * time.Second
 	// repairGrace is how long damage may last before the server's status shows it.
 	repairGrace = 10 * time.Second
-	// scrubStepMax limits the pause between two steps, for which a server that stops has to wait.
+	// scrubStepMax limits the pause between two steps of a scrub, because a server that stops has to wait for that
+	// pause.
 	scrubStepMax = 250 * time.Millisecond
 )
 
@@ -42,7 +43,7 @@ func (r *backoff) failed(now, first, limit time.Duration) {
 	r.failures++
 }
 
-// worthLogging reports whether the last failure is the first, second, fourth and so on.
+// worthLogging reports whether the number of failures is a power of two, so that ever fewer of them are logged.
 func (r *backoff) worthLogging() bool { return r.failures&(r.failures-1) == 0 }
 
 // heal starts a scrub when that is due, and does the next step of replacing what is damaged.

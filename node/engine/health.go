@@ -11,14 +11,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// health is what is wrong with a server that runs and answers.
+// health describes the problems of a server that is still running and answering.
 type health struct {
 	stuckFor   atomic.Int64 // how long the disk has made no progress; 0 unless it is stuck
 	full       atomic.Bool  // the disk has no space for the next file of the log
 	writesWait atomic.Bool  // see Engine.WritesWait
 	damaged    atomic.Bool  // stored data has been damaged for repairGrace
 	tickedAt   atomic.Int64 // the last tick of the event loop; 0 before the first
-	pausedFor  atomic.Int64 // all pauses of the process up to that tick
+	pausedFor  atomic.Int64 // the total length of the process's pauses up to that tick
 
 	// Only the event loop uses these:
 	lagging            bool            // this server was too far behind its leader at the last tick
@@ -29,7 +29,7 @@ type health struct {
 // followersEvery is how often a leader looks for followers that lag.
 const followersEvery = time.Second
 
-// noteHealth logs what has changed, and publishes it.
+// noteHealth logs changes of the server's health, and publishes them for other goroutines.
 func (e *Engine) noteHealth() {
 	e.health.tickedAt.Store(int64(e.lastTick))
 	e.noteStuckDisk()
@@ -138,8 +138,8 @@ func (e *Engine) totalPause(now time.Duration) time.Duration {
 // DiskFull reports whether the log cannot get its next file for lack of space. Any goroutine may call it.
 func (e *Engine) DiskFull() bool { return e.health.full.Load() }
 
-// diskObservation returns what is wrong with the disk; it has no code if nothing is. A full disk completes no write
-// either, but its cause is known.
+// diskObservation returns what is wrong with the disk; the result has no code if nothing is. A full disk also looks
+// stuck, but is reported as full, because that is the cause.
 func (e *Engine) diskObservation() diagnosis.Observation {
 	stuckFor := e.StuckFor().Round(time.Second)
 	switch {
@@ -180,8 +180,7 @@ func (e *Engine) ownProblems() (all []diagnosis.Observation) {
 	return all
 }
 
-// Trouble says why this server cannot be relied on although it may serve clients; "" if it can. Any goroutine may call
-// it.
+// Trouble says why this server is unreliable even if it serves clients; "" if it is healthy. Any goroutine may call it.
 func (e *Engine) Trouble() string {
 	if e.Stopping() {
 		return "this server is stopping"
@@ -190,7 +189,7 @@ func (e *Engine) Trouble() string {
 		if observation.Code == diagnosis.DiskFull && e.StuckFor() == 0 {
 			continue // the log's current file is not full yet
 		}
-		if observation.Code == diagnosis.DataDamaged { // a failing probe suggests a restart, which would lose the good copy in memory
+		if observation.Code == diagnosis.DataDamaged { // a failing health check invites a restart, which would lose the good copy in memory
 			return observation.Evidence + "; see the server's log, and do not restart it"
 		}
 		return observation.Evidence

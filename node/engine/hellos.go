@@ -12,7 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file passes the transport's hellos to the roster, and carries out its decisions.
+// This file passes the transport's hellos to the roster (package roster), and acts on its decisions.
 
 // Progress returns how far this server's data directory has got, for its hellos (rule copies-do-not-vote). Any goroutine may call it.
 func (e *Engine) Progress() zxid.Zxid { return zxid.Zxid(e.members.progress.Load()) }
@@ -109,8 +109,8 @@ func (e *Engine) PeerHello(h peer.Hello) {
 	}
 }
 
-// stopIfCopy stops this server for good if another one has refused it as an older copy. This server stores the refusal,
-// because the other one forgets the reason when it restarts.
+// stopIfCopy stops this server for good if another server has refused it because its data directory is an older copy.
+// This server stores the refusal on its disk, because the other server forgets the reason when it restarts.
 func (e *Engine) stopIfCopy(h *peer.Hello) {
 	var refused bool
 	e.members.roster.use(func(r *roster.Roster) { refused = r.RefusedAsCopy(h.Cluster, h.Refused) })
@@ -123,7 +123,8 @@ func (e *Engine) stopIfCopy(h *peer.Hello) {
 	}
 }
 
-// startupWindow is how long after its start a server gives way to another cluster.
+// startupWindow is for how long after its start a server that is alone stops if it finds another cluster; see
+// stopIfOtherCluster.
 const startupWindow = 30 * time.Second
 
 // stopIfOtherCluster stops a server that has just started alone, and finds another cluster in its node table.
@@ -141,15 +142,16 @@ func (e *Engine) stopIfOtherCluster(h *peer.Hello) {
 func (e *Engine) noteConnection(h *peer.Hello) {
 	e.members.roster.use(func(r *roster.Roster) { r.Connected(endpointOf(h)) })
 	if h.Dialled {
-		// That server may move at once, and asks for its host only once. It must not get rows that were read for this run.
+		// Drop the cached node table. The other server may be moved right away, and then asks for its host only once.
+		// It must not get a host from a table that was read before the move.
 		e.members.tableFile.Store(nil)
 	}
-	if h.Dialled || h.Cluster != [16]byte{} { // an empty caller may belong to another cluster
+	if h.Dialled || h.Cluster != [16]byte{} { // a caller without data may belong to another cluster
 		e.noteRow(h.Server, h.Row)
 	}
 }
 
-// noteRow handles the line that a server gives for itself. It may have moved.
+// noteRow handles the line of /zookeeper/config that a server announces for itself. The server may have a new address.
 func (e *Engine) noteRow(id zxid.ServerID, line string) {
 	var isNew bool
 	e.members.roster.change(func(r *roster.Roster) { isNew = r.Announce(id, line) })

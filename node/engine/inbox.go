@@ -35,9 +35,9 @@ type stepInput struct {
 	events  []event
 	submits []byte // clients' framed transactions
 
-	// readRound is the number of the next round of read indexes, from 1, and readWanted is set if a client waits for it. A sync
-	// may only join a round that has not begun, because the answer must include every write that was complete before
-	// the sync.
+	// readRound is the number of the next round of read indexes, from 1, and readWanted is set if a client waits for
+	// it. A sync may only join a round that has not begun, because the read index must cover every write that was
+	// complete before the sync.
 	readRound  uint64
 	readWanted bool
 }
@@ -83,8 +83,8 @@ func (e *Engine) Submit(framed []byte) {
 	inbox.mu.Unlock()
 }
 
-// ReadIndex implements clients.Loop. All syncs between two steps share one read index, because they would get
-// the same answer.
+// ReadIndex implements clients.Loop. All syncs between two steps share one read index, because they would all get the
+// same one.
 func (e *Engine) ReadIndex() uint64 {
 	inbox := &e.inbox
 	inbox.mu.Lock()

@@ -9,9 +9,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// ReadLog returns encoded records that follow after. Those that were applied before the call are committed. It returns none while
-// the disk still has records that the log has dropped, whose zxids can be lower (rule disk-reads-may-be-stale). Any goroutine may
-// call it.
+// ReadLog returns the encoded records that follow the zxid after. Records that this server had applied before the call
+// are committed; later ones may not be. While a truncation of the log has not reached the disk yet, ReadLog returns
+// nothing, because the disk still has dropped records, whose zxids can be lower (rule disk-reads-may-be-stale). Any
+// goroutine may call it.
 func (e *Engine) ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error) {
 	if e.log.truncations.Load() > 0 {
 		return nil, nil

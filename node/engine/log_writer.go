@@ -17,14 +17,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// sealDelay returns how long the log must be idle before it is sealed, which marks its records as durable. A write that arrives
-// while the disk works on the seal has to wait, so a slow disk is sealed later.
+// sealDelay returns how long the log must be idle before it is sealed. A seal is a mark at the end of the log that says
+// that the records before it are durable. A write that arrives while the disk writes the seal has to wait, so a slow
+// disk is sealed later.
 func sealDelay(lastSync time.Duration) time.Duration {
 	return min(max(4*lastSync, 10*time.Millisecond), 2*time.Second)
 }
 
-// sealSyncDelay is how long a seal waits for the sync of the next write, before it gets one of its own. Until then a power cut can
-// remove it (rule damage-is-not-a-torn-tail).
+// sealSyncDelay is how long a seal waits to be synced along with the next write, before it gets a sync of its own.
+// Until then a power cut can remove the seal (rule damage-is-not-a-torn-tail).
 const sealSyncDelay = time.Second
 
 // diskFullRetry is how often a full disk is checked again, and exhaustionRetry how often disk work is repeated that failed
@@ -48,10 +49,10 @@ type logWriter struct {
 
 	mu        sync.Mutex
 	queue     []zab.PersistOp
-	loopEnded bool // the event loop has ended, so the queue gets no more
+	loopEnded bool // the event loop has ended, so no more operations are queued
 
 	pending     atomic.Int64 // unfinished operations
-	truncations atomic.Int64 // those of them that truncate the log
+	truncations atomic.Int64 // the unfinished operations that truncate the log
 	isSealed    atomic.Bool  // the log is sealed, although the seal may not be synced yet
 
 	// decided is the newest record that is applied and durable, as the event loop reports it. A seal marks the records
@@ -201,8 +202,8 @@ func (w *logWriter) seal(now time.Duration) error {
 	return err
 }
 
-// execute carries out the waiting operations, and reports each to the event loop when it is durable. After an error,
-// ops holds those that remain.
+// execute performs the waiting operations, and reports each to the event loop when it is durable. After an error, ops
+// holds the operations that remain.
 func (w *logWriter) execute() error {
 	w.isSealed.Store(false)
 	start := w.e.host.Now()
@@ -230,7 +231,7 @@ func (w *logWriter) execute() error {
 	w.countSync(took, records)
 	if records > 0 {
 		w.e.syncTime.Observe(took, bytes)
-		w.sealSyncAt = 0 // their sync has covered the seal
+		w.sealSyncAt = 0 // the sync of these records has also covered the seal
 	}
 	w.lastSync = took
 	w.sealAt = now + sealDelay(took)

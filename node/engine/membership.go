@@ -31,9 +31,9 @@ type membership struct {
 	progress      atomic.Uint64             // see Engine.Progress
 	stoppedAsCopy atomic.Bool               // by stopIfCopy
 
-	tableReminder    reminder // of what the node table waits for
-	voteReminder     reminder // of the voters whose new data directories get no vote
-	outdatedReminder reminder // of a node table that names no living member
+	tableReminder    reminder // for the warning about a change that the node table still waits for
+	voteReminder     reminder // for the warning about voters whose new data directories get no vote
+	outdatedReminder reminder // for the warning about a node table that names no living member
 }
 
 // sharedRoster lets the event loop and the goroutines of the transport use one roster.
@@ -43,7 +43,7 @@ type sharedRoster struct {
 	view   atomic.Pointer[roster.View]
 }
 
-// use runs f, which must change no address and no relation, because the view stays the same.
+// use runs f with the roster locked. f must change no address and no relation, because use publishes no new view.
 func (s *sharedRoster) use(f func(*roster.Roster)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,7 +62,8 @@ func (m *membership) init(e *Engine) {
 	o := &e.opt
 	core := e.replica.Core()
 	accepted, _ := core.Accepted()
-	// Records that a torn write has cost count too, or this directory would be mistaken for an older copy.
+	// Also count the records that were lost in a torn write, or this data directory would be mistaken for an older
+	// copy.
 	m.progress.Store(uint64(roster.Progress(accepted, core.Durable())) + uint64(e.disk.TornRecords()))
 
 	m.committed = core.Configuration()
@@ -106,8 +107,10 @@ func (e *Engine) atAddress(voter *zab.Member, inc zab.Incarnation) bool {
 	return e.members.roster.view.Load().AtAddress(voter, inc)
 }
 
-// mayReconfigure implements replica.Options.MayReconfigure. Servers that were started elsewhere may be copies, and one address of their
-// own among the stored ones would make them dial their originals (rule settings-lead-to-a-cluster).
+// mayReconfigure implements replica.Options.MayReconfigure. It refuses to mix new and stored addresses if this server's
+// node table has none of the stored ones. Such servers may be copies of another cluster. If the configuration then had
+// one of their own addresses, they would trust it, and dial the original servers at the other addresses
+// (rule settings-lead-to-a-cluster).
 func (e *Engine) mayReconfigure(current, next []zab.Member) bool {
 	if !mixesAddresses(current, next) || !e.startedElsewhere() {
 		return true
@@ -117,7 +120,7 @@ func (e *Engine) mayReconfigure(current, next []zab.Member) bool {
 	return false
 }
 
-// mixesAddresses reports whether next has both a new address, and one of current that can be dialled.
+// mixesAddresses reports whether next has a new address, and also keeps an address of current that can be dialled.
 func mixesAddresses(current, next []zab.Member) bool {
 	var adds, keeps bool
 	for _, m := range next {
@@ -142,7 +145,8 @@ func (e *Engine) Line(m *zab.Member) string {
 	return completed.Line()
 }
 
-// GuestRow returns the configuration line of a guest, or "".
+// GuestRow returns the configuration line of a guest, which is a server that is connected without being a member; ""
+// for any other server.
 func (e *Engine) GuestRow(id zxid.ServerID) (line string) {
 	e.members.roster.use(func(r *roster.Roster) {
 		if pass, isGuest := r.Guest(id); isGuest {
@@ -152,7 +156,8 @@ func (e *Engine) GuestRow(id zxid.ServerID) (line string) {
 	return line
 }
 
-// refreshPeers tells the roster about the configurations in force, and the transport and the election whom to talk to.
+// refreshPeers tells the roster about the configurations in force. It then tells the transport and the election which
+// servers to talk to.
 func (e *Engine) refreshPeers() {
 	core := e.replica.Core()
 	e.members.committed = core.Configuration()

@@ -23,8 +23,8 @@ type mismatches struct {
 // mismatchLogEvery is how often the log repeats a mismatch that lasts.
 const mismatchLogEvery = 10 * time.Minute
 
-// noteMismatch handles the result of a new comparison. Every server logs a mismatch, but only the suspects count it, so that
-// an alert names them.
+// noteMismatch handles the result of a new comparison of the servers' trees. Every server logs a mismatch, but only the
+// servers that differ from the majority count it in their metric, so that an alert names them.
 func (e *Engine) noteMismatch() {
 	m := &e.mismatches
 	found, previous := e.replica.Mismatch(), m.last
@@ -44,7 +44,7 @@ func (e *Engine) noteMismatch() {
 	case slices.Contains(found.Suspects, e.opt.Self.ID):
 		m.count.Add(1)
 		m.observed.Store(found)
-	case e.leadsGuestAmong(found.Suspects): // 'status' asks only members
+	case e.leadsGuestAmong(found.Suspects): // 'status' asks only members, so the leader reports a non-member
 		m.observed.Store(found)
 	default:
 		m.observed.Store(nil)
@@ -68,6 +68,6 @@ func (m *mismatches) observations() []diagnosis.Observation {
 	return []diagnosis.Observation{{Code: diagnosis.TreesDiffer, Evidence: found.String()}}
 }
 
-// DigestMismatches counts the comparisons in which the trees differed, and this server's was not that of a majority. Any goroutine
-// may call it.
+// DigestMismatches counts the comparisons in which the trees differed, and this server's tree was not the majority's.
+// Any goroutine may call it.
 func (e *Engine) DigestMismatches() uint64 { return e.mismatches.count.Load() }

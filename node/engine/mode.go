@@ -5,7 +5,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/state"
 )
 
-// updateMode starts, holds and stops serving clients as the replica's state requires. It runs at the end of every step.
+// updateMode starts serving clients, keeps them waiting for a leader, or stops serving them, as the replica's state
+// requires. It runs at the end of every step.
 func (e *Engine) updateMode() {
 	if e.serving.Shutdown() == serving.Stopped {
 		return
@@ -33,7 +34,7 @@ func (e *Engine) changeMode(mode state.Mode) {
 	if servesCopy(mode) {
 		e.opt.Log.Warn().Str("why", e.replica.State().Tree.Mirror().Waits()).Msg("this cluster is not in charge of its tree")
 	}
-	// These changes are caused by a write, whose client may be connected here and must get the answer.
+	// These changes are caused by a write, whose client may be connected here and must get its reply.
 	gracefully := e.members.removed || servesCopy(mode) || servesCopy(e.state.Mode())
 	e.clients.SetMode(mode, gracefully)
 }
@@ -62,7 +63,7 @@ func (e *Engine) wantedMode() state.Mode {
 	return state.Hidden
 }
 
-// canServe reports whether this server is up to date with a leader, and may use that for clients. A removed server stops
+// canServe reports whether this server is up to date with a leader, and may serve clients. A removed server stops
 // serving after a moment, so that its clients move to other servers. A replaced server stops at once. A server that has
 // joined, but is not a member yet, does serve clients.
 func (e *Engine) canServe() bool {

@@ -7,8 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 )
 
-// whyOutdated says that this server has no data, and a node table that does not lead to the cluster that calls it; "" if that is
-// not so. Any goroutine may call it.
+// whyOutdated explains that the node table is outdated, or returns "" if it is not. It is outdated if this server has
+// no data, an existing cluster keeps connecting to it, and no server of the table belongs to that cluster. Any
+// goroutine may call it.
 func (e *Engine) whyOutdated() string {
 	var caller string
 	e.members.roster.use(func(r *roster.Roster) { caller = r.UnlistedCaller() })

@@ -39,7 +39,7 @@ func (e *Engine) sendAll(rd *replica.Ready) {
 	}
 }
 
-// sendOn sends those messages that are for one link.
+// sendOn sends those of the messages that belong to the link id.
 func (e *Engine) sendOn(id zab.LinkID, messages []zab.Outbound) {
 	for i := range messages {
 		if messages[i].Link == id {

@@ -11,23 +11,23 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// ownVote says whether the vote of this server's data directory has gone to another one
-// (design note "Two machines may run with one number").
+// ownVote tracks whether this server was replaced, which means that its vote has gone to a server with the same number
+// and another data directory (design note "Two machines may run with one number").
 type ownVote struct {
 	asOf atomic.Uint64 // see Engine.VotesAsOf
 
 	// moved is set while this server's own committed configuration gives the vote to another data directory.
 	moved bool
-	// refusal is the text with which another server has refused this one as replaced; "" if none has since this one was last
-	// up to date.
+	// refusal is the text with which another server has refused this one as replaced. It is reset to "" whenever this
+	// server is up to date with a leader.
 	refusal string
 }
 
 // voteMoved is why a replaced server serves no clients.
 const voteMoved = "this server was replaced: another data directory has its vote; stop it"
 
-// VotesAsOf returns the newest committed configuration that has counted this server's vote since it started, for its hellos. Any
-// goroutine may call it.
+// VotesAsOf returns the zxid of the newest committed configuration in which this server has had a vote since it
+// started. The transport sends it in hellos. Any goroutine may call it.
 func (e *Engine) VotesAsOf() zxid.Zxid { return zxid.Zxid(e.members.vote.asOf.Load()) }
 
 // noteOwnVote checks which data directory has the vote for this server's number in the committed configuration.
@@ -63,7 +63,7 @@ func (e *Engine) noteIfReplaced(h *peer.Hello) {
 	}
 }
 
-// whyReplaced says that this server was replaced; "" if it knows nothing of that.
+// whyReplaced explains that this server was replaced; "" if it has no sign of that.
 func (e *Engine) whyReplaced() string {
 	if e.members.vote.moved {
 		return voteMoved

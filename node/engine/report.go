@@ -100,7 +100,7 @@ type leaderLosses struct {
 }
 
 // note counts an event, and reports whether it only repeats an attempt that keeps failing for the same reason. The
-// longer that goes on, the fewer attempts are logged.
+// longer the failures continue, the fewer attempts are logged.
 func (s *leaderLosses) note(event *zab.Event) (repeated bool) {
 	switch event.Kind { //nolint:exhaustive // other events repeat nothing
 	case zab.ServingStarted:
@@ -120,8 +120,9 @@ func (s *leaderLosses) note(event *zab.Event) (repeated bool) {
 // unheardAfter is how long a server looks for a leader before it logs which servers it does not hear.
 const unheardAfter = 5 * time.Second
 
-// noteMissing logs which servers a new cluster waits for, or which ones an existing cluster needs to elect a leader. It does
-// so only at the second check, because servers that start together need a moment to connect.
+// noteMissing logs which servers a new cluster waits for, or which ones an existing cluster needs to elect a leader. It
+// logs them only when two checks in a row find the same servers, because servers that start together need a moment to
+// connect.
 func (e *Engine) noteMissing() {
 	outdated := e.noteOutdated()
 	if outdated {
@@ -158,7 +159,8 @@ func (e *Engine) noteMissing() {
 	e.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("why", joinReasons(e.why, e.whyNotCalling())).Msg(advice)
 }
 
-// announcedAddress returns where the others call this server, which may listen on all addresses.
+// announcedAddress returns the address at which the others dial this server. It may differ from the address on which
+// this server listens, such as 0.0.0.0.
 func (e *Engine) announcedAddress() string {
 	if row, err := wire.ParseEnsembleServer(e.opt.Self.Line()); err == nil {
 		return row.ElectionAddress()
@@ -171,13 +173,15 @@ func (e *Engine) refusedByCluster(id zxid.ServerID) (refused bool) {
 	return refused
 }
 
-// startedElsewhere reports whether this server avoids the stored addresses of the members (rule settings-lead-to-a-cluster).
+// startedElsewhere reports whether this server refuses to dial the members' stored addresses, because its node table
+// has none of them. It may then be a copy, and the original cluster may run there (rule settings-lead-to-a-cluster).
 func (e *Engine) startedElsewhere() (elsewhere bool) {
 	e.members.roster.use(func(r *roster.Roster) { elsewhere = r.StartedElsewhere() })
 	return elsewhere
 }
 
-// MembersElsewhere returns the node table's lines for the members, if this server avoids their stored addresses.
+// MembersElsewhere returns the members' lines as this server's node table has them, if the table has none of the
+// addresses that are stored in cfg, as in a copy of a cluster. Otherwise it returns nil.
 func (e *Engine) MembersElsewhere(cfg *zab.Configuration) (lines []string) {
 	if len(cfg.Members) < 2 || !e.startedElsewhere() {
 		return nil
@@ -185,7 +189,7 @@ func (e *Engine) MembersElsewhere(cfg *zab.Configuration) (lines []string) {
 	for i := range e.opt.Members {
 		if listed := &e.opt.Members[i]; cfg.Member(listed.ID) != nil {
 			m := zab.Member{ID: listed.ID, Address: listed.Row}
-			m.Address = e.members.roster.view.Load().Complete(&m, nil) // a stored client port may be that of a copy's original
+			m.Address = e.members.roster.view.Load().Complete(&m, nil) // ignore the stored client port, which may be the original cluster's
 			lines = append(lines, m.Line())
 		}
 	}
@@ -201,7 +205,7 @@ func (e *Engine) whyNotCalling() string {
 		"run 'zabkeeper node replace' with its new address on one of them; if it is a copy, start the other copies"
 }
 
-// joinReasons joins those that are not empty.
+// joinReasons joins the reasons that are not empty.
 func joinReasons(reasons ...string) string {
 	return strings.Join(slices.DeleteFunc(reasons, func(why string) bool { return why == "" }), "; ")
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// stamp adds the times to a heartbeat for a server, with which both measure their round trip.
+// addHeartbeatTimes adds the times to a heartbeat from which both servers measure their round trip.
 func (e *Engine) stamp(to zxid.ServerID, m *election.Message) {
 	now := e.host.Now()
 	m.Sent = int64(now)
@@ -40,7 +40,8 @@ func (e *Engine) RoundTrip(id zxid.ServerID) (took time.Duration) {
 	return took
 }
 
-// updateBaseline tells the clients' windows how long a write takes on an idle cluster.
+// updateBaseline estimates how long a write takes on an idle cluster. The limits for the clients' writes in flight
+// depend on that; see package window.
 func (e *Engine) updateBaseline() {
 	core := e.replica.Core()
 	if members := core.Configuration(); members != nil {

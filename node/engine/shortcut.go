@@ -7,8 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file decides when an empty server or a new backup gets a snapshot although the log has all
-// records (design note "Returning servers get the log").
+// This file decides when a server without data, or a new backup, gets a snapshot as a shortcut, although the log still
+// has all records (design note "Returning servers get the log").
 
 const (
 	// A log is too long to send if it exceeds both the size of longLogSnapshots snapshots and longLogBytesMin.
@@ -20,7 +20,7 @@ const (
 // shortcut implements zab.Options.Shortcut.
 func (e *Engine) shortcut(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
 	if to < roster.HelperNumbers && e.transfersFail(to) {
-		return 0 // it may have room only for records, and a log keeps its progress if the link breaks
+		return 0 // send the log: the server may have no space for a snapshot, and keeps its records if the link breaks
 	}
 	snapshots := &e.snapshots
 	size := e.treeSize().SnapshotBytes()
@@ -31,7 +31,7 @@ func (e *Engine) shortcut(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
 	}
 
 	z := e.disk.NewestSnapshot()
-	// In an election, the whole cluster would wait for a new snapshot.
+	// Write no new snapshot during an election, because the whole cluster would wait for it.
 	mayWrite := snapshots.neededRetry.failures == 0 && e.replica.Core().Serving()
 	if mayWrite && snapshots.writer != nil && e.disk.LogBytesAfter(z) > long {
 		z = snapshots.writer.snapshot.Zxid()
@@ -53,7 +53,8 @@ func (e *Engine) transfersFail(to zxid.ServerID) bool {
 	return retry.failures > 1 && e.host.Now() < retry.at+transferRetryMax
 }
 
-// abandonShortcuts lets the servers start over that wait for a snapshot which could not be written. They then get what the disk has.
+// abandonShortcuts closes the links of the servers that wait for a new snapshot, after writing it has failed. They
+// reconnect, and then get the snapshot and the log that are on the disk.
 func (e *Engine) abandonShortcuts() {
 	core := e.replica.Core()
 	for _, r := range e.sending.waiting {

@@ -16,8 +16,8 @@ import (
 // sending is the event loop's state of the snapshots that other servers need.
 type sending struct {
 	waiting    []recipient
-	checking   bool                  // the newest snapshot is being read for them, to find damage
-	handOverAt time.Duration         // when this leader may next hand over because it cannot write a snapshot
+	checking   bool                  // the newest snapshot is being checked for damage before it is sent
+	handOverAt time.Duration         // when this leader may next transfer its leadership because it cannot write a snapshot
 	awaits     func(zab.LinkID) bool // zab.Core.AwaitsSnapshot
 	opened     openedSnapshots
 }
@@ -32,18 +32,21 @@ const (
 	// After a failed transfer, the next one to that server waits from transferRetryMin up to transferRetryMax.
 	transferRetryMin = 100 * time.Millisecond
 	transferRetryMax = 10 * time.Second
-	// handOverEvery limits how often a leader hands over because it cannot write a snapshot. Its successor may fail
-	// too.
+	// leadershipTransferEvery limits how often a leader transfers its leadership because it cannot write a snapshot.
+	// Its successor may fail too.
 	handOverEvery = 5 * time.Minute
 )
 
-// sendSnapshot sends a snapshot on a link, as soon as there is a good one that the log continues.
+// sendSnapshot sends a snapshot on a link, as soon as there is an undamaged one that is recent enough for the log to
+// continue from it.
 func (e *Engine) sendSnapshot(id zab.LinkID) {
 	e.sending.waiting = append(e.sending.waiting, recipient{id, e.serverOfLink[id]})
 	e.serveRecipients(0)
 }
 
-// serveRecipients does the next step for the links that wait. verified is a snapshot that was just read without errors, or
+// serveRecipients takes the next step for the links that wait for a snapshot: it has one written, checked or opened.
+// verified is a snapshot that was just written or read without errors, or 0. Any other snapshot is checked first,
+// because a server that receives a damaged one could only ask for it again.
 // 0. Any other snapshot is checked first, because a server that gets a damaged one can only ask again.
 func (e *Engine) serveRecipients(verified zxid.Zxid) {
 	sending := &e.sending
@@ -122,8 +125,8 @@ func (w *snapshotOpener) Step() worker.Next {
 	return worker.Next{State: worker.Done}
 }
 
-// openedSnapshots owns the files between their opener and the event loop, which may end before it takes them. There is
-// at most one for each link. Any goroutine may use it.
+// openedSnapshots owns the files that a snapshotOpener has opened until the event loop takes them, because the loop may
+// end before it does. There is at most one file for each link. Any goroutine may use it.
 type openedSnapshots struct {
 	mu        sync.Mutex
 	files     []*snapshot.Raw
@@ -157,8 +160,8 @@ func (o *openedSnapshots) finish() []*snapshot.Raw {
 	return files
 }
 
-// transfer begins to send an open snapshot. The link may have moved on while the file was opened, and the log may no
-// longer continue the snapshot. Then serveRecipients decides again.
+// transfer begins to send an open snapshot. While the file was being opened, the link may have stopped waiting, or the
+// log may have been trimmed past the snapshot. Then serveRecipients decides again.
 func (e *Engine) transfer(r recipient, z zxid.Zxid, raw *snapshot.Raw) {
 	if !e.sending.awaits(r.link) || !e.suits(z, r) {
 		e.closeLater(raw)
@@ -209,7 +212,8 @@ func (e *Engine) transferEnded(to zxid.ServerID, err error) {
 	}
 }
 
-// handOverForRecipients lets another server lead if followers wait for a snapshot that this one keeps failing to write.
+// transferLeadershipForRecipients lets another server lead if followers wait for a snapshot that this server keeps
+// failing to write.
 func (e *Engine) handOverForRecipients() {
 	sending := &e.sending
 	now := e.host.Now()

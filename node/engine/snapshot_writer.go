@@ -13,7 +13,7 @@ import (
 type snapshotWriter struct {
 	e        *Engine
 	snapshot *disk.Snapshot
-	covers   logSize // what the log had when it began
+	covers   logSize // the size of the log when the snapshot began
 	digest   uint64
 	began    time.Duration
 	worked   time.Duration // time worked since the last pause

@@ -12,7 +12,7 @@ import (
 type snapshots struct {
 	writer *snapshotWriter // nil if none is being written
 
-	// covered is what the log had when the newest snapshot began. A restart replays what was logged since then.
+	// covered is the size of the log when the newest snapshot began. A restart replays what was logged since then.
 	covered logSize
 
 	// multiSteps counts the steps of the multis that were applied since the start, including those that were replayed at the
@@ -44,13 +44,14 @@ const snapshotRetry = time.Minute
 // recordsPerStep is how many records take as long to replay as one step of a multi, whose znodes are not prefetched.
 const recordsPerStep = 4
 
-// logSize is an amount of log. A multi counts as many of its Records, and as one of its transactions.
+// logSize is an amount of log. A multi counts as several Records, according to its steps, but as only one transaction.
 type logSize struct {
 	disk.Logged
 	transactions int64
 }
 
-// replaySize returns what a restart would have to replay without any snapshot since the start.
+// replaySize returns how much log a restart would have to replay if no snapshot had been written since this server
+// started.
 func (e *Engine) replaySize() logSize {
 	snapshots := &e.snapshots
 	snapshots.multiSteps += e.state.Current().TakeMultiSteps()
@@ -102,8 +103,8 @@ func (e *Engine) treeSize() snapshotrule.Tree {
 	return snapshotrule.Tree{Nodes: int64(t.NodeCount()), Bytes: t.DataBytes()}
 }
 
-// A quiet period is a second in which the server logs fewer than quietRecords. Writes are then hardly batched, so each costs far more
-// than its share of a snapshot.
+// A quiet period is a second in which the server logs fewer than quietRecords. Writes are then hardly batched, so each
+// one costs far more than its share of a snapshot, and an extra snapshot adds little.
 const (
 	quietPeriod  = time.Second
 	quietRecords = 5000
@@ -162,8 +163,8 @@ func (e *Engine) startSnapshot() {
 	e.host.Start("snapshot writer", snapshots.writer)
 }
 
-// Uncovered returns how many records the newest snapshot lacks, with a multi counted by its steps. The event loop must not step at
-// the same time.
+// Uncovered returns how many records were logged since the newest snapshot began, with a multi counted by its steps.
+// The event loop must not step at the same time.
 func (e *Engine) Uncovered() int64 { return e.replaySize().Records - e.snapshots.covered.Records }
 
 // snapshotDone handles the result of the snapshot writer.

@@ -111,8 +111,8 @@ func (e *Engine) handle(in *event) {
 	}
 }
 
-// carryOut does what the replica asks for until it asks for nothing more. It returns true if it stopped
-// earlier, because applying took so long that the clock must be checked first.
+// carryOut executes what the replica asks for until it asks for nothing more. It returns true if it stopped earlier,
+// because applying took so long that the clock must be checked first.
 func (e *Engine) carryOut() (more bool) {
 	for !more {
 		rd := e.replica.Ready()

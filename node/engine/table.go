@@ -40,7 +40,8 @@ func (r *reminder) due(holds bool, now time.Duration) bool {
 	return false
 }
 
-// noteTable finds out what the node table asks for and what is missing for it, and logs that once a minute.
+// noteTable finds out which change of the members the node table asks for, and what that change waits for. It logs both
+// once a minute.
 func (e *Engine) noteTable() {
 	core := e.replica.Core()
 	text := ""
@@ -117,7 +118,8 @@ func (e *Engine) readTable() *tableFile {
 	return file
 }
 
-// seekMissing reads the node table's file if a member is missing. One that has moved may not call (rule settings-lead-to-a-cluster).
+// seekMissing rereads the file of the node table if a member is not connected. The member may have moved to an address
+// that only the edited file has, and may then not dial this server itself (rule settings-lead-to-a-cluster).
 func (e *Engine) seekMissing() {
 	cfg := e.members.committed
 	if e.opt.ReadTable == nil || cfg == nil || e.members.seeking.Load() {
@@ -130,7 +132,8 @@ func (e *Engine) seekMissing() {
 	}
 }
 
-// tableReader reads the file once. It does not fill the cache of readTable, or the first hello after an edit could get the old rows.
+// tableReader is the worker that reads the file of the node table once. It does not fill the cache of readTable, or the
+// first hello after an edit could get the old rows.
 type tableReader struct{ e *Engine }
 
 func (t tableReader) Step() worker.Next {
@@ -158,7 +161,8 @@ func (e *Engine) noteFile(members []Member) {
 // Any goroutine but the event loop may call it.
 func (e *Engine) checkTable(lost zxid.ServerID, theirHash uint64) {
 	file := e.readTable()
-	// Every hello is compared, since this may be the only one of the replacement among many of an unknown server.
+	// Compare the hash for every hello, without a rate limit. The replacement's hello may be a single one among many
+	// from an unknown server.
 	if file.hash == theirHash {
 		e.Post(func() { e.adoptTable(lost, file.members, file.hash) })
 	}
@@ -182,8 +186,8 @@ func (e *Engine) adoptTable(lost zxid.ServerID, members []Member, hash uint64) {
 	e.refreshPeers()
 }
 
-// TableWaits returns what this server's node table asks for and what is missing for it; "" for nothing. Any goroutine may
-// call it.
+// TableWaits describes the change of the members that this server's node table asks for, and what that change waits
+// for; "" if there is none. Any goroutine may call it.
 func (e *Engine) TableWaits() string {
 	if text := e.tableWaits.Load(); text != nil {
 		return *text
@@ -191,8 +195,10 @@ func (e *Engine) TableWaits() string {
 	return ""
 }
 
-// MembersSupersedeTable reports whether the committed members may be written over this server's node table. That must not undo an edit
-// which they have yet to follow, or lead a copy to its original (rule settings-lead-to-a-cluster). Only the event loop may call it.
+// MembersSupersedeTable reports whether this server's node table may be overwritten with the committed members. It may
+// not while the table has an edit that the members have yet to follow. Nor may it if this server may be a copy, because
+// the stored addresses would lead it to the original cluster (rule settings-lead-to-a-cluster). Only the event loop may
+// call it.
 func (e *Engine) MembersSupersedeTable() bool {
 	core := e.replica.Core()
 	if e.opt.lacksOwnHost() && !core.Serving() {

@@ -18,14 +18,15 @@ import (
 // level trace, the log gets its name, both servers, an epoch and a counter. For 'zabkeeper trace', the Recorder also gets its
 // operations and paths. Neither gets a message's bytes, which hold the clients' data.
 
-// tracing is asked once for a batch of messages, so that a server usually pays nothing for each of them.
+// tracing reports whether anyone wants to see messages. Callers ask once for a whole batch, so that a server usually
+// pays nothing per message.
 func (e *Engine) tracing() bool { return e.logsMessages() || e.Recorder.Watched() }
 
 func (e *Engine) logsMessages() bool {
 	return e.opt.Log.GetLevel() <= zerolog.TraceLevel && zerolog.GlobalLevel() <= zerolog.TraceLevel
 }
 
-// traced returns the description of a message, as far as all kinds have it.
+// traced returns the description of a message, with the fields that all kinds of message have.
 func (e *Engine) traced(name string, from, to zxid.ServerID) tracing.Message {
 	return tracing.Message{
 		From:     uint32(from),
@@ -83,7 +84,7 @@ func (e *Engine) traceMessage(from, to zxid.ServerID, m *zab.Message) {
 		e.logMessage(&t, "records", t.Transactions)
 	}
 	switch {
-	case from == 0 || to == 0 || m.Kind == zab.Arriving: // the link has ended, or the transport has made this message up
+	case from == 0 || to == 0 || m.Kind == zab.Arriving: // the link has ended, or the transport has generated this message locally
 	case records:
 		if m.Kind == replica.TransactionRequest {
 			describeRequests(&t, m.Payload)
@@ -103,8 +104,8 @@ func (e *Engine) traceSnapshot(from, to zxid.ServerID, z zxid.Zxid) {
 	}
 }
 
-// isPeriodic reports whether servers send a kind of message although their clients do nothing. They ask for read indexes to keep
-// the leases of idle sessions.
+// isPeriodic reports whether servers send this kind of message even while their clients do nothing. That includes read
+// indexes, with which servers confirm that idle sessions are still alive.
 func isPeriodic(k zab.Kind) bool {
 	switch uint8(k) {
 	case leaderport.Ping, leaderport.Pong, leaderport.SessionTouch, leaderport.ReadRequest, leaderport.ReadGrant,
@@ -128,7 +129,8 @@ func (e *Engine) subjectOf(m *zab.Message) zxid.Zxid {
 	return subject
 }
 
-// describeRecords adds the records of a proposal. It is about the last one, as the acknowledgement that answers it.
+// describeRecords adds the records of a proposal to t. It sets t.Zxid to the last record, which is also the zxid of the
+// acknowledgement.
 func describeRecords(t *tracing.Message, runs [][]byte) {
 	for _, run := range runs {
 		for {
@@ -156,7 +158,7 @@ func describeRequests(t *tracing.Message, framed []byte) {
 	})
 }
 
-// describeTransaction adds the operations of an encoded transaction, as far as t takes them.
+// describeTransaction adds the operations of an encoded transaction to t, until t is full.
 func describeTransaction(t *tracing.Message, encoded []byte, z zxid.Zxid) {
 	if t.Cut {
 		return
@@ -193,7 +195,7 @@ func operationName(txn *tree.Transaction) string {
 	return txn.Op.String()
 }
 
-// stepName calls create2 a create, from which it differs only in its reply.
+// stepName returns the name of an operation. It shows create2 as create, because the two differ only in their replies.
 func stepName(op wire.OpCode) string {
 	if op == wire.OpCreate2 {
 		op = wire.OpCreate

@@ -13,7 +13,7 @@ import (
 )
 
 // Mode says which new clients a server accepts. It is the serving state as clients and operators see it: a server that
-// holds its clients without a leader is Closed.
+// keeps its clients connected while it waits for a leader is Closed.
 type Mode uint32
 
 // The modes.
@@ -22,7 +22,7 @@ const (
 	ReadWrite = Mode(serving.ReadWrite) // all
 	ReadOnly  = Mode(serving.ReadOnly)  // read-only clients
 	Hidden    = Mode(serving.Hidden)    // only operators, because the tree is a copy of another cluster's
-	Mirrored  = Mode(serving.Mirrored)  // such a copy, which clients may read
+	Mirrored  = Mode(serving.Mirrored)  // all, but they may only read the copy of another cluster's tree
 )
 
 // Shared is the replicated state. Readers hold the read lock. Only the event loop changes the state, with the

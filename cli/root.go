@@ -100,7 +100,7 @@ func checkFlags(c *cobra.Command, words []string) error {
 // withOneDash returns the name of the first flag that has one dash instead of two, as in Java's programs; "" for none.
 func withOneDash(args []string, flags *pflag.FlagSet) string {
 	for _, arg := range args {
-		if arg == "--" { // what follows belongs to another program
+		if arg == "--" { // the remaining arguments belong to another program
 			break
 		}
 		name, _, _ := strings.Cut(arg, "=")

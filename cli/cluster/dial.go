@@ -29,7 +29,7 @@ import (
 // that was started just before the command has this time to come up.
 const refusalGrace = 500 * time.Millisecond
 
-// Cluster has the addresses of a command's servers, the credentials to log in with, and the encryption.
+// Cluster describes how a command reaches a cluster: the servers' addresses, the login, and the TLS settings.
 type Cluster struct {
 	Servers []string // host:port
 	Chroot  string
@@ -43,7 +43,7 @@ type Cluster struct {
 
 	name                string
 	scheme, credentials string
-	autodetected        bool // the user named no server, so this is the one on this machine
+	autodetected        bool // the user named no server, so Find chose the one on this machine
 	table               *config.Table
 	warnings            io.Writer // may be nil
 }
@@ -227,7 +227,7 @@ const wordTimeout = time.Second
 
 // ignoresWords reports whether a port accepts a connection, but does not answer a four-letter word in time.
 func (c *Cluster) ignoresWords(ctx context.Context, server string) bool {
-	_, err := remote.Asker{Dial: c.Dialer, Timeout: wordTimeout}.Word(ctx, server, "ruok") // servers that do not allow the word say so
+	_, err := remote.Asker{Dial: c.Dialer, Timeout: wordTimeout}.Word(ctx, server, "ruok") // a server that does not allow the word still replies
 	return Mute(err) && ctx.Err() == nil
 }
 

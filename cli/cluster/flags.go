@@ -134,7 +134,7 @@ func (f *Flags) AddTo(c *cobra.Command) {
 	f.AddCertificates(c)
 }
 
-// AddCertificates adds the flags that name certificates to c.
+// AddCertificates adds the flags --ca, --cert and --key to c.
 func (f *Flags) AddCertificates(c *cobra.Command) {
 	flags := c.Flags()
 	flags.StringVar(&f.ca, "ca", "",
@@ -217,7 +217,7 @@ func (f *Flags) namedProfile() (profile, error) {
 	return loadProfile(f.name)
 }
 
-// secure gives a cluster the login and the encryption of the flags, the profile or the environment.
+// secure sets a cluster's login and TLS settings, from the flags, the clusters.toml entry or the environment.
 func (f *Flags) secure(c *Cluster, p profile, defaultTLS *certificates.Options) (err error) {
 	if f.plain {
 		return nil

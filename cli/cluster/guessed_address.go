@@ -12,8 +12,9 @@ type autodetectNotice struct {
 	printed bool
 }
 
-// NameGuess prints to w, once, which server Find has autodetected or will autodetect. Commands call it before they change anything,
-// because a script may be meant for a test server that is down.
+// NameGuess prints to w, once, which server Find has autodetected or will autodetect. Commands call it before they
+// change anything. A script may be meant for a test server that is down, and would otherwise write to this machine's
+// real server unnoticed.
 func (f *Flags) NameGuess(w io.Writer) {
 	f.notice.out = w
 	f.notice.printOnce()

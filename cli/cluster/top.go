@@ -35,7 +35,7 @@ func (c *Cluster) Top(ctx context.Context, r top.Request) (*top.Answer, error) {
 	return a, nil
 }
 
-// topLogin returns the user's login, or nil if a request cannot carry it.
+// topLogin returns the user's login for a top.Request, or nil if there is none or the request cannot contain it.
 func (c *Cluster) topLogin() *top.Login {
 	if c.scheme == "" || c.scheme == "sasl" { // a SASL login needs a session
 		return nil

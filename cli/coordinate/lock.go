@@ -295,7 +295,7 @@ func (l *lockedCommand) dial(ctx context.Context) (*client.Client, error) {
 }
 
 func (l *lockedCommand) acquireWith(ctx context.Context, c *client.Client) (*recipes.Held, error) {
-	checkCommand := sync.OnceFunc(func() { // only a warning, because the present holder may be installing the command
+	checkCommand := sync.OnceFunc(func() { // only a warning, because the lock's current holder may be installing the command
 		if _, err := exec.LookPath(l.args[0]); err != nil {
 			l.notify("warning: %s cannot be run at present; check its name", l.args[0])
 		}

@@ -84,7 +84,8 @@ func checkCapacity(ctx context.Context, members []*remote.Self, treeBytes int64)
 
 // checkTreeLimit refuses a tree that exceeds a server's limit, which is 0 if it is unknown.
 func checkTreeLimit(treeBytes, limit int64, server string) error {
-	if limit == 0 || treeBytes <= limit+limit/4 { // with its reserves, a full tree is somewhat above its limit
+	// A full tree is somewhat above its limit, because the server keeps reserves. Allow 25 % for that.
+	if limit == 0 || treeBytes <= limit+limit/4 {
 		return nil
 	}
 	return fmt.Errorf("the backup's tree takes %s of memory, but that of %s may take only %s; nothing was changed; "+

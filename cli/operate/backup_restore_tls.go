@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
-// addCertificateDirectory adds --tls-dir. The chart needs it, because it does not know the names of the files in the servers' secret.
+// addCertificateDirectory adds --tls-dir. The Helm chart needs it, because the chart does not know the names of the
+// files in the servers' Kubernetes secret.
 func addCertificateDirectory(c *cobra.Command, env *cluster.Environment) {
 	c.Flags().Func("tls-dir", "encrypt with a server's certificate from this `directory`, as in 'serve --tls'", func(dir string) error {
 		files := certificates.InDirectory(dir, certificates.AnyServerFile(dir))

@@ -13,7 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 )
 
-// newLauncherCommand lets the launcher reach servers exactly as 'status --nodes' does.
+// newLauncherCommand returns the hidden command 'launcher'. It queries the servers exactly as 'status --nodes' does.
 func newLauncherCommand(env *cluster.Environment) *cobra.Command {
 	return launcher.Command(func(ctx context.Context, table *config.Table) ([]diagnosis.Server, error) {
 		target, err := env.Cluster.FindTable(table.Name, io.Discard) // the scripts poll, so a warning would repeat

@@ -226,7 +226,7 @@ func (f *memberFlags) remove(ctx context.Context, env *cluster.Environment, numb
 		_, _ = fmt.Fprintln(env.Stderr, "waiting for a leader: more than half of the present voters must agree to a change")
 	}
 	ensemble := self.Ensemble()
-	known := slices.Concat(ensemble, self.ServerStatus.Ensemble()) // a copy's node table may omit members
+	known := slices.Concat(ensemble, self.ServerStatus.Ensemble()) // the node table of a copied cluster may omit members
 	for i, name := range numbers {
 		index := slices.IndexFunc(known,
 			func(s wire.EnsembleServer) bool { return f.isNamed(s.Number, name) || s.ClientAddress() == name })

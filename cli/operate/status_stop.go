@@ -223,10 +223,12 @@ func (check *stopCheck) askForMargin(ctx context.Context, leader *diagnosis.Serv
 	return &self.ServerStatus, nil
 }
 
-// rollAttemptsMax is enough to reach the leader through a load balancer that chooses one of seven servers at random.
+// rollAttemptsMax limits the attempts of callRoll. It is enough to reach the leader through a load balancer that
+// chooses one of seven servers at random.
 const rollAttemptsMax = 100
 
-// callRoll sends the word roll to the leader's address until the leader answers, and not another server behind the same address.
+// callRoll sends the four-letter word roll, which makes the leader test its voters' disks. It repeats the word until
+// the leader replies, because a load balancer may pass it to another server.
 func (check *stopCheck) callRoll(ctx context.Context, leader *diagnosis.Server) (*diagnosis.Self, error) {
 	for range rollAttemptsMax {
 		text, err := check.asker(check.timeout+rollCallTimeout).Word(ctx, leader.Address, "roll")

@@ -67,14 +67,16 @@ const fileNameBytesMax = 100
 
 var unsafeInFileNames = regexp.MustCompile(`[\\:*?"<>|]`)
 
-// fileNameFor keeps the end of a node's name, because editors choose their mode by the extension.
+// fileNameFor returns the name of the temporary file for a znode. It keeps the end of the znode's name, because editors
+// choose their mode by the extension.
 func fileNameFor(path string) string {
 	name := cmp.Or(path[strings.LastIndexByte(path, '/')+1:], "root")
 	name = strings.ToValidUTF8(name[max(0, len(name)-fileNameBytesMax):], "")
 	return unsafeInFileNames.ReplaceAllString(name, "_")
 }
 
-// hasText reports whether a file is missing, or has exactly this text.
+// hasText reports whether the file has exactly this text. It also returns true if the file is missing, because then
+// there is no edit to keep.
 func hasText(file string, text []byte) bool {
 	saved, err := textfile.ReadBytes(file, max(len(text), textfile.BytesMax))
 	return errors.Is(err, fs.ErrNotExist) || err == nil && bytes.Equal(saved, text)

@@ -15,7 +15,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// runElect asks the server of this session, or else the first server that answers, and waits until a server leads.
+// runElect requests an election through this session's server, or else through the first server that replies. It then
+// waits until a server leads.
 func runElect(ctx context.Context, sh *shell, in *input) (result, error) {
 	servers := sh.cluster.Servers
 	if sh.client != nil {

@@ -134,8 +134,8 @@ func newMembers(kind, dir string, ports []int, configuration Configuration) (ser
 	return servers, nil
 }
 
-// Several makes one Server of the members of an ensemble: every new connection goes to the next member.
-// It cannot be started or killed.
+// Several returns a single Server that stands for all members of an ensemble: each new connection goes to the next
+// member. It cannot be started or killed.
 func Several(members []*Server) *Server {
 	return &Server{Name: "three servers", Address: members[0].Address, members: members}
 }
@@ -148,7 +148,7 @@ func (s *Server) next() string {
 	return s.members[int(s.connections.Add(1)-1)%len(s.members)].Address
 }
 
-// noteZxid raises latest to the zxid of a reply.
+// noteZxid raises s.latest to the zxid of a reply.
 func (s *Server) noteZxid(zxid int64) {
 	for now := s.latest.Load(); len(s.members) > 0 && zxid > now; now = s.latest.Load() {
 		if s.latest.CompareAndSwap(now, zxid) {

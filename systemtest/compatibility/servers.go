@@ -78,8 +78,7 @@ type Configuration struct {
 	AdminPorts []int
 	// Dynamic puts an ensemble's server lines into a dynamicConfigFile.
 	Dynamic bool
-	// Places has an ensemble's servers reach each other at several addresses each (multiAddress.enabled), or writes
-	// 0.0.0.0 for each server in its own zoo.cfg.
+	// Places selects the addresses in an ensemble's server lines.
 	Places Places
 	// Machines are where the servers of an ensemble run; nil for this machine. Only Host and Command count.
 	Machines []processes.Spec
@@ -143,7 +142,7 @@ func StartZabkeeper(dir string, port int, c Configuration) (*Server, error) {
 // Java is processes.Java.
 func Java(jars string, flags ...string) []string { return processes.Java(jars, flags...) }
 
-// quickJava saves a short-lived JVM much processor time. These tests do not measure speed.
+// quickJava saves a short-lived JVM much CPU time. These tests do not measure speed.
 var quickJava = []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}
 
 func newServer(kind, dir string, port int, configuration Configuration) (*Server, error) {
@@ -155,8 +154,8 @@ func newServer(kind, dir string, port int, configuration Configuration) (*Server
 	}
 	server.Args = server.ZabkeeperArgs(processes.Binary, append([]string{"--log-level", "warn"}, configuration.Flags...)...)
 	if kind == ZooKeeper {
-		// The servers do not remove containers and TTL nodes while answers are compared. Syncs are off:
-		// these tests never cut the power.
+		// The servers do not remove containers and TTL nodes while replies are compared. Syncs are off: these tests
+		// never cut the power.
 		flags := slices.Concat(quickJava, []string{"-Xmx3g", "-Dzookeeper.forceSync=no",
 			"-Dznode.container.checkIntervalMs=86400000", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}, configuration.Java)
 		if configuration.JAAS != "" {
@@ -245,7 +244,7 @@ func (s *Server) await() error {
 	return nil
 }
 
-// Word sends a four-letter word and returns the answer, which is empty if the server cannot be reached.
+// Word sends a four-letter word and returns the reply, which is empty if the server cannot be reached.
 func (s *Server) Word(word string) string { return processes.Word(s.Address, word) }
 
 // mode is leader, follower, observer or standalone; it is empty while the server does not serve.

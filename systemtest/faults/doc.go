@@ -24,14 +24,15 @@
 //	                     stopped first, because a sync in progress could wrongly succeed
 //	full disk            the same file system, filled
 //	failing, slow syncs  a sparse image on a full memory file system; strace attached to the running server
-//	processor, memory    control groups
+//	CPU, memory          cgroups
 //
-// These need root on Linux and what install_tools.sh installs. A scenario that needs more than the machine can do is skipped,
-// with the reason. Names of namespaces, mounts and groups contain the id of the process that made them, so runs do not
-// disturb each other; each run also removes what an aborted one left.
+// These need root on Linux and what install_tools.sh installs. A scenario that needs more than the machine can do is
+// skipped, with the reason. Names of namespaces, mounts and cgroups contain the id of the process that made them, so
+// runs do not disturb each other; each run also removes what an aborted one left.
 //
 // Without root, a proxy in front of every port cuts the links. Behind it, a server listens at the settings server_address and
 // leader_address instead of those in the node table.
 //
-// An unexpected election does not fail a scenario if a server logged that the machine had not let it run for a while.
+// An unexpected election does not fail a scenario if a server logged that the machine had given it no CPU time for a
+// while.
 package faults

@@ -25,7 +25,7 @@ type Cluster struct {
 	added    int    // number of calls of Add
 	Program  string // the binary that servers run from their next start on
 	Servers  []*Server
-	Planned  []*Server // have addresses, and start with Join
+	Planned  []*Server // servers that have addresses already, and that Join starts later
 }
 
 // Spec says how one server runs.
@@ -36,7 +36,7 @@ type Spec struct {
 	Words    string   // further words of the row, such as role=observer
 	Settings string   // TOML for this server only, before any table
 	Data     string   // data directory; empty for one in the test's own directory
-	Command  []string // a program that runs zabkeeper, with its arguments
+	Command  []string // a wrapper command, with its arguments, that runs zabkeeper
 	Flags    []string // further flags of serve
 }
 

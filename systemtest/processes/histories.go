@@ -61,7 +61,8 @@ func (c *Cluster) SameHistories() {
 	c.t.Logf("%d servers agree on %d committed records", len(histories), len(histories[0]))
 }
 
-// checkTreesAgreed fails the test if a server has logged that the trees differ. That is either true, or a false alarm.
+// checkTreesAgreed fails the test if a server has logged that the trees differ. Either the trees really differ or the
+// alarm is false, and both are bugs.
 func (c *Cluster) checkTreesAgreed(s *Server) {
 	for line := range strings.Lines(s.ReadLog()) {
 		if strings.Contains(line, string(diagnosis.TreesDiffer)) {

@@ -7,8 +7,9 @@ import (
 	"testing"
 )
 
-// ZooKeeperJars is the class path of Debian's ZooKeeper. The first jar's manifest names its dependencies, except for a logger, and
-// the last two jars, which the admin server and TLS between servers need.
+// ZooKeeperJars is the class path of Debian's ZooKeeper. The first jar's manifest names most of its dependencies. The
+// others are listed here: a logger, and the last two jars, which are needed for the admin server and for TLS between
+// servers.
 const ZooKeeperJars = "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar:/usr/share/java/servlet-api.jar:/usr/share/java/netty-codec.jar"
 
 // NeedJavaClients is Need for Debian's ZooKeeper client, with TLS, and Curator. It returns their class path.

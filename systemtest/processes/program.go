@@ -6,7 +6,8 @@
 // way, begin with Empty, and Add each server. Then write its zoo.cfg (Cluster.WriteZooCfg), or set its Args
 // to run a ZooKeeper (Server.ZooKeeperArgs) or any other command.
 //
-// Several servers get long timeouts, unless their settings have a table [timing], or timeouts.Real.
+// A cluster of more than one server gets long timeouts (see package timeouts), unless its settings contain a table
+// [timing] or the line timeouts.Real.
 //
 // A Server also works without a test, for callers that handle errors themselves: see NewServer.
 package processes
@@ -188,14 +189,14 @@ func Within(t testing.TB, limit time.Duration, what string, holds func() bool) {
 	}
 }
 
-// FreePorts returns n free ports of loopback. No other test gets them while this one runs, even if its servers are down: it holds
-// a UDP port for each, which the tests in other processes see. The UDP port has another number than the TCP port, because a
-// Kerberos server needs both under the same number.
+// FreePorts returns n free ports of loopback. No other test gets them while this one runs, even if its servers are
+// down: FreePorts reserves each port by holding a UDP port, which the tests in other processes can see. The UDP port's
+// number is offset from the TCP port's, because a Kerberos server needs the same number for both TCP and UDP.
 func FreePorts(t testing.TB, n int) []int {
 	t.Helper()
 	var ports []int
 	for len(ports) < n {
-		free, err := process.FreePorts(1) // fails when it has tried all
+		free, err := process.FreePorts(1) // fails once it has tried all ports
 		if err != nil {
 			t.Fatal(err)
 		}

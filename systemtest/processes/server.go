@@ -39,7 +39,7 @@ type Server struct {
 	join     []string // flags that replace the node table
 	flags    []string // further flags of serve
 	settings string   // a file that replaces the cluster's settings; empty for none
-	command  []string // a program that runs the server's program, with its arguments
+	command  []string // a wrapper command, with its arguments, that runs the server's program
 }
 
 // NewServer returns a server that keeps its files in dir, and belongs to no Cluster. It creates nothing. The caller
@@ -139,7 +139,7 @@ func KillTogether(servers ...*Server) {
 	}
 }
 
-// Word sends a four-letter word and returns the answer, which is empty if the server cannot be reached.
+// Word sends a four-letter word and returns the reply, which is empty if the server cannot be reached.
 func (s *Server) Word(word string) string { return Word(s.Client, word) }
 
 // Word sends a four-letter word to an address.
@@ -159,7 +159,7 @@ func (s *Server) Zxid() uint64 {
 	return zxid
 }
 
-// Status returns a line of what a server answers to srvr. It is empty while the server does not serve.
+// Status returns the value of the named line in a server's reply to srvr. It is empty while the server does not serve.
 func Status(address, name string) string { return client.Line(Word(address, "srvr"), name+": ") }
 
 // ReadLog returns everything that the server has logged.

@@ -65,7 +65,8 @@ func (s *Server) ZabkeeperArgs(program string, flags ...string) []string {
 	return append([]string{program, "serve", "--zoocfg", s.ZooCfg}, flags...)
 }
 
-// ZooKeeperArgs returns the Args with which ZooKeeper starts from the server's zoo.cfg. The parameters are those of Java.
+// ZooKeeperArgs returns the Args with which ZooKeeper starts from the server's zoo.cfg. The parameters are the same as
+// for the function Java.
 func (s *Server) ZooKeeperArgs(jars string, flags ...string) []string {
 	return append(Java(jars, flags...), s.ZooCfg)
 }

@@ -14,7 +14,7 @@ import (
 // clients is a set of sessions in this process, for the loads that 'zabkeeper bench' does not have.
 type clients struct {
 	ensemble *ensemble
-	sessions []*client.Client // client i is connected to server i modulo their number
+	sessions []*client.Client // client i is connected to server i modulo the number of servers
 }
 
 const (
@@ -107,8 +107,8 @@ func medianTime(d time.Duration, request func() error) (float64, error) {
 
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }
 
-// handOvers returns how often per second a lock passes to the next client if every client releases it immediately and requests
-// it again.
+// handOvers returns how often per second a lock passes to the next client, if every client releases it immediately and
+// requests it again.
 func (c *clients) handOvers(ctx context.Context, d time.Duration) (float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, d+clientsTimeout)
 	defer cancel()
@@ -138,7 +138,8 @@ func (c *clients) handOvers(ctx context.Context, d time.Duration) (float64, erro
 	return float64(n) / acquired[n].Sub(acquired[0]).Seconds(), nil
 }
 
-// withLock follows the recipe of ZooKeeper's manual, as Curator and kazoo do. recipes.Lock would send different requests to the two peers.
+// withLock calls holding while it holds a lock. It follows the recipe in ZooKeeper's manual, as Curator and kazoo do.
+// It avoids recipes.Lock, which would send different requests to zabkeeper than to ZooKeeper.
 func withLock(ctx context.Context, session *client.Client, holding func()) error {
 	lockNode, err := session.Create(ctx, benchNode+"/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// compare takes the measures of a plan. It logs its progress to out, and calls save with all results so far, after every round and
-// every measure.
+// compare runs the measures (experiments) of a plan. It logs its progress to out, and calls save with all results so
+// far, after every round and every measure.
 func compare(ctx context.Context, p plan, out io.Writer, save func(report) error) (err error) {
 	list, err := selectMeasures(p.only)
 	if err != nil {
@@ -42,8 +42,9 @@ func compare(ctx context.Context, p plan, out io.Writer, save func(report) error
 	return context.Cause(ctx)
 }
 
-// takeInTurns takes the measures of the list whose setup is s. Within each measure of each round the peers take turns.
-// The others keep running: servers that were frozen would begin their turn with an election.
+// takeInTurns runs those measures in list whose setup is s. In each round, it runs each measure on one peer (one of the
+// compared systems) after the other. The other peers' servers keep running in the meantime, because frozen servers
+// would hold an election when they were resumed.
 func (l *lab) takeInTurns(ctx context.Context, s *setup, list []measure, result *report, save func(report) error) error {
 	list = slices.DeleteFunc(slices.Clone(list), func(m measure) bool { return m.setup != s })
 	peers := slices.DeleteFunc(slices.Clone(l.plan.peers), func(peer string) bool {

@@ -20,7 +20,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// crowdTimeout limits a round, and is the timeout of the crowd's sessions, because its clients send no pings.
+// crowdTimeout limits a round with a crowd, which is thousands of clients that act at the same moment. It is also their
+// session timeout, because they send no pings.
 const crowdTimeout = 3 * time.Minute
 
 // crowdSettings are the settings that a crowd needs. With its default backlog of 50, ZooKeeper would make most clients wait for the
@@ -37,8 +38,8 @@ type crowdClient struct {
 
 var errExpired = errors.New("a session of the crowd has expired")
 
-// connect opens a session, or continues it on a new connection. Like a library, it tries again if a busy server closes that.
-// The connection is closed when ctx ends.
+// connect opens a session, or continues it on a new connection. Like a client library, it retries if a busy server
+// closes the connection. The connection is closed when ctx ends.
 func (m *crowdClient) connect(ctx context.Context) error {
 	const retryPause = 100 * time.Millisecond
 	for end := time.Now().Add(crowdTimeout); ; time.Sleep(retryPause) {
@@ -181,6 +182,6 @@ func (e *ensemble) clientTLS() (*tls.Config, error) {
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(authority)
-	curves := []tls.CurveID{tls.X25519} // both peers have it, and Java's clients choose it
+	curves := []tls.CurveID{tls.X25519} // both servers support it, and Java's clients choose it
 	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots, ServerName: loopback, CurvePreferences: curves}, nil
 }

@@ -13,7 +13,8 @@
 // machine is the same. With --keep they also stay if it is not, and the page names their machine.
 //
 // zabkeeper and ZooKeeper read the same zoo.cfg, and both sync a write on a majority before they acknowledge it.
-// ZooKeeper's warm-up is ten times as long as that of the others. It uses TLS or large values if the measures do.
+// ZooKeeper's warm-up is ten times as long as that of the others. The warm-up uses TLS or large values if the measures
+// do.
 //
 // The imitations of programs are in the folder programs, and use ZooKeeper's Java client. --only programs selects all of them.
 // Distance and slow disks come from the packages below systemtest/faults; distance needs root.

@@ -32,7 +32,8 @@ type options struct {
 	size          int    // 0 for ensembleSize
 	extraSettings string // additional lines of zoo.cfg
 	slowSyncs     bool   // a measure can delay the servers' syncs
-	// roundTrip, unless it is 0, gives the ensemble a network of its own, in which prepare moves the servers that far apart.
+	// roundTrip, unless it is 0, gives the ensemble its own network. After the warm-up, lab.prepare sets the round-trip
+	// time between the servers to this value.
 	roundTrip time.Duration
 	tls       bool // for the load generator and between servers
 	memoryMiB int  // of each server; 0 for no limit
@@ -126,7 +127,8 @@ func (e *ensemble) start(ctx context.Context) error {
 // await waits until all running servers serve.
 func (e *ensemble) await(ctx context.Context) error { return e.awaitAll(ctx, e.running()) }
 
-// awaitAll waits until these servers serve: a server may report a role a moment before it accepts sessions.
+// awaitAll waits until these servers serve clients. It also makes a test write, because a server may report a role a
+// moment before it accepts sessions.
 func (e *ensemble) awaitAll(ctx context.Context, servers []*processes.Server) error {
 	for _, s := range servers {
 		serves := func() bool { return e.kind.role(s) != "" && e.kind.probe(s) == nil }

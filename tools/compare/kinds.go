@@ -10,11 +10,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// The peers.
+// The peers are the systems that this program compares.
 const (
 	zabkeeper = "zabkeeper"
 	zooKeeper = "zookeeper"
-	floor     = "floor" // tools/floor: what no replicated server can avoid
+	floor     = "floor" // tools/floor, which does only what no replicated server can avoid
 )
 
 // zooKeeperVersion is the release that is fetched from Maven Central.

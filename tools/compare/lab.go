@@ -31,7 +31,7 @@ type lab struct {
 	zabkeeper      string                 // path of the program
 	floor          string                 // path of the program
 	zooKeeperJars  string                 // the class path
-	programClasses func() (string, error) // the class path of the imitations, which the first call compiles
+	programClasses func() (string, error) // the class path of the Java loads in ./programs; the first call compiles them
 	kindByPeer     map[string]*kind
 	loaded         map[string]*ensemble // the ensembles that stay up, by peer
 	ensembleCount  int                  // how many were created

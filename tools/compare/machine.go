@@ -72,7 +72,8 @@ func describe(ctx context.Context, p *plan, data string) (machine, error) {
 
 func commitOfSource(ctx context.Context, root string) string {
 	commit := firstLine(ctx, root, "git", "describe", "--always", "--tags")
-	if firstLine(ctx, root, "git", "status", "--porcelain", "--untracked-files=no", "--", ":!docs") != "" { // an earlier run changes docs
+	// Ignore docs, because an earlier run of this program changes them.
+	if firstLine(ctx, root, "git", "status", "--porcelain", "--untracked-files=no", "--", ":!docs") != "" {
 		commit += "-dirty"
 	}
 	return commit
@@ -174,7 +175,7 @@ func busyTime() time.Duration {
 		return 0
 	}
 	s, _ := proc.Stat()
-	c := s.CPUTotal // user time includes guests
+	c := s.CPUTotal // user time already includes the time of virtual machines
 	return time.Duration((c.User + c.Nice + c.System + c.IRQ + c.SoftIRQ + c.Steal) * float64(time.Second))
 }
 

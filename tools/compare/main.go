@@ -27,14 +27,14 @@ type plan struct {
 	rounds   int
 	duration time.Duration
 	warm     time.Duration
-	scale    float64 // of crowds, and of the starts of one server
+	scale    float64 // a factor for the number of clients in crowds, and for the tree of start-alone
 	page     bool    // measure nothing
 	keep     bool    // keep results from another machine
 	out      string
 	data     string // directory for the servers' data; empty for the system's temporary directory
 }
 
-// scaled returns the size of a crowd, a tree or a history that has the size n in the table.
+// scaled applies --scale to n, the full size of a crowd, a tree or a history.
 func (p *plan) scaled(n int) int { return max(1, int(p.scale*float64(n))) }
 
 func main() {

@@ -69,8 +69,8 @@ func takeCommonRuns(table [][]string) string {
 	return runs
 }
 
-// runsOf says how many runs a row has, and whether they are from another machine. It names their commit only if most rows
-// have another.
+// runsOf says how many runs a row has, and whether they are from another machine. It names their commit only if that
+// differs from the commit of most rows.
 func runsOf(s *summary, results *report) string {
 	text := strconv.Itoa(s.Runs)
 	if s.Commit != usualCommit(results) {
@@ -82,7 +82,8 @@ func runsOf(s *summary, results *report) string {
 	return text
 }
 
-// usualRuns returns the runs that most rows have. The page states them once, and the tables name only the exceptions.
+// usualRuns returns the description of the runs (see runsOf) that most rows share. The page states it once, and the
+// tables name only the exceptions.
 func usualRuns(results *report) string {
 	return mostCommon(results.Rows, func(s *summary) string { return runsOf(s, results) })
 }
@@ -142,7 +143,7 @@ func ratioCell(r *tableRow, s *summary, peer string) string {
 
 // shown returns a figure of the row, rounded as on the page.
 func (r *tableRow) shown(v float64) float64 {
-	rounded, _ := strconv.ParseFloat(strings.ReplaceAll(r.number(v), ",", ""), 64) // number returns a valid one
+	rounded, _ := strconv.ParseFloat(strings.ReplaceAll(r.number(v), ",", ""), 64) // r.number returns a valid number
 	return rounded
 }
 
@@ -217,7 +218,8 @@ func writeCommit(b *strings.Builder, commit string, runs []run) {
 		version, earlierMachine = entry.Version, cmp.Or(earlierMachine, entry.Machine)
 		caveat = cmp.Or(caveat, entry.Caveat)
 		day, seconds = max(day, entry.At), max(seconds, entry.Seconds)
-		// Other measures kill servers, whose CPU time is then unknown. Those without 'zabkeeper bench' do not record it.
+		// Count only measures with a setup, because the others kill servers, whose CPU time is then unknown. Measures
+		// that do not use 'zabkeeper bench' do not record this share at all.
 		if m, _ := measureOf(entry.Measure); m.setup != nil && entry.Others > 0 {
 			others = max(others, entry.Others)
 		}

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// singleServer is for the measure of a start. Three servers would compete for the processors while they start.
+// singleServer is the ensemble for measuring the start-up time. Three servers would compete for the CPUs while they
+// start.
 var singleServer = options{size: 1, largeTree: true}
 
 // takeStartAlone measures how long a single server with ten million znodes takes to start after kill -9.

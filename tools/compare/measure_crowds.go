@@ -10,7 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// herd is a measure in which a crowd acts at the same moment, while another client makes one write after the other.
+// herd is a measure of a thundering herd: a crowd of clients acts at the same moment, while one more client makes one
+// write after the other.
 type herd struct {
 	id, title string
 	setup     *setup

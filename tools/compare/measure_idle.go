@@ -24,7 +24,8 @@ func takeIdle(ctx context.Context, l *lab, peer string, add func(values)) error 
 		return err
 	}
 	percent := 100 * (after - before).Seconds() / time.Since(begin).Seconds()
-	if _, err := servers.serverWithRole("leader"); err != nil { // servers that do not serve may well be cheap
+	// Check that they work, because servers that do not serve would use little CPU, too.
+	if _, err := servers.serverWithRole("leader"); err != nil {
 		return err
 	}
 	add(values{"idle": percent})

@@ -13,8 +13,8 @@ import (
 // warmup is how long the load runs before every measurement.
 const warmup = "500ms"
 
-// jvmWarmup is how much load three JVMs on two cores need before their figures are meaningful. After half of it,
-// ZooKeeper still gains a quarter. The other peers get a tenth of it.
+// jvmWarmup is how much load three JVMs on two cores need before their figures are meaningful. After half that time,
+// ZooKeeper still gets 25 % faster. The other systems are warmed up for a tenth as long.
 const jvmWarmup = 40 * time.Second
 
 // underLoad returns a measure's take function that puts load on the ensemble that stays up. pick selects the values from the result.

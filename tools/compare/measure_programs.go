@@ -14,7 +14,8 @@ import (
 
 // program is a load that imitates a real program, with ZooKeeper's Java client.
 type program struct {
-	id    string // its method in programs/Programs.java; a suffix after a dash tells its setups apart
+	// id names its method in programs/Programs.java. A suffix after a dash distinguishes several setups for one method.
+	id    string
 	title string
 	setup *setup
 }
@@ -51,7 +52,7 @@ func programRows(suffix string) (list []tableRow) {
 // curatorRecipes is fetched from Maven Central.
 const curatorRecipes = "org.apache.curator:curator-recipes:5.9.0"
 
-// compilePrograms returns the class path of the imitations.
+// compilePrograms compiles the Java loads in the folder programs, and returns their class path.
 func (l *lab) compilePrograms(ctx context.Context) (string, error) {
 	fetch := exec.CommandContext(ctx, filepath.Join(l.plan.root, "systemtest", "maven_jars.sh"),
 		"org.apache.zookeeper:zookeeper:"+zooKeeperVersion, curatorRecipes)
@@ -69,7 +70,8 @@ func (l *lab) compilePrograms(ctx context.Context) (string, error) {
 	return classes + ":" + source + ":" + string(jars), nil
 }
 
-// command returns the client. The leader is its last server, so that a single session uses a follower with every peer.
+// command returns the command that runs the Java client. The leader is last in its list of servers, so that a load with
+// a single session always connects to a follower.
 func (p program) command(ctx context.Context, l *lab, e *ensemble) (*exec.Cmd, error) {
 	classPath, err := l.programClasses()
 	if err != nil {
@@ -80,7 +82,8 @@ func (p program) command(ctx context.Context, l *lab, e *ensemble) (*exec.Cmd, e
 		return nil, err
 	}
 	method, _, _ := strings.Cut(p.id, "-")
-	// The optimizing compiler would take the servers' processors for longer than a run lasts. The empty hosts file avoids waits for DNS.
+	// The optimizing compiler would take CPU time from the servers for longer than a run lasts. The empty hosts file
+	// avoids waits for DNS.
 	args := []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djdk.net.hosts.file=/dev/null", "-cp", classPath, "Driver", method}
 	for _, s := range e.servers {
 		if s != leader {
@@ -120,8 +123,8 @@ func (p program) take(ctx context.Context, l *lab, peer string, add func(values)
 	return nil
 }
 
-// repeat lets the client repeat its work for at least this long. It returns the means of its time, and of the CPU time
-// of the servers' and the client's processes.
+// repeat lets the client repeat its work for at least this long. It returns the mean elapsed time of one repetition,
+// and the mean CPU time of the servers and of the client.
 func (p program) repeat(servers, client []int, length time.Duration, input io.Writer, output *bufio.Reader) (values, error) {
 	serversBefore, clientBefore := cpuOf(servers), cpuOf(client)
 	begin, times := time.Now(), 0.0

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// snapshotRate is the load in writes per second. It leaves ZooKeeper enough of two cores for its snapshots.
+	// snapshotRate is the load in writes per second. On two cores, it leaves ZooKeeper enough CPU for its snapshots.
 	snapshotRate = 2000
 	// snapCount makes a snapshot due after 10 to 20 s of that load.
 	snapCount = "snapCount=40000\n"
@@ -124,7 +124,7 @@ func (c *clients) duringSnapshot(ctx context.Context) (values, error) {
 	return snapshotValues(writes, from, to)
 }
 
-// atFixedRate writes through all clients in turn until stop is closed, and waits for the answers.
+// atFixedRate writes through all clients in turn until stop is closed, and waits for the replies.
 func (c *clients) atFixedRate(ctx context.Context, stop <-chan struct{}) (writes []timedWrite, lastErr error) {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -188,7 +188,8 @@ const (
 
 func usesSnapshot(s *processes.Server) bool { return len(openSnapshots(s, forAnything)) > 0 }
 
-// openSnapshots looks at the open files of a server, because the name of ZooKeeper's snapshot does not show that it is unfinished.
+// openSnapshots returns the snapshot files that a server has open for this purpose. It inspects the open files, because
+// the name of a ZooKeeper snapshot does not show whether it is finished.
 func openSnapshots(s *processes.Server, purpose os.FileMode) (files []string) {
 	open, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", s.PID()))
 	for _, fd := range open {

@@ -52,7 +52,7 @@ var zabkeeperOnly = []string{zabkeeper}
 
 // Arguments of the load generator.
 var (
-	// oneRequestEach is how most applications use a server: many clients, each of which waits for its answer.
+	// oneRequestEach is how most applications use a server: many clients, each of which waits for its reply.
 	oneRequestEach = []string{"--connections", "200", "--in-flight", "1"}
 	// largeValues gives each of four clients one znode.
 	largeValues = []string{"--connections", "4", "--in-flight", "1", "--nodes", "4", "--value", "200000"}

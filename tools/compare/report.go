@@ -42,7 +42,7 @@ type summary struct {
 	Machine string                `json:"machine,omitempty"` // as in run
 	// Ratio is zabkeeper's median divided by ZooKeeper's, both rounded as on the page; 0 if unknown.
 	Ratio  float64           `json:"ratio,omitempty"`
-	Floor  float64           `json:"floor,omitempty"`  // the same to floor's figure
+	Floor  float64           `json:"floor,omitempty"`  // the same ratio, to floor's median
 	Failed map[string]string `json:"failed,omitempty"` // by peer
 }
 
@@ -103,8 +103,8 @@ func summaryOf(r *tableRow, runs []run) (s summary, found bool) {
 	return s, found
 }
 
-// ratioTo divides zabkeeper's median by a peer's. It takes the figures that the page shows, so that a reader gets the same result.
-// It returns 0 if either is missing.
+// ratioTo divides zabkeeper's median by a peer's. It uses the rounded figures that the page shows, so that a reader who
+// divides them gets the same result. It returns 0 if either is missing.
 func (s *summary) ratioTo(peer string, r *tableRow) float64 {
 	theirs := r.shown(s.Medians[peer])
 	if theirs == 0 {
@@ -148,7 +148,8 @@ func (p *report) mergeEarlier(earlier *report) {
 	})
 }
 
-// moveTo makes a report from another machine one of m, in which every run names the machine that it ran on.
+// moveTo converts a report from another machine into a report for machine m. Each run then names the machine that it
+// really ran on.
 func (p *report) moveTo(m *machine) {
 	if p.Machine.comparableWith(m) {
 		return

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/network"
 )
 
-// setup describes ensembles that stay up while the peers take turns. Measures with the same setup share them. Only
-// the ensembles of one setup run at a time.
+// setup describes ensembles that stay up while the compared systems are measured one after the other. Measures with the
+// same setup share them. Only the ensembles of one setup run at a time.
 type setup struct {
 	options options
 	// warmWith has the arguments of the second half of the warm-up, so that the JVM compiles the code that is measured.
@@ -34,7 +34,8 @@ var (
 	encrypted = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings, tls: true}}
 	// forLargeValues keeps large values away from the ensembles whose memory is measured.
 	forLargeValues = &setup{warmWith: append([]string{"--workload", "set"}, largeValues...)}
-	// crowded does the same for crowds. small is one server with as little memory as a small container has.
+	// crowded likewise keeps crowds of clients away from those ensembles. small is a single server with as little
+	// memory as a small container has.
 	crowded = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings}}
 	small   = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings, size: 1, memoryMiB: 512}}
 	// movable and slowDisks are for measures that change the distance and the delay of syncs.

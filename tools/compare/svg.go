@@ -34,8 +34,8 @@ text{font:12px system-ui,sans-serif;fill:#1f2328}
 </style>
 `
 
-// chart draws the medians of a section, if there are any. Every row has its own scale, so that small figures
-// are readable too, unless it shares one.
+// chart draws the medians of a section, if there are any. Every row has its own scale, so that small figures are
+// readable too, unless tableRow.scale makes it share a scale with other rows.
 func chart(s *section, p *report) (string, bool) {
 	var b strings.Builder
 	y := headHeight

@@ -13,7 +13,7 @@ type tableRow struct {
 	unit          string
 	digits        int // decimal places
 	lowerIsBetter bool
-	scale         string // rows with the same one share the scale of the chart; empty for its own
+	scale         string // rows with the same value share the chart's scale; empty for a scale of its own
 }
 
 // section is a part of the table.

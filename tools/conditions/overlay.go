@@ -15,8 +15,8 @@ import (
 	"strings"
 )
 
-// switches is added to the package. $MUTANT chooses a mutant. Without it, the file $REACHED gets the numbers of those that
-// would have changed a value.
+// switches is the source of a file that is added to the package. $MUTANT chooses the active mutant. If it is not set,
+// the code appends to the file $REACHED the number of each mutant that would have changed a value.
 const switches = `package %s
 import ("fmt"; "os"; "sync/atomic")
 var mutantChosen = func() (n int) { n = -1; fmt.Sscan(os.Getenv("MUTANT"), &n); return n }()
@@ -134,7 +134,8 @@ func (m *mutator) visit(node ast.Node) bool {
 	return true
 }
 
-// mutateCondition negates a condition. One with a single term is also dropped, together with its branch.
+// mutateCondition adds a mutant that negates a condition. If the condition has a single term, it also adds a mutant
+// that forces it to false, which drops its branch.
 func (m *mutator) mutateCondition(condition ast.Expr) {
 	m.wrap(condition, "negate", "mutantNegate(%d, ")
 	if !isLogical(condition) {
@@ -142,7 +143,8 @@ func (m *mutator) mutateCondition(condition ast.Expr) {
 	}
 }
 
-// dropTerm replaces an operand of && or || by the value that leaves the result to the other one.
+// dropTerm adds a mutant that replaces an operand of && by true, or an operand of || by false, so that only the other
+// operand counts.
 func (m *mutator) dropTerm(term ast.Expr, op token.Token) {
 	if chain, ok := term.(*ast.BinaryExpr); ok && chain.Op == op {
 		return // its own terms are dropped
@@ -155,7 +157,8 @@ func isLogical(e ast.Expr) bool {
 	return ok && (binary.Op == token.LAND || binary.Op == token.LOR)
 }
 
-// wrap makes an expression the last argument of a call, whose beginning has a place for the number of a new mutant.
+// wrap adds a mutant by making expression e the last argument of a call. call is the beginning of that call, with a %d
+// for the mutant's number.
 func (m *mutator) wrap(e ast.Expr, verb, call string) {
 	from, to := m.positions.Position(e.Pos()), m.positions.Position(e.End())
 	m.insertions = append(m.insertions, insertion{from.Offset, fmt.Sprintf(call, len(m.mutants))}, insertion{to.Offset, ")"})

@@ -27,9 +27,10 @@ import (
 
 const followers = 2
 
-// member is one of three servers. A batch is a frame of records; a record is a member's number and the request of
-// its client, with their length in front. Followers send their clients' records to the leader, and an empty frame for
-// each batch that they have synced. The leader sends batches, and an empty frame when a majority has the last one.
+// member is one of three servers. A batch is a frame of records. A record consists of a length, the number of a member,
+// and the request of that member's client. Followers send their clients' records to the leader, and an empty frame for
+// each batch that they have synced. The leader sends batches, and an empty frame when a majority has synced the last
+// batch.
 type member struct {
 	number byte
 	log    *os.File
@@ -49,7 +50,7 @@ type client struct {
 	*rawclient.Conn
 	mu         sync.Mutex
 	out        []byte
-	hasAnswers bool // the current batch has answers for it
+	hasAnswers bool // the current batch has replies for this client
 }
 
 func main() {

@@ -16,7 +16,7 @@ type javaTests struct {
 	title        string
 	versions     string         // a POM that has the versions of what the tests need
 	dependencies [][]string     // group, artifact, and more elements of the POM
-	replaced     []string       // classes in java/ that come before those of the same names
+	replaced     []string       // classes in java/ that override the suite's classes of the same names
 	classPattern *regexp.Regexp // the test classes to run
 	properties   []string
 

@@ -75,8 +75,9 @@ func run(ctx context.Context, out io.Writer, only, group string, parallel int) (
 	return allExplained, nil
 }
 
-// report prints the results of a suite. It is false if the page lacks a test that fails only with zabkeeper, or if no test has
-// passed: on a machine that cannot run them, they all fail with ZooKeeper too.
+// report prints the results of a suite. It returns false if a test fails only with zabkeeper and the page
+// correctness.md does not mention it. It also returns false if no test has passed, because on a machine that cannot run
+// the tests, they all fail with ZooKeeper too.
 func report(out io.Writer, suite string, results []result, page string) bool {
 	var passed, repeated, skipped int
 	var failedWithBoth, differences []result

@@ -110,8 +110,9 @@ JVMFLAGS=$flags exec "$ZABKEEPER" serve --zoocfg "$last"
 
 func (w *workspace) writeJava() error { return w.write("java/java", javaWrapper) }
 
-// javaEnvironment makes tests start a server with the replacement for java, or a ZooKeeper with the real one. Some of them expect that
-// the clients on the server's machine have to log in.
+// javaEnvironment returns the environment in which the tests start zabkeeper through javaWrapper, or nil for ZooKeeper,
+// which uses the real java. It clears the setting operators, because some tests expect that clients on the server's
+// machine must log in too.
 func (w *workspace) javaEnvironment(server string) []string {
 	if server == zookeeper {
 		return nil

@@ -50,7 +50,8 @@ func (u use) replacesAny(earlier []use) bool {
 	return !isList && slices.ContainsFunc(earlier, isReplaced)
 }
 
-// isSwitchedOff recognizes --watch=false, which asks for nothing.
+// isSwitchedOff reports whether the flag is a switch that is explicitly off, as in --watch=false. Such a flag asks for
+// nothing.
 func (u use) isSwitchedOff() bool {
 	on, err := strconv.ParseBool(u.value)
 	return u.flag.NoOptDefVal != "" && u.flag.DefValue != "true" && err == nil && !on

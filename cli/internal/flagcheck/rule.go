@@ -84,7 +84,7 @@ func NoLogin() Rule {
 	return When("here, because this command opens no session", func(*Line) bool { return true }).Ignores("auth")
 }
 
-// Zero is for a number that the command takes as "not given" if it is 0.
+// Zero declares a numeric flag for which 0 means "not given". outcome says what happens instead.
 func Zero(flag, outcome string) Rule {
 	return When("if it is 0: "+outcome, func(l *Line) bool {
 		value := l.flags.Lookup(flag).Value.String()
@@ -92,12 +92,13 @@ func Zero(flag, outcome string) Rule {
 	}).Ignores(flag)
 }
 
-// ReplacedBy is for two flags that set the same thing.
+// ReplacedBy declares two flags that set the same thing. The flag earlier is ignored if the flag later follows it.
 func ReplacedBy(later, earlier string) Rule {
 	return When("before --"+later, func(l *Line) bool { return l.follows(later, earlier) }).Ignores(earlier)
 }
 
-// Address is for a command whose arguments can name the servers. --cluster then still provides a login and TLS.
+// Address declares that the arguments can name the servers, in which case --server is ignored. --cluster then still
+// provides a login and TLS.
 func Address(applies func(*Line) bool) Rule {
 	return When("with an address among the arguments", applies).Ignores("server")
 }

@@ -61,8 +61,8 @@ func Catch(ctx context.Context, stderr io.Writer) (_ context.Context, release fu
 	}
 }
 
-// Announce is for a command that has nothing to clean up, but something to say. Until release is
-// called, a signal prints the message, and ends the process.
+// Announce makes a signal print the message and then end the process, until release is called. It is for commands that
+// need no cleanup.
 func Announce(stderr io.Writer, message string) (release func()) {
 	ctx, releaseSignals := Catch(context.Background(), io.Discard)
 	var once sync.Once

@@ -20,7 +20,7 @@ const (
 	returnsMax = 32
 )
 
-// answers is the result of a survey.
+// answers is the result of a survey: how each server has reacted.
 type answers map[*backend]steering.Answer
 
 // surveyLoop runs a survey whenever a connection needs one, until the balancer is closed.

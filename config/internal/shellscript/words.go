@@ -19,11 +19,11 @@ func (r *run) prepare(w *syntax.Word) *expand.Config {
 	return &expand.Config{Env: environment{r, at}}
 }
 
-// quoting is where a part of a word stands.
+// quoting says whether a part of a word is inside quotation marks.
 type quoting int
 
 const (
-	unquoted        quoting = iota // of quotation marks
+	unquoted        quoting = iota // outside quotation marks
 	inQuotes                       // between double quotes
 	inQuotedDefault                // in the word of "${name:-word}" or a similar expansion
 )
@@ -63,7 +63,7 @@ func (r *run) prepareParts(parts []syntax.WordPart, q quoting) (prepared []synta
 	return prepared
 }
 
-// forgetAssigned makes the variables unknown that expansions assign, as in ${a:=b} and $((a++)).
+// forgetAssigned marks as unknown each variable that the expansions assign, as ${a:=b} and $((a++)) do.
 func (r *run) forgetAssigned(expansions syntax.Node, at Place) {
 	syntax.Walk(expansions, func(n syntax.Node) bool {
 		switch n := n.(type) {
@@ -101,7 +101,7 @@ func assigns(w *syntax.Word) (found bool) {
 	return found
 }
 
-// isSplit reports whether a word has a variable outside quotation marks, of which bash can make several arguments.
+// isSplit reports whether a word has a variable outside quotation marks, which bash may split into several arguments.
 func isSplit(w *syntax.Word) bool {
 	return slices.ContainsFunc(w.Parts, func(part syntax.WordPart) bool {
 		_, is := part.(*syntax.ParamExp)
@@ -109,7 +109,8 @@ func isSplit(w *syntax.Word) bool {
 	})
 }
 
-// hasEmptyQuotes reports whether a word has "" or ”, which package expand loses next to a blank in a variable.
+// hasEmptyQuotes reports whether a word has an empty pair of single or double quotes. Package expand loses such a pair
+// if it is next to a blank in a variable's value.
 func hasEmptyQuotes(w *syntax.Word) bool {
 	return slices.ContainsFunc(w.Parts, func(part syntax.WordPart) bool {
 		switch p := part.(type) {
@@ -122,7 +123,7 @@ func hasEmptyQuotes(w *syntax.Word) bool {
 	})
 }
 
-// hasBraces reports whether bash would make several arguments of a word, as of a{b,c}.
+// hasBraces reports whether bash would expand a word into several arguments, as it does with a{b,c}.
 func hasBraces(w *syntax.Word) bool {
 	if w == nil {
 		return false
@@ -138,7 +139,8 @@ func hasBraces(w *syntax.Word) bool {
 
 var braces = regexp.MustCompile(`\{.*(,|\.\.).*\}`)
 
-// literalPrefix returns the text before the first special character of a literal, which tells whether it can be a setting.
+// literalPrefix returns the text of a literal up to its first special character. That prefix is enough to tell whether
+// the word can be a setting.
 func literalPrefix(part syntax.WordPart, q quoting) string {
 	l, is := part.(*syntax.Lit)
 	if !is || q != unquoted || strings.Contains(l.Value, `\`) {
@@ -183,7 +185,7 @@ func withoutBackslashes(l *syntax.Lit) (parts []syntax.WordPart) {
 // usualEscapes matches the text of $'...' if it has only the usual escapes.
 var usualEscapes = regexp.MustCompile(`^([^\\]|\\[ntr\\'"]|\\x[2-7][0-9a-fA-F])*$`)
 
-// quotedEscapes matches a text whose backslashes all have the effect between double quotes that they have outside.
+// quotedEscapes matches a text in which every backslash has the same effect inside double quotes as outside them.
 var quotedEscapes = regexp.MustCompile(`^([^\\]|\\["$\\])*$`)
 
 // hasBackslash reports whether a literal in a part has a backslash. The parser has removed those that continue a line.
@@ -260,8 +262,8 @@ func isASCII(text string) bool {
 // escapedPunctuation matches what stands for itself in a pattern.
 var escapedPunctuation = regexp.MustCompile(`\\[/ .,:="-]`)
 
-// plainText returns a pattern or a replacement with each escaped punctuation character replaced by "_". It also reports
-// whether it is known and has no special quoting.
+// plainText returns a pattern or a replacement with each escaped punctuation character replaced by "_". plain reports
+// whether the text is known, and has no special quoting.
 func (r *run) plainText(w *syntax.Word, at Place) (text string, plain bool) {
 	if w == nil {
 		return "", true
@@ -310,7 +312,8 @@ func isDecimal(x syntax.ArithmExpr) bool {
 	return is && decimal.MatchString(w.Lit())
 }
 
-// isPlainArithmetic reports whether an expression only computes with decimal numbers. For bash, a variable can hold an expression.
+// isPlainArithmetic reports whether an expression only computes with decimal numbers. That includes the values of its
+// variables, because bash would evaluate a value as another expression.
 func (r *run) isPlainArithmetic(x syntax.ArithmExpr, at Place) bool {
 	switch x := x.(type) {
 	case *syntax.ParenArithm:

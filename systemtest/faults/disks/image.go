@@ -100,8 +100,9 @@ func (d *Image) mount() {
 	processes.Must(d.t, "mount", "-o", "loop", d.file, d.Dir)
 }
 
-// unmount also removes the mount point, which detaches the copies of the mount in other mount namespaces. While one exists, the next
-// mount would get the same file system back, even one that has lost its power.
+// unmount unmounts the image and removes the mount point, which also detaches the copies of the mount in other mount
+// namespaces. While such a copy exists, the next mount would get the same file system back, even one that CutPower has
+// shut down.
 func (d *Image) unmount() {
 	d.t.Helper()
 	unmount(d.t, d.Dir)
@@ -180,8 +181,8 @@ func NewMemory(t testing.TB, megabytes int) string {
 	return dir
 }
 
-// NewThin creates a thin disk: an image in a file system in memory that is smaller than the image. When that file
-// system, below, is full, the kernel cannot write new blocks back. The next sync fails, once.
+// NewThin creates a thinly provisioned disk: an image that is stored in a smaller tmpfs. It also returns the tmpfs's
+// directory, below. When the tmpfs is full, the kernel cannot write new blocks back, and the next sync fails, once.
 func NewThin(t testing.TB, megabytes, backingMegabytes int) (d *Image, below string) {
 	t.Helper()
 	below = NewMemory(t, backingMegabytes)

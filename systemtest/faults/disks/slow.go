@@ -14,8 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Slow delays the syncs of the programs that it starts. It is for measurements: SlowSyncs also makes every other system call
-// many times slower, even with strace's --seccomp-bpf. It needs Linux 5.19, but not root.
+// Slow delays the syncs of the programs that it starts. It is meant for measurements, for which SlowSyncs is
+// unsuitable: that function also makes every other system call many times slower, even with strace's --seccomp-bpf. It
+// needs Linux 5.19, but not root.
 type Slow struct {
 	delay    atomic.Int64
 	starts   chan func() // run on the thread that has the seccomp filter, which its children inherit

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// A server syncs its files with syncCalls, or in the background with backgroundCalls. The latter always fail here, so
-// that the server uses the former.
+// A server syncs its files with syncCalls, or in the background with backgroundCalls. inject makes backgroundCalls
+// fail, so that the server falls back to syncCalls, into which faults can be injected.
 const (
 	syncCalls       = "fsync,fdatasync"
 	backgroundCalls = "io_submit,io_uring_enter"

@@ -1,3 +1,2 @@
-// Package groups limits the processor time and memory of servers under test. It needs root and control groups, version
-// 1 or 2.
+// Package groups limits the CPU time and memory of servers under test. It needs root and cgroups, v1 or v2.
 package groups

@@ -23,7 +23,7 @@ const (
 	period = 100_000 // microseconds
 )
 
-// created counts the groups of this process, for their names.
+// created counts the cgroups of this process, for their names.
 var created atomic.Int64
 
 // Need skips the test on a machine that lacks something for this package.
@@ -34,7 +34,7 @@ func Need(t testing.TB) {
 	}
 }
 
-// Available reports whether this machine lets tests create control groups.
+// Available reports whether this machine lets tests create cgroups.
 func Available() bool { return missingRequirement() == "" }
 
 var missingRequirement = sync.OnceValue(func() string {
@@ -55,8 +55,8 @@ var missingRequirement = sync.OnceValue(func() string {
 	return ""
 })
 
-// parent returns the directory for groups of a controller. In version 1 each controller has its own tree, in version 2
-// they share one.
+// parent returns the directory in which to create cgroups for a controller. In cgroup v1 each controller has its own
+// tree; in v2 they share one.
 func parent(controller string) string {
 	if dir := filepath.Join(root, controller); exists(filepath.Join(dir, "cgroup.procs")) {
 		return dir
@@ -83,7 +83,7 @@ func exists(name string) bool {
 	return err == nil
 }
 
-// SlowDown limits a process to a percentage of one processor until stop is called.
+// SlowDown limits a process to a percentage of one CPU until stop is called.
 func SlowDown(t testing.TB, pid, percent int) (stop func()) {
 	t.Helper()
 	quota := strconv.Itoa(period * percent / 100)
@@ -93,25 +93,25 @@ func SlowDown(t testing.TB, pid, percent int) (stop func()) {
 	return limit(t, "cpu", quota, pid)
 }
 
-// Squeeze limits the memory of a process. If it needs more, the kernel kills it.
+// Squeeze limits the memory of a process. If it needs more, the OOM killer ends it.
 func Squeeze(t testing.TB, pid int, bytes int) (stop func()) {
 	t.Helper()
 	return limit(t, "memory", strconv.Itoa(bytes), pid)
 }
 
-// Container returns a command that runs its arguments with this much memory and no swap, from their start on. If they need more,
-// the kernel kills them. Call it before registering the cleanup that ends them.
+// Container returns a command that runs its arguments with this much memory and no swap, from the start. If the program
+// needs more, the OOM killer ends it. Call Container before registering the cleanup that ends the program.
 func Container(t testing.TB, bytes int) (command []string) {
 	t.Helper()
 	dir := create(t, "memory", strconv.Itoa(bytes))
 	t.Cleanup(func() { remove(dir) })
 	for _, file := range []string{"memory.swappiness", "memory.swap.max"} {
-		_ = os.WriteFile(filepath.Join(dir, file), []byte("0"), 0o644) // each version has one of them
+		_ = os.WriteFile(filepath.Join(dir, file), []byte("0"), 0o644) // cgroup v1 has the first file, and v2 the second
 	}
 	return []string{"sh", "-c", `echo $$ >"$0" && exec "$@"`, filepath.Join(dir, "cgroup.procs")}
 }
 
-// limit moves a process into a new group with this limit.
+// limit moves a process into a new cgroup with this limit.
 func limit(t testing.TB, controller, value string, pid int) (stop func()) {
 	t.Helper()
 	dir := create(t, controller, value)
@@ -129,7 +129,7 @@ func limit(t testing.TB, controller, value string, pid int) (stop func()) {
 	return stop
 }
 
-// create creates an empty group with this limit.
+// create creates an empty cgroup with this limit.
 func create(t testing.TB, controller, value string) (dir string) {
 	t.Helper()
 	sweep(controller)
@@ -144,7 +144,7 @@ func create(t testing.TB, controller, value string) (dir string) {
 	return dir
 }
 
-// remove removes a group. That fails for a moment after its last process has ended.
+// remove removes a cgroup. It retries, because removal fails for a moment after the cgroup's last process has ended.
 func remove(dir string) {
 	for range 100 {
 		if os.Remove(dir) == nil || !exists(dir) {
@@ -154,7 +154,7 @@ func remove(dir string) {
 	}
 }
 
-// sweep removes the groups of processes that no longer run.
+// sweep removes the cgroups of processes that no longer run.
 func sweep(controller string) {
 	left, _ := filepath.Glob(filepath.Join(parent(controller), prefix+"*"))
 	for _, dir := range left {

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// checkLocks checks the resources that locks protect. After a change with a newer fencing token there must be none with
-// an older token, neither in the order of zxids nor in real time.
+// checkLocks checks the writes to resources that locks protect. A write with a newer fencing token must never be
+// followed by a write with an older token, either in zxid order or in real time.
 func checkLocks(r *record) error {
 	for _, uses := range r.byPart(func(o *operation) bool { return o.kind == kindFencedWrite && o.ok() }) {
 		if err := checkTokens(uses); err != nil {

@@ -37,8 +37,9 @@ func checkOrderBy(all []*operation, zxidOf func(*operation) int64) error {
 	})
 }
 
-// afterNewest calls check for every operation in all, which must be in the order of invocation. It passes as newest the
-// operation in earlier with the highest value among those that had returned before that operation was invoked.
+// afterNewest calls check(newest, o) for each operation o in all, which must be in the order of invocation. newest is
+// chosen from the operations in earlier that had returned before o was invoked: it is the one with the highest value.
+// If there is none, check is not called.
 func afterNewest(all, earlier []*operation, value func(*operation) int64, check func(newest, o *operation) error) error {
 	returned := slices.SortedFunc(slices.Values(earlier), func(a, b *operation) int { return cmp.Compare(a.ret, b.ret) })
 	var newest *operation

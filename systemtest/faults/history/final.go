@@ -66,7 +66,8 @@ func (h *History) readPart(ctx context.Context, p *part, ask func(*operation) (*
 	return err
 }
 
-// readEphemerals reads every node below a part once, and then waits until the nodes of expiring sessions are deleted.
+// readEphemerals reads every node below a part (a partition of the history) once, and then waits until the nodes of
+// expiring sessions are deleted.
 func (h *History) readEphemerals(ctx context.Context, p *part, ask func(*operation) (*operation, error)) error {
 	pace := time.NewTicker(100 * time.Millisecond)
 	defer pace.Stop()

@@ -41,7 +41,7 @@ func (d *goZooKeeperClient) open(context.Context) bool {
 	return true
 }
 
-// close does nothing, because open has arranged for it.
+// close does nothing, because open has arranged for the connection to be closed when the load stops.
 func (d *goZooKeeperClient) close(context.Context) {}
 
 func (d *goZooKeeperClient) do(o *operation) {

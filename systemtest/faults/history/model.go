@@ -20,8 +20,9 @@ const explainTimeMax = time.Minute
 // ErrUnchecked says that the check took too long.
 var ErrUnchecked = errors.New("the history could not be checked in time")
 
-// compareOutcome compares the outcome of a write in the model, code, with the recorded one. It returns whether they fit, and the
-// next state. A write of unknown outcome always fits; as the last operation it has no effect.
+// compareOutcome compares the outcome of a write in the model, code, with the recorded one. It returns whether they
+// fit, and the next state. A write of unknown outcome always fits. If it never took effect, the checker can order it
+// last, where it changes nothing that was observed.
 func compareOutcome[S any](o *operation, before, after S, code wire.ErrorCode) (bool, any) {
 	switch o.outcome {
 	case outcomeRefused:

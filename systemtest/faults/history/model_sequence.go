@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// sequenceRules models sequence numbers: each is larger than that of every creation before. There may be gaps, so
+// sequenceRules models sequence numbers: each must be larger than all numbers created before it. There may be gaps, so
 // creations of unknown outcome are ignored. The state is the largest number so far.
 var sequenceRules = rules{
 	initial: int64(-1),

@@ -90,7 +90,7 @@ type operation struct {
 	version       int32            // expected
 	version2      int32
 	synced        bool // a read that must see every earlier write
-	linearizable  bool // synced by the extension instead of sync
+	linearizable  bool // synced by zabkeeper's linearizable read, instead of a sync request
 	watch         bool
 	token         int64 // of a lock: the zxid that created the holder's node
 

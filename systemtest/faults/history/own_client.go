@@ -66,7 +66,7 @@ func (d *ownClient) do(op *operation) {
 	if err != nil && !errors.As(err, &code) {
 		code = wire.ErrConnectionLoss
 	}
-	if code == wire.ErrSessionExpired { // the request may have been sent before
+	if code == wire.ErrSessionExpired { // the request may have been sent before the session expired
 		code = wire.ErrConnectionLoss
 	}
 	op.setOutcome(code)

@@ -74,8 +74,9 @@ func (p *parts) fresh(m model) *part {
 	return n
 }
 
-// pick returns one of the current parts of a model. Until the client calls release, it weighs as much as an unknown outcome, which it may
-// get. Otherwise, any number of clients could be waiting in one part when the network fails.
+// pick returns one of the current parts of a model. Until the client calls release, the part carries the extra weight
+// of one unknown outcome, in case the client's operation ends that way. Otherwise, any number of clients could be
+// waiting in one part when the network fails.
 func (p *parts) pick(m model, choice int) *part {
 	p.mu.Lock()
 	defer p.mu.Unlock()

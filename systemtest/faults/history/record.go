@@ -22,8 +22,9 @@ type record struct {
 	all      []*operation        // in the order of invocation
 	data     map[string][]change // of a path, in the order of zxids
 	children map[string][]change // changes of the children, by parent
-	// uncertain holds the paths with writes whose zxid is unknown, maybeDeleted those with such deletions, and
-	// uncertainChildren the parents of such creations and deletions.
+	// uncertain holds the paths that have writes with an unknown zxid. maybeDeleted holds the paths that have deletions
+	// with an unknown zxid. uncertainChildren holds the parents of nodes that were created or deleted with an unknown
+	// zxid.
 	uncertain, maybeDeleted, uncertainChildren map[string]bool
 	writers                                    map[string]*operation // by path and value
 }
@@ -52,7 +53,7 @@ func (r *record) indexWrite(op *operation) {
 	if op.kind == kindSequence {
 		at = op.createdPath
 	}
-	if op.kind == kindFencedWrite { // which does not change path2
+	if op.kind == kindFencedWrite { // it only checks path2
 		at2 = ""
 	}
 	r.writers[at+"\x00"+op.value] = op

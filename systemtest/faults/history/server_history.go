@@ -32,8 +32,8 @@ type step struct {
 
 // CheckAgainst compares the record with a server's log: the output of zabkeeper history -o json, after the server has
 // logged everything. Every acknowledged write must be there once, with the zxid of its reply, and a write of unknown
-// outcome at most once. There must be no other writes. The order must respect real time, now also for writes whose
-// replies had no zxid. Writes before the first line are ignored.
+// outcome at most once. There must be no other writes. The order must respect real time. Unlike in Check, that includes
+// writes whose replies had no zxid. Writes before the first line are ignored.
 func (h *History) CheckAgainst(lines []string) error {
 	a := &matcher{history: h, at: map[int64]*entry{}, count: map[string]int{}, requests: map[string]int{},
 		last: map[string]*entry{}}

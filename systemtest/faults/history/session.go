@@ -53,8 +53,8 @@ func newSession(l *Load, random *rand.Rand, note func(*operation)) *session {
 	return &session{load: l, random: random, note: note, timeout: l.options.Session, watches: newWatches()}
 }
 
-// connect tries a random server if there is no connection. After a failure it waits first. Without remember, the client
-// forgets its watches.
+// connect tries a random server if there is no connection. After a failure it waits first. If remember is false, the
+// client forgets its watches.
 func (s *session) connect(ctx context.Context, remember bool) error {
 	if s.nc != nil {
 		return nil
@@ -223,7 +223,7 @@ func (s *session) exchange(o *operation) error {
 		if err != nil {
 			return err
 		}
-		if h.Err != wire.OK { // so the read is not synced
+		if h.Err != wire.OK { // the sync has failed
 			o.synced = false
 		}
 	}

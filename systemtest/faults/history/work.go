@@ -88,7 +88,8 @@ func (w *worker) counter(p *part) {
 	}
 }
 
-// connectedDo is do for the second request of a step: the first one may have lost the connection.
+// connectedDo is like do, but reconnects first if necessary. It is for the second request of a step, because the first
+// one may have lost the connection.
 func (w *worker) connectedDo(o *operation) {
 	if w.driver.open(w.load.ctx) {
 		w.do(o)

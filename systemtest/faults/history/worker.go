@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// How many steps of a client there are, on average, between two of these events.
+// These constants are the average number of a client's steps between two events of each kind.
 const (
 	stepsPerMove  = 150  // the client moves to another server
 	stepsPerClose = 600  // it closes its session and starts another

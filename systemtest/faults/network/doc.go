@@ -26,7 +26,7 @@ const (
 // Clients stands for all clients in place of a server's number.
 const Clients = 0
 
-// Cut blocks everything that server From sends to server To, on connections to one of their ports or to both.
+// Cut blocks everything that server From sends to server To, on connections to the ports that Port selects.
 type Cut struct {
 	From, To int
 	Port     Port

@@ -10,7 +10,7 @@ import (
 // Link describes the path from one server to another. The zero value has no delay, loss or limit.
 type Link struct {
 	Delay       time.Duration
-	Jitter      time.Duration // the greatest further delay
+	Jitter      time.Duration // the maximum random delay added to Delay
 	LossPercent float64
 	Megabits    float64 // per second; 0 for no limit
 }
@@ -25,7 +25,7 @@ type wire struct {
 	lastArrival time.Time // when the last frame arrives
 }
 
-// carry returns when a frame arrives, or false if it is lost.
+// carry returns the time at which a frame that is sent now arrives, or false if the frame is lost.
 func (w *wire) carry(link Link, now time.Time, bytes int) (due time.Time, arrives bool) {
 	if w.random.Float64()*100 < link.LossPercent {
 		return due, false
@@ -55,5 +55,5 @@ func (s *Namespaces) Shape(link func(from, to int) Link) {
 	}
 }
 
-// Everywhere is for Shape, if all links are the same.
+// Everywhere returns an argument for Shape that gives all links the same properties.
 func Everywhere(l Link) func(from, to int) Link { return func(int, int) Link { return l } }

@@ -36,7 +36,7 @@ type Namespaces struct {
 	fail    func(error) // ends the test, or sets err
 	err     error
 	servers int    // the number of servers
-	name    string // of the bridge; the namespaces add the server's number
+	name    string // the bridge's name; each namespace appends its server's number
 	subnet  string // the first three numbers of its addresses
 	cuts    []Cut
 	loss    int // in percent

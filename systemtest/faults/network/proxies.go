@@ -173,7 +173,7 @@ func (p *Proxies) await(direction Cut) bool {
 	return !p.ended
 }
 
-// close requires the lock of the proxies. It may be called twice.
+// close closes both connections. The caller holds Proxies.mu. It may be called twice.
 func (proxied *link) close() {
 	_ = proxied.near.Close()
 	if proxied.far != nil {

@@ -94,7 +94,8 @@ func (r *Relay) track(c net.Conn) bool {
 	return !r.blackholed
 }
 
-// hangUp closes connections, unless their other ends must not notice.
+// hangUp closes the connections, unless the relay is blackholed, in which case their other ends must not notice
+// anything.
 func (r *Relay) hangUp(conns ...net.Conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -7,19 +7,21 @@ type Kind string
 
 // The kinds.
 const (
-	Script Kind = "script" // of systemtest/upgrades/testdata/scripts.txt
-	Test   Kind = "test"   // a release's own
-	Page   Kind = "page"   // of a release's manual
+	Script Kind = "script" // a script in systemtest/upgrades/testdata/scripts.txt
+	Test   Kind = "test"   // one of the release's own tests
+	Page   Kind = "page"   // a page of the release's manual
 	Other  Kind = "other"  // no comparison finds it
 )
 
-// Difference is something that a release did, and that today's code does otherwise on purpose.
+// Difference is an intended change in behaviour between a release and today's code.
 type Difference struct {
 	Releases []string
 	Kind     Kind
 	Name     string // a regular expression for the names of scripts; the name of a test or a page
-	Text     string // a regular expression: for a script, of what may differ; for a page, of the commands that are left out
-	Why      string
+	// Text is a regular expression. For a script, it matches the output that may differ. For a page, it matches the
+	// commands to skip.
+	Text string
+	Why  string
 }
 
 // Accepted returns the differences of a kind between a release and today's code.
@@ -38,8 +40,8 @@ var (
 	both = []string{"0.3.0", "0.4.0"}
 )
 
-// differences has every accepted difference. An entry corrects a wrong result, shuts out an unauthorized client, or cannot be seen by a program.
-// Anything else is a break: fix the code instead.
+// differences has every accepted difference. A change may be listed only if it corrects a wrong result, shuts out an
+// unauthorized client, or is invisible to programs. Anything else breaks compatibility: fix the code instead.
 var differences = []Difference{
 	{v3, Script, "^(lock|elect)", `,world:anyone:rw?\b`,
 		"Recipes mark the paths that they create by a further entry in the ACL, which adds no permission."},

@@ -1,5 +1,6 @@
-// Package timeouts gives the servers of tests long timeouts, so that a starved machine causes no election. A killed leader is replaced as
-// soon as with the defaults, because its connections close. But a leader that has lost its quorum stays for seconds.
+// Package timeouts gives the servers of tests long timeouts, so that a starved machine causes no election. A killed
+// leader is replaced just as quickly as with the defaults, because its connections close. But a leader that has lost
+// its quorum keeps leading for several seconds.
 //
 // Contract: the harness passes the settings of each ensemble through this package. Settings that contain Real, or that have timeouts of
 // their own, stay as they are.
@@ -10,8 +11,8 @@ import (
 	"strings"
 )
 
-// Real is a line for the settings, in TOML or in a zoo.cfg, that keeps the product's default timeouts. It is for tests that pause or
-// isolate servers, and for those that ask whether load costs the leader.
+// Real is a line for the settings, in TOML or in a zoo.cfg, that keeps the product's default timeouts. It is for tests
+// that pause or isolate servers, and for tests that check whether load makes the leader lose its leadership.
 const Real = "# This test needs the default timeouts.\n"
 
 // long has keys of [timing] that every release knows. The values are below the default of sync_limit.

@@ -52,7 +52,8 @@ func (w *Watcher) dial(ctx context.Context, network, _ string) (_ net.Conn, err 
 	return w.conn, err
 }
 
-// Leave breaks the connection until Return. It reads first, so that the client knows how far it has got.
+// Leave breaks the connection until Return is called. It syncs first, so that the client knows the latest zxid, from
+// which events are replayed.
 func (w *Watcher) Leave() {
 	w.t.Helper()
 	writes.Sync(w.t, w.Client)

@@ -10,8 +10,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// Sync waits until a session's server has every acknowledged write. A check calls it before it reads what another session has written,
-// because its own server may lag. A session that was opened after those writes does not need it.
+// Sync waits until a session's server has every acknowledged write. A test calls it before it reads what another
+// session has written, because the reader's server may lag. A session that was opened after those writes does not need
+// it.
 func Sync(t testing.TB, session *client.Client) {
 	t.Helper()
 	var err error

@@ -54,7 +54,8 @@ func Start(t testing.TB, session creator, prefix string, pause time.Duration) *W
 func (w *Writer) write(ctx context.Context, session creator, pause time.Duration) {
 	acknowledgedAt := time.Now()
 	for attempt := 0; ctx.Err() == nil; attempt++ {
-		// Without the attempt in its name, a later znode could take the place of a lost one.
+		// Put the attempt's number into the name. Otherwise a later znode could get the same name as a lost one, and
+		// hide the loss.
 		name := fmt.Sprintf("%s%d-", w.prefix, attempt)
 		created, err := session.Create(ctx, name, []byte("x"), client.CreateOptions{Mode: client.ModePersistentSequential})
 		w.mu.Lock()

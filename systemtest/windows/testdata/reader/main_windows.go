@@ -1,5 +1,5 @@
-// Command reader holds files open until it is killed, as a program for backups may. Others can then
-// neither write, rename nor remove them, unless they already write to them.
+// Command reader holds files open until it is killed, as backup software may. Other processes then cannot write, rename
+// or remove those files. A file that is already open for writing stays writable.
 //
 //	reader PATTERN...
 package main
@@ -24,7 +24,7 @@ func main() {
 				continue
 			}
 			err := hold(name, syscall.FILE_SHARE_READ|syscall.FILE_SHARE_WRITE)
-			if err != nil && !os.IsNotExist(err) { // the server may just have retired it
+			if err != nil && !os.IsNotExist(err) { // the server may just have removed it
 				log.Fatalf("%s: %v", name, err)
 			}
 		}

@@ -57,7 +57,7 @@ func appendErased(dst []byte, op wire.OpCode, record []byte) []byte {
 	dst = append(dst, beforeACL...)
 	dst = wire.AppendInt(dst, int32(list.Len()))
 	for e := range list.All {
-		if string(e.Scheme) == schemeAuth {
+		if string(e.Scheme) == schemeAuth && len(e.ID) > 0 { // null stays null, so that a sidecar still recognizes the write's receipt
 			e.ID = []byte{}
 		}
 		dst = e.Append(dst)

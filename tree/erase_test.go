@@ -57,3 +57,11 @@ func TestErasingKeepsANullACL(t *testing.T) {
 	multi := wire.AppendMultiEnd(create.Append(wire.AppendMultiOp(nil, wire.OpCreate)))
 	require.Equal(t, multi, EraseAuthIDs(wire.OpMulti, multi))
 }
+
+// kazoo sends an empty ID as null. A sidecar recognizes the receipt of a write by the bytes that its client has sent.
+func TestErasingKeepsANullID(t *testing.T) {
+	entry := wire.ACLEntry{Perms: wire.PermAll, Scheme: []byte(schemeAuth)}
+	list := entry.Append(wire.AppendInt(nil, 1))
+	setACL := slices.Concat(wire.AppendString(nil, "/a"), list, wire.AppendInt(nil, -1))
+	require.Equal(t, setACL, EraseAuthIDs(wire.OpSetACL, setACL))
+}

@@ -155,7 +155,7 @@ func (c *Conn) onSessionResult(res *tree.Result) {
 		if res.Failed() {
 			c.closeWhenSent() // the write that needed the upgrade fails, too
 		}
-	case res.Failed():
+	case res.Failed(), c.carried != nil && !c.carried.MayAccept(res.Session.ID):
 		c.answerConnect(&tree.Session{})
 	case c.lease.NearlyExpired(c.s.host.Now()): // the transaction took so long that the session may be about to expire
 		c.abortUnconfirmed()

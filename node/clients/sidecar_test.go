@@ -70,7 +70,9 @@ func TestSessionIsNotTakenFromAThirdConnection(t *testing.T) {
 	require.False(t, third.writeClosed)
 }
 
-func TestThirdConnectionThatAttachesFirstPreventsTheCatchUp(t *testing.T) {
+// A balancer continues from the place of the latest answer. If it got one here, and then lost this connection before the catch-up,
+// the next server would not see that a third connection has had the session.
+func TestThirdConnectionThatAttachesFirstPreventsTheMove(t *testing.T) {
 	srv := newServerWithResults(t)
 	_, session, from := srv.carry(wire.ConnectResponse{}, resume.Place{})
 	third, next := srv.dial(), srv.dial()
@@ -79,10 +81,13 @@ func TestThirdConnectionThatAttachesFirstPreventsTheCatchUp(t *testing.T) {
 	for third.step() || next.step() { // both attaches are submitted before either is applied
 	}
 	srv.settle()
-	next.readPlace()
 
-	require.Equal(t, []string{"-22:0"}, next.catchUp(from))
+	answer, place := next.readPlace()
+	require.Zero(t, answer.SessionID)
+	require.Zero(t, place)
 	require.True(t, next.writeClosed)
+	_, answer, _ = srv.carry(session, from)
+	require.Zero(t, answer.SessionID, "a second attempt")
 }
 
 func TestPlaceBeforeTheSessionIsRefused(t *testing.T) {

@@ -6,7 +6,8 @@
 //
 //   - The balancer appends a Place to each connect request; an empty one for a client that has just connected. A server that takes
 //     part appends its Terms to its answer. Other servers ignore the appended bytes.
-//   - A server that cannot continue from a Place answers as if the session had expired, and leaves the session where it is.
+//   - A server that cannot continue from a Place answers as if the session had expired. It leaves the session where it is, unless
+//     it finds that out only with its own attach.
 //   - Otherwise the balancer repeats the client's logins, and sends one setWatches2 with the watches that the client had at the Place.
 //     Before its reply, the server sends the events and the receipts that the client lacks, in their order.
 //   - A write without a receipt was not carried out, and never will be, because the session has moved.

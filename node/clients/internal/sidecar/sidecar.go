@@ -77,6 +77,23 @@ func (c *Conn) MayAttach(wanted tree.Session) bool {
 	return complete
 }
 
+// MayAccept repeats the check of MayAttach once this connection has the session, because another one may have got it in between.
+// That cannot wait for CatchUp: a balancer that loses this server before then continues from the place that Accept has given it, and
+// the next server would not see the other connection.
+func (c *Conn) MayAccept(session uint64) bool {
+	if !c.Behind() {
+		return true
+	}
+	_, complete := c.receiptsAfterAttach(session)
+	return complete
+}
+
+// receiptsAfterAttach is receipts for a connection that has got the session.
+func (c *Conn) receiptsAfterAttach(session uint64) (receipts []resulthistory.Receipt, complete bool) {
+	_, before := c.parts.State.Current().Results.Attached(session)
+	return c.receipts(session, before)
+}
+
 // receipts returns the receipts that the client lacks, if the connection can be continued. previous is the transaction that gave the
 // session to the last connection before this one.
 func (c *Conn) receipts(session uint64, previous zxid.Zxid) (receipts []resulthistory.Receipt, complete bool) {
@@ -106,10 +123,7 @@ func (c *Conn) CatchUp(body []byte) (complete bool) {
 	if !r.OK() || !req.Whole() || req.RelativeZxid != c.from.Position {
 		return false
 	}
-	// Another connection may have got the session after MayAttach, but before this one.
-	session := c.parts.Who.Session()
-	_, before := c.parts.State.Current().Results.Attached(session)
-	receipts, complete := c.receipts(session, before)
+	receipts, complete := c.receiptsAfterAttach(c.parts.Who.Session())
 	if !complete {
 		return false
 	}

@@ -5,16 +5,19 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Forbidden is the step of a write that the access rules refuse, or would refuse if they were not on trial.
+// Forbidden identifies the step of a write that the access rules refuse, or that a dry-run rule (trial = true) would
+// refuse.
 type Forbidden struct {
 	Index int32 // in a multi
-	// MayExist is set if the write creates just this znode, and the client may know whether it exists. Libraries create each
-	// parent of their subtree, and tolerate no error but NodeExists.
+	// MayExist is set if the write creates just this znode, and the client is allowed to know whether it exists. If it
+	// exists, the client must get NodeExists, because libraries create each parent of their subtree and tolerate no
+	// other error.
 	MayExist bool
 }
 
-// CheckAccess returns the first step of a client's well-formed write that the guard refuses, or nil. The guard's refusal says
-// whether that is only a trial; Index is not set then. The guard must have no earlier refusal. Apply never asks a guard.
+// CheckAccess checks a client's well-formed write against the access rules, and returns the first step that the guard
+// refuses, or nil. The guard's recorded refusal says whether it came only from a dry-run rule; Index is not set in that
+// case. The guard must not hold an earlier refusal. Apply itself never consults a guard.
 func CheckAccess(guard *access.Guard, code wire.OpCode, body []byte) *Forbidden {
 	var step Step // Transaction.Steps would move it to the heap
 	var forbidden Forbidden
@@ -55,8 +58,9 @@ const (
 
 func (s stepSet) has(index int) bool { return s>>uint(index)&1 != 0 }
 
-// Restrict completes CheckAccess for a transaction with Format3. ClickHouse sends a createIfNotExists for each ancestor of its subtree,
-// and only Apply knows which of them exist. So the transaction names the steps that must fail if they would create their znode.
+// Restrict completes CheckAccess for a transaction with Format3. ClickHouse sends a createIfNotExists for each ancestor
+// of its subtree, and only Apply knows which of them exist. So Restrict marks, in the transaction, the steps that the
+// client may not create: they fail unless their znode already exists.
 func (txn *Transaction) Restrict(guard *access.Guard) {
 	for index, s := range txn.restrictable {
 		if guard.Forbids(s.Path, access.Create) {
@@ -65,7 +69,8 @@ func (txn *Transaction) Restrict(guard *access.Guard) {
 	}
 }
 
-// LateRefusal returns the refusal that Restrict has led to, or that a rule on trial would have led to.
+// LateRefusal returns, after Apply, the refusal for a step that failed because of Restrict, or for a step that a
+// dry-run rule would have made fail.
 func (txn *Transaction) LateRefusal(guard *access.Guard, res *Result) (_ access.Refusal, found bool) {
 	for index, s := range txn.restrictable {
 		result := &res.OpResult
@@ -84,7 +89,7 @@ func (txn *Transaction) LateRefusal(guard *access.Guard, res *Result) (_ access.
 	return access.Refusal{}, false
 }
 
-// restrictable yields the steps that are left to Restrict, with their indexes.
+// restrictable yields the createIfNotExists steps that Restrict checks, with their indexes.
 func (txn *Transaction) restrictable(yield func(int, Step) bool) {
 	index := 0
 	for s := range txn.Steps {

@@ -1,4 +1,4 @@
-// Package clock defines the unit in which packages without a clock are told the time.
+// Package clock defines the unit of time for packages that never read a clock, and get the time from their caller.
 package clock
 
 // Millis is a reading of a monotonic clock in milliseconds, or the time between two readings.

@@ -79,7 +79,7 @@ func TestOnlySocketLooksBelowAConnection(t *testing.T) {
 		"client/tls.go",
 		"internal/network/localauth/localauth_linux.go",
 		// These only make a handshake in memory, or ask this machine's server one question.
-		"internal/security/certificates/rehearsal.go",
+		"internal/security/certificates/dry_run.go",
 		"cli/serve/zookeeper_status.go",
 		"server/check.go",
 	)

@@ -2,9 +2,9 @@ package parallel
 
 import "slices"
 
-// Levels walks trees level by level, so that a slow link costs one round trip for limit nodes,
-// whatever the shape of the trees. It calls read for that many paths at a time, and then visit for
-// each of them, in order and in the caller's goroutine. visit returns the paths of the children.
+// Levels walks trees breadth first. It calls read concurrently for up to limit paths, so that a slow link costs one
+// round trip per limit nodes, whatever the shape of the trees. It then calls visit for each of those paths, in order
+// and in the caller's goroutine. visit returns the paths of the children.
 func Levels[T any](
 	roots []string,
 	limit int,

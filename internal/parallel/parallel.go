@@ -21,8 +21,9 @@ func For(n, limit int, do func(i int)) {
 	workers.Wait()
 }
 
-// UntilError is like For, but skips the iterations after a failed one that have not started yet. It returns the error of the
-// lowest iteration that has failed, so the result does not depend on which call ends first.
+// UntilError is like For, but once an iteration has failed, it skips the later iterations that have not started yet. It
+// returns the error of the failed iteration with the lowest index, so the result does not depend on which call ends
+// first.
 func UntilError(n, limit int, do func(i int) error) error {
 	var mu sync.Mutex
 	var first error

@@ -2,8 +2,8 @@ package parallel
 
 import "sync"
 
-// Pool is For with goroutines that outlast a loop. A new goroutine must grow its stack, which costs
-// more than a request to a server. Create it with NewPool, use it from one goroutine, and close it.
+// Pool is like For, but reuses its goroutines from one loop to the next. A new goroutine must grow its stack, which
+// costs more than a request to a server. Create a Pool with NewPool, use it from one goroutine, and close it.
 type Pool struct {
 	limit, workers int
 	iterations     chan int

@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// Servers listen below the ports that Linux gives to outgoing connections. While a server is down,
-// one of those could take its port.
+// These ports are below the range that Linux assigns to outgoing connections. Otherwise such a connection could take a
+// server's port while the server is down.
 const (
 	portMin  = 12_000
 	portHigh = 22_000

@@ -1,5 +1,5 @@
 package process
 
-// CanReexec says that starting this program again with the same arguments repeats its command, and nothing else. Only zabkeeper's
-// main sets it: another program that calls cli.Execute may have done anything before.
+// CanReexec is true if running this program again with the same arguments repeats its command and does nothing else.
+// Only zabkeeper's main sets it, because another program that calls cli.Execute may have done other work first.
 var CanReexec bool

@@ -8,13 +8,14 @@ import (
 // clockDifferenceMax is how far the clocks of servers may differ. The alert ZabkeeperClockDiffers has the same limit.
 const clockDifferenceMax = 30 * time.Second
 
-// Clock is a server's wall clock, compared with that of the program that has asked it.
+// Clock compares a server's wall clock with the clock of the program that queried the server.
 type Clock struct {
 	Ahead       time.Duration // negative if it is behind
 	Uncertainty time.Duration
 }
 
-// CompareClock returns the clock of a server that has told its time between asked and answered; nil if it has told none.
+// CompareClock compares the time that a server reported with the local clock. The request was sent at asked, and its
+// reply arrived at answered. The result is nil if the server reported no time.
 func CompareClock(self *Self, asked, answered time.Time) *Clock {
 	if self.TimeMs == 0 {
 		return nil
@@ -40,7 +41,7 @@ func clockFindings(servers []Server) (findings []Finding) {
 		if difference < 0 {
 			direction = "behind"
 		}
-		// Rounded, so that the text stays the same from one question to the next.
+		// The difference is rounded, so that the text stays the same from one query to the next.
 		f := Find(ClockDiffers, fmt.Sprintf("its clock is about %s %s that of server %d", difference.Abs().Round(10*time.Second), direction, reference.Number))
 		f.Server = s.Number
 		f.Address = s.Address
@@ -49,8 +50,8 @@ func clockFindings(servers []Server) (findings []Finding) {
 	return findings
 }
 
-// serverWithCommonTime returns a server whose clock agrees with the most others, or nil if none has told its time. The asker's own
-// clock may be wrong too, so it only breaks a tie.
+// serverWithCommonTime returns the server whose clock agrees with the most others, or nil if no server reported its
+// time. The local clock may be wrong too, so it only breaks a tie.
 func serverWithCommonTime(servers []Server) (reference *Server) {
 	most := 0
 	for i := range servers {

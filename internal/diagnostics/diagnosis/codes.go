@@ -53,7 +53,8 @@ const (
 	SessionsExpired    Code = "sessions_expired"
 )
 
-// TooFewStay says why the members can never follow a node table. Servers and the preview of a change both report it.
+// TooFewStay explains why a node table that removes too many voters can never take effect. Both the servers and the
+// preview of a change report it.
 const TooFewStay = "a table cannot remove half of the votes or more: use 'zabkeeper node remove', or restore a backup if those servers are lost"
 
 // Severity says how soon an operator must act.

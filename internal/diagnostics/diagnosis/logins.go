@@ -6,7 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
 )
 
-// loginFindings names the servers that treat Kerberos principals in another way than most, or do not know their cluster's way.
+// loginFindings names the servers that treat Kerberos principals differently from most others, and the servers that
+// have not yet learned how their cluster treats them.
 func loginFindings(servers []Server) (findings []Finding) {
 	reference := serverWithCommonLogins(servers)
 	for i := range servers {
@@ -53,8 +54,9 @@ func (s *Server) realms() *realms.Mode {
 	return s.Self.Realms
 }
 
-// NoteOnNames returns what an operator must know who brings the ACLs of another cluster to this server; "" for nothing. Neither
-// a backup nor an import says how that cluster has treated Kerberos principals.
+// NoteOnNames returns a warning for an operator who brings another cluster's ACLs to this server, or "" if none is
+// needed. Neither a backup nor an import records how the other cluster named Kerberos principals, so the same ACLs may
+// grant different rights here.
 func (s *Self) NoteOnNames() string {
 	switch {
 	case !s.RealmsDecideNames || s.Realms == nil:

@@ -2,16 +2,17 @@ package diagnosis
 
 import "strings"
 
-// Reload says how a server's running settings differ from the files that it has read last. Anyone may read it, so it has only the
-// keys of settings, and no value or other text of a file.
+// Reload says how a server's running settings differ from the files that it read last. Any client may read it, so it
+// contains only the keys of settings, and never a value or other text from a file.
 type Reload struct {
 	// Mistake is set if the last reload found a mistake in a file, or could not read one. That would also prevent a start.
 	Mistake bool `json:"mistake,omitempty"`
-	// Stale are the keys with a user, password or rule that stays in force, although the files have changed it.
+	// Stale lists the settings whose old users, passwords or rules are still in force, although the files have changed.
 	Stale []string `json:"stale,omitempty"`
 	// RestartPending are the keys whose new values need a restart.
 	RestartPending []string `json:"restart_pending,omitempty"`
-	// SettingAmongUsers is set if a setting stands below a header of users. Its name is a secret, because it may be a login.
+	// SettingAmongUsers is set if a setting was written in a section that lists users. The setting's name is not
+	// reported, because it may really be a user's name.
 	SettingAmongUsers bool `json:"setting_among_users,omitempty"`
 }
 

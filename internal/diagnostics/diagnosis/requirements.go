@@ -11,7 +11,8 @@ import (
 // requirementFindings names the servers that admit clients which another server refuses for lack of
 // a login or of TLS. Even if they are the majority, they are the ones that leave the tree open.
 func requirementFindings(servers []Server) (findings []Finding) {
-	// ZooKeepers, their stand-ins and the earliest releases do not report what they require.
+	// ZooKeeper servers, the zabkeeper servers that stand in for them during a migration, and the earliest releases do
+	// not report what they require.
 	known := slices.DeleteFunc(slices.Clone(servers), func(s Server) bool {
 		return s.Self == nil || s.Self.Figures == nil || s.Foreign
 	})

@@ -9,14 +9,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Observation is a problem with its evidence. It has no advice, so what a server sends cannot put a link on an operator's page.
+// Observation is a problem that a server reports about itself, with the evidence. The advice comes from the local
+// Catalogue instead, so that a server cannot put a link on an operator's web page.
 type Observation struct {
 	Code     Code   `json:"code"`
 	Evidence string `json:"evidence"`
 }
 
-// Self is a server's answer to the four-letter commands self and roll. Clients need no login for them, so it must name no
-// client, and no znode that the caller could not list.
+// Self is a server's reply to the four-letter commands self and roll. These commands need no login, so the reply must
+// not name any client, or any znode that the caller could not list.
 type Self struct {
 	wire.ServerStatus
 	Observations []Observation `json:"observations,omitempty"`
@@ -24,7 +25,8 @@ type Self struct {
 	Figures *Figures `json:"figures,omitempty"`
 	// Limits are zero before 0.9.0.
 	Limits Limits `json:"limits,omitzero"`
-	// Untested is set in an answer to roll if no new write has tested the voters' disks.
+	// Untested is set in a reply to roll if no write occurred during the check, so that the voters' disks were not
+	// tested.
 	Untested bool `json:"untested,omitempty"`
 	// TimeMs is the server's wall clock, in milliseconds since 1970; 0 before 0.7.0.
 	TimeMs int64 `json:"time_ms,omitempty"`
@@ -32,9 +34,10 @@ type Self struct {
 	Realms *realms.Mode `json:"realms,omitempty"`
 	// RealmsDecideNames is realms.Choice.DecidesNames; false before 0.10.0.
 	RealmsDecideNames bool `json:"realms_decide_names,omitempty"`
-	// NextFormat is nil unless the server leads, and knows a later data format than the cluster's.
+	// NextFormat is nil unless the server is the leader and supports a later data format than the cluster uses.
 	NextFormat *NextFormat `json:"next_format,omitempty"`
-	// Srvr is the same server's answer to srvr; "" before 0.10.0. Through a load balancer, a second connection may reach another server.
+	// Srvr is the same server's reply to srvr; "" before 0.10.0. It is included because, behind a load balancer, a
+	// second connection may reach another server.
 	Srvr string `json:"srvr,omitempty"`
 	// Reload is nil before 0.14.0.
 	Reload *Reload `json:"reload,omitempty"`
@@ -66,22 +69,22 @@ type Memory struct {
 	Max   int64  `json:"max"` // 0 for no limit
 }
 
-// The roles of servers that report none.
+// The roles shown for servers that do not report a role themselves.
 const (
 	NotServing role.Role = "not serving"
 	Down       role.Role = "down"    // it does not answer
 	Unknown    role.Role = "unknown" // it cannot be asked from here, and may be healthy
 )
 
-// Server holds what one server has answered, or why it has not. It may be a ZooKeeper.
+// Server holds a server's replies, or the reason why it did not reply. The server may be a ZooKeeper.
 type Server struct {
 	Number  uint32 // 0 if unknown
-	IsZero  bool   // the caller's node table calls it 0
+	IsZero  bool   // the caller's node table gives it the number 0
 	Address string
 	Role    role.Role
 	Member  *wire.EnsembleServer // nil if no server has listed it
 
-	// From the answer to srvr:
+	// From the reply to srvr:
 	Version     string
 	Zxid        string // "" if it has none
 	Connections int
@@ -96,11 +99,12 @@ type Server struct {
 
 	NoConnection bool   // it has not answered because connecting has failed
 	Advertised   bool   // its address comes from its cluster, and not from the user
-	Foreign      bool   // another server has answered at that address, and the answers are that one's
-	Unreached    string // why that address is of no use here, although the server may be healthy
+	Foreign      bool   // a different server replied at this address; the replies are from that server
+	Unreached    string // why the address is unusable from here, although the server may be healthy
 
-	Clock  *Clock   // nil if it has not told its time
-	Guests []Server // of a leader: the servers that follow it without being members, if they were asked
+	Clock *Clock // nil if it did not report its time
+	// Guests are the servers that follow this leader without being members. It is only set if they were queried.
+	Guests []Server
 }
 
 // Answered reports whether the server could be asked.
@@ -178,7 +182,8 @@ func (s *Server) Follower(number uint32) *wire.FollowerStatus {
 	return nil
 }
 
-// Margin returns a leader's report on which servers can stop without losing the quorum, or nil. s may be nil.
+// Margin returns a leader's report on fault tolerance: which servers can stop without losing the quorum. It returns nil
+// if there is no report. s may be nil.
 func (s *Server) Margin() *wire.Margin {
 	if s == nil || s.Self == nil {
 		return nil

@@ -75,7 +75,8 @@ func Diagnose(servers []Server) Verdict {
 	return Verdict{OK, "The cluster is healthy.", findings}
 }
 
-// withGuests returns the servers, followed by the leader's guests that are not among them. leader may be nil.
+// withGuests returns the servers, followed by those of the leader's guests that are not already listed. A guest follows
+// the leader and serves clients, but is not a member. leader may be nil.
 func withGuests(servers []Server, leader *Server) []Server {
 	if leader == nil {
 		return servers
@@ -112,8 +113,8 @@ func clusterFindings(servers []Server, leader *Server) []Finding {
 	return []Finding{Find(NoSpare, margin.Summary)}
 }
 
-// splitClusterFindings names the cluster of each server if not all serve the same one. Each of them may be healthy by itself, such as a
-// member that was started without its node table.
+// splitClusterFindings names the cluster of each server if the servers do not all belong to the same cluster. Each
+// server may look healthy by itself, such as a member that was started without its node table.
 func splitClusterFindings(servers []Server) (findings []Finding) {
 	clusters := map[string]bool{}
 	for i := range servers {
@@ -134,7 +135,8 @@ func splitClusterFindings(servers []Server) (findings []Finding) {
 	return findings
 }
 
-// noLeaderFindings handles a cluster whose leader has not answered. That does not show that there is none.
+// noLeaderFindings handles a cluster in which no leader has replied. A leader may exist all the same, so it reports
+// NoLeader only if some servers replied and none of them follows a leader.
 func noLeaderFindings(servers []Server) []Finding {
 	answered := 0
 	for i := range servers {
@@ -163,7 +165,8 @@ func serverFindings(s, leader *Server) (findings []Finding) {
 	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == TableOutdated }) { // waiting would not help
 		findings = slices.DeleteFunc(findings, func(f Finding) bool { return f.Code == NoService })
 	}
-	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == TreeIncomplete }) { // it has the same evidence
+	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == TreeIncomplete }) {
+		// Both have the same evidence.
 		findings = slices.DeleteFunc(findings, func(f Finding) bool { return f.Code == Waiting })
 	}
 	if slices.ContainsFunc(findings, explainsDoubt) {

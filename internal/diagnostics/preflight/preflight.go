@@ -1,4 +1,5 @@
-// Package preflight says what the clients of a tree could no longer do if other servers took it over, by an import or a replacement.
+// Package preflight checks a tree before an import or a replacement moves it to other servers, and warns of anything
+// that its clients could no longer do there.
 //
 // Contract. It only warns, and does no I/O.
 package preflight
@@ -15,9 +16,9 @@ import (
 // Demands are what a tree needs of its servers.
 type Demands struct {
 	TreeBytes  int64             // its estimated memory
-	Schemes    map[string]string // for each scheme, a znode whose ACL has or had it
-	LongLists  map[string]int    // the bytes of the lists of children above the default limit, by parent
-	LongWrites map[string]int    // the bytes of the requests that set large znodes, by path
+	Schemes    map[string]string // for each ACL scheme, one znode whose ACL uses or used it
+	LongLists  map[string]int    // by parent, the bytes of each child list above the default limit
+	LongWrites map[string]int    // by path, the bytes of the request that would set a large znode
 }
 
 // NoteSchemes adds the schemes of a znode's ACL to a map like Demands.Schemes.
@@ -35,7 +36,7 @@ type Warning struct{ Path, What, Fix string }
 
 var knownSchemes = []string{"world", "digest", "ip", "sasl", "x509"}
 
-// Warnings compares the demands with a server's limits, of which those that are 0 are unknown.
+// Warnings compares the demands with a server's limits. A limit of 0 means that it is unknown.
 func (d Demands) Warnings(treeBytesMax int64, limits diagnosis.Limits) []Warning {
 	return slices.Concat(
 		d.checkMemory(treeBytesMax),
@@ -45,7 +46,8 @@ func (d Demands) Warnings(treeBytesMax int64, limits diagnosis.Limits) []Warning
 	)
 }
 
-// checkMemory warns a tenth below the limit, because the size is an estimate, and applications need room.
+// checkMemory warns once the tree reaches 90% of the limit, because the size is only an estimate, and applications need
+// space to grow.
 func (d Demands) checkMemory(limit int64) []Warning {
 	if limit == 0 || d.TreeBytes < limit-limit/10 {
 		return nil

@@ -1,6 +1,6 @@
-// Package remedy writes the shell commands that a server's messages offer for its files.
+// Package remedy builds the shell commands that a server's messages suggest for repairing its files.
 //
-// Contract. It only builds text. On Linux, a command does nothing while its server runs.
+// Contract. It only builds text. On Linux, a suggested command refuses to run while the server is running.
 package remedy
 
 import (
@@ -29,7 +29,8 @@ func Command(data, format string, paths ...string) string {
 	return fmt.Sprintf("(flock -n 9 || ! echo stop the server first && %s) 9>>%s", command, Quote(filepath.Join(data, "lock")))
 }
 
-// Quote makes a path one word. It uses double quotes, because messages put the whole command in single ones.
+// Quote quotes a path as one shell word. It uses double quotes, because messages put the whole command in single
+// quotes.
 func Quote(path string) string {
 	if plainPath.MatchString(path) {
 		return path

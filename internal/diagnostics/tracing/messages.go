@@ -3,8 +3,10 @@
 //
 // Contract.
 //
-//   - A Recorder works only for a while after each Read. Otherwise it costs its server two atomic loads for a batch of messages.
-//   - A server never waits for a watcher. It keeps a bounded number of bytes, and tells a watcher how many messages it has missed.
+//   - A Recorder is active only for a while after each Read. While inactive, it costs the server two atomic loads per
+//     batch of messages.
+//   - A server never waits for a watcher, which is a running 'zabkeeper trace'. The server keeps a bounded number of
+//     bytes, and tells the watcher how many messages it has missed.
 //   - Only the watcher knows how far it has read. So it can repeat a request, or send it through another server.
 //   - A Message has operations and paths, but no values, ACLs or logins. Paths are as clients wrote them.
 package tracing
@@ -24,7 +26,7 @@ type Message struct {
 	Operations   []Operation `json:"operations,omitempty"`   // the first ones of those
 	Cut          bool        `json:"cut,omitempty"`          // it carries more operations than these
 
-	// Periodic says that idle servers send it, too.
+	// Periodic marks a message that idle servers send too, such as a heartbeat.
 	Periodic bool `json:"-"`
 }
 
@@ -36,7 +38,7 @@ type Operation struct {
 	Zxid  uint64 `json:"zxid,omitempty"` // 0 on its way to the leader
 }
 
-// These limits let any message fit into one answer between servers, even if JSON escapes every byte of its paths.
+// These limits let any message fit into one reply between servers, even if JSON escapes every byte of its paths.
 const (
 	operationsMax = 8
 	pathBytesMax  = 200
@@ -78,7 +80,7 @@ func (m *Message) size() int {
 type Request struct {
 	// Periodic asks for heartbeats and the like, too. It must be the same in all requests of a watcher.
 	Periodic bool `json:"periodic,omitempty"`
-	// Cursors are those of the last batches, by server. A server without one begins at its next message.
+	// Cursors has the cursor from each server's last Batch. A server without a cursor begins at its next message.
 	Cursors map[uint32]Cursor `json:"cursors,omitempty"`
 }
 
@@ -89,7 +91,7 @@ type Cursor struct {
 	Sent      uint64 `json:"s"` // how many messages the server had sent before that one, recorded or not
 }
 
-// Batch is one server's answer to a Request.
+// Batch is one server's reply to a Request.
 type Batch struct {
 	Server   uint32    `json:"server"`
 	Messages []Message `json:"messages,omitempty"` // the oldest first

@@ -10,15 +10,18 @@ import (
 const (
 	// KeptBytesMax limits the messages that a server keeps, for all watchers that ask for the same kinds.
 	KeptBytesMax = 2 << 20
-	// recordFor is how long a server records after a Read. It lets a watcher find another way to the cluster.
+	// recordFor is how long a server keeps recording after a Read. It gives a watcher that lost its connection time to
+	// reconnect through another server.
 	recordFor = 30 * time.Second
-	// CountFor is how long it still counts what it sends, for a watcher that is suspended.
+	// CountFor is how long after a Read a server keeps counting the messages that it sends, so that a suspended watcher
+	// can learn how many it has missed.
 	CountFor = 10 * time.Minute
 )
 
 // Recorder keeps the recent messages of one server. Its zero value is ready, and any goroutine may use it.
 type Recorder struct {
-	// The usual watcher has a log of its own, so that heartbeats neither push its messages out nor count as missed.
+	// Most watchers do not ask for periodic messages. They read a separate log, so that heartbeats neither evict their
+	// messages nor count as missed.
 	withoutPeriodic log
 	withPeriodic    log
 
@@ -28,7 +31,8 @@ type Recorder struct {
 // Watched reports whether the server must pass its messages to Add or Count.
 func (r *Recorder) Watched() bool { return r.withoutPeriodic.watched() || r.withPeriodic.watched() }
 
-// Records reports whether a watcher reads messages of a kind. Otherwise Count is enough, which spares describing them.
+// Records reports whether periodic messages (or, if periodic is false, the other messages) are being recorded. If they
+// are not, the caller can use Count, and need not fill in the whole Message.
 func (r *Recorder) Records(periodic bool) bool {
 	return r.withPeriodic.records() || !periodic && r.withoutPeriodic.records()
 }
@@ -91,7 +95,7 @@ type entry struct {
 func (l *log) watched() bool { return l.mode.Load() != off }
 func (l *log) records() bool { return l.mode.Load() == recording }
 
-// note lets time pass, counts m unless it is nil, and keeps it if asked to.
+// note stops the recording if it has expired. Unless m is nil, it then counts m, and also stores m if keep is set.
 func (l *log) note(m *Message, keep bool, now time.Time) {
 	if !l.watched() {
 		return
@@ -110,7 +114,8 @@ func (l *log) note(m *Message, keep bool, now time.Time) {
 	}
 }
 
-// expire does less for a watcher that has not read for some time.
+// expire drops the entries if no watcher has read them for some time. After recordFor the log only counts messages, and
+// after CountFor it is off.
 func (l *log) expire(now time.Time) {
 	switch unread := now.Sub(l.readAt); {
 	case unread > CountFor:
@@ -150,7 +155,7 @@ func (l *log) read(from Cursor, bytesMax int, now time.Time) Batch {
 	count := min(l.end.Next-from.Next, uint64(len(l.entries)))
 	unread := l.entries[uint64(len(l.entries))-count:]
 	batch := Batch{Cursor: l.end}
-	accounted := from.Sent // the sent messages that the watcher has now
+	accounted := from.Sent // how many sent messages the watcher has received or been told about
 	bytes := 0
 	for i := range unread {
 		e := &unread[i]

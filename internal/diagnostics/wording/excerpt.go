@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// Excerpt returns the beginning of a word's first line, for a message about a word that may be a long or secret value.
+// Excerpt shortens a word to the beginning of its first line. Messages use it to quote a word that may be long or
+// secret.
 func Excerpt(word string) string {
 	const runesMax = 32
 	line, _, _ := strings.Cut(word, "\n")

@@ -1,7 +1,7 @@
 package wording
 
-// Commands match these words in a server's answer to an operator, because the protocol has no codes for them. Released
-// commands do so too, so the words cannot change.
+// The protocol has no error codes for refused admin requests, so commands look for these phrases in the server's reply.
+// Released commands do so too, so the phrases must not change.
 const (
 	Refused        = "refused: "            // begins every refusal
 	NotInOperators = " is not in operators" // follows the client's address

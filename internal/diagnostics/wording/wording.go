@@ -24,7 +24,8 @@ func Plural(n int, thing string) string {
 	return fmt.Sprintf("%d %s", n, thing)
 }
 
-// Explain explains errors of the system or of a server that tell users too little.
+// Explain returns the text of err. It rewords, with advice, the errors from the system or a server that tell users too
+// little.
 func Explain(err error) string {
 	if text := explainLogin(err); text != "" {
 		return text
@@ -82,7 +83,8 @@ func explainFile(err error, file *fs.PathError) string {
 	return ""
 }
 
-// ListenOnAll names the setting for servers that do not have the address at which others reach them.
+// ListenOnAll names the setting for a server that others reach at an address which is not on its own interfaces, as
+// with NAT.
 const ListenOnAll = "listen_on_all, in zoo.cfg quorumListenOnAllIPs=true"
 
 // notThisMachine explains that a server cannot listen on an address.

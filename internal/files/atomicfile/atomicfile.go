@@ -1,5 +1,6 @@
-// Package atomicfile writes small files so that a power cut leaves the old content or the new one, and the new one once the write has
-// returned. It uses a temporary file with the ending ".tmp", which a crash may leave behind.
+// Package atomicfile writes small files atomically and durably. A power cut during a write leaves either the old or the
+// new content, and once the write has returned, the new content survives. It uses a temporary file with the suffix
+// ".tmp", which a crash may leave behind.
 package atomicfile
 
 import (
@@ -28,7 +29,8 @@ type FS[F File] interface {
 	SyncDir(dir string) error
 }
 
-// WriteFile replaces a file of the operating system. The umask applies to the mode. It accepts a directory that cannot be synced.
+// WriteFile replaces a file in the real file system. The umask applies to the mode. It succeeds even if the directory
+// does not support syncing.
 func WriteFile(name string, data []byte, mode fs.FileMode) error {
 	return WriteIn(system{mode}, name, data)
 }
@@ -70,7 +72,7 @@ func WriteIn[F File](fsys FS[F], name string, data []byte) error {
 type system struct{ mode fs.FileMode }
 
 func (s system) Create(name string) (*os.File, error) {
-	_ = os.Remove(name) // a leftover would keep its mode; if it stays, the next call fails
+	_ = os.Remove(name) // a leftover would keep its mode; if removal fails, so does OpenFile
 	return os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, s.mode)
 }
 

@@ -1,5 +1,5 @@
-// Package dirowner keeps the files that say to which data directory a linked folder belongs
-// (design note "Records decide where the log is").
+// Package dirowner records which data directory owns a directory that it links to, such as a log on another disk
+// (design note "Records decide where the log is"). The record is a small file, called a stamp.
 //
 // Contract. A stamp that is missing or damaged proves nothing, and so causes no error.
 package dirowner
@@ -19,12 +19,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 )
 
-// File has the same content in a data directory and in the folders to which it links. Versions before 0.8.0 ignore it.
+// File is the name of the stamp. It has the same content in a data directory and in the directories that it links to.
+// Versions before 0.8.0 ignore it.
 const File = "used-by"
 
 const bytesMax = 16 << 10
 
-// Stamp says which start of which data directory has used a folder last. The zero value is a missing stamp.
+// Stamp identifies the data directory that last used a directory, and the server start at which it did. The zero value
+// stands for a missing stamp.
 type Stamp struct {
 	Directory string `json:"directory"`
 	Former    string `json:"former,omitempty"` // the directory from which Directory has taken the log over
@@ -42,8 +44,9 @@ func Read(dir string) Stamp {
 	return s
 }
 
-// Write stamps a data directory and its folders, of which the first is the log, and adds starts to their count. It skips those that do not
-// exist yet. If it fails, it puts the earlier stamps back as far as it can.
+// Write writes the same stamp into a data directory and into its linked folders, of which the first must be the log. It
+// increases the stamp's Start by starts, and skips folders that do not exist yet. If it fails, it restores the earlier
+// stamps as far as it can.
 func Write(data string, folders []string, starts uint64) error {
 	own, ofLog := Read(data), Read(folders[0])
 	next := Stamp{
@@ -64,7 +67,7 @@ func Write(data string, folders []string, starts uint64) error {
 		if err := next.write(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			if Read(data) != next { // otherwise only the last sync has failed
 				for dir, stamp := range earlier {
-					_ = stamp.write(dir) // a folder that stays ahead causes no refusal
+					_ = stamp.write(dir) // a folder that keeps the newer stamp does not prevent a start
 				}
 			}
 			return err
@@ -90,7 +93,8 @@ func (s Stamp) IsUnrelatedTo(other Stamp) bool {
 	return s.Series != "" && other.Series != "" && s.Series != other.Series
 }
 
-// CheckLog returns an error if a data directory links to another server's log. One that was moved aside links to its successor's.
+// CheckLog returns an error if a data directory links to another server's log. That happens to a directory that was
+// moved aside: its link then leads to the log of the directory that replaced it.
 func CheckLog(data string) error {
 	link := filepath.Join(data, "log")
 	ofLog := Read(link)

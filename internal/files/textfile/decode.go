@@ -52,8 +52,8 @@ func utf16(b []byte) (order unicode.Endianness, is bool) {
 	return unicode.BigEndian, false
 }
 
-// NewReader returns a stream in UTF-8 without a byte order mark. It keeps line ends; see Lines. It never waits for more
-// than the first character, because a person may be typing.
+// NewReader decodes a stream to UTF-8 without a byte order mark. It keeps line ends; see Lines. NewReader waits only
+// for the first character, because a person may be typing the input.
 func NewReader(r io.Reader) io.Reader {
 	in := bufio.NewReader(r)
 	first, _ := in.Peek(1) // Read reports the error
@@ -90,8 +90,8 @@ func (s strict) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Lines returns a function that splits a stream into lines for a bufio.Scanner. If it has no newlines at all, carriage
-// returns end its lines.
+// Lines returns a function that splits a stream into lines for a bufio.Scanner. If the stream has no newlines at all,
+// carriage returns end its lines.
 func Lines() bufio.SplitFunc {
 	onlyCR := true // no newline so far
 	return func(data []byte, atEOF bool) (int, []byte, error) {

@@ -2,7 +2,7 @@ package textfile
 
 import "strings"
 
-// FirstLine returns the first line of a text that is not blank, without the blanks around it.
+// FirstLine returns the first non-blank line of a text, without leading and trailing white space.
 func FirstLine(text []byte) string {
 	line := strings.TrimSpace(string(text))
 	if end := strings.IndexAny(line, "\r\n"); end >= 0 {

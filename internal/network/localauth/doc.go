@@ -1,4 +1,5 @@
-// Package localauth lets a program prove to a server on its machine that it is the author of the requests on a connection.
+// Package localauth lets a program prove to a server on the same machine that it wrote the requests on a connection
+// itself, and is not forwarding them. This package calls that vouching for the connection.
 //
 // The kernel tells a server which user owns the client's socket, but that may be the user of a forwarder, such as stunnel,
 // which passes on the bytes of remote clients. So the author also listens on an abstract Unix socket that is named after the inode of

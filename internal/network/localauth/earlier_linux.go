@@ -12,15 +12,18 @@ import (
 // program is the main package of all versions of zabkeeper.
 const program = "github.com/zabkeeper/zabkeeper"
 
-// The commands of releases before 0.4.0 that manage a cluster, and those that pass on what others send.
+// The subcommands of releases before 0.4.0 that manage a cluster, and the subcommands that may forward other programs'
+// requests.
 var (
 	managing   = []string{"backup", "cli", "fault", "follow", "import", "lead", "migrate", "node"}
 	forwarding = []string{"balance", "container", "serve"}
 )
 
-// EarlierCommand reports whether the TCP socket with this inode belongs to a command of zabkeeper that manages a cluster. Those of
-// releases before 0.4.0 cannot vouch, but forward nothing. The kernel shows the sockets of a process only to root and to its own user, so
-// for any other process the answer is no. It can take milliseconds.
+// EarlierCommand reports whether the TCP socket with this inode belongs to a zabkeeper command that manages a cluster.
+// Such commands from releases before 0.4.0 cannot call For, but they never forward another program's requests.
+//
+// The kernel shows a process's sockets only to root and to the process's own user, so the result is false if this
+// process may not see them. The call can take milliseconds.
 func EarlierCommand(inode uint64) bool {
 	processes, _ := os.ReadDir("/proc") // without it, no process is found
 	for _, p := range processes {

@@ -7,8 +7,9 @@ import (
 	"syscall"
 )
 
-// For vouches for a connection until withdraw is called. It does nothing if the connection
-// leads to another machine, or is not a socket. If it fails, the server treats the client as any other, and says why.
+// For vouches for a connection until withdraw is called: it lets the server verify that this process writes the
+// requests itself. It does nothing if the connection leads to another machine, or is not a socket. If it fails, the
+// server treats the client like any other client, and says why.
 func For(nc net.Conn) (withdraw func()) {
 	inode, ok := localSocket(nc)
 	if !ok {
@@ -19,12 +20,12 @@ func For(nc net.Conn) (withdraw func()) {
 		return func() {}
 	}
 	if syscall.Bind(fd, address(inode)) == nil {
-		_ = syscall.Listen(fd, syscall.SOMAXCONN) // the server does not wait to be accepted
+		_ = syscall.Listen(fd, syscall.SOMAXCONN) // the server only connects, so no accept is needed
 	}
 	return sync.OnceFunc(func() { _ = syscall.Close(fd) })
 }
 
-// User returns the user who vouches for the TCP socket with this inode. It does not wait.
+// User returns the user whose process has called For on the TCP socket with this inode. It does not block.
 func User(inode uint64) (user int, vouches bool) {
 	fd, err := unixSocket()
 	if err != nil {

@@ -10,21 +10,22 @@ import (
 )
 
 const (
-	// lookupTimeout is enough for three name servers that are each tried twice for five seconds.
+	// lookupTimeout is enough for three DNS servers that are each tried twice for five seconds.
 	lookupTimeout = 35 * time.Second
-	// refreshWaitMax is how long after its start a lookup may delay callers for which a cached answer exists.
+	// refreshWaitMax is how long a caller waits for a lookup if a cached result exists. It counts from the start of the
+	// lookup.
 	refreshWaitMax = 20 * time.Millisecond
 	hostsMax       = 1024
 )
 
-// lookupFunc asks the name service. Its result is nil if it fails.
+// lookupFunc performs a DNS lookup. Its result is nil if it fails.
 type lookupFunc[T any] func(ctx context.Context, name string) ([]T, error)
 
-// cache has the last good answers to one kind of lookup.
+// cache holds the last good results of one kind of lookup.
 type cache[T any] struct {
 	lookUp lookupFunc[T]
-	// complete adds to a new answer what it lacks of the known one only because a part of the lookup has failed. It returns that
-	// failure with the result. It may be nil.
+	// complete handles a lookup that failed in part. It adds to found the known entries that are missing only because
+	// of that failure, and returns the failure together with the result. complete may be nil.
 	complete func(ctx context.Context, name string, found, known []T) ([]T, error)
 
 	mu     sync.Mutex
@@ -47,7 +48,8 @@ func (c *cache[T]) tried(name string) bool {
 	return h != nil && (h.answer != nil || h.err != nil)
 }
 
-// get returns the cached answer if a lookup has not ended within waitMax of its start.
+// get starts a lookup unless one is running, and waits for its result. If a cached result exists, get waits only until
+// waitMax after the start of the lookup, and then returns the cached result.
 func (c *cache[T]) get(ctx context.Context, name string, waitMax time.Duration) ([]T, error) {
 	c.mu.Lock()
 	h := c.startLookup(name)

@@ -26,7 +26,7 @@ func ListenWith(ctx context.Context, config *net.ListenConfig, address string) (
 	return config.Listen(ctx, "tcp", at.String())
 }
 
-// ListenAddress is net.ResolveTCPAddr with the addresses of Lookup. Like that, it prefers IPv4.
+// ListenAddress is net.ResolveTCPAddr with the addresses of Lookup. Like ResolveTCPAddr, it prefers IPv4.
 func ListenAddress(ctx context.Context, address string) (*net.TCPAddr, error) {
 	if name, port, _ := net.SplitHostPort(address); name != "" {
 		found, err := Lookup(ctx, name)

@@ -7,8 +7,9 @@ import (
 	"os"
 )
 
-// BlameMissingNames wraps a dialer for other servers; nil stands for Dial. If it cannot connect to a host whose name does
-// not exist, the error is a *net.DNSError with advice, even if it has tried the last good addresses.
+// BlameMissingNames wraps a dialer that connects to other servers; nil stands for Dial. If the dial fails and the
+// host's name is not in DNS, the wrapper returns a *net.DNSError with advice. It does so even if the dial used the last
+// good addresses from the cache.
 func BlameMissingNames(dial dialer) func(ctx context.Context, network, address string) (net.Conn, error) {
 	if dial == nil {
 		dial = Dial
@@ -23,7 +24,8 @@ func BlameMissingNames(dial dialer) func(ctx context.Context, network, address s
 	}
 }
 
-// blame wraps the failure of a dial in the error of the last lookup, if that has not found the name.
+// blame returns the error of the last lookup, wrapped around the failure of a dial, if that lookup did not find the
+// name. Otherwise it returns the failure unchanged.
 func (r *resolver) blame(name string, failure error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -36,7 +38,7 @@ func (r *resolver) blame(name string, failure error) error {
 	return failure
 }
 
-// WithAdvice adds the usual cause to the error for a server's name that does not exist, if this process runs in a pod of Kubernetes.
+// WithAdvice adds the usual cause to a "name not found" error for a server, if this process runs in a Kubernetes pod.
 func WithAdvice(err error) error {
 	missing := copyIfNotFound(err)
 	if missing == nil || os.Getenv("KUBERNETES_SERVICE_HOST") == "" {
@@ -46,7 +48,9 @@ func WithAdvice(err error) error {
 	return missing
 }
 
-// copyIfNotFound also accepts a failure of the name server, which is its answer to a short name in a cluster without a route out.
+// copyIfNotFound returns a copy of the DNS error in err, or nil if there is none or it is a timeout. A failure of the
+// DNS server counts as "not found" too, because that is the reply to a short name in a Kubernetes cluster that has no
+// route to the outside.
 func copyIfNotFound(err error) *net.DNSError {
 	if lookup, ok := errors.AsType[*net.DNSError](err); ok && !lookup.IsTimeout {
 		return new(*lookup)

@@ -11,18 +11,19 @@ import (
 )
 
 const (
-	// checkWaitMax is how long HasName waits for a current answer. A stale one could admit a retired
-	// server, so this is enough for a distant name server.
+	// checkWaitMax is how long HasName waits for a fresh DNS result. A stale result could admit a retired server, so
+	// the wait is long enough for a distant DNS server.
 	checkWaitMax = 500 * time.Millisecond
-	// slowFor is how long further checks skip that wait, because an election makes several in a row.
+	// slowFor is how long HasName skips that wait after a lookup has exceeded it. An election causes several checks in
+	// a row, and their waits would add up.
 	slowFor = 10 * time.Second
 )
 
-// HasName reports whether an IP address has a name that is wanted, and that resolves back to it. The
-// owner of an address can give it any name.
+// HasName reports whether reverse DNS gives an IP address a name that wanted accepts, and that name resolves back to
+// the address. The second lookup is needed because the owner of an address can give it any name.
 //
-// Certificates are checked with it. So earlier answers count only while the name service is slow or
-// down, and not once it has said that a name does not exist.
+// Certificate checks rely on HasName. So it uses cached results only while DNS is slow or down, and never after DNS has
+// said that a name does not exist.
 func HasName(ctx context.Context, address string, wanted func(name string) bool) bool {
 	return defaultResolver.hasName(ctx, address, wanted)
 }
@@ -45,21 +46,21 @@ func (r *resolver) hasName(ctx context.Context, address string, wanted func(stri
 	return false
 }
 
-// currentAnswer uses a cached answer only if the name service is slow or fails.
+// currentAnswer looks up key. It falls back to the cached result only if DNS is slow or fails.
 func currentAnswer[T any](ctx context.Context, r *resolver, c *cache[T], key string) []T {
 	waitMax := checkWaitMax
 	if slowAt := r.slowAt.Load(); slowAt != nil && time.Since(*slowAt) < slowFor {
 		waitMax = refreshWaitMax
 	}
 	began := time.Now()
-	answer, _ := c.get(ctx, key, waitMax) // without one, no name counts
+	answer, _ := c.get(ctx, key, waitMax) // without a result, no name matches
 	if time.Since(began) >= checkWaitMax {
 		r.slowAt.Store(new(time.Now()))
 	}
 	return answer
 }
 
-// withEmptyAnswers turns "not found" into an empty answer, which replaces the cached one.
+// withEmptyAnswers turns "not found" into an empty result, which replaces the cached one.
 func withEmptyAnswers[T any](lookUp lookupFunc[T]) lookupFunc[T] {
 	return func(ctx context.Context, key string) ([]T, error) {
 		found, err := lookUp(ctx, key)

@@ -1,9 +1,9 @@
-// Package resolver connects to hosts by name, also while the name service is slow or down.
+// Package resolver connects to hosts by name, even while DNS is slow or down.
 //
-// Every use of a name starts a lookup in the background, unless one is running. A lookup outlives its caller's deadline, because
-// a resolver waits for seconds before it asks the next name server. Callers wait for it only if the name has never had an
-// address. Otherwise they wait for a moment, and then use the last good addresses, which it keeps for IPv4 and for IPv6
-// separately. The whole process shares this cache.
+// Every use of a name starts a lookup in the background, unless one is running. A lookup outlives its caller's
+// deadline, because a resolver waits for seconds before it tries the next DNS server. Callers wait for the whole lookup
+// only if the name has never had an address. Otherwise they wait briefly, and then use the last good addresses. The
+// package caches those separately for IPv4 and IPv6, in one cache for the whole process.
 package resolver
 
 import (
@@ -65,7 +65,8 @@ func LookupHost(ctx context.Context, host string) (addresses []string, err error
 	return addresses, err
 }
 
-// Await waits until each HOST:PORT has been looked up once. Commands call it before a timeout for the servers begins.
+// Await waits until each HOST:PORT has been looked up once. Commands call it first, so that slow DNS does not use up
+// their timeout for the servers.
 func Await(ctx context.Context, addresses ...string) {
 	var all sync.WaitGroup
 	for _, a := range addresses {

@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// otherFamilyHeadStart is the head start of an address that a Rotation has moved before those of the preferred family.
-// It is short, because a machine often cannot use that family at all.
+// otherFamilyHeadStart replaces headStart for an address outside the preferred family (IPv4 or IPv6) when a Rotation
+// mixes the two. It is short, because a machine often cannot use the other family at all.
 const otherFamilyHeadStart = 20 * time.Millisecond
 
 // Rotation lets one client go through the addresses of a name that stands for several servers
-// (design note "One name can stand for several servers"). The zero value begins with the name service's order.
-// It is safe for concurrent use.
+// (design note "One name can stand for several servers"). The zero value begins with the order from DNS. It is safe for
+// concurrent use.
 type Rotation struct {
 	mu         sync.Mutex
 	used       []netip.Addr // by earlier attempts, the least recent first
@@ -46,11 +46,12 @@ func (r *Rotation) HasSeveral() bool {
 	return r.hasSeveral
 }
 
-// plan returns the order in which Dial tries the addresses. It remembers addresses and not a position, because
-// name servers rotate their answers too.
+// plan returns the order in which Dial tries the addresses. The Rotation remembers which addresses were used, and not
+// an index, because DNS servers rotate their results too.
 //
-// The client's own address depends on the family, and ACLs and access rules may name it. So the other family gets
-// turns only if it has more addresses, which means that some servers lack the preferred one.
+// The family of the first address is the preferred one. Switching families changes the client's own address, which ACLs
+// and access rules may name. So the other family takes part in the rotation only if it has more addresses, which means
+// that some servers lack an address in the preferred family.
 func (r *Rotation) plan(addresses []netip.Addr) []candidate {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// LimitBuffers bounds the kernel's memory for each connection that arrives from now on: what it has received, and what it has not sent
-// yet. It returns the size of a receive buffer, which net.core.rmem_max may keep lower.
+// LimitBuffers bounds the kernel's receive buffer and unsent data for each connection that is accepted from now on. It
+// returns the size of the receive buffer, which is less than bytes if net.core.rmem_max is lower.
 func (l *Listener) LimitBuffers(bytes int) (granted int, err error) {
 	if l.raw == nil {
 		return 0, errors.ErrUnsupported
@@ -15,7 +15,7 @@ func (l *Listener) LimitBuffers(bytes int) (granted int, err error) {
 	var receiveErr, sendErr, sizeErr error
 	err = l.raw.Control(func(fd uintptr) {
 		receiveErr = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF, bytes/2) // the kernel doubles it
-		// Unlike SO_SNDBUF, this does not bound the bytes under way, so a distant reader keeps its speed.
+		// Unlike SO_SNDBUF, this does not bound the bytes in flight, so a distant reader keeps its speed.
 		sendErr = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, bytes)
 		granted, sizeErr = unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF)
 	})

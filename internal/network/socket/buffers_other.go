@@ -4,5 +4,5 @@ package socket
 
 import "errors"
 
-// LimitBuffers is needed only on Linux, whose control groups count the buffers of sockets.
+// LimitBuffers is not supported here. It is needed only on Linux, where cgroups count socket buffers as memory.
 func (l *Listener) LimitBuffers(int) (granted int, err error) { return 0, errors.ErrUnsupported }

@@ -19,8 +19,8 @@ func layer[T any](nc net.Conn) (T, bool) {
 	}
 }
 
-// TLSState returns the state of TLS on a connection, or nil if it is not encrypted. A connection of a
-// unified port must have been read.
+// TLSState returns the TLS state of a connection, or nil if it is not encrypted. For a connection from Unified, the
+// state is known only after the first Read.
 func TLSState(nc net.Conn) *tls.ConnectionState {
 	encrypted, ok := layer[*tls.Conn](nc)
 	if !ok {
@@ -29,8 +29,8 @@ func TLSState(nc net.Conn) *tls.ConnectionState {
 	return new(encrypted.ConnectionState())
 }
 
-// CloseWrite closes the sending side, so that the other end can read everything. With TLS, it can wait
-// for a full socket. It returns errors.ErrUnsupported if no layer can do that.
+// CloseWrite closes the sending side, so that the other end can read everything. With TLS, it blocks while the socket's
+// send buffer is full. It returns errors.ErrUnsupported if no layer supports closing one side.
 func CloseWrite(nc net.Conn) error {
 	if encrypted, ok := layer[*tls.Conn](nc); ok {
 		err := encrypted.CloseWrite()

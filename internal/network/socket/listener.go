@@ -75,7 +75,7 @@ func (l *Listener) Close() error {
 // Interrupt makes Accept return os.ErrDeadlineExceeded, until Continue. Clients that connect in between wait.
 func (l *Listener) Interrupt() { l.setDeadline(time.Unix(1, 0)) }
 
-// Continue ends Interrupt. Accept then first returns these connections again.
+// Continue undoes Interrupt. Accept then returns the requeued connections before any new ones.
 func (l *Listener) Continue(requeued []net.Conn) {
 	l.requeued = requeued
 	l.setDeadline(time.Time{})

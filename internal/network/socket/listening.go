@@ -29,7 +29,8 @@ func Listening(port uint16) (all []netip.Addr) {
 // listenInTable is TCP_LISTEN in the kernel's tables.
 const listenInTable = "0A"
 
-// listeningIn reads one of the kernel's tables of sockets. It lists the listening ones first, and may have a great many others.
+// listeningIn returns the addresses that listen on a port according to one of the kernel's socket tables. The kernel
+// lists listening sockets first, so it stops at the first other socket, of which there may be a great many.
 func listeningIn(table io.Reader, port uint16) (all []netip.Addr) {
 	lines := bufio.NewScanner(table)
 	lines.Scan() // the heading

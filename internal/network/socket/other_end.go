@@ -9,7 +9,7 @@ func HungUp(nc net.Conn) (yes bool) {
 	return yes
 }
 
-// Undelivered returns how many of the bytes that were written to a connection the other machine has not acknowledged. It
+// Undelivered returns how many bytes were written to a connection but not yet acknowledged by the other machine. It
 // returns 0 if the system cannot tell.
 func Undelivered(nc net.Conn) (bytes int) {
 	control(nc, func(fd uintptr) { bytes = undelivered(fd) })

@@ -4,5 +4,5 @@ package socket
 type Program struct {
 	Found   bool // on this machine
 	Trusted bool // it runs as root or as this program's user
-	Vouches bool // it is the author of what it sends, and not a forwarder; see package localauth
+	Vouches bool // it proved that it is not a forwarder; see package localauth
 }

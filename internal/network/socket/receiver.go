@@ -90,8 +90,8 @@ func (r *Receiver) readRecords(b []byte) (n int, err error) {
 	}
 	r.transport.polling = false
 	if n > 0 {
-		// The end of the stream comes with the next read, as from a plain socket, because crypto/tls repeats a lasting error. A caller
-		// that learns of it now would not finish its answer to these bytes.
+		// Hold back any error until the next Read, as a plain socket would; crypto/tls returns a permanent error again.
+		// A caller that saw the end of the stream now would not finish its reply to these bytes.
 		return n, nil
 	}
 	return n, err

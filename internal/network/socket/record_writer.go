@@ -9,14 +9,15 @@ import (
 // recordWriter sends the records that TLS has encrypted. It can collect them, so that they share a
 // system call.
 //
-// TLS also writes while it reads, such as the answer to a key update. So two goroutines can use it.
+// crypto/tls also writes during a Read, for example to reply to a key update. So two goroutines can use a recordWriter
+// at once.
 type recordWriter struct {
 	// mu is held while a write waits for the socket. Callers that must not wait use TryLock.
 	mu     sync.Mutex
 	socket *Sender
 	err    error // of a failed write, after which the stream has a gap
 
-	// unsent is what the socket has not taken in release. It precedes the collected records.
+	// unsent holds the bytes that release could not send without blocking. They go out before the collected records.
 	unsent    []byte
 	collected *[]byte // from recordBuffers; nil if there are none
 
@@ -48,7 +49,9 @@ func (w *recordWriter) write(record []byte) error {
 	return w.err
 }
 
-// hold makes sure that no write waits until release. It returns false if one may be waiting now.
+// hold makes write collect records instead of sending them, so that it cannot block, until release is called. It
+// returns false if another write may be blocked now, if earlier bytes are still unsent, or if the socket does not
+// support raw calls.
 func (w *recordWriter) hold() bool {
 	if w.socket.raw == nil || !w.mu.TryLock() {
 		return false
@@ -58,7 +61,8 @@ func (w *recordWriter) hold() bool {
 	return w.held
 }
 
-// release sends what it can of the collected records without waiting, and reports whether that was all.
+// release ends hold. It sends as many of the collected bytes as the socket takes without blocking, and reports whether
+// it sent them all.
 func (w *recordWriter) release() (all bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -93,8 +97,8 @@ func (w *recordWriter) beginClosing() bool {
 	return true
 }
 
-// beginLong waits for a permit. It takes mu first, because a write of TLS's reader may be waiting for
-// the client.
+// beginLong waits for a permit for a long write. It locks mu first, so that it holds no permit while a write by the
+// reading goroutine is blocked on the client.
 func (w *recordWriter) beginLong(limit *LongWrites) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -119,8 +123,8 @@ func (w *recordWriter) flush() {
 	w.await(w.tryCollected())
 }
 
-// tryCollected returns a copy of what the socket has not taken, so that a client that does not read
-// keeps no large buffer of the pool.
+// tryCollected sends the collected records without blocking, and returns the bytes that the socket did not take. It
+// returns a copy, so that a client that stops reading does not pin a large buffer from the pool.
 func (w *recordWriter) tryCollected() (rest []byte) {
 	if w.collected == nil {
 		return nil
@@ -132,7 +136,7 @@ func (w *recordWriter) tryCollected() (rest []byte) {
 	return rest
 }
 
-// try returns what the socket has not taken at once, or nil.
+// try sends b without blocking, and returns the part that the socket did not take, or nil.
 func (w *recordWriter) try(b []byte) (rest []byte) {
 	if len(b) == 0 || w.err != nil {
 		return nil
@@ -145,7 +149,8 @@ func (w *recordWriter) try(b []byte) (rest []byte) {
 	return b[n:]
 }
 
-// await sends b to a full socket, and leaves the permit to other connections in the meantime.
+// await sends b, and blocks until the socket has taken it. While it waits, it gives up its permit, so that other
+// connections can use it.
 func (w *recordWriter) await(b []byte) {
 	if len(b) == 0 {
 		return

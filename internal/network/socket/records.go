@@ -8,9 +8,9 @@ import (
 	"net"
 )
 
-// Framed is the server's side of a TLS connection that carries frames with a length of four bytes in front. A TLS record
-// never has parts of two frames: kazoo reads one frame and then waits for the socket, so it would see the second one only with the
-// next ping. The records of one Write still share system calls.
+// Framed is the server's side of a TLS connection that carries frames, each with a four-byte length prefix. A TLS
+// record never contains parts of two frames, because kazoo reads one frame and then waits for the socket, so it would
+// see the second one only with the next ping. The records of one Write still share system calls.
 type Framed struct {
 	*tls.Conn
 	transport      *transport
@@ -24,7 +24,7 @@ func NewFramed(nc net.Conn, config *tls.Config, limit *LongWrites) *Framed {
 	return &Framed{Conn: encrypted, transport: transportOf(encrypted), limit: limit}
 }
 
-// NetConn returns the TLS connection, which knows no frames.
+// NetConn returns the underlying TLS connection, which ignores frame boundaries.
 func (f *Framed) NetConn() net.Conn { return f.Conn }
 
 // HandshakeWithin performs the handshake, subject to the limit on concurrent handshakes. Nothing else may use f until it returns.
@@ -37,8 +37,8 @@ func (f *Framed) HandshakeWithin(ctx context.Context, limit *Handshakes) error {
 	return err
 }
 
-// Write sends p, which begins with a frame, or continues the last one. Anything else, such as the answer to a four-letter word, is
-// sent as it is. Only one goroutine at a time may call it.
+// Write sends p, which begins with a frame, or continues the last one. Anything else, such as the reply to a
+// four-letter word, is sent as it is. Only one goroutine at a time may call it.
 func (f *Framed) Write(p []byte) (n int, err error) {
 	if len(p) >= longWriteBytes {
 		f.transport.out.beginLong(f.limit)

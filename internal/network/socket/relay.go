@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// lingerTime is how long the last answer may take after the client has closed its side.
+// lingerTime is how long the last reply may take after the client has closed its side.
 const lingerTime = 10 * time.Second
 
 // relayBytes is the size of the buffer for each direction. Idle connections keep it.
 const relayBytes = 8 << 10
 
 // Relay copies bytes between a client and a server until the server hangs up, and closes both connections. If the
-// client closes its side first, it still gets the last answer. Relay calls onActivity whenever it has copied something.
+// client closes its side first, it still gets the last reply. Relay calls onActivity whenever it has copied something.
 func Relay(client, server net.Conn, onActivity func()) {
 	var toServer sync.WaitGroup
 	toServer.Go(func() {
@@ -32,7 +32,8 @@ func Relay(client, server net.Conn, onActivity func()) {
 }
 
 func copyAndNotify(to io.Writer, from io.Reader, onActivity func()) (int64, error) {
-	// Without the methods of a net.Conn, io uses this buffer instead of a larger one.
+	// The wrappers hide ReadFrom and WriteTo, so that io.CopyBuffer uses this buffer instead of allocating a larger
+	// one.
 	return io.CopyBuffer(notifyingWriter{to, onActivity}, struct{ io.Reader }{from}, make([]byte, relayBytes))
 }
 

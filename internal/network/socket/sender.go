@@ -14,7 +14,7 @@ type Sender struct {
 	writeFunc func(fd uintptr) bool // writeOnce, bound in advance to save an allocation for each call
 
 	records   *recordWriter // nil without TLS
-	encrypted int           // how many of the bytes that Try has left to its caller are in records already
+	encrypted int           // leading bytes that Try reported as unsent, but has already encrypted
 
 	// State of the current call of try.
 	pieces net.Buffers

@@ -5,8 +5,8 @@ import (
 	"net"
 )
 
-// tryBytesMax is the most that Try encrypts. Its caller can be the event loop, or serve many
-// connections. Longer output is left to a goroutine of the connection, on any processor.
+// tryBytesMax is the most that Try encrypts. The caller of Try may be the event loop, or a goroutine that serves many
+// connections. So longer output is left to the connection's own goroutine, which can run on any CPU.
 const tryBytesMax = 16 << 10
 
 // tryEncrypted is Try with TLS. Encryption cannot be undone, so b is encrypted completely or not at

@@ -9,13 +9,14 @@ import (
 // errDisplaced ends a handshake whose slot another one has taken.
 var errDisplaced = errors.New("the client stalled while too many handshakes were unfinished, so the server gave its place to another one")
 
-// slots limits how many unfinished handshakes hold memory. If all slots are taken, a further handshake waits until one ends, or
-// takes the slot of one whose client has stalled. So clients that never finish cannot keep others out.
+// slots limits how many unfinished handshakes hold memory. If all slots are taken, a new handshake waits until a slot
+// is freed, or takes the slot of a handshake whose client has stalled. So clients that never finish cannot lock others
+// out.
 type slots struct {
 	taken chan struct{}
-	// offered hands over the slots of stalled handshakes, in the order in which they have stalled.
+	// offered passes the slots of stalled handshakes to waiting ones, in the order in which the handshakes stalled.
 	offered chan struct{}
-	// grace is how long a handshake may wait for its client in all, before it counts as stalled.
+	// grace is the total time that a handshake may wait for its client before it counts as stalled.
 	grace time.Duration
 }
 
@@ -23,7 +24,8 @@ func newSlots(n int, grace time.Duration) *slots {
 	return &slots{taken: make(chan struct{}, n), offered: make(chan struct{}), grace: grace}
 }
 
-// slot is one handshake's place. Only the goroutine that makes the handshake uses it. The zero value holds none.
+// slot is one handshake's share of a slots limit. Only the goroutine that performs the handshake uses it. The zero
+// value holds no slot.
 type slot struct {
 	of     *slots
 	waited time.Duration // for the client, since the slot was taken
@@ -35,7 +37,7 @@ func (s *slot) take(ctx context.Context, from *slots) error {
 		return nil
 	}
 	select {
-	case from.taken <- struct{}{}: // a free slot is better than one that ends another handshake
+	case from.taken <- struct{}{}: // prefer a free slot, because taking an offered one ends another handshake
 	default:
 		select {
 		case from.taken <- struct{}{}:
@@ -48,8 +50,9 @@ func (s *slot) take(ctx context.Context, from *slots) error {
 	return nil
 }
 
-// awaitClient begins a wait for the client, which the returned function ends. Once the grace has passed, the slot is on offer. If
-// another handshake takes it, interrupt is called, and the returned function fails.
+// awaitClient marks the start of a wait for the client; call end when the wait is over. Once the handshake has used up
+// its grace period, its slot is offered to other handshakes. If one takes the slot, interrupt is called, and end
+// returns errDisplaced.
 func (s *slot) awaitClient(interrupt func()) (end func() error) {
 	if s.of == nil {
 		return func() error { return nil }

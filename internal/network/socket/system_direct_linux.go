@@ -12,10 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The calls below never wait, because the descriptor is non-blocking. So they bypass Go's
-// scheduler, which would prepare for a blocking call
-// (design note "Sockets and the log bypass the Go scheduler"). They are the calls for sockets,
-// because read(2) and writev(2) first pass through the kernel's checks for files.
+// The calls below never wait, because the descriptor is non-blocking. So they bypass Go's scheduler, which would
+// prepare for a blocking call (design note "Sockets and the log bypass the Go scheduler"). They use the socket-specific
+// system calls, because read(2) and writev(2) first pass through the kernel's checks for files.
 
 // ReadNow calls recv(2) on a non-blocking socket, and repeats it if a signal interrupts it. It
 // returns 0 and no error at the end of the stream, and EAGAIN if there is nothing to read yet.
@@ -34,7 +33,7 @@ func ReadNow(fd uintptr, b []byte) (int, error) {
 // piecesMax is the maximum number of pieces in one call (IOV_MAX).
 const piecesMax = 1024
 
-// gather holds memory for reuse.
+// gather keeps the I/O vectors of writeNow, so that the next call can reuse their memory.
 type gather struct{ vectors []unix.Iovec }
 
 // writeNow calls sendmsg(2) with the first pieces, and repeats it if a signal interrupts it. The

@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// rawCalls says that sockets do not block, so that this package can make system calls on them.
+// rawCalls is true because sockets are non-blocking on Unix, so this package can make system calls on them directly.
 const rawCalls = true
 
 func peek(raw syscall.RawConn, b []byte) (n int, err error) {

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Timeouts decides how long an attempt to reach each of a few destinations may take. The time follows the last success, and
-// doubles after an attempt that ran out of it (rule retries-wait-longer). Any goroutine may use it.
+// Timeouts chooses the timeout for connecting to each of a few destinations. The timeout grows with the duration of the
+// last successful attempt, and doubles after an attempt that timed out (rule retries-wait-longer). It is safe for
+// concurrent use.
 type Timeouts[K comparable] struct {
 	First time.Duration // for a destination that was never tried
 

@@ -7,8 +7,8 @@ import (
 	"os"
 )
 
-// transport is the connection below crypto/tls. It reads and writes with direct calls. By default it
-// waits like any net.Conn. A Sender or Receiver above TLS turns that off for the length of a call.
+// transport is the connection underneath crypto/tls. It reads and writes with direct system calls. By default it blocks
+// like any net.Conn, but a Sender or Receiver above TLS can make it non-blocking for the duration of one call.
 type transport struct {
 	net.Conn
 	handshake *handshake // nil except during HandshakeWithin
@@ -46,7 +46,8 @@ func (t *transport) Read(p []byte) (n int, err error) {
 	return n, t.describe("read", err)
 }
 
-// readFlight returns bytes that were received within the limit on handshakes.
+// readFlight is Read during a handshake: it receives bytes subject to the Handshakes limit. It also returns any such
+// bytes that are left over after the handshake.
 func (t *transport) readFlight(p []byte) (n int, err error) {
 	if len(t.unread) == 0 {
 		t.unread, err = t.handshake.receive(t.Conn)

@@ -14,12 +14,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/network/localauth"
 )
 
-// LocalProgram looks for the program that has connected from one address to another one of this machine. That can take
-// milliseconds.
+// LocalProgram looks for the program on this machine that has connected from the address theirs to the address ours. It
+// can take milliseconds.
 func LocalProgram(theirs, ours netip.AddrPort) (p Program) {
 	for range 3 { // an entry can be missed while the table changes
 		if socket, listed := lookUp(theirs, ours); listed {
-			// The kernel lists a closed socket as root's, and without an inode. One that is just being closed may still have it.
+			// The kernel lists a closed socket as owned by root, and without an inode. A socket that is just being
+			// closed may already show root but still have its inode, so look it up twice.
 			again, listed := lookUp(theirs, ours)
 			if p.Found = true; !listed {
 				continue

@@ -14,5 +14,5 @@ func Ends(nc net.Conn) (theirs, ours netip.AddrPort) {
 	return theirs, ours
 }
 
-// LocalProgram trusts every program, because other systems than Linux cannot tell which one has connected.
+// LocalProgram trusts every program, because only Linux can tell which program has connected.
 func LocalProgram(_, _ netip.AddrPort) Program { return Program{Trusted: true, Vouches: true} }

@@ -1,5 +1,5 @@
-// Package deviation names the situations in which package zab does something that the published Zab
-// protocol does not, and counts how often a test gets there. docs/internals/protocol.md says why each is safe.
+// Package deviation names the situations in which package zab does something that the published Zab protocol does not,
+// and counts how often a test reaches them. docs/internals/protocol.md says why each is safe.
 //
 // A situation belongs to one leadership: the time from a server's election until it looks for a leader again. A pair of
 // situations is reached when both have occurred in one leadership, in either order, because the state that one of them
@@ -17,26 +17,26 @@ type Set uint32
 // The situations, in the order of names.
 const (
 	EpochRecord     Set = 1 << iota // the leader is established by a record in its log
-	Founding                        // that record founds the cluster
+	Founding                        // that record bootstraps the cluster
 	Truncation                      // the epoch vectors show that a follower has surplus records
 	Snapshot                        // a follower needs a snapshot
 	Pull                            // the leader copies a follower's history
-	PullTruncation                  // it removes records of its own for that
-	PullSnapshot                    // it installs the donor's snapshot
+	PullTruncation                  // the leader truncates its own log for that pull
+	PullSnapshot                    // the leader installs a snapshot from that follower, the donor
 	DonorLost                       // the donor's link ends during the pull
 	Restart                         // discovery restarts with a higher epoch
 	NoVote                          // a follower has promised the same epoch to another leader
 	Renewal                         // the leader begins a new epoch without stepping down
-	Pair                            // it lets a follower commit records that both of them have on disk
-	AheadOfDisk                     // it commits what its own disk does not have yet
-	ReadIndex                       // a read waits for its confirmation
-	ReadInPair                      // it takes a follower's request as the confirmation of that follower's reads
-	Weights                         // its voters have weights or groups
-	Observer                        // it synchronizes a server without a vote
-	Change                          // it orders a change of the members
-	InheritedChange                 // it is established while an earlier change is not known to be committed
-	LeaderRemoved                   // the newest configuration does not count its vote
-	NewDirectory                    // it lets a voter vote again with a new data directory
+	Pair                            // the leader lets a follower commit records that both have on disk
+	AheadOfDisk                     // the leader commits records that its own disk does not have yet
+	ReadIndex                       // a read waits for the leader's confirmation
+	ReadInPair                      // the leader accepts a follower's request as confirming its reads
+	Weights                         // the voters have weights or groups
+	Observer                        // the leader synchronizes a server without a vote
+	Change                          // the leader orders a change of the members
+	InheritedChange                 // the leader is established while an earlier change may be uncommitted
+	LeaderRemoved                   // the newest configuration does not count the leader's vote
+	NewDirectory                    // the leader lets a voter vote again with a new data directory
 )
 
 var names = [...]string{"epoch record", "founding", "truncation", "snapshot", "pull", "pull with truncation",

@@ -11,8 +11,8 @@ type Tally struct {
 	reached [count][count]int // symmetric; the diagonal has the single situations
 }
 
-// Note counts what one server has newly reached in a step. before and after are the situations that its leadership
-// had reached before and after that step.
+// Note counts the situations and pairs that one server has newly reached in a step. before and after are the situations
+// of its current leadership before and after that step.
 func (t *Tally) Note(before, after Set) {
 	if before&^after != 0 {
 		before = 0 // another leadership has begun
@@ -50,7 +50,8 @@ func (t *Tally) Missing() []Set {
 	return missing
 }
 
-// String returns a triangular table. Each row ends with the count of its own situation, after its pairs with those above.
+// String returns a triangular table. A row shows how often its situation was paired with each situation above it, and
+// ends with the count of the situation itself.
 func (t *Tally) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%-23s", "")

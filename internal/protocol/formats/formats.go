@@ -1,14 +1,14 @@
 // Package formats is the one place that knows how released versions wrote their data directories and
 // talked to each other.
 //
-// A format is everything that one version writes and the next one must read: log records, transactions
-// and their outcomes, configurations, snapshots, and the messages between servers. Released formats
-// never change. docs/operate/upgrading.md has the promises that rest on this.
+// A format is everything that one version writes and the next one must read: log records, transactions and their
+// outcomes, configurations, snapshots, and the messages between servers. Released formats never change.
+// docs/operate/upgrading.md has the promises that depend on this.
 //
 // To change a format, follow these rules:
 //
-//  1. The new version reads everything that earlier versions wrote. What differs is described here, and
-//     the packages that decode it ask this one.
+//  1. The new version reads everything that earlier versions wrote. This package describes the differences, and the
+//     decoders in other packages consult it.
 //  2. The new version increases Newest, and writes the new format only after an operator has turned
 //     it on (design note "Only an operator turns a new format on"). Until then, any server can go
 //     back to an earlier version.
@@ -37,22 +37,26 @@ const Number = 2
 // Newest is the last format that this program reads. Format 3 adds the writes of ClickHouse Keeper.
 const Newest = 3
 
-// Format 3 has these versions. Only the transactions that need the format have its version.
+// The versions of transactions and tree images in format 3. A transaction gets the new version only if it needs format
+// 3.
 const (
 	NewestTransactionVersion = 4
 	NewestImageVersion       = 5
 )
 
-// SwitchRequest asks for format 3, in the place of a reconfig's joining servers. Earlier releases refuse it as a malformed line.
+// SwitchRequest asks the cluster to turn on format 3. It is sent in a reconfig request, in place of the list of joining
+// servers. Earlier releases refuse it as a malformed line.
 const SwitchRequest = "format=3"
 
-// UnknownError reports something that a later version of zabkeeper wrote. It is not damaged.
+// UnknownError reports something that a later version of zabkeeper wrote. The data is not damaged, but this program
+// cannot read it.
 type UnknownError struct {
 	What   string // the thing that has the format
 	Format int
 	Known  int    // the newest format of such things that this program reads
 	By     string // the version that wrote it; empty if that is not known
-	// Feature is what this program does not know within a format that it reads, such as "operation 40"; empty for a later format.
+	// Feature names something unknown within a format that this program does read, such as "operation 40". It is empty
+	// if the whole format is too new.
 	Feature string
 }
 
@@ -83,9 +87,10 @@ func Check(what string, format, known int) error {
 	return &UnknownError{What: what, Format: format, Known: known}
 }
 
-// Rules are the rules for a transaction's outcome that later versions changed. The zero value has today's.
+// Rules describe how earlier versions applied a transaction, where later versions differ. The zero value describes the
+// current behavior.
 type Rules struct {
-	// Unbounded transactions have no budget, and access lists and sessions have no limits.
+	// Unbounded means that a transaction has no budget for its work, and that ACLs and sessions have no limits.
 	Unbounded bool
 	// DeletionsMax is how many znodes the recursive deletions of one transaction may remove; 0 if only
 	// the budget limits them.
@@ -114,8 +119,8 @@ func TransactionRules(version byte) (Rules, error) {
 // it had fewer. Later versions may add some.
 const HelloElements = 12
 
-// imageHeaderBytes is the length of a tree image's header in format 1. It lacked the state of copying
-// another cluster.
+// imageHeaderBytes is the length of a tree image's header in format 1, which lacked the fields for copying another
+// cluster.
 const imageHeaderBytes = 37
 
 // ImageVersion is the version of tree images in format 2.

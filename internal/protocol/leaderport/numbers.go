@@ -1,5 +1,5 @@
-// Package leaderport assigns the numbers of all messages on leader_port. Four packages send there, and each says what its own
-// messages mean and carry.
+// Package leaderport assigns the numbers of all messages on leader_port. Four packages send messages on that port, and
+// each documents what its own messages mean and carry.
 //
 // Contract. Released servers know these numbers, so none changes or is used again. A new message gets a free number of its range,
 // and a name. The names are in an array by number, so two messages with one number do not compile.

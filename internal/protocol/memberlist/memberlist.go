@@ -1,7 +1,7 @@
-// Package memberlist decides how the list of members, the text of /zookeeper/config, looks to
-// programs that were written for ZooKeeper. The stored text has every server's address for clients,
-// because zabkeeper's commands find the servers by it. But Curator replaces its connect string by
-// any such addresses that it reads (design note "Clients see the members as with ZooKeeper").
+// Package memberlist decides how the list of members, the text of /zookeeper/config, looks to programs that were
+// written for ZooKeeper. The stored text has every server's address for clients, because zabkeeper's commands find the
+// servers by it. But Curator replaces its connect string with any such addresses that it reads, so clients must not
+// always see them (design note "Clients see the members as with ZooKeeper").
 //
 // The package is pure, and never changes what is stored.
 package memberlist
@@ -19,7 +19,7 @@ type Policy struct {
 	// ZooKeeper is set if the server was started from ZooKeeper's files or variables.
 	ZooKeeper *Files
 
-	// The others apply to a node table.
+	// The remaining fields apply only to a server that was started from a node table.
 	HideAddresses bool // the operator wants clients to keep their connect strings
 	TLSElsewhere  bool // the ports in the list do not accept TLS
 }
@@ -45,14 +45,14 @@ func (p *Policy) Show(text string, c Client) string {
 		return text
 	}
 	switch {
-	case p.ZooKeeper != nil && c.Routed: // Curator would leave its balancer for good
+	case p.ZooKeeper != nil && c.Routed: // Curator would bypass its load balancer from then on
 		text = p.ZooKeeper.show(text, len(members))
 	case p.ZooKeeper != nil:
 		return p.ZooKeeper.show(text, len(members))
 	case p.addressesWork(members, c):
 		return text
 	}
-	return rewrite(text, removeAddress) // all of them, or the client would depend on the few that remain
+	return rewrite(text, removeAddress) // from all lines, or the client would depend on the few that keep one
 }
 
 // addressesWork reports whether a client could use the members' addresses in place of the one that it has connected to.
@@ -87,8 +87,9 @@ func (f *Files) show(text string, members int) string {
 	return text
 }
 
-// ClientAddress returns a member's address for clients as ZooKeeper's admin commands show it, or "". own is true for the server
-// that answers: ZooKeeper adds clientPort to its own line, and forgets that if the lines can change.
+// ClientAddress returns a member's address for clients as ZooKeeper's admin commands show it, or "". own is true if m
+// is the server that replies. ZooKeeper adds its clientPort setting to its own line, but drops it again if reconfig is
+// enabled.
 func (f *Files) ClientAddress(m wire.EnsembleServer, own bool) string {
 	stored := m.ClientAddress()
 	f.restoreAddress(&m)
@@ -105,7 +106,8 @@ func (f *Files) ClientAddress(m wire.EnsembleServer, own bool) string {
 // anyHost is how ZooKeeper writes a port for clients that was given without a host.
 const anyHost = "0.0.0.0"
 
-// restoreAddress gives a member the address for clients that its server line or a reconfig has named, or none.
+// restoreAddress sets a member's client address to what the operator wrote in its server line or in a reconfig. It
+// removes the address if the operator wrote none.
 func (f *Files) restoreAddress(m *wire.EnsembleServer) {
 	if m.ClientHost == "" || m.ClientHost == anyHost { // only a reconfig stores a port without a host
 		m.ClientHost = anyHost

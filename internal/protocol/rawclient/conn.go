@@ -15,7 +15,7 @@ import (
 var ErrProtocol = errors.New("a server broke the protocol")
 
 const (
-	// BufferMin is the size of a read buffer that has grown once.
+	// BufferMin is the size to which a small read buffer grows when a frame needs it.
 	BufferMin = 16 << 10
 	// replyBytesMax limits the size of replies. It fits a million children with long names.
 	replyBytesMax = 1 << 29
@@ -28,7 +28,7 @@ type Conn struct {
 	start, end int
 }
 
-// NetConn returns the connection below.
+// NetConn returns the underlying connection.
 func (c *Conn) NetConn() net.Conn { return c.Conn }
 
 // New returns a connection whose read buffer begins with this size.
@@ -106,7 +106,7 @@ func DecodeReply(payload []byte) (h wire.ReplyHeader, body []byte, err error) {
 	return h, r.Rest(), nil
 }
 
-// Connect carries out the handshake. The server did not accept the session if the answer has no session ID.
+// Connect performs the handshake. If the reply has no session ID, the server did not accept the session.
 func (c *Conn) Connect(hello *wire.ConnectRequest) (answer wire.ConnectResponse, err error) {
 	if _, err := c.Write(wire.EndFrame(hello.Append(wire.BeginFrame(nil)), 0)); err != nil {
 		return answer, err

@@ -1,7 +1,7 @@
 // Package refusal defines the error for a hello, the handshake between two servers, that one of them refuses.
 //
-// A refusal is shown in several forms: in the log, in the hello that answers, and in status. Error keeps the parts apart, so
-// that no caller has to cut them out of a text.
+// A refusal appears in several forms: in the log, in the hello that is sent back, and in the server's status. Error
+// stores the parts separately, so that no caller has to parse them out of a text.
 package refusal
 
 import (

@@ -1,7 +1,8 @@
 // Package role names the roles that a server reports to operators.
 //
-// A Role's text is part of the protocol: it is the mode in the answers to srvr, mntr and self, for zabkeeper and for ZooKeeper.
-// Released structs carry it as a string, so convert such a field with Role(s). An unknown text neither leads nor follows.
+// A Role's text is part of the protocol: it is the mode in the replies to srvr, mntr and self, for zabkeeper and for
+// ZooKeeper. Released structs carry it as a string, so convert such a field with Role(s). For an unknown text, Leads
+// and Follows are both false.
 package role
 
 // Role is what a server does in its cluster.

@@ -2,7 +2,8 @@
 //
 // Contract.
 //
-//   - The client appends the tag "resume" and a zxid to the request. It has the events of all transactions up to that zxid.
+//   - The client appends the tag "resume" and a zxid to the request. This says that it already has the events of all
+//     transactions up to that zxid.
 //   - The server sends either all later events before its reply, or none. The reply's body is Complete in the first case.
 //   - ZooKeeper and older servers ignore the appended bytes and reply with an empty body, which means "none".
 package watchreplay
@@ -18,7 +19,8 @@ const tag = "resume"
 // Complete is the body of the reply if the server has sent all missed events.
 const Complete = tag
 
-// Append asks for the events after since. With 0 it asks for no event, whatever the server's settings are.
+// Append appends to a request the tag that asks for the events after the zxid since. If since is 0, it asks the server
+// to replay no events, whatever the server's settings are.
 func Append(request []byte, since int64) []byte {
 	return wire.AppendLong(append(request, tag...), since)
 }

@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// Doubt is a part of a rule that is probably a mistake. It is no error, because earlier versions have accepted it, and because
-// the removal of a user must not prevent a reload.
+// Doubt is a part of a rule that is probably a mistake. It causes only a warning, because earlier versions accepted it,
+// and because removing a user must not prevent a reload.
 type Doubt struct {
 	Rule      string // its path
-	What, Fix string // they quote nothing that may be a password
+	What, Fix string // neither quotes anything that may be a password
 }
 
 // Logins says which SASL names clients can have.
 type Logins struct {
 	IsUser   func(name string) bool
-	Kerberos bool // there are further names, which the server does not know
+	Kerberos bool // with Kerberos, clients can have names that the server cannot list
 }
 
 // subjectForm matches the subjects of certificates as the server writes them (RFC 2253).
@@ -29,7 +29,8 @@ var subjectForm = func() *regexp.Regexp {
 	return regexp.MustCompile(`^` + attribute + `([,+]` + attribute + `)*$`)
 }()
 
-// Doubts returns the identities that no client can have, and the paths that look like lists.
+// Doubts returns the probable mistakes in the rules: identities that no client can have, and paths that look like a
+// list of paths.
 func (r *Rules) Doubts(logins Logins) (doubts []Doubt) {
 	if r == nil {
 		return nil

@@ -13,7 +13,7 @@ import (
 type Rule struct {
 	Path        string
 	Write, Read []Member
-	Trial       bool // it refuses nothing, but reports what it would refuse
+	Trial       bool // a dry run: the rule refuses nothing, but reports what it would refuse
 }
 
 // Rules are all rules of a server. The nil value has none.
@@ -21,9 +21,10 @@ type Rules struct {
 	list        []Rule // sorted by path
 	fingerprint string
 
-	// There are two tables, because a rule on trial must not open a part of a subtree that is closed.
-	enforced   *table // nil if all rules are on trial
-	withTrials *table // nil if none is
+	// There are two tables, because the nearest rule decides: in a single table, a dry-run rule would open a part of a
+	// subtree that an enforced rule has closed.
+	enforced    *table // without the dry-run rules; nil if there are no others
+	withDryRuns *table // all rules; nil if none is a dry run
 }
 
 // New returns the rules in a list, whose paths must be valid and distinct. It returns nil for an empty list.
@@ -38,22 +39,22 @@ func New(list []Rule) *Rules {
 		r.enforced = newTable(enforced)
 	}
 	if len(enforced) < len(list) {
-		r.withTrials = newTable(list)
+		r.withDryRuns = newTable(list)
 	}
 	return r
 }
 
-// Count returns the number of rules, and how many of them are on trial.
-func (r *Rules) Count() (all, onTrial int) {
+// Count returns the number of rules, and how many of them are dry runs (trial = true).
+func (r *Rules) Count() (all, dryRuns int) {
 	if r == nil {
 		return 0, 0
 	}
 	for i := range r.list {
 		if r.list[i].Trial {
-			onTrial++
+			dryRuns++
 		}
 	}
-	return len(r.list), onTrial
+	return len(r.list), dryRuns
 }
 
 // Networks yields the addresses and networks that the rules name, some more than once.
@@ -73,8 +74,9 @@ func (r *Rules) Networks(yield func(netip.Prefix) bool) {
 // Enforced reports whether any rule is in force.
 func (r *Rules) Enforced() bool { return r != nil && r.enforced != nil }
 
-// WholeTree returns the refusal for a client that is no operator, and uses a word or an admin command that shows or changes the
-// znodes of all teams. The ACLs no longer say who may do that. ok is false if there are no rules.
+// WholeTree returns the refusal for a client without admin rights that uses a four-letter word or an admin command
+// which shows or changes the whole tree. Once access rules exist, the ACLs no longer decide who may do that. ok is
+// false if there are no rules.
 func (r *Rules) WholeTree() (refusal Refusal, ok bool) {
 	return Refusal{Trial: !r.Enforced()}, r != nil
 }
@@ -87,7 +89,8 @@ func (r *Rules) Equal(other *Rules) bool {
 	return reflect.DeepEqual(r.list, other.list)
 }
 
-// Fingerprint lets servers compare their rules; "" for none. Anyone may see it, so it does not depend on the hashes of passwords.
+// Fingerprint returns a hash with which servers compare their rules, or "" if there are none. Any client may see it, so
+// it does not depend on password hashes.
 func (r *Rules) Fingerprint() string {
 	if r == nil {
 		return ""

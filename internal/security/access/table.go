@@ -7,7 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// SystemPath has a rule of its own as soon as any other path has one.
+// SystemPath always has a rule if there are any rules: anyone may read it, and only the writers that the operator names
+// may write.
 const SystemPath = "/zookeeper"
 
 // table finds the rules that concern a path.
@@ -16,7 +17,7 @@ type table struct {
 	root             *Rule              // nil if the root has none
 	hasPathOfLength  []bool             // indexed by the length of a path; saves most lookups in byPath
 	below            map[string][]*Rule // the rules below a path, for each ancestor of a rule's path
-	bySequencePrefix map[string][]*Rule // the rules whose path looks like that of a sequential znode, by the path without its number
+	bySequencePrefix map[string][]*Rule // rules for sequential znodes, by the path without the number
 }
 
 // sequenceNumber matches what the server appends to the name of a sequential znode.
@@ -68,7 +69,7 @@ func (t *table) nearest(path []byte) *Rule {
 	return t.root
 }
 
-// isLeaf reports whether there is no other rule below this one. The root and SystemPath always have one.
+// isLeaf reports whether no other rule lies below this one. It is always false for the root and for SystemPath.
 func (t *table) isLeaf(rule *Rule) bool {
 	return rule != t.root && rule.Path != SystemPath && len(t.below[rule.Path]) == 0
 }

@@ -15,8 +15,8 @@ const rsaBitsMin = 1024
 
 var oidNameConstraints = asn1.ObjectIdentifier{2, 5, 29, 30}
 
-// UnusableAuthorities describes each trusted authority with which no client can be verified. Java
-// takes little more than the name and the key from a trusted certificate, while Go checks all of it.
+// UnusableAuthorities describes each trusted CA that cannot verify any client. Such a CA may have worked with
+// ZooKeeper: Java uses little more than the name and the key of a trusted certificate, while Go checks all of it.
 func (m *Manager) UnusableAuthorities() (all []string) {
 	if m.options.ClientAuth == tls.NoClientCert {
 		return nil
@@ -32,9 +32,10 @@ func (m *Manager) UnusableAuthorities() (all []string) {
 	return all
 }
 
-// whyUnusable returns "" for a good authority, and for a certificate that is not meant to be one.
+// whyUnusable returns why a CA certificate cannot verify clients. It returns "" for a usable CA, and for a certificate
+// that is not meant to be a CA.
 func whyUnusable(c *x509.Certificate) string {
-	isAuthority := c.IsCA || c.Version < 3 // earlier versions cannot say so
+	isAuthority := c.IsCA || c.Version < 3 // X.509 versions before 3 have no CA flag
 	maySign := c.KeyUsage&x509.KeyUsageCertSign != 0
 	rsaKey, isRSA := c.PublicKey.(*rsa.PublicKey)
 	limitsUsage := len(c.ExtKeyUsage)+len(c.UnknownExtKeyUsage) > 0 && !slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny)

@@ -15,13 +15,14 @@ func currentConfig(server *tls.Config) *tls.Config {
 	return server
 }
 
-// NeedsCertificate reports whether a server refuses clients without a certificate.
+// NeedsCertificate reports whether a server refuses clients without a certificate, that is, whether it requires mTLS.
 func NeedsCertificate(server *tls.Config) bool {
 	return currentConfig(server).ClientAuth == tls.RequireAndVerifyClientCert
 }
 
-// AsSeenBy returns the state of a connection that was accepted on another port, as server would see it. The two ports may
-// trust different CAs, so it removes the client's certificate if server would refuse it.
+// AsSeenBy returns the TLS state of a connection that was accepted on another port, as if the port with the
+// configuration server had accepted it. The two ports may trust different CAs, so it removes the client's certificate
+// if server would refuse it.
 func AsSeenBy(server *tls.Config, state *tls.ConnectionState) *tls.ConnectionState {
 	if server == nil || state == nil || len(state.PeerCertificates) == 0 {
 		return state

@@ -17,8 +17,8 @@ import (
 	"unicode/utf16"
 )
 
-// This file decrypts the PEM block ENCRYPTED PRIVATE KEY, which ZooKeeper opens with the key store's password. The standard library
-// does not, and the library for PKCS12 keeps its code for it private.
+// This file decrypts the PEM block ENCRYPTED PRIVATE KEY, which ZooKeeper opens with the key store's password. The
+// standard library cannot decrypt it, and the PKCS12 library does not export its code for that.
 
 var (
 	errKeyPassword = errors.New("the key is encrypted, and the password is missing or wrong")

@@ -22,13 +22,14 @@ type Expiry struct {
 	File string
 	At   time.Time // when the certificate or an authority above it expires, whichever is first
 	Due  bool      // it is time to renew it
-	// Rejected says why a Manager that rehearses renewals does not use its changed files; otherwise "".
+	// Rejected says why the changed files are not in use. It is "" if they are, or if Options.RehearseRenewals is not
+	// set.
 	Rejected string
 
 	trustStore string // the file that has the expiring authority; "" if that is File
 }
 
-// String says what to do.
+// String describes the expiry, and tells the operator what to renew.
 func (e Expiry) String() string {
 	verb := "expires"
 	if time.Now().After(e.At) {
@@ -80,8 +81,9 @@ func parseChain(own *tls.Certificate) []*x509.Certificate {
 
 func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 
-// chainsOf returns the chains by which the certificates that a program sends are verified, or were until one expired. If there are
-// none, the trust store is only for the certificates of others, and the result is what the program sends.
+// chainsOf returns the verified chains for the certificates that a program sends. If none is valid now, it returns the
+// chains that were valid until a certificate expired. If there are none of those either, the trust store must be meant
+// only for other programs' certificates, and the result is the chain that was sent.
 func chainsOf(sent []*x509.Certificate, roots *x509.CertPool, trusted []*x509.Certificate, now time.Time) [][]*x509.Certificate {
 	o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
 	for _, c := range sent[1:] {

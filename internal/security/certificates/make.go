@@ -36,8 +36,8 @@ type Request struct {
 	Hosts []string // names and addresses that it is valid for
 }
 
-// NeedsNewAuthority reports whether Make will create a new authority in dir. It returns an error if dir has an authority without its
-// key, because certificates of a second one would be refused.
+// NeedsNewAuthority reports whether Make will create a new authority in dir. It returns an error if dir has an
+// authority without its key, because servers would refuse the certificates of a second authority.
 func NeedsNewAuthority(dir string) (bool, error) {
 	_, _, err := readAuthority(dir)
 	if !errors.Is(err, fs.ErrNotExist) {
@@ -57,7 +57,8 @@ func SameAuthority(a, b string) bool {
 	return errA == nil && errB == nil && first.Equal(second)
 }
 
-// Issued returns requests that renew the certificates of the authority in dir, with the names that they have.
+// Issued returns a renewal request for each certificate in dir that the authority in dir has signed. The requests keep
+// the certificates' names.
 func Issued(dir string) (all []Request) {
 	authority, _, err := readAuthority(dir)
 	if err != nil {

@@ -24,7 +24,7 @@ type Options struct {
 	// Trusted is the file with the trusted authorities; empty for the system's.
 	Trusted, TrustedPassword string
 
-	// ClientAuth says whether servers require client certificates.
+	// ClientAuth says whether servers require client certificates (mTLS).
 	ClientAuth tls.ClientAuthType
 	// CheckClient checks a client after its certificate was verified; nil to accept all.
 	CheckClient func(c *x509.Certificate, address string) error
@@ -38,17 +38,19 @@ type Options struct {
 	VersionMin uint16   // 0 for TLS 1.2
 	Ciphers    []uint16 // for TLS 1.2; nil for Go's defaults
 
-	// RehearseRenewals keeps the certificate in use if it passes Rehearse for one of the hosts
-	// from DialledAs, and a renewed one does not. DialledAs may block.
+	// RehearseRenewals tests a renewed certificate in a dry run (see Rehearse) before using it. A certificate passes if
+	// the dry run succeeds for one of the hosts that DialledAs returns. If the renewed certificate fails and the
+	// current one passes, the current one stays in use. DialledAs may block.
 	RehearseRenewals bool
 	DialledAs        func() []string
 
 	// Expired is called if the program's own certificate has expired when New reads it; nil to return an error.
 	Expired func(err error)
-	// Skipped is called for each certificate of the trust store that cannot be read or is only in a key's chain, and so is not trusted.
-	// It is also called with ErrRevocationList. It may be nil.
+	// Skipped is called for each certificate in the trust store that is not trusted, because it is unreadable or
+	// appears only in the chain of a private key. It is also called with ErrRevocationList. It may be nil.
 	Skipped func(err error)
-	// Changed is called after changed files were read, with an error if they cannot be used, but not twice with the same; may be nil.
+	// Changed is called after changed files were read, with an error if they cannot be used. It is not called again for
+	// the same error. It may be nil.
 	Changed func(err error)
 }
 
@@ -67,8 +69,8 @@ type Manager struct {
 	trusted      []*x509.Certificate
 
 	trustedAsOf string          // the fileVersions with which the trust store was read
-	rehearsal   context.Context // of a renewal; ends when handshakes stop waiting for it; nil if none runs
-	rejection   *rejection      // nil unless the certificate in the files has failed its rehearsal
+	dryRun      context.Context // of a renewal; done once handshakes stop waiting for it; nil if none runs
+	rejection   *rejection      // nil unless the certificate in the files has failed its dry run
 }
 
 // checkEvery is how often the files are checked for changes, at most.
@@ -80,8 +82,9 @@ func New(o Options) (*Manager, error) {
 	return m, m.load()
 }
 
-// load reads the files and starts using them, or starts the rehearsal of a renewed certificate.
-// Trusted authorities take effect whatever becomes of that, because they shut out a leaked key.
+// load reads the files and starts using them. For a renewed certificate, it may start a dry run instead. The trusted
+// CAs take effect even if the program's own certificate is unusable, because replacing a CA is how operators lock out a
+// leaked key.
 func (m *Manager) load() error {
 	if m.sharedHost != "" {
 		return m.loadSecrets()
@@ -95,7 +98,7 @@ func (m *Manager) load() error {
 		return trustErr
 	}
 	if m.options.RehearseRenewals && m.own != nil && !sameChain(own, m.own) {
-		m.startRehearsal(own)
+		m.startDryRun(own)
 	} else {
 		m.use(own)
 	}
@@ -217,14 +220,15 @@ func (o *Options) fileVersions() string {
 	return b.String()
 }
 
-// refresh reads changed files, and gives the rehearsal of a renewal a moment. mu is not held.
+// refresh reads changed files. If a dry run of a renewed certificate is in progress, it waits for that for at most
+// dryRunWait. The caller must not hold mu.
 func (m *Manager) refresh() {
 	m.mu.Lock()
 	m.reload()
-	rehearsal := m.rehearsal
+	dryRun := m.dryRun
 	m.mu.Unlock()
-	if rehearsal != nil {
-		<-rehearsal.Done()
+	if dryRun != nil {
+		<-dryRun.Done()
 	}
 }
 
@@ -236,14 +240,14 @@ func (m *Manager) reload() {
 	m.lastCheck = time.Now()
 	versions := m.options.fileVersions()
 	unchanged := versions == m.fileVersions
-	reconsider := m.rehearsal == nil && m.rejection.isOutdated()
+	reconsider := m.dryRun == nil && m.rejection.isOutdated()
 	if unchanged && m.failure == "" && !reconsider {
 		return
 	}
 	m.fileVersions = versions
-	m.rehearsal = nil
+	m.dryRun = nil
 	err := m.load()
-	if !unchanged || m.rehearsal == nil { // otherwise it stands until that rehearsal ends
+	if !unchanged || m.dryRun == nil { // otherwise the rejection stands until the new dry run ends
 		m.rejection = nil
 	}
 	isRepeated := err != nil && err.Error() == m.failure && unchanged
@@ -251,7 +255,7 @@ func (m *Manager) reload() {
 	if err != nil {
 		m.failure = err.Error()
 	}
-	if m.options.Changed != nil && !isRepeated && m.rehearsal == nil {
+	if m.options.Changed != nil && !isRepeated && m.dryRun == nil {
 		m.options.Changed(err)
 	}
 }

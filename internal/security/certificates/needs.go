@@ -40,7 +40,7 @@ func Needs(dir string, requests []Request) (needs []Need, err error) {
 	return needs, nil
 }
 
-// checkUnused returns an error if a directory shows that it once had an authority.
+// checkUnused returns an error if a directory contains PEM files, which suggests that it once had an authority.
 func checkUnused(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -55,7 +55,8 @@ func checkUnused(dir string) error {
 	return nil
 }
 
-// whyNeeded returns "" if a file can stay. The authority is nil only if there are no files.
+// whyNeeded returns why the certificate in a file must be issued, or "" if the file can stay. authority is nil only if
+// the directory has no certificates.
 func whyNeeded(file string, hosts []string, authority *x509.Certificate) (string, error) {
 	const advice = "delete the file to get a new one"
 	s, err := readStore(file, "")

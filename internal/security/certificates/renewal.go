@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// rehearsalWait is how long handshakes wait for the rehearsal of a renewal. If a name server makes
-// it take longer, they use the earlier certificate in the meantime.
-const rehearsalWait = 250 * time.Millisecond
+// dryRunWait is how long handshakes wait for the dry run of a renewed certificate. If slow DNS makes the dry run take
+// longer, they use the earlier certificate in the meantime.
+const dryRunWait = 250 * time.Millisecond
 
-// namesEvery is how often a renewal is reconsidered if only its names are wrong. The server's host
-// and the answers of name servers can change while the files stay the same.
+// namesEvery is how often a rejected certificate is tested again if only its host names were wrong. The server's host
+// name and the DNS records can change while the files stay the same.
 const namesEvery = 10 * time.Second
 
 // rejection says why a renewed certificate is not in use.
@@ -31,12 +31,12 @@ func sameChain(a, b *tls.Certificate) bool {
 	return slices.EqualFunc(a.Certificate, b.Certificate, bytes.Equal)
 }
 
-// startRehearsal decides in the background whether to use a renewed certificate. mu is held.
-func (m *Manager) startRehearsal(renewed *tls.Certificate) {
+// startDryRun decides in the background whether to use a renewed certificate. mu is held.
+func (m *Manager) startDryRun(renewed *tls.Certificate) {
 	current, next := m.copyWith(m.own), m.copyWith(renewed)
 	until := nextDate(slices.Concat(parseChain(m.own), parseChain(renewed), m.trusted))
-	rehearsal, done := context.WithTimeout(context.Background(), rehearsalWait)
-	m.rehearsal = rehearsal
+	dryRun, done := context.WithTimeout(context.Background(), dryRunWait)
+	m.dryRun = dryRun
 	go func() {
 		defer done()
 		err := whyWorse(next, current, m.options.DialledAs())
@@ -45,11 +45,11 @@ func (m *Manager) startRehearsal(renewed *tls.Certificate) {
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if m.rehearsal != rehearsal { // the files have changed again
+		if m.dryRun != dryRun { // the files have changed again
 			return
 		}
 		isRepeated := err != nil && m.rejection != nil
-		m.rehearsal, m.rejection = nil, nil
+		m.dryRun, m.rejection = nil, nil
 		if err == nil {
 			m.use(renewed)
 		} else {
@@ -61,17 +61,17 @@ func (m *Manager) startRehearsal(renewed *tls.Certificate) {
 	}()
 }
 
-// whyWorse returns why next fails its rehearsal, but nil if current fails too. A server may well
-// work without passing, for example if it trusts only the others.
+// whyWorse returns the error from the dry run of next, or nil if current fails its dry run too. A server can work
+// although it fails the dry run, for example if it trusts only the other servers' certificates.
 func whyWorse(next, current *Manager, hosts []string) error {
-	if next.rehearseAsAny(hosts) == nil || current.rehearseAsAny(hosts) != nil {
+	if next.dryRunAsAny(hosts) == nil || current.dryRunAsAny(hosts) != nil {
 		return nil
 	}
-	return next.rehearseAsAny(hosts) // a slow lookup may have ended just in time for current
+	return next.dryRunAsAny(hosts) // retry, because a slow DNS lookup may have ended only in time for current
 }
 
-// rehearseAsAny returns nil if the rehearsal passes for one of the hosts, or else the last error.
-func (m *Manager) rehearseAsAny(hosts []string) (err error) {
+// dryRunAsAny returns nil if the dry run passes for one of the hosts, or else the last error.
+func (m *Manager) dryRunAsAny(hosts []string) (err error) {
 	for _, host := range hosts {
 		if err = m.Rehearse(context.Background(), host); err == nil {
 			break
@@ -80,7 +80,8 @@ func (m *Manager) rehearseAsAny(hosts []string) (err error) {
 	return err
 }
 
-// copyWith returns a Manager with another certificate, which reads no files while it rehearses. mu is held.
+// copyWith returns a copy of the Manager with another certificate, for a dry run. The copy does not reload the files.
+// mu is held.
 func (m *Manager) copyWith(own *tls.Certificate) *Manager {
 	c := &Manager{options: m.options, roots: m.roots, lastCheck: time.Now().Add(time.Hour)}
 	c.use(own)

@@ -25,17 +25,17 @@ const (
 	secretName     = "zabkeeper"
 )
 
-// The certificates of a secret are valid whatever a clock says. Dates would protect nothing, because whoever has the secret can
-// make new ones.
+// Certificates that are derived from a secret are valid at any time. Dates would protect nothing, because anyone who
+// has the secret can issue new certificates.
 var (
 	secretValidFrom  = time.Date(1960, 1, 1, 0, 0, 0, 0, time.UTC)
 	secretValidUntil = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
 )
 
-// FromSecret returns a Manager for programs that share a secret in a file. The key of a certificate authority
-// is derived from the secret. Each program signs its own certificate with that key, and accepts only
-// certificates signed by it. Certificates from the secrets on later lines are accepted too, so the secret can
-// be replaced while the programs run. For changed, see Options.Changed.
+// FromSecret returns a Manager for programs that share a secret in a file. The key of a certificate authority is
+// derived from the secret. Each program signs its own certificate with that key, and accepts only certificates signed
+// by it. Certificates from the secrets on later lines of the file are accepted too, so the secret can be replaced while
+// the programs run. For changed, see Options.Changed.
 func FromSecret(path string, changed func(error)) (*Manager, error) {
 	m := &Manager{options: Options{Trusted: path, Changed: changed}, sharedHost: secretName, lastCheck: time.Now()}
 	m.fileVersions = m.options.fileVersions()

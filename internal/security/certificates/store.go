@@ -36,8 +36,9 @@ type store struct {
 	trustEntries    []*x509.Certificate
 }
 
-// trusted returns the certificates that count if the file is a trust store. Like ZooKeeper, it does not trust an authority only
-// because that has signed a key in the same file. The key's own certificate counts, so servers that share the file admit each other.
+// trusted returns the certificates that are trusted if the file is used as a trust store. As in ZooKeeper, a CA is not
+// trusted merely because it appears in the chain of a private key in the file. The key's own certificate is trusted, so
+// servers that share the file accept each other.
 func (s *store) trusted() []*x509.Certificate {
 	if !s.hasTrustEntries {
 		return s.certificates
@@ -161,7 +162,7 @@ func decodePKCS12(b []byte, password string) (*store, error) {
 	if trustStoreErr == nil {
 		return &store{certificates: trusted}, nil
 	}
-	// The file may come from openssl, whose certificates lack the mark that Java sets for trusted ones.
+	// The file may come from openssl, whose certificates lack the attribute with which Java marks trusted entries.
 	blocks, pemErr := pkcs12.ToPEM(b, password) //nolint:staticcheck // only its keys are invalid
 	if pemErr != nil {
 		return nil, fmt.Errorf("not a readable PEM, JKS or PKCS12 file: %w", err)
@@ -179,7 +180,8 @@ func decodePKCS12(b []byte, password string) (*store, error) {
 	return s, nil
 }
 
-// chooseKey returns the first key whose certificate has not expired, with its chain; or else any that has a certificate; or nil.
+// chooseKey returns the first key whose certificate has not expired, with its chain. If all have expired, it returns
+// one of those. It returns nil if no key has a certificate.
 func chooseKey(keys []crypto.PrivateKey, all []*x509.Certificate) (expired *tls.Certificate) {
 	for _, key := range keys {
 		for _, c := range all {
@@ -264,8 +266,9 @@ func decodeJKS(b []byte, password string) (*store, error) {
 	return s, nil
 }
 
-// loadWithoutPassword loads a JKS file that has only certificates, and reports whether it did. There the password only protects a
-// checksum, which Java does not verify if it has no password. The library always does, so it gets the one for the empty password.
+// loadWithoutPassword loads a JKS file that contains only certificates, and reports whether it succeeded. In such a
+// file the password protects only a checksum, which Java skips if it is given no password. The keystore library always
+// verifies the checksum, so this function substitutes the checksum for the empty password.
 func loadWithoutPassword(ks keystore.KeyStore, b []byte) bool {
 	const salt = "Mighty Aphrodite" // the JKS format prescribes it
 	content := b[:max(len(b)-sha1.Size, 0)]
@@ -276,7 +279,8 @@ func loadWithoutPassword(ks keystore.KeyStore, b []byte) bool {
 	return !slices.ContainsFunc(ks.Aliases(), ks.IsPrivateKeyEntry)
 }
 
-// addIfReadable leaves out a certificate that Go refuses. Bundles of authorities have old ones, which Java reads.
+// addIfReadable adds a certificate, or records why Go cannot parse it. That is not fatal, because CA bundles contain
+// old certificates that Java reads and Go rejects.
 func (s *store) addIfReadable(der []byte) {
 	if err := s.add(der); err != nil {
 		s.unreadable = append(s.unreadable, fmt.Errorf("certificate %d: %w", len(s.certificates)+len(s.unreadable)+1, err))

@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// Java marks the trusted entries of a PKCS12 file with an attribute. The library does not report it for a file that also has a key, so
-// this file looks for it. The library has verified the file by then.
+// Java marks the trusted entries of a PKCS12 file with an attribute. The PKCS12 library does not report that attribute
+// if the file also has a key, so the code below looks for it. The library has already verified the file by then.
 
 // Object identifiers of RFC 7292 and of Java's mark.
 const (

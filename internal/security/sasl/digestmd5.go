@@ -31,7 +31,7 @@ const nonceCount = "00000001"
 type DigestMD5 struct {
 	realm, uri string
 	passwords  map[string]string
-	old        map[string]string // valid too, for users who have a password
+	old        map[string]string // second passwords, accepted only for users who are in passwords
 }
 
 // NewDigestMD5 returns DIGEST-MD5 for the given users and their passwords.
@@ -44,10 +44,10 @@ func NewDigestMD5ForLearners(passwords map[string]string) *DigestMD5 {
 	return &DigestMD5{realm: quorumRealm, uri: quorumURI, passwords: passwords}
 }
 
-// Revokes reports whether d lacks a user of earlier, or has another password for one.
+// Revokes reports whether d removes a user that earlier has, or changes such a user's password.
 func (d *DigestMD5) Revokes(earlier *DigestMD5) bool { return Revokes(earlier.passwords, d.passwords) }
 
-// Revokes reports whether next lacks a user of earlier, or has another password for one.
+// Revokes reports whether next removes a user that earlier has, or changes such a user's password.
 func Revokes(earlier, next map[string]string) bool {
 	for user, password := range earlier {
 		if now, exists := next[user]; !exists || now != password {

@@ -36,14 +36,16 @@ type Conversation interface {
 	Name() (string, bool)
 }
 
-// AddressChecker is a Conversation whose credentials can be valid for some addresses only. Without SetAddress, it refuses those.
+// AddressChecker is a Conversation whose credentials can be restricted to certain client addresses. It refuses such
+// credentials unless SetAddress was called.
 type AddressChecker interface {
 	SetAddress(client netip.Addr)
 }
 
 // Aliased is a Conversation whose user can also have the rights of a second name.
 type Aliased interface {
-	// Alias returns that name after a complete login, or "" if there is none. If mayBeSuper is false, the name makes no super user.
+	// Alias returns the second name after a complete login, or "" if there is none. If mayBeSuper is false, that name
+	// must not make the client a super user.
 	Alias() (name string, mayBeSuper bool)
 }
 

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// greeting tells a caller that it will get the result of the next reload. To a JSON decoder, it is only white space.
+// greeting is sent to a new caller, to confirm that it will get the result of the next reload. A JSON decoder skips it
+// as white space.
 const greeting = "\n"
 
 const (
@@ -60,7 +61,7 @@ func (c *Callers) add(conn net.Conn) {
 		c.waiting = c.waiting[1:]
 	}
 	c.waiting = append(c.waiting, conn)
-	_, _ = conn.Write([]byte(greeting)) // the buffer of a new socket has room
+	_, _ = conn.Write([]byte(greeting)) // cannot block, because a new socket's buffer is empty
 }
 
 func (c *Callers) take() []net.Conn {
@@ -71,8 +72,8 @@ func (c *Callers) take() []net.Conn {
 	return waiting
 }
 
-// Answer runs a reload, and gives its result to those who waited before it began. Later callers may have written files that it
-// has not seen.
+// Answer runs a reload, and sends its result to the callers that were waiting before it began. Later callers wait for
+// the next reload, because they may have written files that this one did not see.
 func (c *Callers) Answer(reload func() Result) {
 	waiting := c.take()
 	result := reload()

@@ -1,4 +1,4 @@
-// Package reload tells the program that sends SIGHUP to a server what has come of it
+// Package reload reports the result of a reload to the program that requested it with SIGHUP
 // (design note "A reload has a result").
 //
 // Contract. Only the signal starts a reload. A caller first announces itself at a local socket that is named after the server's
@@ -36,7 +36,7 @@ type Result struct {
 	Warnings       []string `json:"warnings,omitempty"`
 }
 
-// resultBytesMax is far more than the mistakes that fit into the largest files.
+// resultBytesMax bounds a Result. It is far more than is needed to report every mistake in the largest possible files.
 const resultBytesMax = 64 << 20
 
 // Request sends SIGHUP to a process, and waits for the result for a limited time. A server gets the signal even if it cannot be
@@ -53,7 +53,7 @@ func Request(pid int, timeout time.Duration) (Result, error) {
 	defer conn.Close() //nolint:errcheck // it was only read
 	began := time.Now()
 	_ = conn.SetDeadline(began.Add(timeout / 2))
-	_, _ = conn.Read(make([]byte, len(greeting))) // without it, the wait for the result fails too
+	_, _ = conn.Read(make([]byte, len(greeting))) // the greeting; if this fails, so does readResult
 	if err := hangUp(pid); err != nil {
 		return Result{}, err
 	}

@@ -9,8 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// address is abstract, so it needs no directory and ends with its process. Containers can share a network and have the same
-// process IDs, so it also names their namespace.
+// address returns the address at which the process pid accepts callers. It is an abstract socket, so it needs no
+// directory and disappears with the process. It includes the PID namespace, because containers can share a network and
+// have the same process IDs.
 func address(pid int) *net.UnixAddr {
 	namespace, _ := os.Readlink("/proc/self/ns/pid") // "" without /proc
 	return &net.UnixAddr{Net: "unix", Name: fmt.Sprintf("@zabkeeper/reload/%s/%d", namespace, pid)}

@@ -10,7 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Note explains the number that people meet where nothing translates it.
+// Note explains the number 256, which users still see in output that is not translated.
 const Note = "server 0 has the number 256 in logs, metrics and JSON"
 
 // Internal returns the number of the server that a person has named.

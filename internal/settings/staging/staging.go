@@ -20,7 +20,8 @@ type Folder struct {
 	used atomic.Bool // Path has returned a staged file
 }
 
-// New returns the folder staged, whose files would replace those of the same names in installed. That one need not exist.
+// New returns a Folder for the files in staged, which would replace the files of the same names in installed. installed
+// need not exist.
 func New(staged, installed string) (*Folder, error) {
 	if info, err := os.Stat(staged); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("%s is a file; name the folder that contains the new files", staged)
@@ -48,7 +49,8 @@ func New(staged, installed string) (*Folder, error) {
 	return f, nil
 }
 
-// Path returns the staged version of a file in either folder, or the installed one if there is none. Other paths stay as they are.
+// Path maps the path of a file in either folder to the staged file, or to the installed file if it is not staged. It
+// returns other paths unchanged.
 func (f *Folder) Path(path string) string {
 	if f == nil || path == "" {
 		return path

@@ -1,8 +1,7 @@
 // Package tomldepth protects the TOML decoder, whose time and memory grow with the square of the
 // depth of a key.
 //
-// Contract. TooDeep takes linear time, accepts any text, and reports no file that the program's
-// settings could need.
+// Contract. TooDeep takes linear time, accepts any text, and never rejects a depth that valid settings could need.
 package tomldepth
 
 import "bytes"
@@ -56,7 +55,7 @@ func stringEnd(text []byte, start int) int {
 			i++
 		case bytes.HasPrefix(text[i:], closing):
 			end := i + len(closing) - 1
-			for len(closing) > 1 && end+1 < len(text) && text[end+1] == mark { // its text can end with the mark
+			for len(closing) > 1 && end+1 < len(text) && text[end+1] == mark { // the text can end with quotes
 				end++
 			}
 			return end

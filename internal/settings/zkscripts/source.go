@@ -27,11 +27,11 @@ const (
 	variablesBytesMax = 4 << 20
 )
 
-// ErrNotRun means that the files of a directory must be read instead: there is no bash, nothing for it to run, or a zkEnv.sh that
-// ignores --config, as Debian's does.
+// ErrNotRun means that no shell file was run, so the caller must parse the directory's files instead. That happens if
+// there is no bash, if there is no file to run, or if zkEnv.sh ignores --config, as Debian's does.
 var ErrNotRun = errors.New("no shell file was run")
 
-// ErrOtherUser means that a guarded Sourcing would have run what another user can change.
+// ErrOtherUser means that Sourcing.Guarded is set, and another user can change a file that would have been run.
 var ErrOtherUser = errors.New("this check runs no files that another user can change")
 
 // Sourcing runs an installation's shell files as zkServer.sh does, to learn the variables that they set.
@@ -40,7 +40,7 @@ type Sourcing struct {
 	Command string // the argument of zkServer.sh, such as "start"
 	// Config is set if the directory was given with --config, which is an argument for zkEnv.sh.
 	Config bool
-	// Guarded runs only files that only root and this process's user can change.
+	// Guarded refuses to run a file that anyone but root or this process's user can change.
 	Guarded bool
 	Stderr  io.Writer // for what the files print
 }
@@ -79,9 +79,9 @@ func (s *Sourcing) Run(ctx context.Context, dir string, dirIsFixed bool) (map[st
 	return variables, err
 }
 
-// shellFiles returns those of the files that zkEnv.sh includes that a directory has; the last name is Debian's.
+// shellFiles returns the files in dir that zkEnv.sh would source. The name "environment" is Debian's.
 func shellFiles(dir string) (files []string) {
-	dir, _ = filepath.Abs(dir) // bash looks for other names in $PATH
+	dir, _ = filepath.Abs(dir) // bash would search $PATH for a bare file name
 	for _, name := range []string{"zookeeper-env.sh", "java.env", "environment"} {
 		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && !info.IsDir() || errors.Is(err, fs.ErrPermission) {
 			files = append(files, filepath.Join(dir, name))
@@ -141,8 +141,8 @@ func findBash() string {
 	return ""
 }
 
-// checkFiles returns an error if a file must not be run, or cannot be read: bash would continue without it, although it may
-// be the file that makes logins mandatory.
+// checkFiles returns an error if a file must not be run, or cannot be read. bash would skip an unreadable file,
+// although that may be the file that makes logins mandatory.
 func (s *Sourcing) checkFiles(dir string, files []string) error {
 	for _, file := range append(files, dir) {
 		if err := s.CheckOwner(file); err != nil {

@@ -1,6 +1,7 @@
-// Package zkscripts finds the directories in which ZooKeeper's scripts look for settings, for the links zkServer.sh and
-// zkCli.sh. These are links to this program, with the names of ZooKeeper's scripts. The directories depend on where the
-// link is, or on the container image, and never on the working directory. It also asks bash what the shell files there set.
+// Package zkscripts finds the directories in which ZooKeeper's scripts look for settings. zabkeeper needs them when it
+// is started through a link named zkServer.sh or zkCli.sh, in place of those scripts. The directories depend on where
+// the link is, or on the container image, and never on the working directory. The package also runs the shell files in
+// those directories with bash, to learn the variables that they set.
 package zkscripts
 
 import (
@@ -23,7 +24,7 @@ func InOwnImage() bool {
 
 // binDirectory returns the directory of the link by which this program was started, or "" if that is unknown.
 func binDirectory() string {
-	link, _ := exec.LookPath(os.Args[0]) // also with an error, if it is in the working directory
+	link, _ := exec.LookPath(os.Args[0]) // also set with ErrDot, for a link in the working directory
 	if link == "" {
 		return ""
 	}
@@ -94,7 +95,8 @@ func (i Installation) Settings() string {
 	return ""
 }
 
-// Variables returns what the scripts set before they read zookeeper-env.sh and java.env, unless the environment has it.
+// Variables returns the variables that ZooKeeper's scripts set before they read zookeeper-env.sh and java.env. It
+// leaves out those that the environment already has.
 func (i Installation) Variables() map[string]string {
 	variables := map[string]string{}
 	for name, value := range map[string]string{"ZOOBINDIR": i.Bin, "ZOOKEEPER_PREFIX": i.Bin + "/.."} {

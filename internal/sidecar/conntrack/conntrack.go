@@ -1,13 +1,15 @@
-// Package conntrack follows the frames of a client's connection, and knows what another server needs to continue it (package resume). It
-// makes all decisions of a balancer about one connection, and uses neither a clock nor sockets.
+// Package conntrack tracks the frames of a client's connection in a Ledger, which holds all that another server needs
+// to resume the connection (package resume). It makes all of a balancer's decisions about one connection, and uses
+// neither a clock nor sockets.
 //
 // Contract.
 //
-//   - The client gets frames that an unbroken connection could have given it, or else the connection must end. No answer is guessed.
-//   - An operation that the ledger does not know prevents a move. So does a server's notice that the connection has state which
-//     only it knows.
-//   - The ledger neither answers nor sends a ping, so the timers of both sides stay true. It hides the loss of a server so briefly that
-//     the client is still disconnected before its session can expire.
+//   - The client gets only frames that an unbroken connection could have given it; otherwise the connection must end.
+//     The ledger never guesses a reply.
+//   - An operation that the ledger does not know prevents a move to another server. So does a server's notice that it
+//     holds state for the connection which no other server has.
+//   - The ledger neither answers nor sends a ping, so the timers of both sides stay accurate. It hides the loss of a
+//     server so briefly that the client is still disconnected before its session can expire.
 //   - The caller guards a Ledger with a lock. Each direction may have its own goroutine.
 package conntrack
 
@@ -20,14 +22,14 @@ import (
 type Options struct {
 	Memory      Memory
 	Credentials Credentials // nil if a SASL login prevents a move
-	// PipelineWrites sends a write although earlier reads are unanswered. If the server carries it out and is then lost, no other one can
-	// answer those reads, and the connection ends.
+	// PipelineWrites sends a write even while earlier reads await their replies. If the server applies the write and is
+	// then lost, no other server can answer those reads from the state before it, and the connection ends.
 	PipelineWrites bool
 }
 
-// Ledger is the state of one connection.
+// Ledger is the state of one client connection that a balancer needs in order to move it to another server.
 type Ledger struct {
-	session wire.ConnectRequest // continues the session
+	session wire.ConnectRequest // the request that resumes the session
 	terms   resume.Terms        // of the latest server
 	options Options
 	memory  account
@@ -38,14 +40,14 @@ type Ledger struct {
 	watches  watches
 	setup    setup
 	login    login
-	renewing bool // the client has got some events of the oldest request, a setWatches
+	renewing bool // the oldest request is a setWatches, and the client has got some of its events
 
 	stalled bool  // see NoteStall
 	heardMs int64 // when the client last sent something
 	move    move
 
 	stays   Reason // why the connection can no longer move; None if it can
-	passing bool   // for that reason, the ledger has forgotten its state, and only passes bytes on
+	passing bool   // since it cannot move, the ledger has dropped its state and only relays bytes
 }
 
 // Offer returns the connect request for a client that has just connected.
@@ -56,26 +58,26 @@ func hello(request wire.ConnectRequest, from resume.Place) []byte {
 	return wire.EndFrame(from.Append(request.Append(wire.BeginFrame(nil))), 0)
 }
 
-// Open takes the server's answer to Offer, and returns the answer for the client. The ledger is nil if the server does not take part; the
-// connection then needs none.
+// Open processes the server's reply to Offer, and returns the reply for the client. The ledger is nil if the server
+// does not offer to resume connections; the connection then needs no ledger.
 func Open(request wire.ConnectRequest, frame []byte, o Options, nowMs int64) (_ *Ledger, forClient []byte) {
-	answer, terms, accepted := decodeAnswer(frame)
-	answer.HasReadOnly = request.HasReadOnly
-	forClient = wire.EndFrame(answer.Append(wire.BeginFrame(nil)), 0)
+	reply, terms, accepted := decodeConnectReply(frame)
+	reply.HasReadOnly = request.HasReadOnly
+	forClient = wire.EndFrame(reply.Append(wire.BeginFrame(nil)), 0)
 	if !accepted {
 		return nil, forClient
 	}
 	l := &Ledger{terms: terms, options: o, memory: account{shared: o.Memory}, heardMs: nowMs}
-	l.session = wire.ConnectRequest{TimeoutMs: answer.TimeoutMs, SessionID: answer.SessionID, Password: answer.Password[:]}
+	l.session = wire.ConnectRequest{TimeoutMs: reply.TimeoutMs, SessionID: reply.SessionID, Password: reply.Password[:]}
 	l.progress.position = terms.Position
 	return l, forClient
 }
 
-func decodeAnswer(frame []byte) (answer wire.ConnectResponse, terms resume.Terms, accepted bool) {
+func decodeConnectReply(frame []byte) (reply wire.ConnectResponse, terms resume.Terms, accepted bool) {
 	r := wire.NewReader(frame[wire.FrameHeaderBytes:])
-	answer.Decode(&r)
+	reply.Decode(&r)
 	terms, accepted = resume.DecodeTerms(r.Rest())
-	return answer, terms, accepted && r.OK()
+	return reply, terms, accepted && r.OK()
 }
 
 // Close gives back the ledger's memory.
@@ -95,7 +97,8 @@ func (l *Ledger) stay(why Reason) {
 	l.forgetIfStaying()
 }
 
-// forgetIfStaying drops what only a move needs, unless one is under way.
+// forgetIfStaying drops the state that only a move needs, once the connection can no longer move. It does nothing while
+// a move is under way.
 func (l *Ledger) forgetIfStaying() {
 	if l.stays == None || l.passing || l.Moving() {
 		return
@@ -107,7 +110,7 @@ func (l *Ledger) forgetIfStaying() {
 	l.count()
 }
 
-// count updates the shared memory, and reports whether that is within its limit.
+// count reports the ledger's current size to the shared Memory, and returns false if it has grown beyond the limit.
 func (l *Ledger) count() (fits bool) {
 	return l.memory.set(l.requests.memory() + l.input.memory() + l.watches.memory() + l.setup.bytes)
 }

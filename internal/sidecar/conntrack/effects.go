@@ -40,7 +40,7 @@ func (l *Ledger) noteEffects(request []byte, code wire.ErrorCode) {
 		op, body = inner.Op, inner.Body
 	}
 	if !l.terms.NamesState && (code == wire.ErrMarshalling || code == wire.ErrQuotaExceeded) {
-		// Such a server may mean to close the connection once it has memory again
+		// A server of 0.7.0 may intend to close the connection once it has memory again, and does not announce that
 		// (design note "Refusals suit the client libraries").
 		l.stay(Limit)
 		return
@@ -89,7 +89,8 @@ var removedBy = map[wire.WatcherType]kinds{
 	wire.WatcherAny:                 dataWatch | childWatch | persistentWatch | recursiveWatch,
 }
 
-// revealsLibrary reports whether a server shapes later replies for a client that has read this path.
+// revealsLibrary reports whether reading this path tells the server which library the client uses. The server adapts
+// its later replies to that library, so a move must repeat the read.
 func revealsLibrary(path []byte) bool {
 	switch string(path) {
 	case wire.PathExtensions, wire.PathKeeperFlags, wire.PathKeeperVersion:
@@ -108,7 +109,8 @@ func (l *Ledger) addWatch(path []byte, k kinds) {
 	}
 }
 
-// noteRenewal notes the watches of a client's own setWatches, unless its first event has done that.
+// noteRenewal records the watches in a setWatches that the client itself has sent. It does nothing if they were already
+// recorded when the request's first event arrived.
 func (l *Ledger) noteRenewal(request []byte) {
 	if l.renewing {
 		return

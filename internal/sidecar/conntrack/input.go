@@ -5,7 +5,8 @@ type input struct {
 	buf   []byte
 	first int // the bytes before this are handled
 
-	// streaming is how many bytes are missing of a reply that goes to the client as it arrives, because there was no memory for it.
+	// streaming is how many bytes are still to come of a reply that is relayed in pieces, because there was no memory
+	// to buffer it.
 	streaming int
 }
 

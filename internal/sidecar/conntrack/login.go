@@ -5,10 +5,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// The frames of a SASL login are valid only once. So the ledger logs in again by itself, but only if a server has confirmed that the client
-// has the same credentials. No client gains an identity by a move.
+// The frames of a SASL login cannot be replayed, so after a move the ledger logs in again with its own credentials. It
+// does so only if a server has confirmed that the client used the same credentials. So no client gains an identity by a
+// move.
 
-// Credentials are those of the application; see sasl.Credentials. They bring the randomness that a login needs.
+// Credentials are the application's SASL credentials; see sasl.Credentials. They also supply the randomness that a
+// login needs, which keeps this package deterministic.
 type Credentials interface {
 	Confirmed(token, answer []byte) bool
 	Begin() sasl.ClientConversation
@@ -49,7 +51,8 @@ func (l *Ledger) beginLogin() {
 	l.sendToken([]byte{})
 }
 
-// continueLogin handles a reply to the ledger's own login. A server may answer a wrong password without an error, so only its proof counts.
+// continueLogin handles a reply to the ledger's own login. A server may reply to a wrong password without an error
+// code, so the login succeeds only if the server's proof is valid.
 func (l *Ledger) continueLogin(code wire.ErrorCode, reply []byte) (end Reason) {
 	token, done, err := l.move.login.Respond(tokenIn(reply[replyHeadBytes:]))
 	if code != wire.OK || err != nil {
@@ -61,7 +64,7 @@ func (l *Ledger) continueLogin(code wire.ErrorCode, reply []byte) (end Reason) {
 		return None
 	}
 	l.sendToken(token)
-	l.sendSetup() // this saves a round trip; the proof still arrives before anything that the client gets
+	l.sendSetup() // saves a round trip; the proof still arrives before any frame for the client
 	return None
 }
 

@@ -15,7 +15,8 @@ type account struct {
 	bytes  int
 }
 
-// set notes what the ledger holds. It returns false if that has grown, and the sum is beyond its limit.
+// set records how many bytes the ledger holds. It returns false if that number has grown and the total of all ledgers
+// exceeds the limit.
 func (a *account) set(bytes int) (fits bool) {
 	more := bytes - a.bytes
 	if more == 0 || a.shared == nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// A move has three steps. Lose decides whether to try. The caller then sends Hello to one server after another, until Greet accepts the
-// answer. After that it relays bytes as usual; the move is complete when Moving is false again.
+// A move has three steps. Lose decides whether to try. The caller then sends Hello to one server after another, until
+// Greet accepts the reply. After that it relays bytes as usual; the move is complete when Moving is false again.
 
 // move is the state of the present move, and the history of earlier ones.
 type move struct {
@@ -17,27 +17,30 @@ type move struct {
 	login     sasl.ClientConversation // nil unless the next reply belongs to the ledger's own login
 
 	count    int
-	latestMs [2]int64 // when the last two began, the older first
+	latestMs [2]int64 // when the last two moves began, the older first
 }
 
 const (
-	// patienceShare is the part of the session timeout for which the loss of a server is hidden. A server disconnects its client while at
-	// least 1/5 - 1/32 of the timeout is left (rule leave-before-expiry), and this must be less.
+	// patienceShare limits a move to 1/8 of the session timeout; for that long, the loss of a server is hidden from the
+	// client. A server disconnects its client while at least 1/5 - 1/32 of the timeout is left
+	// (rule leave-before-expiry), and a move must take less than that.
 	patienceShare = 8
-	// Servers that are all short of memory may pass a client around. It must not arrive more often than if it reconnected by itself.
+	// unstableMs is the period within which a connection may move only twice. Servers that are all short of memory may
+	// pass a client around, and it must not reach them more often than if it reconnected by itself.
 	unstableMs = 1000
 )
 
 // Moving reports whether a move is under way.
 func (l *Ledger) Moving() bool { return l.move.searching || l.move.awaited > 0 }
 
-// Waits reports whether the server owes an answer, as far as the ledger still follows the requests.
+// Waits reports whether a move is under way, or a request awaits its reply. Requests no longer count once the ledger
+// only relays bytes.
 func (l *Ledger) Waits() bool { return l.Moving() || !l.passing && l.requests.oldest() != nil }
 
 // MayMove reports whether Lose would try a move now.
 func (l *Ledger) MayMove(nowMs int64) bool { return l.obstacle(nowMs) == None }
 
-// AtRest reports whether this is a good moment for a move that nothing forces: the client is alive, and no request is under way.
+// AtRest reports whether this is a good moment for a voluntary move: the client is alive, and no request is in flight.
 func (l *Ledger) AtRest(nowMs int64) bool {
 	alive := nowMs-l.heardMs < int64(l.session.TimeoutMs)/2
 	return alive && l.MayMove(nowMs) && !l.Waits()
@@ -58,8 +61,8 @@ func (l *Ledger) obstacle(nowMs int64) Reason {
 	return None
 }
 
-// Lose notes that the connection to the server has ended. It returns until when another server may take the session, or else why the client
-// must be disconnected.
+// Lose records that the connection to the server has ended. It returns the deadline by which another server must take
+// the session, or else the reason why the client must be disconnected.
 func (l *Ledger) Lose(nowMs int64) (untilMs int64, end Reason) {
 	if why := l.obstacle(nowMs); why != None {
 		return 0, why
@@ -73,17 +76,18 @@ func (l *Ledger) Lose(nowMs int64) (untilMs int64, end Reason) {
 	return nowMs + int64(l.session.TimeoutMs)/patienceShare, None
 }
 
-// Hello returns the connect request that continues the connection.
+// Hello returns the connect request that resumes the connection on another server.
 func (l *Ledger) Hello() []byte {
 	request := l.session
 	request.LastZxidSeen = max(l.progress.position, l.terms.Attached)
 	return hello(request, resume.Place{Position: l.progress.position, Attached: l.terms.Attached})
 }
 
-// Greet takes a server's answer to Hello, and reports whether that server has the session now. If not, it is useless to ask it again.
+// Greet processes a server's reply to Hello, and reports whether that server has taken over the session. If it has not,
+// asking the same server again is pointless.
 func (l *Ledger) Greet(frame []byte) (accepted bool) {
-	answer, terms, accepted := decodeAnswer(frame)
-	if !accepted || answer.SessionID != l.session.SessionID || answer.TimeoutMs != l.session.TimeoutMs {
+	reply, terms, accepted := decodeConnectReply(frame)
+	if !accepted || reply.SessionID != l.session.SessionID || reply.TimeoutMs != l.session.TimeoutMs {
 		return false
 	}
 	l.terms = terms
@@ -112,10 +116,12 @@ func (m *move) send(xid int32, op wire.OpCode, body []byte) {
 	m.awaited++
 }
 
-// HasOwnRequests reports whether a move needs the caller to send Unsent, although the client has sent nothing.
+// HasOwnRequests reports whether the ledger has requests of its own for a move. The caller must then send Unsent, even
+// if the client has sent nothing.
 func (l *Ledger) HasOwnRequests() bool { return len(l.move.unsent) > 0 }
 
-// ownReply handles the reply to one of the ledger's own requests. The last one follows all that the client had missed.
+// ownReply handles the reply to one of the ledger's own requests. The last such reply arrives after all the events and
+// receipts that the client had missed, and completes the move.
 func (l *Ledger) ownReply(h wire.ReplyHeader, frame []byte) (end Reason) {
 	if l.move.login != nil {
 		return l.continueLogin(h.Err, frame)

@@ -12,7 +12,7 @@ type progress struct {
 	seen   tally // those that the present server has sent
 }
 
-// tally stands for a series of events.
+// tally summarizes a series of events, so that two series can be compared.
 type tally struct {
 	count    int
 	checksum uint32
@@ -40,7 +40,8 @@ func (p *progress) addEvent(frame []byte) novelty {
 	return repeated
 }
 
-// advance moves on to z, and reports whether the present server has sent all events that the client has.
+// advance sets the position to z. It reports whether the present server's events since the old position match those
+// that the client has got.
 func (p *progress) advance(z int64) (agrees bool) {
 	agrees = p.seen == p.passed
 	*p = progress{position: z}

@@ -24,7 +24,7 @@ const (
 	Refused
 	OutOfStep
 
-	// Reasons is their number.
+	// Reasons is the number of reasons.
 	Reasons
 )
 

@@ -10,14 +10,15 @@ import (
 const (
 	requestHeadBytes = wire.FrameHeaderBytes + wire.RequestHeaderBytes
 
-	// requestsBytesMax is the length of the unanswered requests above which further ones wait.
+	// requestsBytesMax limits the bytes of the requests that await a reply. Above it, further requests wait.
 	requestsBytesMax = 4 << 20
 	// frameBytesMax is the length of the longest frame that a ledger holds.
 	frameBytesMax = 32 << 20
 )
 
-// FromClient takes bytes of the client, and returns how many. The caller offers the rest again: with more bytes, or, if waits is set,
-// after it has sent Unsent and the server has answered.
+// FromClient consumes bytes from the client, and returns how many it has consumed. The caller must offer the rest again
+// later. If waits is false, it does so when more bytes have arrived. If waits is true, it first sends Unsent and waits
+// for a reply from the server.
 func (l *Ledger) FromClient(b []byte, nowMs int64) (n int, waits bool) {
 	l.heardMs = nowMs
 	if l.Moving() {
@@ -47,7 +48,8 @@ func (l *Ledger) FromClient(b []byte, nowMs int64) (n int, waits bool) {
 	return n, waits
 }
 
-// beginRequest notes the head of a request, unless that must wait. held is the length of the unanswered requests before it.
+// beginRequest starts tracking the request that begins with head, or returns false if that request must wait. held is
+// the number of bytes of earlier requests that await a reply.
 func (l *Ledger) beginRequest(head []byte, held int) (begun bool) {
 	q := &l.requests
 	length, ok := wire.FrameLength([wire.FrameHeaderBytes]byte(head), frameBytesMax)
@@ -62,15 +64,15 @@ func (l *Ledger) beginRequest(head []byte, held int) (begun bool) {
 	case op.Class() != wire.ClassWrite:
 		q.reads++
 	case l.options.PipelineWrites:
-	case q.reads > 0 && !l.stalled: // another server could not repeat them after this write, so a move would fail
+	case q.reads > 0 && !l.stalled: // another server could not repeat those reads after this write
 		return false
 	}
 	q.missing = wire.FrameHeaderBytes + length
 	return true
 }
 
-// NoteStall notes that the client has stopped reading. Some clients, such as kazoo, read nothing until they have sent all their requests.
-// So no request waits for answers until the client reads again.
+// NoteStall notes that the client has stopped reading. Some clients, such as kazoo, read nothing until they have sent
+// all their requests. To avoid a deadlock, the ledger holds back no request until the client reads again.
 func (l *Ledger) NoteStall() { l.stalled = true }
 
 // Unsent returns the bytes that the caller must send to the server now. They are valid until the next call of FromClient.
@@ -101,7 +103,7 @@ type requests struct {
 	buf     []byte
 	first   int // where the oldest begins
 	sent    int // the present server has the bytes before this
-	missing int // bytes of the newest
+	missing int // bytes of the newest frame that have yet to arrive
 	reads   int // how many are not writes
 }
 
@@ -110,7 +112,7 @@ func (q *requests) len() int { return len(q.buf) - q.first }
 func (q *requests) memory() int { return max(0, cap(q.buf)-bufferBytes) }
 
 func (q *requests) add(b []byte) {
-	if q.first >= q.len() { // moving them costs no more than adding the answered ones did
+	if q.first >= q.len() { // compacting costs no more than appending the answered requests did
 		q.buf = slices.Delete(q.buf, 0, q.first)
 		q.sent -= q.first
 		q.first = 0
@@ -127,7 +129,7 @@ func (q *requests) oldest() []byte {
 	return b[:frameBytes(b)]
 }
 
-// remove removes the result of oldest.
+// remove removes the oldest request, which the caller has got from the method oldest.
 func (q *requests) remove(oldest []byte) {
 	if opOf(oldest).Class() != wire.ClassWrite {
 		q.reads--

@@ -24,10 +24,11 @@ const (
 	watchBytes      = 64 // the memory of a path, besides its text
 )
 
-// watches are those that the client has.
+// watches is the set of watches that the client has set.
 type watches struct {
 	byPath map[string]kinds
-	// fired are the one-shot watches that the events after the position have used up. The next server needs them to send those again.
+	// fired holds the one-shot watches that were used up by events after the client's position. After a move they are
+	// set again, so that the next server resends those events.
 	fired []watch
 
 	pathBytes    int

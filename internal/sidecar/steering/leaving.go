@@ -10,20 +10,22 @@ type Answer uint8
 const (
 	Silent Answer = iota
 	Alive         // it has reacted, if only by hanging up
-	Ready         // it has said in the first half of the survey that it serves, and it may get clients
+	Ready         // it said in the first half of the survey that it serves, and it may get clients
 )
 
-// Wait describes a connection whose server owes it an answer or a heartbeat.
+// Wait describes a connection whose server owes it a reply or a heartbeat.
 type Wait struct {
 	TimeoutMs int64 // of its session
-	SilentMs  int64 // for how long it has waited without getting a byte
-	QuietMs   int64 // the same, even without a request; 0 if its server sends no heartbeats
+	SilentMs  int64 // how long it has waited for a reply without receiving a byte
+	QuietMs   int64 // time since the last byte, even with no request; 0 without heartbeats
 	MayMove   bool  // its client would lose nothing if another server took it
 	Plain     bool  // its balancer moves no connections
 }
 
-// Idle clients give up if a ping is unanswered for a third of their timeout. A twelfth passes before the survey, a twelfth during it, and the
-// move takes at most an eighth. Long timeouts do not wait that long, because servers remember only so many results.
+// The duration of a survey is a twelfth of the session timeout, within bounds. An idle client gives up if a ping gets
+// no reply for a third of its timeout, and a move must be over by then: a twelfth passes before the survey, a twelfth
+// during it, and the move takes at most an eighth. surveyMsMax shortens this for long timeouts, because servers
+// remember only a limited number of results.
 const (
 	surveyShare = 12
 	surveyMsMin = 100
@@ -42,8 +44,8 @@ func (w Wait) SurveyMs() int64 { return min(max(w.TimeoutMs/surveyShare, surveyM
 // NeedsSurvey reports whether the connection has waited long enough to suspect its server.
 func (w Wait) NeedsSurvey() bool { return w.SilentMs >= w.SurveyMs() || w.missesHeartbeat() }
 
-// Leaves decides after a survey whether the connection to the server ends. It takes the answer of that server, and the best one of the
-// servers that could take the connection.
+// Leaves reports, after a survey, whether the balancer should close the connection to its server. own is that server's
+// Answer, and best is the best Answer among the servers that could take the connection.
 func (w Wait) Leaves(own, best Answer) bool {
 	if own != Silent || best != Ready {
 		return false
@@ -57,33 +59,37 @@ func (w Wait) Leaves(own, best Answer) bool {
 	return w.SilentMs >= w.TimeoutMs*2/3
 }
 
-// Absence describes a connection that has moved away from its first server. It goes back, or a rolling restart would leave the last server
-// without clients.
+// Absence describes a connection that has moved away from its first server. The connection must go back, because
+// otherwise a rolling restart would leave the last server without clients.
 type Absence struct {
 	TimeoutMs int64 // of its session
-	CalmMs    int64 // for how long it has been where it is, while its first server was healthy
+	CalmMs    int64 // how long it has been on its present server while its first one was healthy
 	DelayMs   int64 // from ReturnDelayMs
 	Surplus   int   // how many more connections of this balancer its present server has than its first one
 }
 
 const (
-	// returnDelayMsMin lets a server that has just started fill its histories, and show that it lasts.
+	// returnDelayMsMin gives a server that has just started time to build up the histories of events and results that a
+	// move needs, and to prove that it stays up.
 	returnDelayMsMin = 10_000
-	// returnTimeoutMsMin spares the sessions for which a slow move would end in a disconnect.
+	// returnTimeoutMsMin is the shortest session timeout with which a connection goes back. With a shorter one, a slow
+	// move would disconnect the client.
 	returnTimeoutMsMin = 10_000
 )
 
-// ReturnDelayMs draws a connection's delay, so that not all return at once.
+// ReturnDelayMs returns a random delay for a connection, so that not all connections go back at once.
 func ReturnDelayMs(random *rand.Rand) int64 {
 	return returnDelayMsMin + random.Int64N(returnDelayMsMin)
 }
 
-// NeedsSurvey reports whether it is time to go back.
+// NeedsSurvey reports whether it is time for the connection to go back to its first server, which requires a survey.
 func (a Absence) NeedsSurvey() bool {
 	return a.TimeoutMs >= returnTimeoutMsMin && a.CalmMs >= a.DelayMs && a.Surplus > 0
 }
 
-// Returns decides that after a survey. The present server must be ready too, because it takes the connection again if the first one refuses.
+// Returns reports, after a survey, whether the connection goes back to its first server, whose Answer is home. The
+// present server, whose Answer is own, must be ready too, because it takes the connection again if the first server
+// refuses.
 func (a Absence) Returns(own, home Answer) bool {
 	return a.NeedsSurvey() && own == Ready && home == Ready
 }

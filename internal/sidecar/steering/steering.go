@@ -4,10 +4,11 @@
 //
 // Contract.
 //
-//   - Balancers do not know of each other. They spread because each breaks ties at random.
-//   - A failed probe alone ends no connection: it only shows that no new one can be opened. The evidence is the connection's own
-//     unanswered request, for which its session timeout is the measure, or a missing heartbeat.
-//   - A sidecar leaves a connection that cannot move no earlier than its client would.
+//   - Balancers do not know of each other. Their connections spread evenly because each balancer breaks ties at random.
+//   - A failed probe alone ends no connection, because it shows only that no new connection can be opened. The
+//     connection itself must show a problem too: a missing heartbeat, or a request that has waited too long in relation
+//     to its session timeout.
+//   - If a connection cannot move, a sidecar gives up on its server no earlier than the client itself would.
 package steering
 
 import (
@@ -17,7 +18,7 @@ import (
 
 // Candidate is a server that may take a connection.
 type Candidate struct {
-	Lost        bool // the connection comes from there
+	Lost        bool // the connection has just lost this server
 	Doubtful    bool // it has missed a probe, or had no leader
 	Home        bool // the connection began there
 	Connections int  // through this balancer

@@ -20,8 +20,8 @@ const (
 	gcPercentEnvVar = "GOGC"
 )
 
-// After each load, an idle server returns memory to the operating system once. It first waits for another burst, which would
-// spend much of its time on getting the pages back.
+// After a period of load, an idle server returns memory to the operating system once. It waits a while first, in case
+// another burst follows, which would spend much of its time on getting the pages back.
 const (
 	idleCheckEvery     = time.Second
 	idleAllocatedBytes = 512 << 10 // an idle server allocates at most this much between two checks
@@ -39,9 +39,9 @@ func Relax() { setPercent(gcPercentMax) }
 // time, because znodes have no pointers.
 func Tighten() { setPercent(gcPercentMin) }
 
-// Limit makes the collector work harder before the process outgrows memory, which is in bytes, or 0 if unknown. It
-// leaves a margin for the program itself and the kernel's buffers. It keeps any limit that the operator has set, including
-// GOMEMLIMIT=off.
+// Limit sets the runtime's soft memory limit, so that the collector works harder before the process runs out of memory.
+// memory is the available memory in bytes, or 0 if unknown. Limit leaves headroom for the program's code and the
+// kernel's buffers. It keeps any limit that the operator has set, including GOMEMLIMIT=off.
 func Limit(memory int64) {
 	if memory > 0 && os.Getenv("GOMEMLIMIT") == "" && debug.SetMemoryLimit(-1) == math.MaxInt64 {
 		debug.SetMemoryLimit(memory - min(max(memory/10, 48<<20), memory/4))
@@ -66,11 +66,11 @@ func Pace(memory int64, stop <-chan struct{}) {
 	pace(memory, ticker.C, stop)
 }
 
-// pace sets the percentage at each tick, and after each collection: one that suits a small heap would let a growing one multiply
-// between two ticks.
+// pace sets the GC percentage at each tick, and also after each collection. Ticks alone are too rare: with the
+// percentage for a small heap, a growing heap could multiply between two of them.
 func pace(memory int64, ticks <-chan time.Time, stop <-chan struct{}) {
 	current := 0
-	idle := idleDetector{checked: sumOf("/gc/heap/allocs:bytes")} // recovery is no burst, because it does not recur
+	idle := idleDetector{checked: sumOf("/gc/heap/allocs:bytes")} // recovery does not recur, so it is not a burst
 	collected := nextCollection()
 	for {
 		// GOGC is a percentage of the live heap and the roots.
@@ -92,7 +92,8 @@ func pace(memory int64, ticks <-chan time.Time, stop <-chan struct{}) {
 	}
 }
 
-// isScarce reports whether the process holds more than two thirds of memory, which is as for Limit.
+// isScarce reports whether the process holds more than two thirds of the available memory. memory is in bytes, or 0 if
+// unknown.
 func isScarce(memory int64) bool {
 	held := int64(sumOf("/memory/classes/total:bytes")) - int64(sumOf("/memory/classes/heap/released:bytes"))
 	return memory > 0 && held > memory/3*2

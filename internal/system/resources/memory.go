@@ -15,12 +15,12 @@ import (
 type MemoryLimit struct {
 	Bytes  int64  // 0 if no limit can be read
 	Source string // the file or setting that has the limit
-	// Tolerated is how much more the process can take before it is killed. It is 0 unless Bytes is a soft limit (memory.high),
-	// beyond which the kernel makes the process sleep when it takes more.
+	// Tolerated is how much the process can use beyond Bytes before the OOM killer ends it. It is 0 unless Bytes is a
+	// soft limit (memory.high), above which the kernel only slows the process down when it allocates.
 	Tolerated int64
-	// WithSockets is the lowest limit that also counts the buffers of sockets, as version 2 of control groups does; 0 for none.
+	// WithSockets is the lowest limit that also counts the buffers of sockets, as cgroup v2 does; 0 for none.
 	WithSockets int64
-	// GroupHidden is set if Bytes is the memory of the whole machine, but the process is in a control group whose limits it
+	// GroupHidden is set if Bytes is the memory of the whole machine, but the process is in a cgroup whose limits it
 	// cannot read.
 	GroupHidden bool
 }
@@ -30,8 +30,9 @@ const dataLimit = "ulimit -d"
 // CountsGaps reports whether the limit also counts the gaps in the heap, which the process has given back to the system.
 func (m MemoryLimit) CountsGaps() bool { return m.Source == dataLimit }
 
-// Memory returns the lowest of the machine's memory, the limits of the process's control groups, which a container has, ulimit -d,
-// and GOMEMLIMIT. It caches its first result, from which a server derives the collector's limit.
+// Memory returns the lowest of these limits: the machine's memory, the limits of the process's cgroups (as in a
+// container), ulimit -d, and GOMEMLIMIT. It caches its first result, because a server derives the garbage collector's
+// limit from it.
 func Memory() MemoryLimit { return cachedMemory() }
 
 var cachedMemory = sync.OnceValue(func() MemoryLimit { return memory(os.DirFS("/"), debug.SetMemoryLimit(-1)) })
@@ -39,7 +40,7 @@ var cachedMemory = sync.OnceValue(func() MemoryLimit { return memory(os.DirFS("/
 // runtimeMappedBytes is what Go's runtime maps and hardly uses. Only ulimit -d counts it.
 const runtimeMappedBytes = 68 << 20
 
-// unlimitedMin is the lowest number that stands for "unlimited". Version 1 of control groups rounds that down to whole pages.
+// unlimitedMin is the lowest number that stands for "unlimited". cgroup v1 rounds the maximum down to whole pages.
 const unlimitedMin = math.MaxInt64 / 2
 
 // memory is Memory with the root of the file system and the limit of Go's runtime.
@@ -63,7 +64,7 @@ func memory(root fs.FS, runtimeLimit int64) (lowest MemoryLimit) {
 	consider(number(field(read(root, meminfo), "MemTotal:"))<<10, meminfo)
 	consider(number(field(read(root, "/proc/self/limits"), "Max data size"))-runtimeMappedBytes, dataLimit)
 	consider(runtimeLimit, "GOMEMLIMIT")
-	readable := groupLimits(root, consider)
+	readable := cgroupLimits(root, consider)
 	lowest.GroupHidden = !readable && lowest.Source == meminfo
 	if lowest.Bytes > 0 {
 		lowest.Tolerated = hard - lowest.Bytes

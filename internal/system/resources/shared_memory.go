@@ -7,18 +7,18 @@ import (
 	"strconv"
 )
 
-// SharedMemory returns how many bytes this process and the servers on its machine have together before the kernel kills one of them,
-// or 0 if that is unknown. The limits of its control group count only if another process of this program is in that group, as in a
-// server's container.
+// SharedMemory returns how many bytes this process and the servers on its machine can use together before the OOM
+// killer ends one of them, or 0 if that is unknown. The limits of the process's cgroup count only if another process of
+// this program is in that cgroup, as in a server's container.
 func SharedMemory() int64 { return sharedMemory(os.DirFS("/"), os.Getpid()) }
 
 func sharedMemory(root fs.FS, pid int) int64 {
 	meminfo := read(root, "/proc/meminfo")
 	lowest := (number(field(meminfo, "MemTotal:")) + number(field(meminfo, "SwapTotal:"))) << 10
-	if !sharesGroup(root, pid) {
+	if !sharesCgroup(root, pid) {
 		return lowest
 	}
-	groupLimits(root, func(bytes int64, file string) {
+	cgroupLimits(root, func(bytes int64, file string) {
 		if bytes > 0 && path.Base(file) != softLimitFile {
 			lowest = min(lowest, bytes)
 		}
@@ -26,8 +26,8 @@ func sharedMemory(root fs.FS, pid int) int64 {
 	return lowest
 }
 
-// sharesGroup reports whether another process has the same name and the same control groups as this one.
-func sharesGroup(root fs.FS, pid int) bool {
+// sharesCgroup reports whether another process has the same name and the same cgroups as this one.
+func sharesCgroup(root fs.FS, pid int) bool {
 	name, groups := read(root, "/proc/self/comm"), read(root, "/proc/self/cgroup")
 	entries, _ := fs.ReadDir(root, "proc") // without it, no other process is known
 	for _, entry := range entries {

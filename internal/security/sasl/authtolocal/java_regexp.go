@@ -45,7 +45,7 @@ func newSubstitution(text string) (*substitution, error) {
 // replacementToken matches an escaped character, a reference to a group, or any other character.
 var replacementToken = regexp.MustCompile(`(?s)\\.|\$0*\d|.`)
 
-// groupsMax is the number of groups up to which Java reads only one digit after a $.
+// groupsMax is the most groups that a pattern may have. With more, Java would read more than one digit after a $.
 const groupsMax = 9
 
 // toTemplate translates a replacement from Java's notation to Go's.

@@ -81,8 +81,9 @@ func onlyRealm(keys *keytab.Keytab, name string) (realm string) {
 	return realm
 }
 
-// keysFor returns the keys with which to decrypt a ticket. If none has the ticket's version, that is the newest one of its type,
-// as in Java: keytabs for Active Directory often have the right key under another number. A wrong key decrypts nothing.
+// keysFor returns the keys with which to decrypt a ticket. If no key has the ticket's key version, it returns the
+// newest key of the ticket's encryption type, as Java does: keytabs for Active Directory often have the right key under
+// another version. That is safe, because a wrong key fails to decrypt the ticket.
 func (m *Mechanism) keysFor(ticket *types.EncryptedData) *keytab.Keytab {
 	keys := m.keys.Load()
 	newest := -1

@@ -2,10 +2,10 @@
 // Kerberos 5 (RFC 4752). It only computes tokens. The server never talks to a KDC, because
 // its key is in a keytab.
 //
-// A login has at least three tokens: the client's ticket, the server's offer of a security
-// layer (none, as nothing is signed or encrypted), and the client's choice. The server
-// refuses a ticket that it has seen before. It remembers tickets for as long as clocks may
-// differ, so the memory for them is limited by the tickets that the KDC issues in that time.
+// A login has at least three tokens: the client's ticket, the server's offer of a security layer (none, as nothing is
+// signed or encrypted), and the client's choice. The server refuses a ticket that it has seen before. It remembers
+// tickets for the allowed clock skew, so their memory is bounded by the number of tickets that the KDC issues in that
+// time.
 //
 // The library gokrb5 has had no release since 2023, so this package adds the checks of realms and key types that it
 // lacks. The fork oiweiwei/gokrb5.fork is maintained, but it is made for clients, and adds single DES. The forks of go-krb5
@@ -44,7 +44,7 @@ type Options struct {
 	Mode func() realms.Mode
 }
 
-// Mechanism logs in the clients of the server's realm, and of those that it trusts.
+// Mechanism logs in clients from the server's realm, and from the realms that this realm trusts.
 type Mechanism struct {
 	opt   Options
 	name  types.PrincipalName

@@ -17,7 +17,8 @@ type names struct {
 	aliasMayBeSuper bool
 }
 
-// namesOf returns the names of a client with a valid ticket. Only the server's KDC can issue one, so it trusts the client's realm.
+// namesOf returns the names of a client with a valid ticket. Only the server's KDC can issue such a ticket, which
+// proves that the KDC trusts the client's realm.
 func (m *Mechanism) namesOf(components []string, realm string) (names, error) {
 	n := names{principal: strings.Join(components, "/") + "@" + realm}
 	if len(components) == 0 || len(components) > 2 || components[0] == "" ||

@@ -35,11 +35,13 @@ func (m *Mechanism) verify(req *messages.APReq, client netip.Addr) error {
 	if err != nil || !ok {
 		return refusal("the ticket is invalid", err)
 	}
-	// The client writes the authenticator, and the library compares only its name with the ticket's.
+	// The client writes the authenticator itself, and the library compares only the name in it with the ticket. So
+	// compare the realm here.
 	if claimed := req.Authenticator.CRealm; claimed != ticket.CRealm {
 		return fmt.Errorf("%w: the client claims the realm %q, but its ticket has %q", sasl.ErrRefused, claimed, ticket.CRealm)
 	}
-	// Nothing protects the server's name in a ticket, so the cache gets the one whose key has decrypted it.
+	// The server name in a ticket is not encrypted, so a replay could change it. The cache therefore gets the name
+	// whose key decrypted the ticket.
 	replayCacheMu.Lock()
 	defer replayCacheMu.Unlock()
 	if service.GetReplayCache(skewMax).IsReplay(m.name, req.Authenticator) {

@@ -1,10 +1,9 @@
 // Package peerlogin lets one server log in to another with DIGEST-MD5, as ZooKeeper does with quorum.auth.
 //
-// A login is a step at the beginning of a connection, and takes two round trips. It does not wrap
-// the connection, and neither signs nor encrypts what follows
-// (design note "Servers log in before the hello"). It reads no byte beyond its own records, and
-// needs a few kilobytes. The connection's owner sets the deadline, and closes the connection after
-// an error. No error contains a password.
+// A login happens at the beginning of a connection, and takes two round trips. This package does not wrap the
+// connection, and neither signs nor encrypts what follows (design note "Servers log in before the hello"). It reads no
+// byte beyond its own records, and needs a few kilobytes. The connection's owner sets the deadline, and closes the
+// connection after an error. No error contains a password.
 package peerlogin
 
 import (
@@ -24,7 +23,8 @@ var (
 	ErrRefused = fmt.Errorf("%w failed", ErrLogin)
 	// ErrSkipped matches a caller that began with something other than the required login. It need not be a server.
 	ErrSkipped = fmt.Errorf("%w is required", ErrLogin)
-	// ErrNotConfigured is for a server that gets a record of a login where it expects none; see Begins.
+	// ErrNotConfigured is the error for a server that receives a login record although it has no logins configured; see
+	// Begins.
 	ErrNotConfigured = fmt.Errorf("%w is on at the other server, but not here; "+
 		"use --zoocfg with a zoo.cfg that has the members' quorum.auth keys and JAAS file", ErrLogin)
 )
@@ -70,7 +70,7 @@ func (l *Login) LogIn(conn io.ReadWriter) error {
 	return nil
 }
 
-// ask sends a token, and returns the answer.
+// ask sends a token, and returns the reply.
 func ask(conn io.ReadWriter, token []byte) (record, error) {
 	if err := writeRecord(conn, inProgress, token); err != nil {
 		return record{}, err
@@ -78,7 +78,8 @@ func ask(conn io.ReadWriter, token []byte) (record, error) {
 	return readRecord(conn)
 }
 
-// Admit returns nil if the caller may go on. It answers a login if the connection, which in reads, continues with one.
+// Admit checks an incoming connection, and returns nil if the caller may proceed. in must be the buffered reader of
+// conn. If the next bytes begin a login, Admit performs the server's side of it.
 func (l *Login) Admit(conn net.Conn, in *bufio.Reader) error {
 	if l == nil || l.Callers == nil {
 		return nil
@@ -92,11 +93,11 @@ func (l *Login) Admit(conn net.Conn, in *bufio.Reader) error {
 	case err != nil:
 		return err
 	}
-	_ = writeRecord(conn, failed, nil) // so that a zabkeeper can say what it lacks
+	_ = writeRecord(conn, failed, nil) // so that a zabkeeper caller can report the missing login
 	return fmt.Errorf("%w, but the caller at %s does not log in", ErrSkipped, hostOf(conn))
 }
 
-// answer checks a login. The mechanism accepts or refuses it with the second token.
+// answer performs the server's side of a login. The mechanism accepts or refuses the caller's second token.
 func (l *Login) answer(conn net.Conn, in io.Reader) error {
 	conversation := l.Callers.Begin()
 	for {
@@ -118,7 +119,8 @@ func (l *Login) answer(conn net.Conn, in io.Reader) error {
 	}
 }
 
-// hostOf leaves out the port, so that all attempts of one caller fail with the same text, which is logged once.
+// hostOf returns the caller's address without the port, so that all attempts of one caller fail with the same text,
+// which is logged only once.
 func hostOf(conn net.Conn) string {
 	host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
 	return host

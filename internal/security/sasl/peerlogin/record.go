@@ -14,7 +14,8 @@ type record struct {
 	token  []byte
 }
 
-// magic begins no other message on the ports for servers, neither ZooKeeper's nor ours.
+// magic is the prefix of every record. No other message between servers, in ZooKeeper's protocol or ours, begins with
+// it.
 const magic = "\x5f\x24\x35\x01\x35\x01\xed\xcc"
 
 // The statuses of a record.

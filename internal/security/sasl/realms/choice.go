@@ -36,8 +36,8 @@ func NewChoice(o Options) *Choice {
 	return c
 }
 
-// StartEmpty gives a directory without data the mode of a new cluster. It keeps that unless Hear learns of an existing cluster.
-// c may be nil.
+// StartEmpty stores the mode of a new cluster in a data directory that has no data. The directory keeps that mode
+// unless Hear learns of an existing cluster. c may be nil.
 func (c *Choice) StartEmpty() error {
 	if c == nil || c.opt.Dir == "" || !c.opt.Stored.AppliesRules() {
 		return nil
@@ -52,8 +52,9 @@ func (c *Choice) StartEmpty() error {
 	return nil
 }
 
-// DecidesNames reports whether the rules rename principals, and no setting says what becomes of the unmapped names. The same file can
-// then give other rights in another cluster. c may be nil.
+// DecidesNames reports whether the cluster's mode decides which names clients get: the rules rename principals, and no
+// setting says whether the unmapped names stay valid. The same settings can then grant different rights in another
+// cluster. c may be nil.
 func (c *Choice) DecidesNames() bool {
 	return c != nil && c.opt.HasRules && c.opt.Renames && c.opt.Written == 0
 }
@@ -66,7 +67,8 @@ func (c *Choice) Mode() Mode {
 	return Mode(c.stored.Load())
 }
 
-// Effect returns the mode for comparisons between servers, or nil if it has no effect. c may be nil.
+// Effect returns the mode in a form that can be compared between servers: Both becomes Mapped if the rules rename
+// nothing. It returns nil if the mode has no effect on this server. c may be nil.
 func (c *Choice) Effect() *Mode {
 	if c == nil || !c.opt.HasRules {
 		return nil
@@ -78,8 +80,9 @@ func (c *Choice) Effect() *Mode {
 	return &mode
 }
 
-// Hear takes the mode that a member of an existing cluster has announced. isEmpty says that this server has no data yet.
-// After an error, it must not get any from that member.
+// Hear considers the mode that a member of an existing cluster has announced, and stores it if this server must adopt
+// it. isEmpty says that this server has no data yet. If Hear returns an error, the server must not accept data from
+// that member.
 func (c *Choice) Hear(announced Mode, isEmpty bool) error {
 	if c.opt.Dir == "" {
 		return nil

@@ -1,33 +1,34 @@
 // Package realms decides how a server treats Kerberos principals if its zoo.cfg does not say so
 // (design note "Kerberos principals keep their rights").
 //
-// Releases have read the same file in different ways, so each cluster keeps the Mode with which it began. Its servers store
-// that mode in their data directories, and announce it in their hellos.
+// Releases have interpreted the same zoo.cfg in different ways, so each cluster keeps the Mode with which it began. Its
+// servers store that mode in their data directories, and announce it in their hellos, the handshakes between servers.
 //
 // Contract.
 //
 //   - A new data directory has stored its cluster's mode before it gets any data, and so before it serves a client.
-//   - The founders of a cluster have stored Mapped by then.
-//   - If the other servers announce none, it is Provisional until one does.
-//   - No hello changes any other mode of a directory that has data.
+//   - The servers that bootstrap a cluster have stored Mapped by then.
+//   - If the other servers announce no mode, a new directory is Provisional until one of them does.
+//   - Once a directory has data, a hello can change its mode only if that mode is Provisional.
 //   - Version 0.8.0 reads Provisional as Unmapped, and Mapped as Both.
 package realms
 
 // Mode says which principals can log in, and under which names. Hellos carry these numbers.
 type Mode uint8
 
-// The modes. If servers disagree, a new one takes the lowest number above Provisional.
+// The modes. If the existing servers disagree, a new server adopts the lowest mode other than Provisional.
 const (
-	// Provisional is Unmapped for a server that does not know its cluster's mode. Servers that announce none run a release whose
-	// modes are Unmapped and Both, so it gives no right that they deny.
+	// Provisional is the mode of a server that does not know its cluster's mode yet. It behaves like Unmapped. Servers
+	// that announce no mode run a release that has only Unmapped and Both, so Provisional grants no right that they
+	// deny.
 	Provisional Mode = iota
 	// Unmapped is for clusters of 0.7.0 and earlier. It refuses other realms. A client keeps its unmapped name, and its mapped
 	// name is only an alias, which does not make it a super user.
 	Unmapped
 	// Mapped is what ZooKeeper and new clusters do. It admits trusted realms, and a client has only its mapped name.
 	Mapped
-	// Both is for clusters that 0.8.0 or 0.9.0 has founded. It is Mapped, but a client of the server's realm also has the rights of
-	// its unmapped name.
+	// Both is for clusters that were bootstrapped with 0.8.0 or 0.9.0. It is like Mapped, but a client of the server's
+	// realm also has the rights of its unmapped name.
 	Both
 )
 

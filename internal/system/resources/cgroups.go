@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// The limits of version 2.
+// The files with the memory limits in cgroup v2.
 const (
 	hardLimitFile = "memory.max"
 	softLimitFile = "memory.high"
@@ -18,37 +18,37 @@ func countsSockets(file string) bool {
 	return path.Base(file) == hardLimitFile || path.Base(file) == softLimitFile
 }
 
-// mount is a place where a hierarchy of control groups, or a part of it, is visible.
+// mount is a place where a hierarchy of cgroups, or a part of it, is visible.
 type mount struct {
 	dir   string
-	group string // the group that dir shows
+	group string // the cgroup that dir shows
 }
 
-// hierarchy describes a version of control groups.
+// hierarchy describes one version of cgroups, v1 or v2.
 type hierarchy struct {
 	defaultDir string   // where nearly all systems mount it
 	limitFiles []string // files with a limit in bytes
 	mounts     []mount
 }
 
-// groupLimits calls onLimit for each memory limit of the process's control groups and of their ancestors. It returns false if
-// the process is in a control group whose limits it cannot read.
-func groupLimits(root fs.FS, onLimit func(bytes int64, file string)) (readable bool) {
+// cgroupLimits calls onLimit for each memory limit of the process's cgroup and of its ancestors. It returns false if
+// the process is in a cgroup whose limits it cannot read.
+func cgroupLimits(root fs.FS, onLimit func(bytes int64, file string)) (readable bool) {
 	v1, v2 := hierarchies(root)
-	h, group := ownGroup(root, v1, v2)
+	h, group := ownCgroup(root, v1, v2)
 	if h == nil {
 		return true
 	}
 	for _, m := range h.mounts {
-		if m.dir != h.defaultDir && !m.containsGroup(group) {
-			continue // it shows the group of another program
+		if m.dir != h.defaultDir && !m.containsCgroup(group) {
+			continue // this mount shows another program's cgroup
 		}
 		for _, dir := range m.dirsOf(group) {
 			for _, name := range h.limitFiles {
 				file := path.Join(dir, name)
 				onLimit(number(read(root, file)), file)
 			}
-			// Version 1 names the limit of ancestor groups here, even if a container cannot see them.
+			// cgroup v1 reports the limit of the ancestors here, even if a container cannot see their directories.
 			stat := path.Join(dir, "memory.stat")
 			onLimit(number(field(read(root, stat), "hierarchical_memory_limit ")), stat)
 			readable = readable || exists(root, path.Join(dir, "cgroup.procs"))
@@ -57,7 +57,7 @@ func groupLimits(root fs.FS, onLimit func(bytes int64, file string)) (readable b
 	return readable
 }
 
-// hierarchies returns both versions, with the mounts that the kernel lists and the usual ones.
+// hierarchies returns both cgroup versions, each with the mounts that the kernel lists and with its usual mount point.
 func hierarchies(root fs.FS) (v1, v2 *hierarchy) {
 	v1 = &hierarchy{defaultDir: "/sys/fs/cgroup/memory", limitFiles: []string{"memory.limit_in_bytes"}}
 	v2 = &hierarchy{defaultDir: "/sys/fs/cgroup", limitFiles: []string{hardLimitFile, softLimitFile}}
@@ -91,9 +91,9 @@ func hasMemory(controllers string) bool {
 	return slices.Contains(strings.Split(controllers, ","), "memory")
 }
 
-// ownGroup returns the hierarchy that controls the process's memory, and its group there; nil if there is none. If a system has
-// both versions, a controller of version 1 is not available in version 2.
-func ownGroup(root fs.FS, v1, v2 *hierarchy) (h *hierarchy, group string) {
+// ownCgroup returns the hierarchy that controls the process's memory, or nil if there is none, and the process's cgroup
+// in it. If a system has both versions, v1 wins, because a controller that is used in v1 is not available in v2.
+func ownCgroup(root fs.FS, v1, v2 *hierarchy) (h *hierarchy, group string) {
 	for line := range strings.Lines(read(root, "/proc/self/cgroup")) {
 		fields := strings.SplitN(strings.TrimSpace(line), ":", 3) // id, controllers, group
 		switch {
@@ -108,13 +108,14 @@ func ownGroup(root fs.FS, v1, v2 *hierarchy) (h *hierarchy, group string) {
 	return h, group
 }
 
-// containsGroup reports whether a group is at or below the mount.
-func (m mount) containsGroup(group string) bool {
+// containsCgroup reports whether a cgroup is at or below the mount.
+func (m mount) containsCgroup(group string) bool {
 	return strings.HasPrefix(group+"/", strings.TrimSuffix(m.group, "/")+"/")
 }
 
-// dirsOf returns the directories of a group and of its ancestors, as far as the mount shows them. In a container, the
-// group may have a name from outside, which the mount does not know. Then the mount itself is the container's group.
+// dirsOf returns the directories of a cgroup and of its ancestors, as far as the mount shows them. In a container, the
+// cgroup may have a path from the host, which does not exist below the mount. The mount point itself is then the
+// container's cgroup.
 func (m mount) dirsOf(group string) (dirs []string) {
 	inner := strings.TrimPrefix(group+"/", strings.TrimSuffix(m.group, "/")+"/")
 	for inner = path.Clean("/" + inner); inner != "/"; inner = path.Dir(inner) {

@@ -14,19 +14,19 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 )
 
-// rehearsalTimeout bounds a handshake in this process, which may look up names.
-const rehearsalTimeout = 30 * time.Second
+// dryRunTimeout bounds the in-memory handshake of a dry run, which may need DNS lookups.
+const dryRunTimeout = 30 * time.Second
 
 // ErrNotTrusted means that a program's own certificate is not from an authority that it trusts.
 var ErrNotTrusted = errors.New("it is not signed by one of the trusted certificates; an intermediate authority may be missing from its file")
 
-// Rehearse tests the files with an in-memory handshake, in which they serve both the dialing and the accepting side. host
-// is the name by which other servers dial this one, or "" if that is unknown.
+// Rehearse tests the files in a dry run: an in-memory mTLS handshake in which both the dialing and the accepting side
+// use them. host is the name by which other servers dial this one, or "" if that is unknown.
 func (m *Manager) Rehearse(ctx context.Context, host string) error {
-	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dryRunTimeout)
 	defer cancel()
 	server := m.server.Clone() // CheckClient needs a real connection, and accepts every certificate that is valid for host
-	return m.rehearse(ctx, server, m.clientFor(host, func(c *x509.Certificate) error {
+	return m.handshakeInMemory(ctx, server, m.clientFor(host, func(c *x509.Certificate) error {
 		if host == "" {
 			return nil
 		}
@@ -49,10 +49,10 @@ func (m *Manager) validAs(ctx context.Context, c *x509.Certificate, host string)
 	return err
 }
 
-// RehearseWithClient tests the files with an in-memory handshake with a client that trusts this program's certificate. Real
-// clients have their own trust stores and certificates, so those are not tried.
+// RehearseWithClient tests the files with an in-memory handshake with a client that trusts this program's certificate.
+// It does not test the trust store or client certificates, because real clients bring their own.
 func (m *Manager) RehearseWithClient(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dryRunTimeout)
 	defer cancel()
 	if m.own == nil {
 		return errNoKey
@@ -61,12 +61,12 @@ func (m *Manager) RehearseWithClient(ctx context.Context) error {
 	roots.AddCert(m.own.Leaf)
 	server := m.server.Clone()
 	server.ClientAuth = tls.NoClientCert
-	return m.rehearse(ctx, server, &tls.Config{MinVersion: server.MinVersion,
+	return m.handshakeInMemory(ctx, server, &tls.Config{MinVersion: server.MinVersion,
 		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies the certificate
 		VerifyConnection:   func(s tls.ConnectionState) error { return verifyChain(s.PeerCertificates, roots) }})
 }
 
-func (m *Manager) rehearse(ctx context.Context, server, client *tls.Config) error {
+func (m *Manager) handshakeInMemory(ctx context.Context, server, client *tls.Config) error {
 	clientEnd, serverEnd := bufferedPipe()
 	server.SessionTicketsDisabled = true
 	serverDone := make(chan error, 1)
@@ -132,8 +132,8 @@ func cause(err error) error {
 	return err
 }
 
-// MayTrustOthersOnly reports whether the files look as if each of a number of servers had signed its own certificate, and trusted
-// those of the others.
+// MayTrustOthersOnly reports whether the files suggest this setup for a cluster with the given number of servers: each
+// server has a self-signed certificate, and trusts only the certificates of the other servers.
 func (m *Manager) MayTrustOthersOnly(servers int) bool {
 	return m.own != nil && bytes.Equal(m.own.Leaf.RawIssuer, m.own.Leaf.RawSubject) && len(m.trusted) >= servers-1
 }

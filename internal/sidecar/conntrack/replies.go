@@ -16,13 +16,13 @@ func (l *Ledger) Space() []byte {
 	return space
 }
 
-// FromServer takes n bytes that were read into Space, and returns what the client gets. That is valid until the next call of Space.
-// With a reason, the connection must end after these bytes.
+// FromServer processes n bytes that were read into Space, and returns the bytes to send to the client. They are valid
+// until the next call of Space. If end is not None, the caller must close the connection after sending them.
 func (l *Ledger) FromServer(n int) (forClient []byte, end Reason) {
 	in := &l.input
 	in.received(n)
 	l.stalled = false
-	forClient = in.buf[:0] // what the client gets is never longer than what has arrived, so it can stay in the buffer
+	forClient = in.buf[:0] // the output is never longer than the input, so it can reuse the buffer
 	for end == None {
 		var used int
 		var part []byte
@@ -31,7 +31,7 @@ func (l *Ledger) FromServer(n int) (forClient []byte, end Reason) {
 			break
 		}
 		if len(forClient) == in.first && len(part) == used {
-			forClient = forClient[:in.first+used] // the usual case: it is in its place
+			forClient = forClient[:in.first+used] // the usual case: the bytes are already in place
 		} else {
 			forClient = append(forClient, part...)
 		}
@@ -40,7 +40,7 @@ func (l *Ledger) FromServer(n int) (forClient []byte, end Reason) {
 	return forClient, end
 }
 
-// next handles the beginning of b, and returns what the client gets for the bytes that it has used.
+// next processes the beginning of b. It returns the bytes for the client, and how many bytes of b it has consumed.
 func (l *Ledger) next(b []byte) (forClient []byte, used int, end Reason) {
 	in := &l.input
 	if in.streaming > 0 {
@@ -56,27 +56,28 @@ func (l *Ledger) next(b []byte) (forClient []byte, used int, end Reason) {
 	case length < replyHeadBytes:
 		return nil, 0, OutOfStep
 	case length <= len(b):
-		forClient, end = l.answer(b[:length])
+		forClient, end = l.handleFrame(b[:length])
 		return forClient, length, end
 	case length <= cap(in.buf) || l.mayHold(length):
 		return nil, 0, None
 	case l.Moving():
 		return nil, 0, OutOfMemory
-	case xidOf(b) == wire.XidEvent: // its path matters
+	case xidOf(b) == wire.XidEvent: // tracking watches needs the event's path
 		l.stay(OutOfMemory)
 	}
 	in.streaming = length - len(b)
-	forClient, end = l.answer(b) // only the head of a reply matters
+	forClient, end = l.handleFrame(b) // only the head of a reply matters
 	return forClient, len(b), end
 }
 
-// mayHold reports whether a long frame can wait in the buffer until it is complete. The next call of Space corrects the account.
+// mayHold reports whether a long frame can be buffered until it is complete, and charges the memory for it. The next
+// call of Space corrects that charge.
 func (l *Ledger) mayHold(length int) bool {
 	return !l.passing && length <= frameBytesMax && l.memory.set(l.memory.bytes+length)
 }
 
-// answer handles a frame of the server.
-func (l *Ledger) answer(frame []byte) (forClient []byte, end Reason) {
+// handleFrame handles one frame from the server.
+func (l *Ledger) handleFrame(frame []byte) (forClient []byte, end Reason) {
 	var h wire.ReplyHeader
 	r := wire.NewReader(frame[wire.FrameHeaderBytes:])
 	h.Decode(&r)
@@ -117,7 +118,8 @@ func (l *Ledger) reply(h wire.ReplyHeader, frame []byte) (forClient []byte, end 
 	return frame, None
 }
 
-// receipt turns a receipt into the reply to the oldest request.
+// receipt turns a receipt into the reply to the oldest request. A receipt is how a new server reports the result of a
+// write that was sent on an earlier connection; see resume.XidReceipt.
 func (l *Ledger) receipt(h wire.ReplyHeader, frame []byte) (forClient []byte, end Reason) {
 	request := l.requests.oldest()
 	r := wire.NewReader(frame[replyHeadBytes:])
@@ -136,7 +138,7 @@ func (l *Ledger) event(z int64, frame []byte) (forClient []byte, end Reason) {
 	var ev wire.WatcherEvent
 	r := wire.NewReader(frame[replyHeadBytes:])
 	ev.Decode(&r)
-	if z <= l.progress.position { // the client's own setWatches has found it, and the reply to that follows
+	if z <= l.progress.position { // caused by the client's own setWatches, whose reply follows
 		if request := l.requests.oldest(); request != nil && isRenewal(opOf(request)) {
 			l.noteRenewal(request)
 			l.renewing = true
@@ -148,7 +150,8 @@ func (l *Ledger) event(z int64, frame []byte) (forClient []byte, end Reason) {
 	if end := l.advance(z - 1); end != None {
 		return nil, end
 	}
-	// A server that has continued the connection keeps a watch on a missing znode, even if the replay has fired it.
+	// After a move, the new server keeps a watch on a missing znode even if the replay of missed events has already
+	// fired it. Drop the event if the client no longer has such a watch.
 	if l.move.count > 0 && ev.Type == wire.EventNodeCreated && !l.watches.seesCreation(ev.Path) {
 		return nil, None
 	}

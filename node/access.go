@@ -111,8 +111,21 @@ func (n *Node) Role() string { return n.monitor.Role() }
 
 // Monitor returns the options of a monitor for this server, as far as they are known before it opens.
 func (o *Options) Monitor() monitor.Options {
-	return monitor.Options{Self: o.Own(), Words: o.FourLetterWords, ReadOnly: o.ReadOnly, LocalSessions: o.LocalSessions.Enabled,
-		Conf: o.Conf, Caveat: o.Caveat, MemberList: o.MemberList, ClientRules: o.ClientRules, Version: o.Version, Certificates: o.Certificates, Log: o.Log,
-		HasZero: o.ServerZero && o.MemberList.ZooKeeper == nil, // with a zoo.cfg, scripts expect commands to print 256
-		Realms:  o.Realms, WallMs: new(host).WallMs, Reload: o.Reload}
+	return monitor.Options{
+		Self:          o.Own(),
+		Words:         o.FourLetterWords,
+		ReadOnly:      o.ReadOnly,
+		LocalSessions: o.LocalSessions.Enabled,
+		Conf:          o.Conf,
+		Caveat:        o.Caveat,
+		MemberList:    o.MemberList,
+		ClientRules:   o.ClientRules,
+		Version:       o.Version,
+		Certificates:  o.Certificates,
+		Log:           o.Log,
+		HasZero:       o.ServerZero && o.MemberList.ZooKeeper == nil, // with a zoo.cfg, scripts expect commands to print 256
+		Realms:        o.Realms,
+		WallMs:        new(host).WallMs,
+		Reload:        o.Reload,
+	}
 }

@@ -62,11 +62,17 @@ func ServeHTTP(l net.Listener, h http.Handler, log zerolog.Logger, ended <-chan 
 		}
 		h.ServeHTTP(w, r)
 	}
-	s := &http.Server{Handler: http.HandlerFunc(withTLS), ReadHeaderTimeout: 10 * time.Second,
-		WriteTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10, ErrorLog: stdlog.New(debugLog{log}, "", 0),
+	s := &http.Server{
+		Handler:           http.HandlerFunc(withTLS),
+		ReadHeaderTimeout: 10 * time.Second,
+		WriteTimeout:      time.Minute,
+		IdleTimeout:       2 * time.Minute,
+		MaxHeaderBytes:    16 << 10,
+		ErrorLog:          stdlog.New(debugLog{log}, "", 0),
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, connectionKey{}, c)
-		}}
+		},
+	}
 	s.ConnState = limitConnections(s, log)
 	go func() {
 		<-ended
@@ -83,7 +89,8 @@ func limitConnections(s *http.Server, log zerolog.Logger) func(net.Conn, http.Co
 		switch state {
 		case http.StateNew:
 			n := open.Add(1)
-			if s.SetKeepAlivesEnabled(n <= httpConnectionsMax/2); n > httpConnectionsMax {
+			s.SetKeepAlivesEnabled(n <= httpConnectionsMax/2)
+			if n > httpConnectionsMax {
 				_ = c.Close()
 				logOnce.Warn().Stringer("client", c.RemoteAddr()).Int("limit", httpConnectionsMax).
 					Msg("an HTTP client was refused, because there are too many connections; further ones are not logged for a minute")

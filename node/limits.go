@@ -9,10 +9,10 @@ const (
 	// overheadBytes is the least memory that a server reserves in addition to its state, unless the server is very
 	// small. It is for the program, requests in flight, the buffers of log, snapshots and links, and the garbage
 	// collector.
-	marginBytes = 96 << 20
+	overheadBytes = 96 << 20
 	// overheadWithGaps replaces overheadBytes when the memory must hold two trees and unused gaps in the heap count
 	// against the limit. At most half of the memory is reserved this way.
-	marginWithGaps = 128 << 20
+	overheadWithGaps = 128 << 20
 	// unreadBytesMin is the lowest default of UnreadBytesMax. It must be enough for the longest reply.
 	unreadBytesMin = 32 << 20
 	// writeBytesMin is the lowest default of WriteBytesMax.
@@ -74,18 +74,18 @@ func setDefaultLimits(o *clients.Limits, memory resources.MemoryLimit, alone boo
 	case alone:
 		setDefault(&o.TreeBytesMax, treeShare(shared))
 	case memory.CountsGaps():
-		setDefault(&o.TreeBytesMax, min(treeShare(shared), max(shared-marginWithGaps, shared/2)/2))
+		setDefault(&o.TreeBytesMax, min(treeShare(shared), max(shared-overheadWithGaps, shared/2)/2))
 	default:
-		setDefault(&o.TreeBytesMax, withoutMargin(shared)/2)
+		setDefault(&o.TreeBytesMax, withoutOverhead(shared)/2)
 	}
 	setDefault(&o.WatchesBytesMax, shared/8)
 	setDefault(&o.SessionsBytesMax, shared/8)
 	setDefault(&o.UnreadBytesMax, max(shared/8, unreadBytesMin))
 	// A write in flight has up to five copies, and a small server has no memory for many. A low limit only makes clients wait.
-	setDefault(&o.WriteBytesMax, max((memory.Bytes-2*marginBytes)/64, writeBytesMin))
+	setDefault(&o.WriteBytesMax, max((memory.Bytes-2*overheadBytes)/64, writeBytesMin))
 	// A request that is being received has only one copy, but a slow client holds that memory for long.
 	setDefault(&o.IntakeBytesMax, memory.Bytes/16)
-	setDefault(&o.RoomBytes, withoutMargin(memory.Bytes))
+	setDefault(&o.RoomBytes, withoutOverhead(memory.Bytes))
 }
 
 // treeShare returns the default limit of the tree where there is enough memory; setDefaultLimits lowers it if two such
@@ -94,9 +94,9 @@ func treeShare(memory int64) int64 { return memory / 8 * 3 }
 
 // withoutOverhead returns how much memory the state may take. The overhead is overheadBytes, but between 1/4 and 3/8 of
 // the memory.
-func withoutMargin(memory int64) int64 {
-	margin := min(max(memory/4, marginBytes), memory/8*3)
-	return memory - margin
+func withoutOverhead(memory int64) int64 {
+	overhead := min(max(memory/4, overheadBytes), memory/8*3)
+	return memory - overhead
 }
 
 // sharedMemory returns the amount of memory from which the default limits are computed. If the limit is a cgroup's soft

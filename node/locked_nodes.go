@@ -15,7 +15,8 @@ func logLockedNodes(t *tree.Tree, log zerolog.Logger) {
 	var paths []string
 	count := 0
 	for path := range t.LockedNodes {
-		if count++; count <= lockedPerLine*lockedLinesMax {
+		count++
+		if count <= lockedPerLine*lockedLinesMax {
 			paths = append(paths, path)
 		}
 	}

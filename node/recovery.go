@@ -20,7 +20,7 @@ import (
 
 // bootstrapAloneDelayMs is how long a server with an empty data directory waits before it bootstraps a cluster alone.
 // Servers of an existing cluster dial at least twice a second, so they reach it before that.
-const foundAloneDelayMs = 1000
+const bootstrapAloneDelayMs = 1000
 
 // recover opens the data directory.
 func (n *Node) recover() (zab.Recovered, error) {
@@ -111,10 +111,24 @@ func (n *Node) saveState() {
 func (n *Node) createEngine(rec zab.Recovered) {
 	o := &n.opt
 	random := newRandom()
-	e := engine.Options{Self: n.self, Members: o.Members, Joining: o.Joining.ID != 0, Standalone: o.Standalone || o.hasNoTable(),
-		JoinWithoutToken: o.JoinWithoutToken && !o.hasNoTable(), TableHash: o.TableHash, TableDiffers: o.TableDiffers, ReadTable: o.ReadTable,
-		Replica: n.replicaOptions(random), SnapshotRecords: o.SnapshotRecords, SnapshotBytes: o.SnapshotBytes, Random: random,
-		Log: o.Log, Fail: n.fail, NoBootstrap: o.NoBootstrap, MinSession: time.Duration(o.MinSessionMs) * time.Millisecond}
+	e := engine.Options{
+		Self:             n.self,
+		Members:          o.Members,
+		Joining:          o.Joining.ID != 0,
+		Standalone:       o.Standalone || o.hasNoTable(),
+		JoinWithoutToken: o.JoinWithoutToken && !o.hasNoTable(),
+		TableHash:        o.TableHash,
+		TableDiffers:     o.TableDiffers,
+		ReadTable:        o.ReadTable,
+		Replica:          n.replicaOptions(random),
+		SnapshotRecords:  o.SnapshotRecords,
+		SnapshotBytes:    o.SnapshotBytes,
+		Random:           random,
+		Log:              o.Log,
+		Fail:             n.fail,
+		NoBootstrap:      o.NoBootstrap,
+		MinSession:       time.Duration(o.MinSessionMs) * time.Millisecond,
+	}
 	_, logDir := n.disk.Dirs()
 	free, _ := resources.DiskSpace(logDir)
 	e.SnapshotStretch = o.snapshotStretch(free)
@@ -129,17 +143,31 @@ func (n *Node) createEngine(rec zab.Recovered) {
 }
 
 func (n *Node) replicaOptions(random *rand.Rand) replica.Options {
-	o := replica.Options{ElectionTiming: n.opt.ElectionTiming, Priority: n.opt.Priority, Settings: n.opt.Settings, Random: random,
-		ExpiryGranule: clock.Millis(max(10, min(n.opt.TickMs/4, 500))),
-		Reaping:       n.opt.Reaping, TreeBytesMax: n.opt.TreeBytesMax,
-		Zab: zab.Options{Self: n.opt.ID, Incarnation: zab.Incarnation(n.disk.Identity().Incarnation),
-			TableHash: n.opt.TableHash, TableRewritten: n.opt.TableRewritten, Timing: n.opt.Timing, HistoryBytes: zab.DefaultHistoryBytes,
-			WindowBytes: zab.DefaultWindowBytes, WindowRecords: zab.DefaultWindowRecords, CounterLimit: n.opt.CounterLimit}}
+	o := replica.Options{
+		ElectionTiming: n.opt.ElectionTiming,
+		Priority:       n.opt.Priority,
+		Settings:       n.opt.Settings,
+		Random:         random,
+		ExpiryGranule:  clock.Millis(max(10, min(n.opt.TickMs/4, 500))),
+		Reaping:        n.opt.Reaping,
+		TreeBytesMax:   n.opt.TreeBytesMax,
+		Zab: zab.Options{
+			Self:           n.opt.ID,
+			Incarnation:    zab.Incarnation(n.disk.Identity().Incarnation),
+			TableHash:      n.opt.TableHash,
+			TableRewritten: n.opt.TableRewritten,
+			Timing:         n.opt.Timing,
+			HistoryBytes:   zab.DefaultHistoryBytes,
+			WindowBytes:    zab.DefaultWindowBytes,
+			WindowRecords:  zab.DefaultWindowRecords,
+			CounterLimit:   n.opt.CounterLimit,
+		},
+	}
 	o.Reconfig = n.opt.Reconfig
 	if n.opt.hasNoTable() {
 		o.Reconfig.Address = n.self.Row
 	} else { // an existing cluster may have this server as a member, so wait for its call
-		o.Zab.FoundAlone = foundAloneDelayMs
+		o.Zab.FoundAlone = bootstrapAloneDelayMs
 	}
 	for _, m := range n.opt.Members {
 		o.Zab.Table = append(o.Zab.Table, m.Recorded())

@@ -22,7 +22,11 @@ func (n *Node) awaitOtherLeader() {
 		settled := make(chan bool, 1)
 		n.engine.Do(func(r *replica.Replica) {
 			core := r.Core()
-			settled <- core.Serving() && (!core.IsLeader() || core.HandOver(0, "it was started with long delays"))
+			if core.Serving() && core.IsLeader() {
+				settled <- core.HandOver(0, "it was started with long delays")
+				return
+			}
+			settled <- core.Serving()
 		})
 		select {
 		case done := <-settled:

@@ -90,7 +90,8 @@ func (l *Log) run() {
 			l.report(fmt.Errorf("lost %d entries of the audit log: %w", len(batch), err))
 		}
 		clear(batch)
-		if spare = batch; cap(spare) > queuedMax/10 {
+		spare = batch
+		if cap(spare) > queuedMax/10 {
 			spare = nil
 		}
 		if closed {

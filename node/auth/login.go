@@ -58,7 +58,7 @@ func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byt
 			checker.SetAddress(address)
 		}
 	}
-	answer, err := l.conversation.Respond(token)
+	reply, err := l.conversation.Respond(token)
 	if err != nil {
 		l.failed = true
 		if p.opt.KeepRefused && !p.Requires("sasl") {
@@ -68,7 +68,7 @@ func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byt
 	}
 	name, complete := l.conversation.Name()
 	if !complete || l.identified {
-		return answer, nil, nil
+		return reply, nil, nil
 	}
 	l.identified = true
 	ids := []tree.Identity{{Scheme: "sasl", ID: name}}
@@ -87,5 +87,5 @@ func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byt
 	if p.opt.SASLAnyUser != "" {
 		ids = append(ids, tree.Identity{Scheme: tree.SchemeAnyUser, ID: p.opt.SASLAnyUser})
 	}
-	return answer, ids, nil
+	return reply, ids, nil
 }

@@ -32,7 +32,8 @@ func (o Operators) refuse(c *Connection) *RefusalError {
 	}
 	address = address.Unmap().WithZone("")
 	local := address.IsLoopback() || c.SameAddress != nil && c.SameAddress()
-	if !slices.ContainsFunc(o, func(p netip.Prefix) bool { return p.Contains(address) || local && p.Addr().IsLoopback() }) {
+	coversClient := func(p netip.Prefix) bool { return p.Contains(address) || local && p.Addr().IsLoopback() }
+	if !slices.ContainsFunc(o, coversClient) {
 		return ErrAddress
 	}
 	found, trusted := false, false

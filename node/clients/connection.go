@@ -172,7 +172,8 @@ func (s *stepState) replyTime(host worker.Host) time.Duration {
 // Buffer returns the buffer for the next bytes from the client. The caller then calls Received.
 func (c *Conn) Buffer() []byte {
 	s := c.s
-	mayWait := s.frames.Admitted.Contended() || s.writes.OverLimit() || s.unread.Budget().Contended() && s.crowded()
+	requestsMayWait := s.frames.Admitted.Contended() || s.writes.OverLimit()
+	mayWait := requestsMayWait || s.unread.Budget().Contended() && s.crowded()
 	return c.in.Space(mayWait)
 }
 

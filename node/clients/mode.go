@@ -63,7 +63,7 @@ func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 
 // Close closes all connections and accepts no new ones.
 func (s *Service) Close() {
-	s.serving.Advance(serving.Stopped) // first, so that the directory adds no connection after the list is made
+	s.serving.Advance(serving.Stopped) // first, so that no connection is added after the list is made
 	s.locals.RemoveAll()
 	for _, c := range s.directory.All() {
 		c.abort()

@@ -130,8 +130,13 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 		SessionsBytes:    func() int64 { return s.Memory()[PartSessions].Bytes },
 	}, shared, host, s.log)
 	s.gate = identity.NewGate(o.Auth, o.Operators, o.Settings, shared, s.log, s.audit)
-	s.dialects = dialect.Settings{FrameBytesMax: o.FrameBytesMax, ReplyBytesMax: o.ReplyBytesMax, ServerZero: o.ServerZero,
-		MemberList: o.MemberList, Log: s.log}
+	s.dialects = dialect.Settings{
+		FrameBytesMax: o.FrameBytesMax,
+		ReplyBytesMax: o.ReplyBytesMax,
+		ServerZero:    o.ServerZero,
+		MemberList:    o.MemberList,
+		Log:           s.log,
+	}
 
 	shared.Current().Results = resulthistory.New(o.ResultHistoryBytes, shared.Current().Zxid)
 	if o.CheapResults {

@@ -132,8 +132,14 @@ func (c *Conn) upgrade() {
 	id := c.who.Session()
 	c.s.locals.Upgrade(id)
 	c.lease.Begin(c.s.host.Now(), c.terms.timeoutMs)
-	txn := tree.Transaction{Op: tree.OpCreateSession, Origin: c.s.opt.Server, Request: tree.RequestNumber(c.id, 0),
-		Session: id, Identities: c.who.Reader().Identities, Body: tree.AppendSessionBody(nil, c.terms.timeoutMs, c.terms.password, c.id)}
+	txn := tree.Transaction{
+		Op:         tree.OpCreateSession,
+		Origin:     c.s.opt.Server,
+		Request:    tree.RequestNumber(c.id, 0),
+		Session:    id,
+		Identities: c.who.Reader().Identities,
+		Body:       tree.AppendSessionBody(nil, c.terms.timeoutMs, c.terms.password, c.id),
+	}
 	c.pending.add(&txn)
 	c.pending.upgraded = id
 	c.terms.local = false

@@ -35,7 +35,12 @@ func (p logProgress) defersWrites() bool {
 // must now be handled.
 func (e *Engine) updateDeferral() (overdue bool) {
 	core := e.replica.Core()
-	progress := logProgress{last: core.Last(), durable: core.Durable(), committed: core.Committed(), diskWait: millis(core.DiskWait())}
+	progress := logProgress{
+		last:      core.Last(),
+		durable:   core.Durable(),
+		committed: core.Committed(),
+		diskWait:  millis(core.DiskWait()),
+	}
 	return e.inbox.setDeferring(progress.defersWrites())
 }
 

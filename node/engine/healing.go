@@ -92,11 +92,16 @@ func (e *Engine) considerScrub() {
 		return
 	}
 	healing.scrubbing = true
-	e.host.Start("scrubber", &scrubber{e: e, scrub: e.disk.ScrubAll(), paced: true, done: func(bytesRead int64) {
-		healing.scrubbing = false
-		healing.scrubAt = e.host.Now() + max(pause, scrubPauseFactor*scrubTime(bytesRead))
-		e.Counters.Scrubs.Add(1)
-	}})
+	e.host.Start("scrubber", &scrubber{
+		e:     e,
+		scrub: e.disk.ScrubAll(),
+		paced: true,
+		done: func(bytesRead int64) {
+			healing.scrubbing = false
+			healing.scrubAt = e.host.Now() + max(pause, scrubPauseFactor*scrubTime(bytesRead))
+			e.Counters.Scrubs.Add(1)
+		},
+	})
 }
 
 func scrubTime(bytes int64) time.Duration {

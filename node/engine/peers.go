@@ -20,7 +20,7 @@ func (e *Engine) sendAll(rd *replica.Ready) {
 	for i := range rd.Election {
 		o := &rd.Election[i]
 		if o.M.Kind == election.Heartbeat {
-			e.stamp(o.To, &o.M)
+			e.addHeartbeatTimes(o.To, &o.M)
 		}
 		e.peers.SendElection(o.To, &o.M)
 	}

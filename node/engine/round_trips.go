@@ -10,7 +10,7 @@ import (
 )
 
 // addHeartbeatTimes adds the times to a heartbeat from which both servers measure their round trip.
-func (e *Engine) stamp(to zxid.ServerID, m *election.Message) {
+func (e *Engine) addHeartbeatTimes(to zxid.ServerID, m *election.Message) {
 	now := e.host.Now()
 	m.Sent = int64(now)
 	m.SyncTime = int64(e.syncTime.Get())

@@ -15,11 +15,11 @@ import (
 
 // sending is the event loop's state of the snapshots that other servers need.
 type sending struct {
-	waiting    []recipient
-	checking   bool                  // the newest snapshot is being checked for damage before it is sent
-	handOverAt time.Duration         // when this leader may next transfer its leadership because it cannot write a snapshot
-	awaits     func(zab.LinkID) bool // zab.Core.AwaitsSnapshot
-	opened     openedSnapshots
+	waiting              []recipient
+	checking             bool                  // the newest snapshot is being checked for damage before it is sent
+	leadershipTransferAt time.Duration         // when this leader may next transfer its leadership because it cannot write a snapshot
+	awaits               func(zab.LinkID) bool // zab.Core.AwaitsSnapshot
+	opened               openedSnapshots
 }
 
 // recipient is a link that waits for a snapshot. Pings keep it open in the meantime.
@@ -34,7 +34,7 @@ const (
 	transferRetryMax = 10 * time.Second
 	// leadershipTransferEvery limits how often a leader transfers its leadership because it cannot write a snapshot.
 	// Its successor may fail too.
-	handOverEvery = 5 * time.Minute
+	leadershipTransferEvery = 5 * time.Minute
 )
 
 // sendSnapshot sends a snapshot on a link, as soon as there is an undamaged one that is recent enough for the log to
@@ -214,14 +214,14 @@ func (e *Engine) transferEnded(to zxid.ServerID, err error) {
 
 // transferLeadershipForRecipients lets another server lead if followers wait for a snapshot that this server keeps
 // failing to write.
-func (e *Engine) handOverForRecipients() {
+func (e *Engine) transferLeadershipForRecipients() {
 	sending := &e.sending
 	now := e.host.Now()
-	if len(sending.waiting) == 0 || now < sending.handOverAt {
+	if len(sending.waiting) == 0 || now < sending.leadershipTransferAt {
 		return
 	}
 	offered := e.replica.Core().HandOver(0, "this server cannot write the snapshot that a follower needs")
 	if offered {
-		sending.handOverAt = now + handOverEvery
+		sending.leadershipTransferAt = now + leadershipTransferEvery
 	}
 }

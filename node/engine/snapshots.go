@@ -179,7 +179,7 @@ func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
 		snapshots.neededRetry.failed(e.host.Now(), time.Second, snapshotRetry)
 		e.abandonShortcuts()
 		if snapshots.neededRetry.failures > 1 {
-			e.handOverForRecipients()
+			e.transferLeadershipForRecipients()
 		}
 		return
 	}

@@ -218,7 +218,8 @@ func (d *decoder) messages(from zxid.ServerID, fn func(*zab.Message) error) erro
 	known := func(kind uint64) bool { return kind <= math.MaxUint8 && layoutOf(zab.Kind(kind)).known }
 	return d.each(known, func(kind uint64, elements int) error {
 		m := &zab.Message{Kind: zab.Kind(kind)}
-		if d.message(from, m, elements); d.err != nil {
+		d.message(from, m, elements)
+		if d.err != nil {
 			return d.err
 		}
 		return fn(m)
@@ -248,7 +249,13 @@ func (d *decoder) each(known func(kind uint64) bool, fn func(kind uint64, elemen
 // message decodes the rest of a message with n elements, after its type.
 func (d *decoder) message(from zxid.ServerID, m *zab.Message, n int) {
 	format := layoutOf(m.Kind)
-	for last := len(format.fields) - 1; last >= 0 && format.fields[last] >= firstOptional && n <= headElements+last; last-- {
+	// Drop the optional fields at the end that the sender, an earlier release, has left out.
+	for last := len(format.fields) - 1; last >= 0; last-- {
+		optional := format.fields[last] >= firstOptional
+		sent := n > headElements+last
+		if !optional || sent {
+			break
+		}
 		format.fields = format.fields[:last]
 	}
 	if want := headElements + len(format.fields); d.err == nil && n < want {

@@ -60,7 +60,7 @@ func TestSenderFollowsTheMachineThatSends(t *testing.T) {
 func TestAnswerHasTheHostThatWasReached(t *testing.T) {
 	transport := &Transport{opt: Options{Self: 1, Incarnation: zab.Incarnation{1}, TableText: "1 a 2 3 -\n3 lost 2 3 -\n33 b 2 3 -\n",
 		Cluster: func() (none [16]byte) { return none }}}
-	got := transport.answer(&Hello{Server: 3, ReachedAt: "new"}, portServer, nil).TableText
+	got := transport.replyTo(&Hello{Server: 3, ReachedAt: "new"}, portServer, nil).TableText
 	if want := "1 a 2 3 -\n3 new 2 3 -\n33 b 2 3 -\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

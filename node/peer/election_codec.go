@@ -76,7 +76,8 @@ func decodeElection(p []byte, fn func(*election.Message) error) error {
 	known := func(kind uint64) bool { return kind >= uint64(election.Heartbeat) && kind <= uint64(election.Withdraw) }
 	return d.each(known, func(kind uint64, elements int) error {
 		m := &election.Message{Kind: election.Kind(kind)}
-		if d.election(m, elements); d.err != nil {
+		d.election(m, elements)
+		if d.err != nil {
 			return d.err
 		}
 		return fn(m)

@@ -38,8 +38,15 @@ type electionSender struct {
 }
 
 func newElectionSender(t *Transport, p Peer) *electionSender {
-	s := &electionSender{t: t, peer: p, wake: make(chan struct{}, 1), peerIsBack: make(chan struct{}, 1),
-		reconnect: make(chan struct{}, 1), askFrames: make(chan []byte, askFramesMax), returns: make(chan *connection)}
+	s := &electionSender{
+		t:          t,
+		peer:       p,
+		wake:       make(chan struct{}, 1),
+		peerIsBack: make(chan struct{}, 1),
+		reconnect:  make(chan struct{}, 1),
+		askFrames:  make(chan []byte, askFramesMax),
+		returns:    make(chan *connection),
+	}
 	s.ctx, s.cancel = context.WithCancel(t.ctx)
 	return s
 }

@@ -39,7 +39,8 @@ func (h *handshakes) mostCommon() (oldest int) {
 	most := 0
 	for i, c := range h.open {
 		host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
-		if count[host]++; count[host] == 1 {
+		count[host]++
+		if count[host] == 1 {
 			first[host] = i
 		}
 		if count[host] > most {

@@ -184,9 +184,20 @@ func decodeHello(p []byte) (Hello, error) {
 }
 
 func (t *Transport) hello(p port, refused error) *Hello {
-	h := &Hello{Version: protocolVersion, Cluster: t.opt.Cluster(), Server: t.opt.Self, Incarnation: t.opt.Incarnation,
-		Boot: t.opt.Boot, TableHash: t.opt.TableHash, TableText: t.opt.TableText, Row: t.opt.Row, Proof: t.opt.Proof,
-		Progress: t.opt.Progress, CallsOnly: t.opt.CallsOnly, port: p}
+	h := &Hello{
+		Version:     protocolVersion,
+		Cluster:     t.opt.Cluster(),
+		Server:      t.opt.Self,
+		Incarnation: t.opt.Incarnation,
+		Boot:        t.opt.Boot,
+		TableHash:   t.opt.TableHash,
+		TableText:   t.opt.TableText,
+		Row:         t.opt.Row,
+		Proof:       t.opt.Proof,
+		Progress:    t.opt.Progress,
+		CallsOnly:   t.opt.CallsOnly,
+		port:        p,
+	}
 	if t.opt.ProgressNow != nil {
 		h.Progress = t.opt.ProgressNow()
 	}
@@ -203,7 +214,7 @@ func (t *Transport) hello(p port, refused error) *Hello {
 }
 
 // replyTo returns this server's hello for a server that has introduced itself with h.
-func (t *Transport) answer(h *Hello, p port, refused error) *Hello {
+func (t *Transport) replyTo(h *Hello, p port, refused error) *Hello {
 	own := t.hello(p, refused)
 	own.awaitsReturn = h.CallsOnly
 	if h.ReachedAt != "" {

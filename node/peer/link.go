@@ -53,9 +53,16 @@ type queued struct {
 
 func newLink(t *Transport, c *connection, h Hello) *link {
 	c.frames.max = FrameBytesMax
-	return &link{t: t, id: zab.LinkID(t.lastID.Add(1)), peer: h.Server, incarnation: h.Incarnation, conn: c,
-		out: output{frame: newFrameWriter(), socket: socket.NewSender(c.Conn)}, wake: make(chan struct{}, 1),
-		ended: make(chan struct{})}
+	return &link{
+		t:           t,
+		id:          zab.LinkID(t.lastID.Add(1)),
+		peer:        h.Server,
+		incarnation: h.Incarnation,
+		conn:        c,
+		out:         output{frame: newFrameWriter(), socket: socket.NewSender(c.Conn)},
+		wake:        make(chan struct{}, 1),
+		ended:       make(chan struct{}),
+	}
 }
 
 // runLink sets up a link, serves it until it ends, and removes it.
@@ -69,7 +76,8 @@ func (t *Transport) runLink(l *link, accepted bool) {
 	t.links[l.id] = l
 	var old *link
 	if accepted {
-		if old = t.accepted[l.peer]; old != nil && !l.conn.replaces(old.incarnation) {
+		old = t.accepted[l.peer]
+		if old != nil && !l.conn.replaces(old.incarnation) {
 			t.mu.Unlock()
 			socket.Abort(l.conn)
 			return

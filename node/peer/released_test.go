@@ -140,7 +140,7 @@ func TestReleasedHellos(t *testing.T) {
 
 func TestReleasedFramesAndQuestions(t *testing.T) {
 	assert.Equal(t, unhex(t, "00000009 e3069283 313233343536373839"), appendFrame(nil, []byte("123456789")))
-	for text, kind := range map[string]uint64{"93 20 07 c40171": kindQuestion, "93 21 07 c40171": kindAnswer} {
+	for text, kind := range map[string]uint64{"93 20 07 c40171": kindQuestion, "93 21 07 c40171": kindReply} {
 		sender := electionSender{askFrames: make(chan []byte, 1)}
 		require.True(t, sender.queueAskFrame(kind, 7, []byte("q")))
 		assertBeginsWith(t, (<-sender.askFrames)[frameHeaderSize:], unhex(t, text))

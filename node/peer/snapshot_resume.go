@@ -46,7 +46,8 @@ type partials struct {
 func (s *partials) open(l *link, in *incoming) (*partial, error) {
 	s.mu.Lock()
 	p := s.release()
-	if p != nil && in.resumeOffset == p.written && p.from == l.peer && p.zxid == in.zxid && p.size == in.size {
+	sameSnapshot := p != nil && p.from == l.peer && p.zxid == in.zxid && p.size == in.size
+	if sameSnapshot && in.resumeOffset == p.written {
 		s.mu.Unlock()
 		p.sink.(ResumableSink).Resume(l.id) //nolint:forcetypeassert // keep has checked it
 		return p, nil
@@ -79,7 +80,9 @@ func (s *partials) release() *partial {
 func (s *partials) keep(p *partial, why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, resumable := p.sink.(ResumableSink); !resumable || p != s.latest || p.written == 0 || isInvalidData(why) {
+	_, resumable := p.sink.(ResumableSink)
+	worthKeeping := p == s.latest && p.written != 0 && !isInvalidData(why)
+	if !resumable || !worthKeeping {
 		p.sink.Abort()
 		return
 	}

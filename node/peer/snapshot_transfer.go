@@ -28,8 +28,14 @@ type outgoing struct {
 }
 
 func newOutgoing(z zxid.Zxid, r io.ReaderAt, size int64, done func(error)) *outgoing {
-	return &outgoing{zxid: z, r: r, size: size, done: done, pieces: make(chan zab.Message, 2),
-		credit: make(chan struct{}, 1)}
+	return &outgoing{
+		zxid:   z,
+		r:      r,
+		size:   size,
+		done:   done,
+		pieces: make(chan zab.Message, 2),
+		credit: make(chan struct{}, 1),
+	}
 }
 
 func (l *link) sendSnapshot(out *outgoing) bool {

@@ -58,7 +58,13 @@ func row(id zxid.ServerID) *wire.EnsembleServer {
 
 func member(id zxid.ServerID) engine.Member {
 	r := row(id)
-	return engine.Member{ID: id, Voter: true, ServerAddress: r.ElectionAddress(), LeaderAddress: r.QuorumAddress(), Row: r.String()}
+	return engine.Member{
+		ID:            id,
+		Voter:         true,
+		ServerAddress: r.ElectionAddress(),
+		LeaderAddress: r.QuorumAddress(),
+		Row:           r.String(),
+	}
 }
 
 // setIfKnown sets an option that not all versions have.
@@ -70,20 +76,46 @@ func setIfKnown(options any, name string, value any) {
 
 func start(id zxid.ServerID) *server {
 	s := &server{id: id, random: rand.NewChaCha8([32]byte{byte(id)}), links: map[zab.LinkID]*server{}}
-	stored := disk.Options{FS: files{vfs.NewMemory()}, Dir: "/data", Server: id, Incarnation: [16]byte{byte(id), 1},
-		SegmentBytes: 1 << 30, SnapshotsKept: 3}
+	stored := disk.Options{
+		FS:            files{vfs.NewMemory()},
+		Dir:           "/data",
+		Server:        id,
+		Incarnation:   [16]byte{byte(id), 1},
+		SegmentBytes:  1 << 30,
+		SnapshotsKept: 3,
+	}
 	setIfKnown(&stored, "HistoryBytes", 128<<10)
 	d, recovered, rec, _, err := disk.Open(stored)
 	must(err)
 	recovered.Watches = tree.NewWatchRegistry()
 	s.disk, s.state = d, state.New(recovered)
 	random := rand.New(rand.NewPCG(uint64(id), 1))
-	o := engine.Options{Self: member(id), TableHash: 1, Random: random, Log: zerolog.Nop(), MinSession: 4 * time.Second,
-		SnapshotRecords: 1 << 30, SnapshotBytes: 1 << 40, Fail: must,
-		Replica: replica.Options{ElectionTiming: election.DefaultTiming(), ExpiryGranule: 500, Random: random, TreeBytesMax: 8 << 30,
-			Zab: zab.Options{Self: id, Incarnation: zab.Incarnation(d.Identity().Incarnation), TableHash: 1, Timing: zab.DefaultTiming(),
-				HistoryBytes: 256 << 10, WindowBytes: zab.DefaultWindowBytes, WindowRecords: zab.DefaultWindowRecords,
-				CounterLimit: zab.DefaultCounterLimit}}}
+	o := engine.Options{
+		Self:            member(id),
+		TableHash:       1,
+		Random:          random,
+		Log:             zerolog.Nop(),
+		MinSession:      4 * time.Second,
+		SnapshotRecords: 1 << 30,
+		SnapshotBytes:   1 << 40,
+		Fail:            must,
+		Replica: replica.Options{
+			ElectionTiming: election.DefaultTiming(),
+			ExpiryGranule:  500,
+			Random:         random,
+			TreeBytesMax:   8 << 30,
+			Zab: zab.Options{
+				Self:          id,
+				Incarnation:   zab.Incarnation(d.Identity().Incarnation),
+				TableHash:     1,
+				Timing:        zab.DefaultTiming(),
+				HistoryBytes:  256 << 10,
+				WindowBytes:   zab.DefaultWindowBytes,
+				WindowRecords: zab.DefaultWindowRecords,
+				CounterLimit:  zab.DefaultCounterLimit,
+			},
+		},
+	}
 	for other := zxid.ServerID(1); other <= 3; other++ {
 		o.Members = append(o.Members, member(other))
 		o.Replica.Zab.Table = append(o.Replica.Zab.Table, zab.Member{ID: other, Voter: true, Address: row(other).String()})
@@ -91,9 +123,22 @@ func start(id zxid.ServerID) *server {
 	s.engine = engine.New(o, d, rec, s.state, s)
 	providers, err := auth.New(auth.Options{})
 	must(err)
-	served := clients.Options{Server: id, IDs: clients.LocalIDs(id, d.Identity().Incarnation, d.Boot()), Auth: providers, Log: zerolog.Nop(),
-		Limits: clients.Limits{MinSessionMs: 4000, MaxSessionMs: 40_000, HandshakeTimeout: 10 * time.Second, FrameBytesMax: 0xFFFFF,
-			OutstandingMax: 20_000, RequestsPerClient: 8192, UnreadBytesMax: 1 << 30, WatchesBytesMax: 1 << 30}}
+	served := clients.Options{
+		Server: id,
+		IDs:    clients.LocalIDs(id, d.Identity().Incarnation, d.Boot()),
+		Auth:   providers,
+		Log:    zerolog.Nop(),
+		Limits: clients.Limits{
+			MinSessionMs:      4000,
+			MaxSessionMs:      40_000,
+			HandshakeTimeout:  10 * time.Second,
+			FrameBytesMax:     0xFFFFF,
+			OutstandingMax:    20_000,
+			RequestsPerClient: 8192,
+			UnreadBytesMax:    1 << 30,
+			WatchesBytesMax:   1 << 30,
+		},
+	}
 	setIfKnown(&served, "CostlySteps", 2)
 	setIfKnown(&served, "CheapResults", true)
 	if setting := reflect.ValueOf(*config.Defaults()).FieldByName("ResultHistoryBytes"); setting.IsValid() {

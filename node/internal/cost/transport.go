@@ -17,8 +17,15 @@ import (
 func (s *server) incarnation() zab.Incarnation { return zab.Incarnation(s.disk.Identity().Incarnation) }
 
 func (s *server) hello() peer.Hello {
-	return peer.Hello{Cluster: s.disk.Identity().ClusterID, Server: s.id, Incarnation: s.incarnation(), TableHash: 1,
-		Progress: s.engine.Progress(), Boot: roster.RunNumber(s.disk.Boot(), 0), Row: row(s.id).Line()}
+	return peer.Hello{
+		Cluster:     s.disk.Identity().ClusterID,
+		Server:      s.id,
+		Incarnation: s.incarnation(),
+		TableHash:   1,
+		Progress:    s.engine.Progress(),
+		Boot:        roster.RunNumber(s.disk.Boot(), 0),
+		Row:         row(s.id).Line(),
+	}
 }
 
 func (s *server) greet(h peer.Hello) {

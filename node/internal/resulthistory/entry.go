@@ -44,15 +44,15 @@ func (h *History) keep(s *session, z zxid.Zxid, txn *tree.Transaction, res *tree
 	}
 	writer := txn.Identities.Encoded()
 	replyAt := headBytes + len(writer) + len(request)
-	room := replyAt + stepBytesMax + len(res.Path)
+	bytesMax := replyAt + stepBytesMax + len(res.Path)
 	for i := range res.Multi {
-		room += stepBytesMax + len(res.Multi[i].Path)
+		bytesMax += stepBytesMax + len(res.Multi[i].Path)
 	}
-	if room > h.entryBytesMax || len(writer) > tree.IdentitiesBytesMax {
+	if bytesMax > h.entryBytesMax || len(writer) > tree.IdentitiesBytesMax {
 		s.lastWrite = link{zxid: z, at: notKept}
 		return
 	}
-	if room > len(h.ring)-h.next {
+	if bytesMax > len(h.ring)-h.next {
 		h.lap += int64(len(h.ring))
 		h.next = 0
 	}

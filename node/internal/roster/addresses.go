@@ -70,7 +70,7 @@ type answer struct {
 
 // repliesMax limits the addresses that are remembered for one server. A server has fewer than that at any one time: two
 // in the configurations in force, those in node tables, and the one that it announces.
-const answersMax = 8
+const repliesMax = 8
 
 // lineOf returns m's addresses. It parses them only if m is of a configuration that the roster has not seen yet.
 func (a *addresses) lineOf(m *zab.Member) parsedLine {
@@ -173,16 +173,16 @@ func (a *addresses) reachedAt(inc zab.Incarnation) string {
 // The reply counts even if the other server refused the connection, as a server without data does until it knows its
 // cluster.
 func (r *Roster) Answered(id zxid.ServerID, inc zab.Incarnation, address string) (isNew bool) {
-	return r.recordUnlessFull(id).noteAnswer(address, inc)
+	return r.recordUnlessFull(id).noteReply(address, inc)
 }
 
-func (a *addresses) noteAnswer(address string, inc zab.Incarnation) (isNew bool) {
+func (a *addresses) noteReply(address string, inc zab.Incarnation) (isNew bool) {
 	if address == "" || inc == (zab.Incarnation{}) {
 		return false
 	}
 	isNew = !slices.Contains(a.answers, answer{address, inc})
 	others := slices.DeleteFunc(slices.Clone(a.answers), func(known answer) bool { return known.address == address })
-	a.answers = appendLimited(others, answer{address, inc}, answersMax)
+	a.answers = appendLimited(others, answer{address, inc}, repliesMax)
 	return isNew
 }
 
@@ -296,13 +296,14 @@ func (r *Roster) memberContacts() (contacts contactList) {
 // cluster, and the original servers may run at those addresses. So they are not dialled
 // (rule settings-lead-to-a-cluster).
 func (r *Roster) isForeign(cfg *zab.Configuration) bool {
-	if r.foundCluster && cfg.Member(r.opt.Self) == nil {
+	if r.knewCluster && cfg.Member(r.opt.Self) == nil {
 		return false // this server is a guest; new members do not dial it, so it must dial them at any address
 	}
 	return !slices.ContainsFunc(cfg.Members, func(m zab.Member) bool {
 		s := r.find(m.ID)
 		stored := s.lineOf(&m)
-		return s.listed != nil && stored.isSameServer(&s.listed.server) || stored.isSameServer(&s.announced.server)
+		inTable := s.listed != nil && stored.isSameServer(&s.listed.server)
+		return inTable || stored.isSameServer(&s.announced.server)
 	})
 }
 

@@ -12,7 +12,7 @@ type caller struct {
 	// addresses are those of record, with what this hello adds.
 	addresses addresses
 	// firstReply is set if its data directory has not answered at the dialled address before.
-	firstAnswer bool
+	firstReply bool
 	// moved is Verdict.Moved.
 	moved bool
 
@@ -34,7 +34,7 @@ func (r *Roster) locate(h *Hello) *caller {
 		directory: s.directory(h.Incarnation),
 		addresses: s.addresses,
 	}
-	c.firstAnswer = c.addresses.noteAnswer(h.Address, h.Incarnation)
+	c.firstReply = c.addresses.noteReply(h.Address, h.Incarnation)
 	c.moved = c.isNewDirectory() && r.hasMoved(c)
 	if c.moved {
 		c.addresses.moved = c.claimed.dialable

@@ -186,7 +186,7 @@ func (r *Roster) checkAddress(c *caller) error {
 	// Two addresses can lead to one server, and the transport stays with the first that works. If that is not the
 	// voter's own address, refuse the connection once, so that the transport also tries the other one.
 	voter := r.voter(c.Server)
-	if c.firstAnswer && voter != nil && !c.addresses.atAddress(voter, c.Incarnation) {
+	if c.firstReply && voter != nil && !c.addresses.atAddress(voter, c.Incarnation) {
 		return fmt.Errorf("server %d answers at %s with a new data directory; looking for it at %s too",
 			c.Server, c.Address, c.addresses.lineOf(voter).dialable)
 	}

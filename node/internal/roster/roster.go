@@ -53,7 +53,7 @@ type Roster struct {
 	// committedAt is the zxid of the oldest configuration in force, or of an earlier one.
 	committedAt zxid.Zxid
 	// knewCluster is set once this server has had a configuration that it was allowed to dial; see isForeign.
-	foundCluster bool
+	knewCluster bool
 
 	servers map[zxid.ServerID]*server
 	// callers are the problems with connections that others have opened, by host. The number that a refused caller claims
@@ -165,7 +165,7 @@ func (r *Roster) Configure(committed *zab.Configuration, inForce []*zab.Configur
 		return
 	}
 	wasForeign := slices.ContainsFunc(r.inForce, r.isForeign)
-	r.foundCluster = r.foundCluster || len(r.inForce) > 0 && !wasForeign
+	r.knewCluster = r.knewCluster || len(r.inForce) > 0 && !wasForeign
 	formerRows := r.replaceRows(inForce)
 	r.inForce = slices.Clone(inForce)
 	r.updateRelations()

@@ -18,14 +18,14 @@ func (t *TLSBuffers) InUse() bool { return t.bytes.Load() > 0 }
 // Excess returns how many bytes of the TLS buffers do not fit into total, after the parts have taken their share of it.
 // total is 0 for no limit. Only the excess counts toward the sessions' memory, so their limit admits as many sessions
 // with TLS as without, unless the server runs short of memory (design note "An upgrade keeps the default limits").
-func (t *TLSBuffers) Excess(room int64, withoutTLS [Parts]Usage) int64 {
-	if room == 0 {
+func (t *TLSBuffers) Excess(total int64, withoutTLS [Parts]Usage) int64 {
+	if total == 0 {
 		return 0
 	}
 	for _, u := range withoutTLS {
-		room -= u.Bytes
+		total -= u.Bytes
 	}
-	return max(t.bytes.Load()-max(room, 0), 0)
+	return max(t.bytes.Load()-max(total, 0), 0)
 }
 
 // TLSShare is one connection's part of TLSBuffers. Only the goroutine that steps the connection changes it.

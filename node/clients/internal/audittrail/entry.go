@@ -63,6 +63,11 @@ func (t *Trail) entry(who Actor) *Audited {
 		}
 		names = append(names, name)
 	}
-	return &Audited{Time: time.UnixMilli(t.wallMs()), Session: fmt.Sprintf("0x%x", who.Session),
-		User: strings.Join(names, ","), IP: who.Address, Result: Success}
+	return &Audited{
+		Time:    time.UnixMilli(t.wallMs()),
+		Session: fmt.Sprintf("0x%x", who.Session),
+		User:    strings.Join(names, ","),
+		IP:      who.Address,
+		Result:  Success,
+	}
 }

@@ -15,34 +15,61 @@ type Refusal struct {
 }
 
 func atLimit(part usage.Part, message string) *Refusal {
-	return &Refusal{message: message, metric: counters.GrowthRefused(part), setting: usage.Setting(part), code: diagnosis.MemoryFull}
+	return &Refusal{
+		message: message,
+		metric:  counters.GrowthRefused(part),
+		setting: usage.Setting(part),
+		code:    diagnosis.MemoryFull,
+	}
 }
 
 // Connecting.
 var (
-	TooManyConnections = &Refusal{message: "a client could not connect, because there are too many connections",
-		metric: counters.Rejected}
-	ConnectionThrottled = &Refusal{message: "a client could not connect, because too many connect at once",
-		metric: counters.Rejected, setting: "connection_throttle.tokens"}
-	HandshakeFailed = &Refusal{message: "a client's TLS handshake failed",
-		metric: counters.BadHandshakes, setting: "[tls]"}
-	TLSAtPlainPort = &Refusal{message: "a client uses TLS at a port without it; connect it without TLS, or to the port for TLS",
-		metric: counters.BadHandshakes, setting: "[tls]"}
-	ClientAhead = &Refusal{message: "a client was refused, because it has seen a later zxid than this server",
-		metric: counters.Ahead}
-	Forwarded = &Refusal{message: "a client was passed on to another cluster, where this server's access rules do not apply",
-		setting: "access_file"}
-	LeaseEnded = &Refusal{message: "a client was disconnected, because the leader has not confirmed in time that its session goes on",
-		metric: counters.Unconfirmed}
-	ShortHistory = &Refusal{message: "a client that reconnected may have missed watch events, because this server does not remember that far back; " +
-		"that is normal shortly after its start",
-		metric: counters.ReplaysShort, setting: "watch_history_bytes"}
+	TooManyConnections = &Refusal{
+		message: "a client could not connect, because there are too many connections",
+		metric:  counters.Rejected,
+	}
+	ConnectionThrottled = &Refusal{
+		message: "a client could not connect, because too many connect at once",
+		metric:  counters.Rejected,
+		setting: "connection_throttle.tokens",
+	}
+	HandshakeFailed = &Refusal{
+		message: "a client's TLS handshake failed",
+		metric:  counters.BadHandshakes,
+		setting: "[tls]",
+	}
+	TLSAtPlainPort = &Refusal{
+		message: "a client uses TLS at a port without it; connect it without TLS, or to the port for TLS",
+		metric:  counters.BadHandshakes,
+		setting: "[tls]",
+	}
+	ClientAhead = &Refusal{
+		message: "a client was refused, because it has seen a later zxid than this server",
+		metric:  counters.Ahead,
+	}
+	Forwarded = &Refusal{
+		message: "a client was passed on to another cluster, where this server's access rules do not apply",
+		setting: "access_file",
+	}
+	LeaseEnded = &Refusal{
+		message: "a client was disconnected, because the leader has not confirmed in time that its session goes on",
+		metric:  counters.Unconfirmed,
+	}
+	ShortHistory = &Refusal{
+		message: "a client that reconnected may have missed watch events, because this server does not remember that far back; " +
+			"that is normal shortly after its start",
+		metric:  counters.ReplaysShort,
+		setting: "watch_history_bytes",
+	}
 )
 
 // Logins and access.
 var (
-	LoginFailed = &Refusal{message: "a client could not log in",
-		metric: counters.AuthFailed}
+	LoginFailed = &Refusal{
+		message: "a client could not log in",
+		metric:  counters.AuthFailed,
+	}
 	AdminLoginFailed = &Refusal{message: "a client of the admin commands could not log in"}
 	NotAdmitted      = &Refusal{message: "a client was refused: %s"}
 	RulesChanged     = &Refusal{message: "a client was disconnected, so that it asks again for what the earlier access rules have refused"}
@@ -50,49 +77,89 @@ var (
 
 // Long requests and replies.
 var (
-	RequestTooLong = &Refusal{message: "a client was disconnected, because its request is too long",
-		metric: counters.TooLong, setting: "frame_bytes_max"}
-	LongWrite = &Refusal{message: "a write is close to the limit for requests",
-		setting: "frame_bytes_max"}
-	LongReply = &Refusal{message: "a reply is close to the size at which Java clients hang up",
-		setting: "the client's jute.maxbuffer"}
-	OverlongReply = &Refusal{message: "a reply is so long that Java clients hang up, unless their jute.maxbuffer is higher than the server's",
-		setting: "the client's jute.maxbuffer"}
-	ReplyTooLong = &Refusal{message: "a client got an error, because the reply to %s is too long for it",
-		metric: counters.ReplyRefused, setting: "reply_bytes_max, or the client's own limit"}
-	ReadTooLong = &Refusal{message: "a client got an error, because the result of %s is too long",
-		metric: counters.ReplyRefused, setting: "read_bytes_max"}
-	MultiReadTooLong = &Refusal{message: "a client was disconnected, because the result of its multiRead is too long",
-		metric: counters.ReplyRefused, setting: "read_bytes_max"}
+	RequestTooLong = &Refusal{
+		message: "a client was disconnected, because its request is too long",
+		metric:  counters.TooLong,
+		setting: "frame_bytes_max",
+	}
+	LongWrite = &Refusal{
+		message: "a write is close to the limit for requests",
+		setting: "frame_bytes_max",
+	}
+	LongReply = &Refusal{
+		message: "a reply is close to the size at which Java clients hang up",
+		setting: "the client's jute.maxbuffer",
+	}
+	OverlongReply = &Refusal{
+		message: "a reply is so long that Java clients hang up, unless their jute.maxbuffer is higher than the server's",
+		setting: "the client's jute.maxbuffer",
+	}
+	ReplyTooLong = &Refusal{
+		message: "a client got an error, because the reply to %s is too long for it",
+		metric:  counters.ReplyRefused,
+		setting: "reply_bytes_max, or the client's own limit",
+	}
+	ReadTooLong = &Refusal{
+		message: "a client got an error, because the result of %s is too long",
+		metric:  counters.ReplyRefused,
+		setting: "read_bytes_max",
+	}
+	MultiReadTooLong = &Refusal{
+		message: "a client was disconnected, because the result of its multiRead is too long",
+		metric:  counters.ReplyRefused,
+		setting: "read_bytes_max",
+	}
 )
 
 // Writes.
 var (
-	QuotaExceeded = &Refusal{message: "a write was refused, because it exceeds a quota",
-		metric: counters.QuotaExceeded, setting: "the quota of its path (zabkeeper shell: listquota)"}
+	QuotaExceeded = &Refusal{
+		message: "a write was refused, because it exceeds a quota",
+		metric:  counters.QuotaExceeded,
+		setting: "the quota of its path (zabkeeper shell: listquota)",
+	}
 	SoftQuotaExceeded = &Refusal{message: "a write exceeds a quota, but was accepted; only hard quotas refuse writes, and only with enforce_quota"}
-	TooCostly         = &Refusal{message: "a write was refused, because it changes too much for one transaction; make several of it",
-		metric: counters.TooCostly}
-	TooManyEphemerals = &Refusal{message: "a client could not create an ephemeral znode, because its session has too many; use several sessions",
-		metric: counters.TooManyOwned}
+	TooCostly         = &Refusal{
+		message: "a write was refused, because it changes too much for one transaction; make several of it",
+		metric:  counters.TooCostly,
+	}
+	TooManyEphemerals = &Refusal{
+		message: "a client could not create an ephemeral znode, because its session has too many; use several sessions",
+		metric:  counters.TooManyOwned,
+	}
 	VersionWraps  = &Refusal{message: "a write was refused, because it would make a version -1, which means any; delete the znode and create it again"}
 	TooLongForLog = &Refusal{message: "a write was refused, because it is too long for the log"}
 )
 
 // Overload and slow clients.
 var (
-	WaitedTooLong = &Refusal{message: "a request was refused, because it had waited too long",
-		metric: counters.Throttled, setting: "throttle.refuse_wait"}
-	NoRoomForRequest = &Refusal{message: "a client was disconnected, because there is no room for its large request",
-		metric: counters.LargeRejected, setting: "throttle.large_bytes_max"}
-	StalledSender = &Refusal{message: "a client was disconnected, because it paused in the middle of a long request while others waited for memory",
-		metric: counters.SlowClosed}
-	StalledReader = &Refusal{message: "a client was disconnected, because it had stopped reading its replies while others waited for memory",
-		metric: counters.SlowClosed}
-	MostUnread = &Refusal{message: "a client was disconnected, because clients read too slowly and it had the most unread output",
-		metric: counters.SlowClosed, setting: "the machine's memory, GOMEMLIMIT"}
-	EventsUnread = &Refusal{message: "a client was disconnected, because it did not read its watch events or replies in time",
-		metric: counters.SlowClosed}
+	WaitedTooLong = &Refusal{
+		message: "a request was refused, because it had waited too long",
+		metric:  counters.Throttled,
+		setting: "throttle.refuse_wait",
+	}
+	NoRoomForRequest = &Refusal{
+		message: "a client was disconnected, because there is no room for its large request",
+		metric:  counters.LargeRejected,
+		setting: "throttle.large_bytes_max",
+	}
+	StalledSender = &Refusal{
+		message: "a client was disconnected, because it paused in the middle of a long request while others waited for memory",
+		metric:  counters.SlowClosed,
+	}
+	StalledReader = &Refusal{
+		message: "a client was disconnected, because it had stopped reading its replies while others waited for memory",
+		metric:  counters.SlowClosed,
+	}
+	MostUnread = &Refusal{
+		message: "a client was disconnected, because clients read too slowly and it had the most unread output",
+		metric:  counters.SlowClosed,
+		setting: "the machine's memory, GOMEMLIMIT",
+	}
+	EventsUnread = &Refusal{
+		message: "a client was disconnected, because it did not read its watch events or replies in time",
+		metric:  counters.SlowClosed,
+	}
 )
 
 // Memory limits.

@@ -49,11 +49,13 @@ func New[C comparable](host worker.Host, machine *serving.Machine, perHostMax, t
 	var b [8]byte
 	host.Random(b[:])
 	return &Directory[C]{
-		serving: machine, perHostMax: perHostMax, totalMax: totalMax,
-		next:      binary.LittleEndian.Uint64(b[:]) >> 17,
-		byID:      map[uint64]*entry[C]{},
-		bySession: map[uint64]C{},
-		byHost:    map[string]int{},
+		serving:    machine,
+		perHostMax: perHostMax,
+		totalMax:   totalMax,
+		next:       binary.LittleEndian.Uint64(b[:]) >> 17,
+		byID:       map[uint64]*entry[C]{},
+		bySession:  map[uint64]C{},
+		byHost:     map[string]int{},
 	}
 }
 

@@ -69,7 +69,12 @@ func (c *Client) refuseReply(r *pipeline.Request, reply output.Reply, limit int,
 	size := reply.PayloadBytes()
 	c.Fail(reply, code)
 	c.who.Refuse(clientlog.ReplyTooLong,
-		clientlog.Details{Subject: r.Op.String(), Path: string(pipeline.PathOf(r.Op, r.Body)), Size: int64(size), Limit: int64(limit)})
+		clientlog.Details{
+			Subject: r.Op.String(),
+			Path:    string(pipeline.PathOf(r.Op, r.Body)),
+			Size:    int64(size),
+			Limit:   int64(limit),
+		})
 }
 
 // RefuseLongRead logs a read whose result exceeds the client's limit, and reports whether the connection must be
@@ -80,7 +85,8 @@ func (c *Client) refuseReply(r *pipeline.Request, reply output.Reply, limit int,
 // own client and ClickHouse always get the error.
 func (c *Client) RefuseLongRead(op wire.OpCode, body, path []byte) (disconnect bool) {
 	limit := int64(c.reader.BytesMax())
-	if op == wire.OpMultiRead && !c.reader.Native && !c.reader.Keeper && hasSeveralReads(body) {
+	handlesError := c.reader.Native || c.reader.Keeper
+	if op == wire.OpMultiRead && !handlesError && hasSeveralReads(body) {
 		c.who.Refuse(clientlog.MultiReadTooLong, clientlog.Details{Limit: limit})
 		return true
 	}

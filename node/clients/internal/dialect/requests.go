@@ -35,7 +35,8 @@ func (c *Client) NoteLibrary() {
 // NextRequest is input.Buffer.Frame with the size limit for the request's operation. Only the goroutine that steps the
 // connection calls it, and needs no lock.
 func (c *Client) NextRequest(in *input.Buffer) (payload []byte, ok bool) {
-	if payload, ok = in.Frame(c.settings.FrameBytesMax); ok {
+	payload, ok = in.Frame(c.settings.FrameBytesMax)
+	if ok {
 		return payload, true
 	}
 	b := in.Bytes()
@@ -83,7 +84,8 @@ func (c *Client) nearsFrameLimit(bytes int) bool {
 // zabkeeper's own commands, and the batches that a live migration copies (OpMirror).
 func (c *Client) NoteWrite(op wire.OpCode, body []byte) {
 	size := wire.RequestHeaderBytes + len(body)
-	if !c.nearsFrameLimit(size) || op == wire.OpMirror || op == wire.OpMulti && c.reader.Native {
+	longOnPurpose := op == wire.OpMirror || op == wire.OpMulti && c.reader.Native
+	if !c.nearsFrameLimit(size) || longOnPurpose {
 		return
 	}
 	c.reportLong("request", clientlog.LongWrite,

@@ -30,7 +30,8 @@ func (c *cursor) appendReceiptsBefore(dst []byte, z int64) []byte {
 		frame := c.receipts[:wire.FrameHeaderBytes+binary.BigEndian.Uint32(c.receipts)]
 		var header wire.ReplyHeader
 		r := wire.NewReader(frame[wire.FrameHeaderBytes:])
-		if header.Decode(&r); header.Zxid >= z {
+		header.Decode(&r)
+		if header.Zxid >= z {
 			break
 		}
 		dst = append(dst, frame...)

@@ -37,7 +37,13 @@ type Hub struct {
 
 // NewHub returns the hub of a server.
 func NewHub(shared *state.Shared, log *clientlog.Log, replayToAll bool, replayStep int) *Hub {
-	return &Hub{state: shared, log: log, replayToAll: replayToAll, replayStep: replayStep, dropped: map[uint32]*output.Shared{}}
+	return &Hub{
+		state:       shared,
+		log:         log,
+		replayToAll: replayToAll,
+		replayStep:  replayStep,
+		dropped:     map[uint32]*output.Shared{},
+	}
 }
 
 // CountEvent counts one watcher of an event.

@@ -96,7 +96,12 @@ func (a *Attempt) Repeat() bool {
 // Reply returns the frame that answers the connect request with the session s. An empty s tells the client that its
 // session has expired.
 func (a *Attempt) Answer(s *tree.Session, readOnly bool) []byte {
-	answer := wire.ConnectResponse{TimeoutMs: s.TimeoutMs, SessionID: int64(s.ID), Password: s.Password,
-		ReadOnly: readOnly, HasReadOnly: a.hasReadOnly}
+	answer := wire.ConnectResponse{
+		TimeoutMs:   s.TimeoutMs,
+		SessionID:   int64(s.ID),
+		Password:    s.Password,
+		ReadOnly:    readOnly,
+		HasReadOnly: a.hasReadOnly,
+	}
 	return wire.EndFrame(answer.Append(wire.BeginFrame(nil)), 0)
 }

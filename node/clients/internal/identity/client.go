@@ -96,7 +96,8 @@ func (c *Client) checkRestricted(op wire.OpCode) wire.ErrorCode {
 	if !c.admitted && c.Require(auth.UseTree) != nil {
 		return wire.ErrSessionClosedRequireSASLAuth
 	}
-	if c.hidden && op != wire.OpPing && op != wire.OpCloseSession && c.Require(auth.Manage) != nil {
+	alwaysAllowed := op == wire.OpPing || op == wire.OpCloseSession
+	if c.hidden && !alwaysAllowed && c.Require(auth.Manage) != nil {
 		return wire.ErrNoAuth
 	}
 	if c.readOnly && refusedReadOnly(op) {

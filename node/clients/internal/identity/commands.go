@@ -91,8 +91,10 @@ func (g *Gate) ownsTree(ids []tree.Identity, everywhere wire.Perms) bool {
 	return t.Governs(who) && t.AllowsEverywhere(who, everywhere)
 }
 
-var errOnlyOperators = &auth.RefusalError{Cause: "this server has access rules, so only the super user and operators may do that",
-	Setting: "super_digest"}
+var errOnlyOperators = &auth.RefusalError{
+	Cause:   "this server has access rules, so only the super user and operators may do that",
+	Setting: "super_digest",
+}
 
 func (g *Gate) logFailedLogin(remote string, err error) {
 	g.log.Refuse(clientlog.AdminLoginFailed, remote, clientlog.Details{Cause: fmt.Errorf("%.100s", err.Error())})

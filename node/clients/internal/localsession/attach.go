@@ -51,7 +51,12 @@ func (l *Table[C]) create(c C, created *tree.Session, mode state.Mode) Outcome {
 	for l.isGlobal(created.ID) {
 		created.ID = l.newID(mode)
 	}
-	s := &session[C]{id: created.ID, password: created.Password, conn: c, timeout: time.Duration(created.TimeoutMs) * time.Millisecond}
+	s := &session[C]{
+		id:       created.ID,
+		password: created.Password,
+		conn:     c,
+		timeout:  time.Duration(created.TimeoutMs) * time.Millisecond,
+	}
 	s.began = l.state.Applied()
 	added := l.add(s, mode, l.host.Now())
 	if !added {

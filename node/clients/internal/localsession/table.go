@@ -186,7 +186,12 @@ func (l *Table[C]) Expire(now, pauseMax time.Duration) (expired []Expired[C]) {
 		s := l.byID[id]
 		delete(l.byID, id)
 		s.wakeWaiting()
-		expired = append(expired, Expired[C]{ID: id, Conn: s.conn, Timeout: s.timeout, Silence: now - s.deadline + s.timeout})
+		expired = append(expired, Expired[C]{
+			ID:      id,
+			Conn:    s.conn,
+			Timeout: s.timeout,
+			Silence: now - s.deadline + s.timeout,
+		})
 	}
 	return expired
 }

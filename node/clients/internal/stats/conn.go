@@ -45,7 +45,13 @@ type Conn struct {
 
 // NewConn returns the statistics of the connection with this number.
 func NewConn(id uint64, who *identity.Client, c *counters.Counters, sampler *Sampler) Conn {
-	return Conn{counters: c, sampler: sampler, who: who, readBytes: counters.NewReadTally(&c.Namespaces), random: id * 0xd1b54a32d192ed03}
+	return Conn{
+		counters:  c,
+		sampler:   sampler,
+		who:       who,
+		readBytes: counters.NewReadTally(&c.Namespaces),
+		random:    id * 0xd1b54a32d192ed03,
+	}
 }
 
 // Latest returns the connection's own figures.

@@ -106,7 +106,12 @@ func (a *Sampler) Activity(now time.Duration) (list []Activity) {
 	for _, p := range periods {
 		for _, frame := range p.samples {
 			rate := max(1, float64(p.threshold)/float64(frame.weight())) / seconds
-			entry := Activity{Session: frame.session, Client: frame.client, Path: frame.path, Bytes: rate * float64(frame.bytes)}
+			entry := Activity{
+				Session: frame.session,
+				Client:  frame.client,
+				Path:    frame.path,
+				Bytes:   rate * float64(frame.bytes),
+			}
 			if frame.request {
 				entry.Requests = rate
 			}

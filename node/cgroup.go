@@ -55,7 +55,7 @@ const softLimitInterval = 5 * time.Second
 // watchSoftLimit warns whenever the tree becomes too large for the cgroup's memory.high, which the tree's default limit
 // does not prevent. It returns when the server stops.
 func (n *Node) watchSoftLimit(memory resources.MemoryLimit) {
-	fits := withoutMargin(memory.Bytes)
+	fits := withoutOverhead(memory.Bytes)
 	if !n.startsAlone() {
 		fits /= 2
 	}

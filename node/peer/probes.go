@@ -21,22 +21,22 @@ import (
 const (
 	// These texts are the question that asks for a probe, and the beginning of its reply. Releases before 0.13.0 send a
 	// different reply.
-	trialQuestion = "try leader_port %d"
-	trialAnswer   = "tried: "
+	probeQuestion = "try leader_port %d"
+	probeReply    = "tried: "
 
-	trialLookupWait  = time.Second
-	trialRetryDelay  = 300 * time.Millisecond
-	trialAnswerWait  = 40 * time.Second
+	probeLookupWait  = time.Second
+	probeRetryDelay  = 300 * time.Millisecond
+	probeReplyWait   = 40 * time.Second
 	obstacleBytesMax = 600
 )
 
 // TryLink asks a follower of this server to probe the leader_port of a candidate for leadership. It returns the address
 // and what has failed there. It returns "" if the follower has connected, or gives no usable reply.
 func (t *Transport) TryLink(follower, candidate zxid.ServerID) (obstacle string) {
-	ctx, cancel := context.WithTimeout(t.ctx, trialAnswerWait)
+	ctx, cancel := context.WithTimeout(t.ctx, probeReplyWait)
 	defer cancel()
-	answer, _ := t.Ask(ctx, follower, fmt.Appendf(nil, trialQuestion, candidate)) // empty after an error
-	obstacle, understood := strings.CutPrefix(string(answer), trialAnswer)
+	reply, _ := t.Ask(ctx, follower, fmt.Appendf(nil, probeQuestion, candidate)) // empty after an error
+	obstacle, understood := strings.CutPrefix(string(reply), probeReply)
 	if !understood {
 		return ""
 	}
@@ -46,7 +46,7 @@ func (t *Transport) TryLink(follower, candidate zxid.ServerID) (obstacle string)
 // answerQuestion answers the question from TryLink itself, and passes all others to Options.Answer.
 func (t *Transport) answerQuestion(from zxid.ServerID, text []byte) []byte {
 	var candidate zxid.ServerID
-	if _, err := fmt.Sscanf(string(text), trialQuestion, &candidate); err != nil {
+	if _, err := fmt.Sscanf(string(text), probeQuestion, &candidate); err != nil {
 		return t.opt.Answer(t.ctx, from, text)
 	}
 	leader := t.dialledLink(from)
@@ -54,7 +54,7 @@ func (t *Transport) answerQuestion(from zxid.ServerID, text []byte) []byte {
 		return nil
 	}
 	obstacle := t.tryLeaderPort(candidate, leader)
-	return []byte(trialAnswer + obstacle[:min(len(obstacle), obstacleBytesMax)])
+	return []byte(probeReply + obstacle[:min(len(obstacle), obstacleBytesMax)])
 }
 
 // dialledLink returns a link that this server has opened to another one, or nil.
@@ -74,7 +74,7 @@ func (t *Transport) dialledLink(to zxid.ServerID) *link {
 func (t *Transport) tryLeaderPort(candidate zxid.ServerID, leader *link) (obstacle string) {
 	for _, timeout := range []time.Duration{2*dialTimeout + t.dialTimeouts.Allowance(candidate), t.dialTimeouts.Longest()} {
 		if obstacle != "" {
-			pause(t.ctx, trialRetryDelay, nil)
+			pause(t.ctx, probeRetryDelay, nil)
 		}
 		for _, place := range t.roster.Load().peers[candidate].Places {
 			address := t.resolveUnspecified(candidate, place.LeaderAddress)
@@ -90,7 +90,7 @@ func (t *Transport) tryLeaderPort(candidate zxid.ServerID, leader *link) (obstac
 }
 
 func (t *Transport) tryAddress(address string, timeout time.Duration, leader *link) (dialStep, error) {
-	resolver.Refresh(t.ctx, trialLookupWait, address)
+	resolver.Refresh(t.ctx, probeLookupWait, address)
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
 	conn, err := t.opt.Dial(ctx, "tcp", address)

@@ -13,9 +13,9 @@ import (
 // acl is one interned ACL. Its raw form is normalized: valid, without duplicates, and with auth expanded.
 type acl struct {
 	id        uint32
-	imageMark uint16 // equals Tree.imageMark if a running image has it
-	chunk     uint32 // the number of the last eventChunk that has it
-	slot      uint32 // its position there
+	imageMark uint16 // equals Tree.imageMark if the running image has already written it
+	chunk     uint32 // the number of the last eventChunk that refers to this ACL
+	slot      uint32 // its index in that chunk's acls
 	refs      int
 	raw       string
 	hash      uint64
@@ -263,7 +263,7 @@ func isPrincipal(s string) bool {
 	return !hasRealm || !strings.ContainsAny(realm, "/@") && strings.Count(name, "/") <= 1
 }
 
-// isIncludedInAuth reports whether scheme auth includes id.
+// isIncludedInAuth reports whether id is one of the identities to which an ACL entry with the scheme "auth" expands.
 func isIncludedInAuth(id identity) bool {
 	return id.code != codeIP && id.code != codeSuper && id.code != codeOther
 }

@@ -34,6 +34,6 @@ func (t *Tree) Networks(yield func(netip.Prefix) bool) {
 	}
 }
 
-// DroppedNetworks reports whether Networks may have yielded more at some time since this tree was loaded. It is not part of the
-// replicated state.
+// DroppedNetworks reports whether an ACL with networks has been released since this tree was loaded, so that Networks
+// may have yielded more earlier. It is not part of the replicated state.
 func (t *Tree) DroppedNetworks() bool { return t.acls.droppedNetworks }

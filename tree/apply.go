@@ -25,13 +25,12 @@ type change struct {
 	parentPathBytes int // total path length of missing parents, see parentPathBytesMax
 	deleted         int // znodes that recursive deletions removed
 
-	rules formats.Rules // of the version that wrote the transaction
+	rules formats.Rules // those of the release that wrote the transaction
 }
 
-// Apply carries out the transaction of record z and fills res, which the caller owns and reuses.
-// Watches in w fire through sink before Apply returns. w may be nil while a server replays its log; then res lacks the paths
-// of new nodes.
-// A transaction that fails changes only LastApplied.
+// Apply applies the transaction of record z and fills res, which the caller owns and reuses. Watches in w fire through
+// sink before Apply returns. w may be nil while a server replays its log; then res lacks the paths of new nodes. A
+// transaction that fails changes only LastApplied.
 func (t *Tree) Apply(z zxid.Zxid, txn *Transaction, w *WatchRegistry, sink EventSink, res *Result) {
 	c := change{
 		zxid: z, timeMs: txn.TimeMs, settings: txn.Settings, ids: txn.Identities,
@@ -85,7 +84,7 @@ func (t *Tree) apply(c *change, txn *Transaction, res *Result) wire.ErrorCode {
 		return t.attachSession(c, txn.Body, res)
 	case OpCloseSession:
 		return t.closeSession(c, res)
-	case OpSetFormat: // also if the operator's session has ended, because earlier releases cannot pass this record anyway
+	case OpSetFormat: // even if the operator's session has ended: earlier releases stop at this record anyway
 		t.format3 = true
 		return wire.OK
 	}
@@ -274,15 +273,15 @@ func (t *Tree) setData(c *change, req *Step, res *OpResult) wire.ErrorCode {
 	return wire.OK
 }
 
-// changeData replaces n's data and sets everything else that changes with it. path is n's; the callers have it at hand, whereas the
-// tree would have to put it together.
+// changeData replaces n's data and sets everything else that changes with it. path is n's path. The callers already
+// have it, whereas the tree would have to build it.
 func (t *Tree) changeData(c *change, n *znode, path, data []byte, version int32) {
 	t.rememberPathHash(n, path)
 	t.beginChange(n)
 	r := revision{c.zxid, c.timeMs, version}
 	n.revise(r)
 	t.noteVersion(version)
-	t.digest += t.statTermAt(n, t.pathHash(n), r) // endChange, without reading r back
+	t.digest += t.statTermAt(n, t.pathHash(n), r) // like endChange, but without reading r back from n
 	t.replaceData(n, data, !c.undoable)
 	t.addDataEvent(c, n, path)
 }
@@ -290,7 +289,7 @@ func (t *Tree) changeData(c *change, n *znode, path, data []byte, version int32)
 // findWritable finds a node by path, and checks the path and the client's permission.
 func (t *Tree) findWritable(c *change, path []byte, want wire.Perms) (*znode, wire.ErrorCode) {
 	n := t.nodes.findBytes(path)
-	if n == nil { // the paths of nodes are valid
+	if n == nil { // only then check the path, because an existing node's path is valid
 		if code := wire.CheckPath(path); code != wire.OK {
 			return nil, code
 		}
@@ -342,7 +341,8 @@ func (t *Tree) check(c *change, req *Step) wire.ErrorCode {
 	return code
 }
 
-// checkNotExists needs no permission, because it reveals no more than exists.
+// checkNotExists fails if the znode exists. It needs no permission, because it reveals no more than the operation
+// exists does.
 func (t *Tree) checkNotExists(c *change, path []byte) wire.ErrorCode {
 	c.cost++
 	if code := wire.CheckPath(path); code != wire.OK {
@@ -367,8 +367,8 @@ func (t *Tree) checkCzxid(c *change, req *Step) wire.ErrorCode {
 	return wire.OK
 }
 
-// reap deletes a container or TTL node that is still idle. For a container that was never used it
-// trusts the leader, which knows how long such containers are kept.
+// reap deletes a container or TTL node if it is still idle. For a container that never had children, it trusts the
+// leader's decision, because only the leader knows how long such containers are kept.
 func (t *Tree) reap(c *change, path []byte) wire.ErrorCode {
 	n := t.nodes.findBytes(path)
 	switch {
@@ -383,8 +383,8 @@ func (t *Tree) reap(c *change, path []byte) wire.ErrorCode {
 	return wire.OK
 }
 
-// setConfig writes the membership text. Its version is always -1 from the first text on. A
-// standalone server has no text, and its node does not change.
+// setConfig writes the list of members into /zookeeper/config, and sets that znode's version to -1. A standalone server
+// has an empty list, which leaves the znode unchanged.
 func (t *Tree) setConfig(c *change, text []byte, res *Result) wire.ErrorCode {
 	n := t.nodes.find(pathConfig)
 	if n == nil || c.session != 0 {

@@ -14,8 +14,8 @@ const (
 	undoSetData
 )
 
-// undo reverts one step of a multi. Steps are undone in reverse order, so that each finds
-// the state that it left.
+// undo reverts one step of a multi. Steps are undone in reverse order, so that each undo sees the state that its step
+// produced.
 type undo struct {
 	kind    undoKind
 	node    *znode
@@ -84,8 +84,8 @@ func (t *Tree) multi(c *change, body []byte, mustExist stepSet, res *Result) wir
 	return wire.OK
 }
 
-// discardUndos drops the undo list. The nodes of steps of the given kind are no longer needed:
-// deleted ones after a success, created ones after undoAll.
+// discardUndos drops the undo list, and queues the nodes of one kind of step to be freed: the deleted nodes after a
+// success, or the created nodes after undoAll.
 func (t *Tree) discardUndos(unneeded undoKind) {
 	for i := range t.undos {
 		if t.undos[i].kind == unneeded {

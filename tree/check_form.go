@@ -6,9 +6,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// CheckForm checks everything about a client's write that does not depend on the state, in
-// ZooKeeper's order. If it passes, Apply does not refuse the operation for its form either. It may change body: it lowers
-// limits of recursive deletions that only release 0.1.0 accepted.
+// CheckForm checks everything about a client's write that does not depend on the state, in ZooKeeper's order. If it
+// passes, Apply does not refuse the operation for its form either. CheckForm may change body: if a recursive deletion
+// has a limit that only release 0.1.0 accepted, it lowers that limit.
 func CheckForm(op wire.OpCode, body []byte, ids Identities, settings Settings) wire.ErrorCode {
 	switch {
 	case op.Class() != wire.ClassWrite:
@@ -76,8 +76,8 @@ func checkCreateMode(op wire.OpCode, req *Step, settings Settings) wire.ErrorCod
 	return wire.OK
 }
 
-// checkSlash is the only check of a path that create and delete make before they look at the state.
-// To them, as to reads, a null path is a malformed request.
+// checkSlash is the only check of a path that create and delete make before they look at the state. Like reads, they
+// treat a null path as a malformed request.
 func checkSlash(path []byte) wire.ErrorCode {
 	if path == nil {
 		return wire.ErrMarshalling
@@ -96,11 +96,11 @@ func checkDeletePath(path []byte) wire.ErrorCode {
 	return checkSlash(path)
 }
 
-// MultiShape is what a server must know of a multi to refuse it with a result for each step.
+// MultiShape describes a multi in enough detail for a server to refuse it with a result for each step.
 type MultiShape struct {
-	// WellFormed tells a multi without steps from a request that is not a proper multi.
+	// WellFormed distinguishes a multi without steps from a malformed request.
 	WellFormed bool
-	// Format3 is set if a step needs that format.
+	// Format3 is set if a step needs data format 3.
 	Format3 bool
 
 	Steps int32
@@ -111,9 +111,9 @@ type MultiShape struct {
 // CheckMulti is CheckForm for a multi. The shape is zero unless the multi is well-formed.
 func CheckMulti(body []byte) (MultiShape, wire.ErrorCode) { return checkMulti(body, true) }
 
-// checkMulti checks that every operation decodes, is allowed in a multi, and has valid flags. Everything
-// else is checked when the operation's turn comes, because it depends on the operations before it. fromClient allows it to
-// lower limits in body; a transaction from the log must stay as it is.
+// checkMulti checks that every operation decodes, is allowed in a multi, and has valid flags. Everything else is
+// checked when the operation is applied, because it depends on the operations before it. If fromClient is set,
+// checkMulti may lower the limits of recursive deletions in body; a transaction from the log must not be changed.
 func checkMulti(body []byte, fromClient bool) (MultiShape, wire.ErrorCode) {
 	shape := MultiShape{WellFormed: true}
 	var s Step

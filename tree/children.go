@@ -5,7 +5,7 @@ import "github.com/zabkeeper/zabkeeper/internal/invariant"
 // childList holds a node's children sorted by name. Searches are logarithmic, and a child takes four
 // bytes and a little slack.
 type childList struct {
-	dir              string // the path of the node and a slash, with which the paths of all children begin
+	dir              string // the parent's path and a slash: the prefix of every child's path
 	parent           *znode
 	store            *nodeStore
 	chunks           chunked[nodeID]

@@ -2,7 +2,8 @@ package tree
 
 import "slices"
 
-// chunkMax bounds how much one insert moves. A million elements take a few thousand chunks.
+// chunkMax is the most elements in a chunk, which bounds how many one insert has to move. A million elements take a few
+// thousand chunks.
 const chunkMax = 256
 
 // chunked is a sorted list, in chunks that are never empty. A position is a chunk and an index in it.

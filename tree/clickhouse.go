@@ -2,8 +2,9 @@ package tree
 
 import "github.com/zabkeeper/zabkeeper/wire"
 
-// keeperNode returns the node that tells ClickHouse what this server can do, or nil. Like extensionsNode, it is not part of any tree.
-// Only getData sees it, so that clients can create a node of that name, as in ZooKeeper, and then get that one.
+// keeperNode returns the virtual node at path that tells ClickHouse what this server can do, or nil. Like
+// extensionsNode, it is not part of any tree. Only getData sees it, so a client can still create a real znode at that
+// path, as in ZooKeeper, and then reads the real one.
 func (t *Tree) keeperNode(path []byte) *znode {
 	switch string(path) {
 	case wire.PathKeeperFlags:

@@ -1,8 +1,9 @@
 package tree
 
-// Texts (see text.go) that were replaced, shortened or freed stay in the memory of their block until it is repacked.
-// Tree.Bytes does not count them, so the store reclaims them: it repacks a block whose memory is much larger than its texts,
-// at the end of the transaction. What exceeds the budget of that transaction waits for the next ones.
+// A node's text is its name, data and revision, which are stored in the memory of its block (see text.go). Texts that
+// were replaced, shortened or freed stay there until the block is repacked. Tree.Bytes does not count them, so the
+// store must reclaim them. At the end of a transaction, it repacks the blocks whose memory is much larger than their
+// live texts. Blocks that exceed that transaction's budget wait for later transactions.
 const (
 	// unusedBytesTolerated is how much unused text a store tolerates in total before it repacks any block. So a queue of small
 	// znodes, whose blocks empty one after the other, is never copied.
@@ -40,8 +41,8 @@ func (s *nodeStore) checkFragmentation(number uint32) {
 	}
 }
 
-// isFragmented reports whether a block should be repacked. It allows more than the quarter that repack leaves for changes, so
-// that the copying stays in proportion to the changes.
+// isFragmented reports whether a block should be repacked. It tolerates more waste than the 25% that repack leaves free
+// for changes, so that the cost of copying stays proportional to the changes.
 func (s *nodeStore) isFragmented(number uint32) bool {
 	b := s.blocks[number]
 	space := &s.blockSpaces[number]

@@ -5,9 +5,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// ContinueWatches gives a connection the watches that another one had at req.RelativeZxid, and returns a cursor on all events that these
-// have got since. The tree must have those events. req.Data also has the exists watches. A one-shot watch that has fired is not set,
-// unless its znode is missing: only the cursor can tell whether that existed in between. It needs the same locks as MissedEvents.
+// ContinueWatches sets the watches of a connection that a sidecar has moved to this server. req lists the watches that
+// the connection had at req.RelativeZxid, with the exists watches included in req.Data. The result is a cursor on all
+// events for these watches since then; the tree must still have those events.
+//
+// A one-shot watch that has fired since is not set again. A data watch on a missing znode is always set, because only
+// the cursor can tell whether the znode existed in between. ContinueWatches needs the same locks as MissedEvents.
 func (t *Tree) ContinueWatches(w *WatchRegistry, id WatcherID, req *wire.SetWatches) *MissedEvents {
 	since := zxid.Zxid(req.RelativeZxid)
 	m := t.newCursor(req, Absence{Since: since})

@@ -7,8 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// lowerLimit replaces a limit that clients of 0.1.0 ask for, before the transaction is logged: servers of 0.2.0 refuse it.
-// The record, whose last field is the limit, is at the end of decoded.
+// lowerLimit lowers the limit of a recursive deletion from a 0.1.0 client to DeleteLimitMax, because servers of 0.2.0
+// refuse a higher one. It must run before the transaction is logged. It also patches the encoded request: decoded must
+// end with the step's record, whose last field is the limit.
 func (s *Step) lowerLimit(decoded []byte) {
 	if s.Op == wire.OpDeleteRecursive && s.Limit > wire.DeleteLimitMax && s.Limit <= wire.DeleteLimitAsked {
 		s.Limit = wire.DeleteLimitMax
@@ -54,7 +55,7 @@ func (t *Tree) deleteRecursive(c *change, req *Step, res *OpResult) wire.ErrorCo
 		if budget -= n.changeCost(); budget < 0 && !c.rules.Unbounded || c.exhausted() {
 			return wire.ErrLimitExceeded
 		}
-		if n.childCount() == 0 && req.Op != wire.OpRemoveRecursive { // ClickHouse Keeper also asks the ACL of a leaf
+		if n.childCount() == 0 && req.Op != wire.OpRemoveRecursive { // ClickHouse Keeper also checks the ACL of a leaf
 			continue
 		}
 		if !t.allowed(c, n, wire.PermDelete) {

@@ -2,7 +2,8 @@ package tree
 
 import "github.com/zabkeeper/zabkeeper/zab/zxid"
 
-// Servers note their digest at every 128th zxid, so that an operator can compare them. The oldest are dropped.
+// Servers record their digest, a checksum of the whole state, at every 128th zxid, so that an operator can compare
+// them. The oldest are dropped.
 const (
 	digestEvery = 128
 	digestsMax  = 1024

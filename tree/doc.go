@@ -8,11 +8,11 @@
 //     settings are part of the transaction.
 //   - Apply accepts any bytes. It returns a result or an error code, and a transaction that fails
 //     changes only LastApplied.
-//   - Each transaction and each read has a budget, see budget.go, so no request makes a server hold
-//     its lock for long. Cost reports how much work it was. Events beyond a budget reach a BatchSink
-//     as one batch that all watchers share.
-//   - Bytes and WatchRegistry.Bytes estimate the memory of the state. Apply never refuses for lack of
-//     memory, because servers differ in that; a leader uses Growth before it proposes.
+//   - Each transaction and each read has a budget, see budget.go, so no request makes a server hold its lock for long.
+//     Cost reports how much work it was. If a transaction fires very many events, a BatchSink gets the rest as one
+//     batch that all watchers share.
+//   - Bytes and WatchRegistry.Bytes estimate the memory of the state. Apply never refuses for lack of memory, because
+//     servers have different amounts of it; instead, the leader checks Growth before it proposes.
 //   - CheckForm checks everything that does not depend on the state, so that a server can refuse a
 //     malformed write before proposing it.
 //   - The caller does the locking. Apply, BeginImage and Image.Close need exclusive access. Read,

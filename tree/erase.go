@@ -6,8 +6,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// EraseAuthIDs returns the body of a write that has passed CheckForm, with an empty ID in each ACL entry of the scheme auth. Apply
-// ignores that ID, but many programs put USER:PASSWORD there, and a transaction would keep it. It never changes body.
+// EraseAuthIDs returns the body of a write that has passed CheckForm, with an empty ID in each ACL entry of the scheme
+// auth. Apply ignores that ID, but many programs put USER:PASSWORD there, and the log would store it. It never changes
+// body.
 func EraseAuthIDs(op wire.OpCode, body []byte) []byte {
 	switch {
 	case op == wire.OpMulti && mayHaveAuthEntry(body):
@@ -18,7 +19,8 @@ func EraseAuthIDs(op wire.OpCode, body []byte) []byte {
 	return body
 }
 
-// mayHaveAuthEntry looks for the scheme with the last byte of its length, which is quicker than decoding the request.
+// mayHaveAuthEntry reports whether body may contain an ACL entry with the scheme auth. It searches for the scheme's
+// name, preceded by the last byte of its length, which is faster than decoding the request.
 func mayHaveAuthEntry(body []byte) bool { return bytes.Contains(body, []byte("\x04"+schemeAuth)) }
 
 func (t recordType) hasACL() bool {
@@ -65,5 +67,5 @@ func appendErased(dst []byte, op wire.OpCode, record []byte) []byte {
 	return append(dst, r.Rest()...)
 }
 
-// consumed returns the bytes that a reader has read, given its rest before and after.
+// consumed returns the bytes that a wire.Reader has read between two calls of Rest, which returned before and after.
 func consumed(before, after []byte) []byte { return before[:len(before)-len(after)] }

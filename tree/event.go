@@ -18,7 +18,7 @@ type EventSink interface {
 type Event struct {
 	Type wire.EventType
 	Path string
-	Zxid int64 // -1 for events that setWatches catches up on
+	Zxid int64 // -1 for events that setWatches replays
 
 	acl      *acl // nil when the node was deleted: then every watcher is notified
 	settings Settings
@@ -52,8 +52,8 @@ func appendEvent(dst []byte, kind wire.EventType, path string, z int64) []byte {
 	return wire.EndFrame(wire.AppendString(b, path), len(dst))
 }
 
-// pendingEvent is one step of a transaction that may fire watches. It keeps the current ACLs,
-// because a later step may delete the node or its parent.
+// pendingEvent is one step of a transaction that may fire watches. It stores the ACLs that the node and its parent had
+// at that step, because a later step may delete either.
 type pendingEvent struct {
 	kind      wire.EventType
 	path      string

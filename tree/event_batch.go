@@ -58,8 +58,8 @@ type Events struct {
 	// Guard applies the access rules in Append; nil for none.
 	Guard *access.Guard
 
-	lists eventLists // what is left of each of its watcher groups
-	next  int32      // events before it are done, although several lists may have them
+	lists eventLists // the remaining events of each group that the watcher belongs to
+	next  int32      // events before this index are done, even if several lists contain them
 }
 
 // eventsCostMax bounds one call of Append, in the units of budget.go.

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// A history is dropped chunk by chunk. A small one has smaller chunks, so that it still has several.
+	// The history drops its oldest events a chunk at a time. A history with a small limit uses smaller chunks, so that
+	// it still has at least eventChunksMin of them.
 	eventChunkBytesMax = 64 << 10
 	eventChunksMin     = 8
 
@@ -62,8 +63,8 @@ func (c *eventChunk) path(i int) []byte { return c.paths[c.pathStart(i):c.events
 
 func (c *eventChunk) last() *pastEvent { return &c.events[len(c.events)-1] }
 
-// slotOf returns the position of an ACL in the chunk, and adds it if necessary. The chunk cannot use the ids of ACLs,
-// because they are reused.
+// slotOf returns the position of an ACL in the chunk, and adds it if necessary. The chunk cannot refer to an ACL by its
+// id, because ids are reused.
 func (c *eventChunk) slotOf(a *acl) uint32 {
 	if a.chunk != c.number {
 		a.chunk = c.number
@@ -74,8 +75,8 @@ func (c *eventChunk) slotOf(a *acl) uint32 {
 	return a.slot
 }
 
-// historyClock sums the milliseconds between transactions of the same epoch. So it never compares the clocks of two leaders, and it
-// stands still without a leader, as the timeouts of sessions do.
+// historyClock measures the age of events. It adds up the milliseconds between transactions of the same epoch, so it
+// never compares the clocks of two leaders. Like session timeouts, it stands still while there is no leader.
 type historyClock struct {
 	now    int64
 	timeMs int64 // of the last transaction
@@ -93,9 +94,9 @@ func (c *historyClock) advance(z zxid.Zxid, timeMs int64) {
 	c.epoch = z.Epoch()
 }
 
-// eventHistory has the events of all transactions after its floor, whether or not they were watched
-// (design note "Servers remember recent events"). Like digestLog, it is not part of the replicated
-// state or of snapshots.
+// eventHistory holds the events of all recent transactions, watched or not, so that they can be replayed to clients
+// that reconnect (design note "Servers remember recent events"). Like digestLog, it is not part of the replicated state
+// or of snapshots.
 type eventHistory struct {
 	bytesMax   int64 // 0 if the tree keeps no events
 	chunkBytes int64
@@ -105,7 +106,7 @@ type eventHistory struct {
 	open            eventChunk
 	cursorsReadUpTo uint32 // a cursor may read the chunks up to this number, so their memory is not reused
 
-	// What the open chunk had before the current transaction.
+	// The number of events and ACLs in the open chunk before the current transaction.
 	committedEvents, committedACLs int
 
 	floor pastEvent // the newest event that was dropped; only its zxid and clock matter
@@ -214,7 +215,8 @@ func (h *eventHistory) closeChunk() {
 // oldestChunk returns the number of the oldest chunk that the history still has.
 func (h *eventHistory) oldestChunk() uint32 { return h.open.number - uint32(len(h.full)) }
 
-// eventRange selects the events after a zxid that are not older than a time of the historyClock.
+// eventRange selects the events that come after the zxid since and are not older than fromClock, a time of the
+// historyClock.
 type eventRange struct {
 	since     zxid.Zxid
 	fromClock int64

@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// touchedPaths maps the path of each znode that a transaction has touched to whether it existed before. It is nil
-// on servers that no ZooKeeper server follows.
+// touchedPaths maps the path of each znode that a transaction has touched to whether the znode existed before. It is
+// nil unless a ZooKeeper server follows this server.
 type touchedPaths map[string]bool
 
 func (f touchedPaths) note(n *znode, existed bool) {
@@ -30,8 +30,8 @@ func (t *Tree) NoteChanges() {
 	clear(t.touchedPaths)
 }
 
-// AppendChanges appends the effects of the last record as an entry of ZooKeeper's log. txn is nil if the record
-// is not a transaction. The entry contains the outcome, not the operation: deleted nodes, new nodes, and new
+// AppendChanges appends the effects of the last record as an entry in the format of ZooKeeper's log. txn is nil if the
+// record is not a transaction. The entry contains the outcome, not the operation: deleted nodes, new nodes, and new
 // data. So ZooKeeper servers can also follow operations that they do not know.
 func (t *Tree) AppendChanges(dst []byte, z zxid.Zxid, txn *Transaction, res *Result) []byte {
 	entry := zookeeper.Transaction{Zxid: int64(z)}
@@ -43,8 +43,8 @@ func (t *Tree) AppendChanges(dst []byte, z zxid.Zxid, txn *Transaction, res *Res
 	case OpCreateSession:
 		return zookeeper.AppendCreateSession(dst, &entry, res.Session.TimeoutMs)
 	case OpMirror:
-		// ZooKeeper servers only tell their leader when they have applied the creation of a session. See
-		// migration/learner.Leader.
+		// Send a marker in the form of a new session. A ZooKeeper server reports to its leader that it has applied a
+		// transaction only if that transaction creates a session. See migration/learner.Leader.
 		if len(t.touchedPaths) == 0 {
 			entry.Session = uint64(z)
 			return zookeeper.AppendCreateSession(dst, &entry, markerTimeoutMs)
@@ -59,7 +59,8 @@ func (t *Tree) AppendChanges(dst []byte, z zxid.Zxid, txn *Transaction, res *Res
 	return zookeeper.AppendTransaction(dst, &entry, t.changes(z))
 }
 
-// markerTimeoutMs is short, because no client uses the session.
+// markerTimeoutMs is the timeout of the session that serves as a marker. It is short, because no client uses that
+// session.
 const markerTimeoutMs = 1000
 
 func (t *Tree) changes(z zxid.Zxid) []zookeeper.Change {

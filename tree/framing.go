@@ -2,7 +2,7 @@ package tree
 
 import "encoding/binary"
 
-// Encoded transactions travel together, each after its length as a u32.
+// Several encoded transactions can be sent in one buffer. Each is framed: it is preceded by its length as a u32.
 
 // AppendFramed appends the length and the encoded form of txn.
 func AppendFramed(dst []byte, txn *Transaction) []byte {

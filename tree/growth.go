@@ -6,15 +6,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Growth is what a transaction would add to Tree.Bytes, if it were applied now and succeeded. It errs on the high side, and
-// does not subtract what the transaction deletes; Tree.Enlarges does.
+// Growth is how many bytes a transaction would add to Tree.Bytes if it were applied now and succeeded, by kind of data.
+// It errs on the high side, and does not subtract what the transaction deletes; Tree.Enlarges does that.
 type Growth struct {
 	Ordinary  int64
 	Ephemeral int64 // ephemeral znodes
 	Access    int64 // new ACLs of existing znodes
 	System    int64 // below /zookeeper, such as quotas
-	// Small is for znodes with a name of the client's choice and almost no data. Libraries create such znodes as the parents of
-	// locks and registrations: Curator as containers, kazoo as persistent znodes. Barriers and counters are small, too.
+	// Small counts znodes that are not sequential and have almost no data. Libraries create such znodes as the parents
+	// of locks and registrations: Curator as containers, kazoo as persistent znodes. The znodes of barriers and
+	// counters are small too.
 	Small int64
 }
 
@@ -27,8 +28,8 @@ func (g Growth) Total() int64 { return g.Ordinary + g.Ephemeral + g.Access + g.S
 // SystemBytes returns the part of Bytes that is below /zookeeper.
 func (t *Tree) SystemBytes() int64 { return t.nodes.find(pathSystem).subtreeMemory() }
 
-// GrowthMax bounds the Growth of an encoded transaction without decoding it. It is 0 for operations that add no znode, data
-// or ACL, and for those of a copy, which must follow its original.
+// GrowthMax bounds the Growth of an encoded transaction without decoding it. It is 0 for operations that add no znode,
+// data or ACL, and for the steps that copy another cluster, because a copy must accept whatever the original contains.
 func GrowthMax(encoded []byte) int64 {
 	const fixed = 1024
 	perByte := TransactionOp(encoded).operation().growth.bytesPerByte()
@@ -38,12 +39,13 @@ func GrowthMax(encoded []byte) int64 {
 	return fixed + perByte*int64(len(encoded))
 }
 
-// bytesPerByte bounds what each byte of a transaction can add to the tree; 0 if the memory limit has nothing to check.
+// bytesPerByte returns the most bytes that one byte of a transaction can add to the tree. It returns 0 for operations
+// to which the memory limit does not apply.
 func (g growthType) bytesPerByte() int64 {
 	switch g {
 	case addsNode, changesData, changesACL:
 		return 4
-	case addsNodeAndParents, growthOfSteps: // two bytes of a path can make a parent
+	case addsNodeAndParents, growthOfSteps: // two bytes of a path can create a parent
 		return 700
 	case growthNone, freesNode, mayFreeNode, freesSubtree, growthUnlimited:
 	}
@@ -52,7 +54,7 @@ func (g growthType) bytesPerByte() int64 {
 
 // Growth estimates what txn would add.
 func (t *Tree) Growth(txn *Transaction) (g Growth) {
-	var lastACL []byte // the steps of a multi usually have the same
+	var lastACL []byte // the steps of a multi usually share one ACL
 	for s := range txn.Steps {
 		n := t.nodes.findBytes(s.Path)
 		sum := g.kindOf(s, n, txn.Session)
@@ -83,7 +85,7 @@ func (t *Tree) Growth(txn *Transaction) (g Growth) {
 	return g
 }
 
-// kindOf returns the sum that a step of this session adds to; n is the znode at its path, or nil.
+// kindOf returns the field of g in which a step of this session is counted. n is the znode at the step's path, or nil.
 func (g *Growth) kindOf(s *Step, n *znode, session uint64) *int64 {
 	if bytes.HasPrefix(s.Path, []byte(pathSystem+"/")) {
 		return &g.System
@@ -104,9 +106,12 @@ func (g *Growth) kindOf(s *Step, n *znode, session uint64) *int64 {
 	return &g.Ordinary
 }
 
-// creationGrowth returns what a create adds without its parents; n is the znode at its path, or nil. Many clients create a znode to
-// make sure that it exists, and expect the error NodeExists. But an earlier transaction may delete the znode, so data that
-// is longer than the present data counts as growth.
+// creationGrowth returns the bytes that a create adds, not counting its parents. n is the znode at the step's path, or
+// nil.
+//
+// Many clients create a znode only to make sure that it exists, and expect the error NodeExists, so that alone does not
+// count as growth. But an earlier transaction may delete the znode first, so any data beyond the present length does
+// count.
 func creationGrowth(s *Step, n *znode) int64 {
 	if n != nil && !s.Flags.Sequential() {
 		return dataGrowth(s, n)
@@ -134,7 +139,7 @@ func (t *Tree) parentsGrowth(path []byte) int64 {
 	return parents*(nodeBytes+parentBytes) + int64(c.parentPathBytes+last-existing)
 }
 
-// aclGrowth returns what an ACL adds when a znode gets it: nothing if another znode has the same.
+// aclGrowth returns the bytes that are added when a znode gets an ACL: none if another znode has the same ACL.
 func (t *Tree) aclGrowth(list wire.ACLs) int64 {
 	if list.Len() == 0 || t.acls.byRaw[string(list.Bytes())] != nil {
 		return 0

@@ -28,7 +28,7 @@ func (t *Tree) Enlarges(txn *Transaction) bool {
 			net.addACL(s.ACL)
 		case freesNode:
 			net.delete(s.Path)
-		case mayFreeNode: // it earns no credit, but a later create may succeed
+		case mayFreeNode: // count nothing as freed, but a later create at this path may succeed
 			net.changed[string(s.Path)] = net.find(s.Path)
 		case freesSubtree:
 			net.deleteRecursive(s.Path)
@@ -38,7 +38,8 @@ func (t *Tree) Enlarges(txn *Transaction) bool {
 	return net.bytes > 0
 }
 
-// netGrowth adds up the steps of a transaction without applying them. It credits no byte twice, whatever the steps are.
+// netGrowth adds up the bytes that the steps of a transaction add and free, without applying them. Whatever the steps
+// are, it never counts a byte as freed twice.
 type netGrowth struct {
 	t     *Tree
 	bytes int64 // added so far; negative if more was freed
@@ -49,12 +50,12 @@ type netGrowth struct {
 	freedIn map[*znode]int64       // what earlier steps have freed in the subtree of each znode
 }
 
-// plannedNode is a znode as the steps so far leave it.
+// plannedNode is the state that a znode would have after the steps so far.
 type plannedNode struct {
 	exists     bool
 	isParent   bool // it has had a child
 	dataBytes  int
-	otherBytes int64 // what it takes apart from its name and data
+	otherBytes int64 // its memory apart from its name and data
 }
 
 func (p plannedNode) memory(path []byte) int64 {
@@ -64,8 +65,8 @@ func (p plannedNode) memory(path []byte) int64 {
 	return textMemory(nameBytes(path)+p.dataBytes) + p.otherBytes
 }
 
-// find returns what is at a path after the steps so far. All that was in a deleted subtree counts as missing, even if a step has
-// created it again.
+// find returns the state of the znode at a path after the steps so far. Every znode that was in a deleted subtree
+// counts as missing, even if a later step has created it again.
 func (b *netGrowth) find(path []byte) plannedNode {
 	n := b.t.nodes.findBytes(path)
 	if b.isRemoved(n) {
@@ -117,7 +118,7 @@ func (b *netGrowth) create(s *Step) {
 	b.bytes += created.memory(s.Path)
 }
 
-// addChild counts what the parent of a path takes from its first child on.
+// addChild adds the extra memory that the parent of path needs if this is its first child.
 func (b *netGrowth) addChild(path []byte) {
 	parentPath := path[:max(0, bytes.LastIndexByte(path, '/'))]
 	if len(parentPath) == 0 { // the root always has children
@@ -176,7 +177,7 @@ func (b *netGrowth) deleteRecursive(path []byte) {
 	b.removed[n] = true
 }
 
-// free credits bytes that a step frees at or below a path.
+// free subtracts bytes that a step frees at or below a path.
 func (b *netGrowth) free(path []byte, bytes int64) {
 	b.bytes -= bytes
 	for n := b.t.nodes.findBytes(path); n != nil && n != b.t.root; n = n.parent() {

@@ -8,11 +8,12 @@ import (
 // Identity is one authenticated name of a client's connection.
 type Identity struct{ Scheme, ID string }
 
-// Super is the identity that every ACL allows everything.
+// Super is the super user's identity, to which every ACL grants all permissions.
 var Super = Identity{Scheme: schemeSuper}
 
-// SchemeAnyUser is the scheme of a SASL user whose permissions all SASL users have. The client gets that
-// user's permissions, but not its identity: "auth" in an access list does not include it.
+// SchemeAnyUser is the scheme of a SASL user whose permissions a client has in addition to its own, such as the user
+// whose permissions all SASL users share. The client does not get that user's identity: an ACL entry with the scheme
+// "auth" does not expand to it.
 const SchemeAnyUser = "sasl:any"
 
 const (

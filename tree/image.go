@@ -9,10 +9,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Image writes the state at the time of BeginImage, piece by piece, while transactions continue. It
-// writes every session and node once: when the walk reaches it, or just before Apply changes or
-// removes it. What Apply writes, which never exceeds the size of the tree, waits for the next calls
-// of Next.
+// Image is a snapshot of the tree that is being written. It produces the state at the time of BeginImage, piece by
+// piece, while transactions continue. It writes every session and node once: when the walk reaches it, or just before
+// Apply changes or removes it. The bytes that Apply writes are buffered until the next calls of Next, and never exceed
+// the size of the tree.
 type Image struct {
 	tree    *Tree
 	header  imageHeader
@@ -41,8 +41,8 @@ func (t *Tree) BeginImage() *Image {
 		format3: t.format3,
 	}}
 	img.pending = appendImageHeader(nil, img.header)
-	// No node has the next mark yet, so the image must write each of them. An abandoned image
-	// leaves older marks behind, which must be cleared before they are reused.
+	// Advance the mark. No node has the new mark yet, so the image will write every node. An abandoned image leaves
+	// older marks behind, so all marks must be cleared when the counter wraps around.
 	if t.imageMark++; t.imageMark == 0 {
 		t.clearMarks()
 		t.imageMark = 1
@@ -74,8 +74,8 @@ func (img *Image) Nodes() uint64 { return img.header.nodes }
 // Digest returns the digest of the image's state.
 func (img *Image) Digest() uint64 { return img.header.digest }
 
-// Backlogged reports whether old versions of changed nodes wait for Next. They take memory, up to as much as the tree, so the
-// caller should not pause. It has the same rules for locks as Next.
+// Backlogged reports whether old versions of changed nodes wait for Next. They take memory, up to as much as the tree,
+// so the caller should not pause. It needs the same locking as Next.
 func (img *Image) Backlogged() bool { return len(img.full) > 0 }
 
 // preserveInImage is called before n changes. It writes n to a running image that does not have it yet.
@@ -91,8 +91,8 @@ func (t *Tree) preserveInImage(n *znode) {
 	}
 }
 
-// imagePieceBytes ends a piece of an image. Otherwise a few large nodes could take as much memory again as the tree, and more
-// while their buffer grows.
+// imagePieceBytes is the size at which a piece of an image ends. Without this limit, a few large nodes could double the
+// memory of the tree, and take even more while their buffer grows.
 const imagePieceBytes = 1 << 20
 
 // preserveSessionInImage is preserveInImage for a session.

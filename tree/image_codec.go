@@ -24,7 +24,7 @@ const (
 	recordEnd     = 'E'
 
 	recordPrefixBytes = 5
-	headerBytes       = 1 + 8 + 8 + 8 + 4 + 8 + 1 + 1 + 8 // and Mirror.Forward
+	headerBytes       = 1 + 8 + 8 + 8 + 4 + 8 + 1 + 1 + 8 // followed by Mirror.Forward
 	sessionBytes      = 8 + 4 + 4 + 8 + 16
 	nodeFixedBytes    = 7*8 + 2*4 + 4 + 1 + 1 + 4
 	// recordBytesMax bounds a record. That is enough for a path and data that each filled a request.

@@ -15,9 +15,9 @@ type zooKeeperFormat struct {
 	path   []byte // scratch space
 }
 
-// BeginZooKeeperImage is BeginImage in the format that zookeeper.ReadTree reads. Unlike ZooKeeper's own snapshots, which are
-// written while the tree changes, it contains exactly the state at the call. config is the data of /zookeeper/config, which a
-// tree does not keep for a ZooKeeper.
+// BeginZooKeeperImage is BeginImage in the format that zookeeper.ReadTree reads. Unlike ZooKeeper's own snapshots,
+// which are written while the tree changes, it contains exactly the state at the call. config is written as the data of
+// /zookeeper/config, because the tree does not store the text that a ZooKeeper needs there.
 func (t *Tree) BeginZooKeeperImage(config []byte) *Image {
 	img := t.BeginImage()
 	b := wire.AppendInt(img.pending[:0], int32(len(t.sessions)))
@@ -35,7 +35,7 @@ func (t *Tree) BeginZooKeeperImage(config []byte) *Image {
 	return img
 }
 
-// aclNumber is that of an access list in ZooKeeper's format, which begins with 1.
+// aclNumber returns an ACL's number in ZooKeeper's format, where the numbers begin with 1.
 func aclNumber(id uint32) int64 { return int64(id) + 1 }
 
 // ZooKeeperDigest returns ZooKeeper's digest of the tree, once an image in its format is complete.
@@ -59,8 +59,9 @@ func (img *Image) emitForZooKeeper(dst []byte, n *znode) []byte {
 	return dst
 }
 
-// ZooKeeperContents returns the tree for zookeeper.WriteTree. It must not change until that returns. config, unless it is nil, is as
-// for BeginZooKeeperImage. keep, unless it is nil, chooses the sessions, and with them the ephemeral znodes.
+// ZooKeeperContents returns the tree in the form that zookeeper.WriteTree takes. The tree must not change until
+// WriteTree returns. If config is not nil, it replaces the data of /zookeeper/config. If keep is not nil, only the
+// sessions that it accepts are included, and only their ephemeral znodes.
 func (t *Tree) ZooKeeperContents(last zxid.Zxid, config []byte, keep func(session uint64) bool) *zookeeper.Contents {
 	return &zookeeper.Contents{Zxid: int64(last),
 		Sessions: func(yield func(*wire.MirrorSession) bool) {

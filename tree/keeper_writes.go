@@ -11,8 +11,9 @@ func checkCreateIfNotExists(s *Step, settings Settings) wire.ErrorCode {
 	return firstCode(checkCreateMode(s.Op, s, settings), checkSlash(s.Path))
 }
 
-// createIfNotExists asks no ACL if the znode exists, although Keeper does. ClickHouse sends it for ancestors that it never touches
-// in format 2, so the switch would lock it out for good.
+// createIfNotExists creates a znode unless it exists. Unlike Keeper, it checks no ACL if the znode exists. With data
+// format 3, ClickHouse sends this operation for ancestors that it never touches with format 2. If their ACLs were
+// checked, turning on format 3 would lock ClickHouse out permanently.
 func (t *Tree) createIfNotExists(c *change, s *Step, res *OpResult) wire.ErrorCode {
 	if code := checkCreateIfNotExists(s, c.settings); code != wire.OK {
 		return code
@@ -64,7 +65,8 @@ func statFields(s wire.Stat) [11]int64 {
 	}
 }
 
-// removeRecursive answers ErrNotEmpty at the client's limit, and also at the server's. Keeper's clients then remove the znodes in batches.
+// removeRecursive deletes a subtree. It returns ErrNotEmpty if the subtree exceeds the client's limit, or the server's.
+// Keeper's clients then remove the znodes in batches.
 func (t *Tree) removeRecursive(c *change, s *Step, res *OpResult) wire.ErrorCode {
 	switch code := t.deleteRecursive(c, &Step{Op: s.Op, Path: s.Path, Version: -1, Limit: s.Limit}, res); code {
 	case wire.ErrLimitExceeded:
@@ -77,7 +79,8 @@ func (t *Tree) removeRecursive(c *change, s *Step, res *OpResult) wire.ErrorCode
 	}
 }
 
-// tryRemove is a delete that fails only for its path or for lack of permission.
+// tryRemove is a delete that fails only if the path is invalid or the client lacks permission. In other cases it is
+// skipped.
 func (t *Tree) tryRemove(c *change, s *Step, res *OpResult) wire.ErrorCode {
 	switch code := t.delete(c, s); code {
 	case wire.ErrNoNode, wire.ErrBadVersion, wire.ErrNotEmpty:

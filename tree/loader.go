@@ -78,8 +78,9 @@ func (l *Loader) Transaction(z int64, entry []byte) error {
 	return nil
 }
 
-// restoreACLs gives znodes the ACL that a snapshot lacked, if a transaction creates them. replay must not: its outcome in a copy of
-// another cluster is a part of the format. There, the sender uses zookeeper.LostACLs.
+// restoreACLs gives the znodes that txn creates their real ACLs, if they still have the placeholder for an ACL that the
+// snapshot lacked. replay must not do this itself: it also runs in a copy of another cluster, where its outcome is part
+// of the data format. In that case, the sender repairs the ACLs with zookeeper.LostACLs.
 func (t *Tree) restoreACLs(txn *zookeeper.Transaction) {
 	for step := range txn.Changes {
 		placeholder := t.acls.byRaw[placeholderACL]

@@ -2,13 +2,13 @@ package tree
 
 import "github.com/zabkeeper/zabkeeper/wire"
 
-// LocalSessionBit is set in the ids of sessions that began as local ones, without a transaction. The
-// id of a global session is a zxid, and epochs have 31 bits; but sessions that came from a ZooKeeper
-// with a number above 127 have it too.
+// LocalSessionBit is set in the ids of sessions that began as local ones, known only to one server and created without
+// a transaction. Other sessions normally lack the bit, because their id is a zxid, and epochs have only 31 bits. The
+// exception is a session taken over from a ZooKeeper whose server number is above 127.
 const LocalSessionBit uint64 = 1 << 63
 
-// IsLocalSession reports whether the session with this id may have begun as a local one. The tree has
-// it only if it is global.
+// IsLocalSession reports whether the session with this id may have begun as a local one. The tree contains a session
+// only once it is global.
 func IsLocalSession(id uint64) bool { return id&LocalSessionBit != 0 }
 
 // checkLocalOwner checks a write of a session that was local when its client sent it. A local session

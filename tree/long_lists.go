@@ -17,7 +17,8 @@ func (t *Tree) ListsAbove(bytesMax int) iter.Seq2[string, int] {
 	}
 }
 
-// listBytes returns the size of the encoded names of n's children. Beyond exactMax, it takes the other names to be as long as the first.
+// listBytes returns the size of the encoded names of n's children. Once the size exceeds exactMax, it estimates the
+// remaining names from the average length so far.
 func (n *znode) listBytes(exactMax int) int {
 	size, seen := 4, 0
 	for child := range n.children().all {

@@ -3,13 +3,13 @@ package tree
 // The memory that nodes, ACLs and sessions take, apart from their names and data; TestBytesFollowTheHeap compares the sums
 // with the heap. The counts depend only on the replicated state, so they are the same on every server and after a restart.
 const (
-	nodeBytes    = 48 + revisionBytes + 18 // with its entry in the index and in its parent's list
-	ownerBytes   = 80                      // more for an ephemeral or TTL node
-	parentBytes  = 190                     // more for a node that has had children, and its path
-	ownTextBytes = 56                      // more for a long text, and a sixteenth, because the allocator rounds up
-	aclBytes     = 250                     // and three times its length, because it is also kept decoded
+	nodeBytes    = 48 + revisionBytes + 18 // including its entries in the index and in its parent's list
+	ownerBytes   = 80                      // extra for an ephemeral or TTL node
+	parentBytes  = 190                     // extra for a node that has had children, plus its path
+	ownTextBytes = 56                      // extra for a long text, plus 1/16 of it, as the allocator rounds up
+	aclBytes     = 250                     // plus three times the ACL's length, as it is also kept decoded
 
-	// SessionBytes is what a session takes, with its deadline on the leader.
+	// SessionBytes is the memory of a session, including its deadline on the leader.
 	SessionBytes = 256
 )
 
@@ -19,7 +19,7 @@ const (
 	pageBytes     = 8 << 10
 )
 
-// textMemory returns what a node takes that has neither an owner nor children.
+// textMemory returns the memory of a node without an owner or children, given the total length of its name and data.
 func textMemory(nameAndData int) int64 {
 	if nameAndData <= sharedTextMax {
 		return nodeBytes + int64(nameAndData)
@@ -39,7 +39,7 @@ func EstimateBytes(parentPathBytes, nameAndDataBytes int) (own, ofParent int64) 
 
 func aclMemory(rawBytes int) int64 { return aclBytes + 3*int64(rawBytes) }
 
-// memory returns what n takes, without its ACL and its descendants.
+// memory returns the memory of n, without its ACL and its descendants.
 func (n *znode) memory() int64 {
 	bytes := textMemory(int(n.nameLen) + n.dataBytes())
 	if n.kind == kindEphemeral || n.kind == kindTTL {
@@ -51,7 +51,7 @@ func (n *znode) memory() int64 {
 	return bytes
 }
 
-// subtreeMemory returns what n and its descendants take.
+// subtreeMemory returns the memory of n and its descendants.
 func (n *znode) subtreeMemory() int64 {
 	if l := n.children(); l != nil {
 		return n.memory() + l.descendantMemory

@@ -5,19 +5,21 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// checkOwnTree returns an error if the tree belongs to another cluster and does not accept the transaction.
+// checkOwnTree returns an error if another cluster is in charge of the tree (see Mirror), and the transaction is not
+// one of the few that are allowed then.
 func (t *Tree) checkOwnTree(txn *Transaction) wire.ErrorCode {
 	switch {
 	case t.mirror.phase == wire.MirrorNone || t.allowedInMirror(txn):
 		return wire.OK
 	case t.mirror.phase >= wire.MirrorHandedOver:
-		return wire.ErrSessionMoved // sends clients that are still connected to the other cluster
+		return wire.ErrSessionMoved // makes clients that are still connected go to the other cluster
 	}
 	return wire.ErrNotReadOnly
 }
 
-// allowedInMirror reports whether a copy accepts a transaction. Only the original's
-// transactions end its sessions. Servers can join, because their invitations are not part of the copy.
+// allowedInMirror reports whether a transaction is allowed while the tree is a copy of another cluster, the original. A
+// session of the original can be ended only by the original's transactions. Servers can still join, because the znodes
+// with their invitations are not part of the copy.
 func (t *Tree) allowedInMirror(txn *Transaction) bool {
 	switch txn.Op {
 	case OpMirror, OpCreateSession, OpSetConfig, OpReconfig, OpSetFormat:
@@ -28,7 +30,7 @@ func (t *Tree) allowedInMirror(txn *Transaction) bool {
 		r := wire.NewReader(txn.Body)
 		return isClusterSpecific(r.Buffer())
 	case OpMulti:
-		return txn.Origin == 0 // a server uses its invitation
+		return txn.Origin == 0 // a joining server uses its invitation
 	default:
 		return false
 	}
@@ -40,8 +42,8 @@ func (t *Tree) FromOriginal(session uint64) bool {
 	return t.mirror.phase != wire.MirrorNone && s != nil && s.Owner == 0
 }
 
-// mirrorSteps has every step of OpMirror. The steps are requests of an operator's command, which may repeat them, and of
-// several commands at a time. So each one is refused unless the tree is in a phase that allows it.
+// mirrorSteps describes every step of OpMirror. The steps are requests from an operator's command. A command may repeat
+// a step, and several commands may run at once, so each step is refused unless the tree is in a phase that allows it.
 var mirrorSteps = [...]struct {
 	phases       phases
 	validEntries func(entries []byte) bool // checks the entries; nil if there must be none
@@ -80,7 +82,7 @@ func checkMirror(body []byte) wire.ErrorCode {
 	return wire.OK
 }
 
-// mirrorStep carries out one step of copying another cluster.
+// mirrorStep applies one step of copying another cluster.
 func (t *Tree) mirrorStep(c *change, body []byte, res *Result) wire.ErrorCode {
 	if !c.ids.isSuper() {
 		return wire.ErrNoAuth
@@ -101,7 +103,7 @@ func (t *Tree) mirrorStep(c *change, body []byte, res *Result) wire.ErrorCode {
 		}
 		m.untouched = m.untouched && req.Step == wire.MirrorFollow && req.Zxid == 0
 	}
-	changeCopy := *c // with c itself, the call through the table would cost every transaction an allocation
+	changeCopy := *c // passing c through the table would move it to the heap in every transaction
 	code := step.do(t, &changeCopy, &req)
 	*c = changeCopy
 	if req.Step != wire.MirrorStatus {
@@ -123,7 +125,7 @@ func (t *Tree) mirrorStep(c *change, body []byte, res *Result) wire.ErrorCode {
 	return wire.OK
 }
 
-// beginCopy makes the tree an unfinished copy, which clients do not see.
+// beginCopy marks the tree as an unfinished copy of another cluster, which clients cannot see.
 func (t *Tree) beginCopy(c *change, req *wire.MirrorRequest) wire.ErrorCode {
 	m := &t.mirror
 	if m.phase == wire.MirrorNone && t.lastLeaf() != nil && !req.Replace {
@@ -150,7 +152,8 @@ func (t *Tree) finishCopy(c *change, req *wire.MirrorRequest) wire.ErrorCode {
 	return wire.OK
 }
 
-// handOver stops serving clients. The first step can be undone with MirrorFinish; the second one is final.
+// handOver passes the tree to another cluster, so that this one stops serving clients. It takes two requests. The first
+// announces the change, and can be undone with MirrorFinish. The second, which names the zxid of the first, is final.
 func (t *Tree) handOver(c *change, req *wire.MirrorRequest) wire.ErrorCode {
 	m := &t.mirror
 	switch {
@@ -158,7 +161,7 @@ func (t *Tree) handOver(c *change, req *wire.MirrorRequest) wire.ErrorCode {
 		*m = Mirror{phase: wire.MirrorHandedOver, zxid: c.zxid}
 	case m.phase == wire.MirrorHandedOver && int64(m.zxid) == req.Zxid:
 		m.phase = wire.MirrorGone
-	case m.phase != wire.MirrorGone: // otherwise this repeats the final step, whose answer was lost
+	case m.phase != wire.MirrorGone: // otherwise this repeats the final step, whose reply was lost
 		return wire.ErrBadArguments
 	}
 	return wire.OK

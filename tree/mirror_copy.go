@@ -29,7 +29,8 @@ func entries[E any, P interface {
 	}
 }
 
-// loggedTransaction is a transaction of the original, as in ZooKeeper's log.
+// loggedTransaction is a transaction of the original, the cluster that is being copied, in the format of ZooKeeper's
+// log.
 type loggedTransaction struct{ zookeeper.Transaction }
 
 // Decode reads the record.
@@ -204,7 +205,8 @@ func isClusterSpecific(path []byte) bool {
 	return found && (len(rest) == 0 || rest[0] == '/')
 }
 
-// storedACL returns the form in which this tree keeps a list of the original. The original has checked it.
+// storedACL returns the form in which this tree stores an ACL from the original cluster. That cluster has already
+// validated the ACL.
 func storedACL(list wire.ACLs) []byte {
 	if list.Len() == 0 {
 		return []byte(aclEmpty)

@@ -5,7 +5,8 @@ package tree
 // outdatedMax is how many sessions one step of a restore ends.
 const outdatedMax = 1000
 
-// outdatedSessions returns some of the sessions that began before the unfinished copy did, except that of the transaction.
+// outdatedSessions returns up to outdatedMax sessions that began before the unfinished copy did. It leaves out the
+// session that sent this transaction.
 func (t *Tree) outdatedSessions(c *change) (ids []uint64) {
 	for s := range t.sessionsAfter(0) {
 		later := uint64(t.mirror.zxid) < s.ID && s.ID < uint64(c.zxid)
@@ -19,8 +20,9 @@ func (t *Tree) outdatedSessions(c *change) (ids []uint64) {
 	return ids
 }
 
-// LongestLease returns the longest timeout, in ms, of a session that has ephemeral znodes: for that long after its last
-// answer, a client may believe that it holds a lock. It looks at no more sessions than a transaction can afford.
+// LongestLease returns the longest timeout, in ms, of any session that has ephemeral znodes. For that long after its
+// last reply, a client may believe that it still holds a lock. LongestLease looks at no more sessions than the budget
+// of one transaction allows.
 func (t *Tree) LongestLease() (ms int32) {
 	cost := 0
 	for s := range t.sessionsAfter(0) {

@@ -11,7 +11,7 @@ import (
 
 // Absence says which events a client that has reconnected may have missed.
 type Absence struct {
-	Since    zxid.Zxid // it has the events up to this transaction
+	Since    zxid.Zxid // the client has the events up to this transaction
 	AgeMsMax int64     // older events are left out; 0 for no limit
 	Exists   bool      // exists watches fire for znodes that were created and deleted again
 }
@@ -21,9 +21,10 @@ type MissedEvents struct {
 	chunks []*eventChunk
 	first  int // the first event in the first chunk
 
-	// The cursor looks for the creations of vanished znodes (created and deleted again) first, and then starts again for the
-	// other watches. Clients pass every event to all watchers of its path. If such a creation came last, a recursive watcher
-	// would believe that the deleted znode exists.
+	// The cursor makes two passes over the events. The first finds the creations of vanished znodes, which were created
+	// and deleted again, for the exists watches. The second serves the other watches. The order matters because clients
+	// pass every event to all watchers of its path: if such a creation came last, a recursive watcher would believe
+	// that the deleted znode exists.
 	vanished map[string]bool
 	chunk    int
 	at       int
@@ -39,10 +40,11 @@ type MissedEvents struct {
 
 const (
 	cursorBytes     = 1 << 10 // without its paths and its list of chunks
-	cursorPathBytes = 40      // and the path
+	cursorPathBytes = 40      // plus the length of the path
 )
 
-// SessionBeginning returns a zxid such that all events after it that the tree remembers have happened during a session.
+// SessionBeginning returns the zxid at which a session began, for replaying events: all remembered events after it
+// happened during the session. It is 0 if the session came from a snapshot or from another cluster.
 func (t *Tree) SessionBeginning(id uint64) (z zxid.Zxid, exists bool) {
 	s := t.sessions[id]
 	if s == nil {
@@ -51,12 +53,13 @@ func (t *Tree) SessionBeginning(id uint64) (z zxid.Zxid, exists bool) {
 	return s.began, true
 }
 
-// HasEvents reports whether the tree remembers all events of an absence.
+// HasEvents reports whether the tree remembers all the events that a describes.
 func (t *Tree) HasEvents(a Absence) bool {
 	return t.replaysSince(a.Since) && t.history.covers(t.rangeOf(a))
 }
 
-// replaysSince reports whether z can be a position in the history. The events of a copy have the zxids of another cluster.
+// replaysSince reports whether events can be replayed from the zxid z on. They cannot while the tree is a copy, because
+// its events then have the zxids of another cluster.
 func (t *Tree) replaysSince(z zxid.Zxid) bool {
 	return t.history.enabled() && t.mirror.phase == wire.MirrorNone && z <= t.lastApplied
 }
@@ -68,8 +71,9 @@ func (t *Tree) rangeOf(a Absence) eventRange {
 	return eventRange{since: a.Since, fromClock: t.history.clock.now - a.AgeMsMax}
 }
 
-// MissedEvents returns the events of an absence that the tree remembers, for the watches that req has just renewed. It returns nil if
-// there cannot be any. Like WatchRequest, it needs the lock of the watches in addition to the right to read the tree.
+// MissedEvents returns a cursor on the remembered events that a describes, for the watches that req has just set again.
+// It returns nil if there cannot be any. Like WatchRequest, it needs the lock of the watches as well as read access to
+// the tree.
 func (t *Tree) MissedEvents(req *wire.SetWatches, a Absence) *MissedEvents {
 	if !t.replaysSince(a.Since) {
 		return nil
@@ -111,7 +115,7 @@ func (t *Tree) protectChunks(m *MissedEvents) {
 	}
 }
 
-// setOf copies the paths that are wanted, or all if that is nil.
+// setOf returns the set of the paths for which wanted returns true, or of all paths if wanted is nil.
 func (m *MissedEvents) setOf(paths wire.Strings, wanted func([]byte) bool) map[string]bool {
 	set := map[string]bool{}
 	for path := range paths.All {
@@ -135,8 +139,9 @@ func (t *Tree) mayHaveVanished(path []byte, z zxid.Zxid) bool {
 // Bytes returns the memory of the cursor itself.
 func (m *MissedEvents) Bytes() int { return m.bytes }
 
-// Dropped yields the parts of t's history that only cursors keep alive by now, the oldest first. Each has a number that is the same for
-// all cursors, and a size in bytes. The caller must be allowed to read t.
+// Dropped yields the chunks that t's history has dropped, but that this cursor still keeps in memory, the oldest first.
+// It yields each chunk's number, which is the same for all cursors, and its size in bytes. The caller needs read access
+// to t.
 func (m *MissedEvents) Dropped(t *Tree) iter.Seq2[uint32, int64] {
 	return func(yield func(uint32, int64) bool) {
 		for _, chunk := range m.chunks {
@@ -153,8 +158,8 @@ func (m *MissedEvents) Done() bool {
 	return len(m.vanished) == 0 && (m.chunk == len(m.chunks) || watches == 0)
 }
 
-// Step passes the next events to send, until they have about bytesMax bytes or the budget of a step is used up. An event is only
-// valid during the call. As with an EventSink, send must drop the events that the client may not see.
+// Step calls send for the next events, until they total about bytesMax bytes or the budget of one step is used up. An
+// event is valid only during the call. Like an EventSink, send must drop the events that the client may not see.
 func (m *MissedEvents) Step(bytesMax int, send func(*Event)) {
 	m.cost = 0
 	counted := func(ev *Event) {
@@ -198,7 +203,7 @@ func (m *MissedEvents) stepVanished(send func(*Event)) {
 	}
 }
 
-// stepWatched does for the next event what WatchRegistry.fire has done for it.
+// stepWatched replays the next event: it sends what WatchRegistry.fire would have sent for this client's watches.
 func (m *MissedEvents) stepWatched(send func(*Event)) {
 	chunk, e, path := m.next()
 	kind := wire.EventType(e.kind)
@@ -244,7 +249,8 @@ func (m *MissedEvents) watchedFromAbove(path string) bool {
 	return false
 }
 
-// aclCheckCost stands for the identities of a client, which the cursor does not know.
+// aclCheckCost is the assumed cost of checking a client's identities against an ACL, because the cursor does not know
+// them.
 const aclCheckCost = 8
 
 func (m *MissedEvents) eventOf(kind wire.EventType, path string, z int64, a *acl, settings Settings) *Event {

@@ -16,9 +16,10 @@ const (
 	blockNodes = 1<<blockBits - 1 // slots 1 to blockNodes
 )
 
-// nodeStore allocates nodes in blocks. If a million nodes were separate objects, the garbage collector would take a sixth of
-// the processor time of a server that creates more. And an index without pointers can name a node with four bytes. Nodes
-// do not move, so pointers to them stay valid until they are freed. Empty blocks are released, except one.
+// nodeStore allocates nodes in blocks. If a million nodes were separate objects, the garbage collector would take a
+// sixth of the CPU time of a server that creates more. Blocks also let an index refer to a node with four bytes and no
+// pointer. Nodes do not move, so pointers to them stay valid until they are freed. Empty blocks are released, except
+// one.
 type nodeStore struct {
 	blocks         []*nodeBlock // nil where a block was released
 	blockSpaces    []blockSpace // one for each block
@@ -35,8 +36,9 @@ type nodeStore struct {
 	repacked, repackMax int // cost and budget of the current transaction; no budget before the first one
 }
 
-// nodeBlock has nodes and what belongs to them. Its own fields have the size of a node, so that a node finds its block, and
-// the block fills whole pages. The garbage collector looks at these fields only, because a node has no pointers.
+// nodeBlock holds a fixed number of nodes, with their texts and extras. Its header, the fields before nodes, is exactly
+// as large as one node. So a node can compute its block's address from its slot number, and the block fills whole
+// pages. The garbage collector scans only the header, because a node has no pointers.
 type nodeBlock struct {
 	store    *nodeStore
 	text     unsafe.Pointer // textSize bytes; see text.go
@@ -46,7 +48,7 @@ type nodeBlock struct {
 	nodes    [blockNodes]znode
 }
 
-// This index is invalid, and the package does not compile, unless the block's own fields have the size of a node.
+// This is a compile-time check: the index is out of range unless the block's header is as large as one node.
 var _ = [1]struct{}{}[unsafe.Offsetof(nodeBlock{}.nodes)-unsafe.Sizeof(znode{})]
 
 // blockSpace says which slots of a block are free, and how much of its text is unused.
@@ -74,7 +76,8 @@ func (n *znode) block() *nodeBlock {
 func (s *nodeStore) allocate() *znode {
 	if len(s.openBlocks) == 0 {
 		b := &nodeBlock{}
-		if last := len(s.blocks) - 1; last >= 0 && s.blocks[last] != nil { // the next texts are probably as long
+		if last := len(s.blocks) - 1; last >= 0 && s.blocks[last] != nil {
+			// The next block's texts are probably as long.
 			used := int(s.blocks[last].textUsed)
 			b.allocateText(used + used/64)
 		}

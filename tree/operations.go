@@ -2,8 +2,9 @@ package tree
 
 import "github.com/zabkeeper/zabkeeper/wire"
 
-// operation has all that servers must know about one kind of write. No column has a valid zero value, so a row cannot leave one
-// out: TestEveryWriteHasAWholeRow fails. The linter checks that each switch over a column has all its cases.
+// operation is a row of the table that describes each kind of write. The zero value is invalid in every column, so
+// TestEveryWriteHasAWholeRow fails if a row leaves one out. The linter checks that each switch over a column has all
+// its cases.
 //
 // The columns are constants and not functions, because an indirect call would move every Step to the heap.
 type operation struct {
@@ -76,7 +77,7 @@ const (
 	accessControl
 	accessOfSteps
 	accessConfig    // it counts as a change of /zookeeper/config, because a new member gets every znode
-	accessElsewhere // it names no znode of a client, and only operators or servers may send it
+	accessElsewhere // it names no client's znode, and only operators or servers may send it
 )
 
 // growthType says how an operation changes Tree.Bytes, and so how the memory limit applies to it.
@@ -92,7 +93,7 @@ const (
 	mayFreeNode
 	freesSubtree
 	growthOfSteps
-	growthUnlimited // a copy must follow its original, and the servers must store their members
+	growthUnlimited // never refused: a copy must match its original, and members must be stored
 )
 
 // replyType is the body of a successful reply, or of a result in a multi.
@@ -134,9 +135,9 @@ var operations = [...]operation{
 
 	{wire.OpMulti, OpMulti, alone, recordOwn, actionOwn, accessOfSteps, growthOfSteps, replyResults, "multiOperation"},
 	{wire.OpReconfig, OpReconfig, alone, recordOwn, actionOwn, accessConfig, growthUnlimited, replyConfig, "reconfig"},
-	// The steps of a copy were changes in another cluster.
+	// These steps are not audited, because they copy changes that were made in another cluster.
 	{wire.OpMirror, OpMirror, alone, recordOwn, actionOwn, accessElsewhere, growthUnlimited, replyMirror, notAudited},
-	// The audit log has an entry for each ephemeral znode of a session that ends.
+	// This is not audited itself. Instead, the audit log has an entry for each ephemeral znode of the session.
 	{wire.OpCloseSession, OpCloseSession, alone, recordOwn, actionOwn, accessElsewhere, growthNone, replyEmpty, notAudited},
 
 	// Only servers send these.
@@ -153,7 +154,7 @@ var operations = [...]operation{
 	{wire.OpTryRemove, opTryRemove, anywhere, recordPathVersion, actionTryRemove, accessControl, mayFreeNode, replyEmpty, "delete"},
 }
 
-// noOperation stands for every number without a row. No record decodes as its Step.
+// noOperation is the row for every number that has none. Decoding a Step with it always fails.
 var noOperation = operation{0, 0, alone, recordOwn, actionOwn, accessElsewhere, growthNone, replyEmpty, notAudited}
 
 // byCode has the rows of ZooKeeper's usual operations, and byNumber those of all transactions.
@@ -193,8 +194,7 @@ func (op Op) operation() *operation {
 	return &noOperation
 }
 
-// OpFor returns the transaction that carries out a client's write, or false when
-// the operation is not a write.
+// OpFor returns the transaction type for a client's write, or false when the operation is not a write.
 func OpFor(op wire.OpCode) (Op, bool) {
 	isWrite := op.Class() == wire.ClassWrite || op.Class() == wire.ClassReconfig
 	if row := operationOf(op); row != &noOperation && row.number != onlyInMulti {

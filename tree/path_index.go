@@ -6,13 +6,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 )
 
-// indexShards is the number of tables in an index, a power of two. Each grows separately, so no
-// transaction must wait until a million entries have moved.
+// indexShards is the number of hash tables in an index, a power of two. Each table grows separately, so no transaction
+// has to wait while a million entries are moved.
 const indexShards = 256
 
-// pathIndex finds nodes by path. Each takes eight bytes and a quarter more, because the names are in the
-// nodes. The hash seed is random, so clients cannot choose paths that collide; nothing may
-// depend on the order of the entries.
+// pathIndex finds nodes by path. An entry is 8 bytes, plus about 25% for free slots; it needs no more because the names
+// are stored in the nodes. The hash seed is random, so clients cannot choose paths that collide. For the same reason,
+// nothing may depend on the order of the entries.
 type pathIndex struct {
 	nodeStore
 	seed   maphash.Seed
@@ -20,8 +20,8 @@ type pathIndex struct {
 	shards [indexShards]indexShard
 }
 
-// indexShard is a hash table with open addressing. The entries are nearly in the order of their hashes, so that a larger
-// table gets them in the order of its slots.
+// indexShard is a hash table with open addressing. Its entries are stored nearly in the order of their hashes, so
+// copying them into a larger table writes its slots almost sequentially.
 type indexShard struct {
 	entries []indexEntry
 	used    int
@@ -88,7 +88,7 @@ func (x *pathIndex) findBytes(path []byte) *znode {
 	return x.find(alias(path)) // find does not keep the string
 }
 
-// touch reads the entry where the search for the hash h begins.
+// touch reads the entry where the search for the hash h begins, to bring it into the CPU cache.
 func (x *pathIndex) touch(h uint64) uint64 {
 	s := &x.shards[h>>56]
 	if s.used == 0 {
@@ -144,8 +144,8 @@ func (s *indexShard) reserve(n int) {
 	}
 }
 
-// indexQueue holds entries for each shard, in small pieces. Adding many nodes together takes much less time than one by one,
-// because a shard fits into the processor's caches, and the index does not.
+// indexQueue collects new entries by shard, in small pieces, for insertAll. Inserting many nodes shard by shard is much
+// faster than one at a time, because one shard fits into the CPU caches, and the whole index does not.
 type indexQueue [indexShards][][]indexEntry
 
 const queuePiece = 64

@@ -6,9 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Most of a large tree is outside the processor's caches. A transaction that looks up its node has
-// three cache misses: the index entry, the node and its text. Taking each step for several
-// transactions together lets their misses overlap.
+// Most of a large tree is outside the CPU caches. A transaction that looks up its node has three cache misses: the
+// index entry, the node and its text. Taking each step for several transactions together lets their misses overlap.
 const (
 	// PrefetchMax is the number of transactions that Prefetch handles together.
 	PrefetchMax = 32
@@ -16,8 +15,8 @@ const (
 	prefetchNodesMin = 8 << 10
 )
 
-// Prefetch loads into the processor's caches what the next transactions will access: at most
-// PrefetchMax, in their encoded form. It changes nothing, and skips transactions that it cannot decode.
+// Prefetch loads into the CPU caches the nodes that the next transactions will access. It takes at most PrefetchMax
+// encoded transactions. It changes nothing, and skips transactions that it cannot decode.
 func (t *Tree) Prefetch(transactions [][]byte) {
 	if t.nodes.len() >= prefetchNodesMin && len(transactions) > 1 {
 		t.prefetch(transactions)
@@ -35,7 +34,7 @@ func (t *Tree) prefetch(transactions [][]byte) {
 		}
 	}
 	sum := uint64(0)
-	for _, h := range hashes[:n] { // at once, because the search for an entry waits for it
+	for _, h := range hashes[:n] { // touch all first, because each search would wait for its entry
 		sum += t.nodes.touch(h)
 	}
 	found := 0

@@ -12,8 +12,8 @@ const (
 	quotaStatsName  = "/zookeeper_stats"
 )
 
-// quota limits the subtree at path, including that node. It exists as long as its limits node. The
-// node at path knows the size of its subtree.
+// quota limits the subtree at path, including the node at path itself. A quota exists as long as its limits znode does.
+// It stores no usage, because the node at path knows the size of its subtree.
 type quota struct {
 	path          string
 	limits, stats *znode // stats is nil while a client has not created it
@@ -24,8 +24,8 @@ type quota struct {
 
 type subtreeSize struct{ count, bytes int64 }
 
-// quotaTarget returns the path to which a node below /zookeeper/quota with the given name applies. The root and the
-// system nodes cannot have a quota, because writing the statistics would change their size.
+// quotaTarget returns the path that a quota znode applies to, if n is below /zookeeper/quota and has the given name.
+// The root and the system nodes cannot have a quota, because writing the statistics would change their own size.
 func quotaTarget(n *znode, name string) (string, bool) {
 	if n.name() != name[1:] {
 		return "", false
@@ -90,7 +90,8 @@ func (t *Tree) quotaDirty(q *quota) {
 	}
 }
 
-// measureEarly is for formats.Rules.EarlyStatistics. It is called after n was created.
+// measureEarly records the size of a quota's subtree right after its statistics node n was created. Only transactions
+// with formats.Rules.EarlyStatistics need this.
 func (t *Tree) measureEarly(n *znode) {
 	for _, q := range t.dirtyQuotas {
 		if q.statsOnly && q.stats == n {

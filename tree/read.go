@@ -12,9 +12,10 @@ import (
 // Reader describes the client of a read: its connection's session and identities, and the server's
 // settings. ReplyBytesMax is the longest reply that the client accepts, 0 if it did not say.
 //
-// Read sets Keeper once the client has read PathKeeperFlags or PathKeeperVersion, as only ClickHouse does. From then on, multiRead
-// reports failed reads as ClickHouse Keeper does, because neither kind of client understands the other's form.
-// It also sets Native once the client has read wire.PathExtensions, which zabkeeper's own client does first on each connection.
+// Read sets Keeper once the client has read PathKeeperFlags or PathKeeperVersion, as only ClickHouse does. From then
+// on, multiRead reports failed reads as ClickHouse Keeper does, because neither kind of client understands the other's
+// form. Read also sets Native once the client has read wire.PathExtensions, which zabkeeper's own client does first on
+// each connection.
 type Reader struct {
 	Session       uint64
 	Identities    Identities
@@ -50,20 +51,20 @@ type ReadResult struct {
 // query is the state of one read.
 type query struct {
 	*Reader
-	start     int // where the answer begins in dst
+	start     int // where the reply begins in dst
 	cost      int
-	truncated bool // the answer was cut off, because it cost too much
+	truncated bool // the reply was cut off, because it cost too much
 	watch     WatchKind
 	path      []byte
 
 	bytesMax, costMax int // the budget
-	needs             int // the length that the answer was found to need, if that is more than bytesMax
+	needs             int // the length that the reply was found to need, if that is more than bytesMax
 }
 
 // budgetSpent reports whether a read has used up its budget.
 func (q *query) budgetSpent(dst []byte) bool { return q.cost > q.costMax || q.exceeds(dst, 0) }
 
-// exceeds reports whether the answer would be too long with more bytes.
+// exceeds reports whether the reply would be too long with more bytes.
 func (q *query) exceeds(dst []byte, more int) bool {
 	length := len(dst) - q.start + more
 	if length > q.bytesMax {
@@ -93,21 +94,23 @@ func (t *Tree) Read(op wire.OpCode, body []byte, who *Reader, dst []byte) ([]byt
 	return dst, ReadResult{Err: code, Watch: q.watch, Path: q.path, Cost: q.cost, TooMuch: overBudget}
 }
 
-// trialBytesPerUnit limits the cost of TryRead. Few reads visit more than one znode for this many bytes of their answer.
-const trialBytesPerUnit = 8
+// replyBytesPerUnit converts between the length of a reply and its cost, for TryRead and ReplyLength. Few reads visit
+// more than one znode for this many bytes of their reply.
+const replyBytesPerUnit = 8
 
-// TryRead is Read with a lower budget. It gives up as soon as the answer is longer than bytesMax, or more costly than such an answer
-// usually is. It then appends nothing, and needs is above bytesMax: the length of the answer, as far as that is known. Otherwise needs is 0.
+// TryRead is Read with a lower budget. It gives up as soon as the reply is longer than bytesMax, or costs more than a
+// reply of that length usually does. It then appends nothing, and returns in needs the length of the reply as far as it
+// is known, which is above bytesMax. Otherwise needs is 0.
 func (t *Tree) TryRead(op wire.OpCode, body []byte, who *Reader, dst []byte, bytesMax int, res *ReadResult) (_ []byte, needs int) {
 	if bytesMax >= who.BytesMax() {
 		dst, *res = t.Read(op, body, who, dst)
 		return dst, 0
 	}
-	q := query{Reader: who, start: len(dst), bytesMax: bytesMax, costMax: min(bytesMax/trialBytesPerUnit, ReadCostMax)}
+	q := query{Reader: who, start: len(dst), bytesMax: bytesMax, costMax: min(bytesMax/replyBytesPerUnit, ReadCostMax)}
 	dst, code := t.read(op, body, &q, dst)
 	if code == wire.OK && (q.truncated || q.budgetSpent(dst)) {
 		dst = dst[:q.start]
-		needs = max(q.needs, q.cost*trialBytesPerUnit, bytesMax+1)
+		needs = max(q.needs, q.cost*replyBytesPerUnit, bytesMax+1)
 	}
 	*res = ReadResult{Err: code, Watch: q.watch, Path: q.path, Cost: q.cost}
 	return dst, needs
@@ -137,7 +140,7 @@ func (t *Tree) readUnwatched(op wire.OpCode, body []byte, q *query, dst []byte) 
 		code = r.Code()
 		switch {
 		case code != wire.OK:
-		case req.Path == nil && op != wire.OpGetEphemerals: // for which null means all
+		case req.Path == nil && op != wire.OpGetEphemerals: // for getEphemerals, null means all
 			code = wire.ErrMarshalling
 		case op == wire.OpGetACL:
 			dst, code = t.appendGetACL(req.Path, q, dst)
@@ -170,7 +173,8 @@ func (t *Tree) readWatched(op wire.OpCode, req *wire.PathWatchRequest, q *query,
 		need = access.Pass
 	}
 	n, code := t.accessible(req.Path, need, q)
-	// A node with czxid 0 can be a copy of ClickHouse Keeper's own, which describes that server.
+	// A real node with czxid 0 may have been imported from ClickHouse Keeper. It describes that server, so the virtual
+	// node takes precedence.
 	if op == wire.OpGetData && (code == wire.ErrNoNode || code == wire.OK && n.czxid == 0) {
 		if own := t.keeperNode(req.Path); own != nil {
 			n, code, q.Keeper = own, wire.OK, true
@@ -234,7 +238,7 @@ func (t *Tree) permitted(q *query, n *znode, want wire.Perms) bool {
 	return ok
 }
 
-// Governs reports whether a client has every permission on the root node.
+// Governs reports whether a client has every permission in the ACL of the root node.
 func (t *Tree) Governs(who *Reader) bool {
 	q, root := query{Reader: who}, t.node([]byte("/"))
 	for _, p := range []wire.Perms{wire.PermRead, wire.PermWrite, wire.PermCreate, wire.PermDelete, wire.PermAdmin} {
@@ -245,11 +249,12 @@ func (t *Tree) Governs(who *Reader) bool {
 	return true
 }
 
-// namesPerUnit is how many names a read lists for one unit of cost. It lets ReadBytesMax alone bound
-// a list, because many clients cannot read pages.
+// namesPerUnit is how many names a read lists for one unit of cost. It is high enough that only ReadBytesMax, and not
+// the cost, limits a list of children, because many clients cannot read a list in pages.
 const namesPerUnit = 16
 
-// appendChildren reserves the capacity first: for a long list, growing dst takes longer than the rest.
+// appendChildren appends the names of n's children. It reserves the capacity first, because for a long list, growing
+// dst would take longer than everything else.
 func appendChildren(dst []byte, n *znode, q *query) []byte {
 	count := n.childCount()
 	q.cost += count / namesPerUnit
@@ -307,7 +312,7 @@ func appendMasked(dst []byte, a *acl) []byte {
 
 func (t *Tree) appendGetEphemerals(prefix []byte, q *query, dst []byte) []byte {
 	q.cost += t.EphemeralsOf(q.Session)
-	if q.truncated = q.cost > q.costMax && q.costMax < ReadCostMax; q.truncated { // only a trial gives up
+	if q.truncated = q.cost > q.costMax && q.costMax < ReadCostMax; q.truncated { // only TryRead gives up
 		return dst
 	}
 	trimmed := strings.TrimSpace(string(prefix))

@@ -5,10 +5,12 @@ import "slices"
 // reapScanBlocks is how many blocks of nodes one step of a ReapScan visits. That takes a few milliseconds if all are idle.
 const reapScanBlocks = 4
 
-// ReapScan finds the nodes that a leader may propose to reap, in steps of bounded work: empty containers that once had
-// children, containers that were never used for maxNeverUsedMs (unless that is 0), and childless TTL nodes whose time is over.
-// The tree may change between two steps, because Apply checks again, and the next scan finds what this one has missed.
-// The zero value is at the beginning.
+// ReapScan finds the znodes that the leader may propose to delete (reap), in steps of bounded work. These are empty
+// containers that once had children, containers that have never had children for maxNeverUsedMs (unless that is 0), and
+// expired TTL nodes without children.
+//
+// The tree may change between two steps. That is safe, because Apply checks each node again, and the next scan finds
+// what this one has missed. The zero value starts at the beginning.
 type ReapScan struct{ block int }
 
 // Running reports whether the scan has begun and not reached the end. After the end, the next step begins again.

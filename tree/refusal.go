@@ -1,7 +1,8 @@
 package tree
 
-// Refusal says why a leader has refused a transaction. The leader proposes it all the same, with the Refusal as its whole body.
-// No operation can decode that, so it fails alike on servers of every version, and the client gets its error in order.
+// Refusal says why the leader has refused a transaction. The leader still proposes the transaction, but replaces its
+// whole body with the Refusal. No operation can decode such a body, so the transaction fails in the same way on servers
+// of every version, and the client gets its error in order with its other replies.
 type Refusal byte
 
 // The refusals.
@@ -10,14 +11,16 @@ const (
 	RefusedGrowth                 // the tree has reached the leader's limit
 	RefusedWrap                   // it would make a version -1
 
-	// Servers up to 0.4.0 do not know the following, and answer with a marshalling error.
+	// Servers up to 0.4.0 do not know the following, and reply with a marshalling error. The reserve is memory that a
+	// full tree keeps for locks, elections and registrations.
 
-	RefusedReserve   // the session may use the reserve of a full tree, but other sessions have used it up
-	RefusedShare     // it would create an ephemeral znode or a container, but the session has used up its share of the reserve
-	RefusedOvertaken // it would attach a session, but its origin did not know the latest attach of that session
+	RefusedReserve   // the session may use the reserve, but other sessions have used it up
+	RefusedShare     // the session has used up its share of the reserve for ephemerals and containers
+	RefusedOvertaken // it attaches a session, but its origin did not know that session's latest attach
 )
 
-// Refuse returns a transaction that fails in the place of an encoded one; nil if that is malformed.
+// Refuse returns a replacement for an encoded transaction, which will fail for the given reason. It returns nil if the
+// transaction is malformed.
 func Refuse(encoded []byte, why Refusal) []byte {
 	var txn Transaction
 	if DecodeTransaction(encoded, &txn) != nil {
@@ -27,7 +30,7 @@ func Refuse(encoded []byte, why Refusal) []byte {
 	return AppendTransaction(nil, &txn)
 }
 
-// Refused returns why the leader has refused a transaction that failed with ErrMarshalling, if it has.
+// Refused reports whether the leader has refused a transaction that failed with ErrMarshalling, and why.
 func (txn *Transaction) Refused() (Refusal, bool) {
 	if len(txn.Body) != 1 {
 		return 0, false

@@ -6,7 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// replayAll applies transactions of the original to a complete copy.
+// replayAll applies transactions of the original, the cluster that is being copied, once the copy of its snapshot is
+// complete.
 func (t *Tree) replayAll(c *change, req *wire.MirrorRequest) wire.ErrorCode {
 	valid := true // checkMirror has checked it
 	for txn := range entries[loggedTransaction](req.Entries, &valid) {
@@ -35,8 +36,9 @@ func (t *Tree) replay(outer *change, txn *zookeeper.Transaction) wire.ErrorCode 
 	case wire.OpCreateSession:
 		t.adoptSession(txn.Session, txn.TimeoutMs(), zookeeper.SessionPassword(txn.Session))
 	default:
-		// A copy no longer receives multis that failed. But logs of earlier versions contain some, and every server must
-		// get the same tree from them, which later writes have built on.
+		// A copy no longer receives multis that failed, but logs from earlier versions contain some. Those versions
+		// applied the steps before the failure, and later writes depend on the result. So every server must still apply
+		// them.
 		for step := range txn.Attempted {
 			t.replayChange(&c, step)
 		}
@@ -95,8 +97,8 @@ func (t *Tree) replayCreate(c *change, n *znode, step *zookeeper.Change) {
 	t.addNode(c, parent, step.Path, step.Data, storedACL(step.ACL), kind, owner)
 }
 
-// replayDelete removes a node, if it still exists. Any children belong to a later node with the
-// same path. Their own transactions create them again.
+// replayDelete removes a node, if it still exists. If the node has children, the snapshot caught a later node with the
+// same path. They are removed too, and their own transactions will create them again.
 func (t *Tree) replayDelete(c *change, n *znode, step *zookeeper.Change) {
 	parent := t.parentOf(step.Path)
 	if parent == nil || checkDeletePath(step.Path) != wire.OK {

@@ -2,8 +2,8 @@ package tree
 
 import "github.com/zabkeeper/zabkeeper/wire"
 
-// ReplyLength looks up about how many bytes Read would append, as if the client may read everything. A read that is more costly than
-// its length suggests counts as longer, as in TryRead. Beyond bytesMax, the result is only a lower bound.
+// ReplyLength estimates how many bytes Read would append, assuming that the client may read everything. As in TryRead,
+// a read that costs more than its length suggests counts as longer. A result above bytesMax is only a lower bound.
 func (t *Tree) ReplyLength(op wire.OpCode, body []byte, who *Reader, bytesMax int) int {
 	l := lengthLookup{tree: t, who: who, bytesMax: bytesMax}
 	switch op {
@@ -16,7 +16,7 @@ func (t *Tree) ReplyLength(op wire.OpCode, body []byte, who *Reader, bytesMax in
 	case wire.OpGetData, wire.OpExists, wire.OpGetChildren, wire.OpGetChildren2, wire.OpFilteredList, wire.OpListWithData:
 		r := wire.NewReader(body)
 		l.addRead(op, &r)
-	default: // the other reads are rare, so they are tried
+	default: // the other reads are rare, so run them with TryRead
 		unguarded := *who
 		unguarded.Guard = nil
 		unguarded.Settings |= SettingSkipACL
@@ -44,7 +44,7 @@ type lengthLookup struct {
 	cost     int
 }
 
-func (l *lengthLookup) length() int { return max(l.bytes, l.cost*trialBytesPerUnit) }
+func (l *lengthLookup) length() int { return max(l.bytes, l.cost*replyBytesPerUnit) }
 
 func (l *lengthLookup) beyondLimit() bool { return l.length() > l.bytesMax }
 

@@ -1,7 +1,7 @@
 package tree
 
-// requestSequenceBits is how many low bits of a transaction's Request have its sequence number
-// within the connection. The other bits have the connection's number.
+// requestSequenceBits is how many low bits of Transaction.Request hold the sequence number within the connection. The
+// other bits hold the connection's number.
 const requestSequenceBits = 16
 
 // RequestNumber returns the number by which a server finds the client that waits for a transaction.

@@ -14,10 +14,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Together runs tasks that do not depend on each other, and returns when all are done.
+// Together is a function that runs independent tasks, possibly in parallel, and returns when all are done. The caller
+// supplies it, because this package starts no goroutines.
 type Together func(tasks ...func())
 
-// OneByOne is Together on a single processor.
+// OneByOne is a Together that runs the tasks one after the other, in the calling goroutine.
 func OneByOne(tasks ...func()) {
 	for _, do := range tasks {
 		do()
@@ -35,7 +36,7 @@ type restorer struct {
 
 	siblings      *childList // of the last node, because siblings are usually adjacent
 	quotas        []*znode
-	queue         indexQueue // nodes that have never had children, and so are not the parent of others
+	queue         indexQueue // nodes to index at the end; no other node needs to find them as its parent
 	queueInserted bool       // the queue is in the index, so further nodes are inserted directly
 
 	// orphans has the nodes that came before their parents or their sessions, by the path of the parent. A node that changes
@@ -46,8 +47,8 @@ type restorer struct {
 // Restore reads an image and returns its tree. It returns ErrCorrupt if anything is missing or duplicated, or if the
 // digest does not match.
 //
-// It works on three pieces of the image together: it reads one, decodes the nodes of the one before, and adds those of
-// the one before that to the tree.
+// Restore is a pipeline with three stages, which it runs through together: it reads one piece of the image, decodes the
+// nodes of the previous piece, and adds the nodes of the piece before that to the tree.
 func Restore(r io.Reader, together Together) (*Tree, error) {
 	restorer := restorer{t: newTree(), acls: make(map[uint32]*acl), orphans: make(map[string]*[]nodeID)}
 	var decoding, decoded []*part
@@ -139,7 +140,7 @@ func (rs *restorer) readACL(b []byte) bool {
 		return false
 	}
 	a := rs.t.acls.intern(raw)
-	a.refs = 0 // add counts the references
+	a.refs = 0 // restorer.add counts the references
 	rs.acls[id] = a
 	return true
 }
@@ -194,7 +195,7 @@ func (rs *restorer) add(parts []*part) error {
 	return nil
 }
 
-// findParent returns false if the tree does not have the node's parent or session yet.
+// findParent sets n's parent. It returns false if the tree does not have that parent, or the node's session, yet.
 func (rs *restorer) findParent(n *znode, path string) bool {
 	if path == pathRoot {
 		return n.kind == kindPersistent
@@ -246,8 +247,8 @@ func (rs *restorer) postpone(n *znode, parent string) {
 // adoptOrphans adds the orphans below a node of the tree, except those that still lack their sessions. It must be called as soon as
 // that node has arrived, or all further descendants of an orphan would become orphans, too.
 func (rs *restorer) adoptOrphans(top *znode) error {
-	var room [pathStackBytes]byte
-	path := room[:0]
+	var buffer [pathStackBytes]byte
+	path := buffer[:0]
 	for parents := []*znode{top}; len(parents) > 0; {
 		parent := parents[len(parents)-1]
 		parents = parents[:len(parents)-1]
@@ -293,7 +294,7 @@ func (rs *restorer) adoptRest() error {
 	return nil
 }
 
-// finish adds what came too early, and verifies the totals.
+// finish adds the remaining orphans, and verifies the totals.
 func (rs *restorer) finish() error {
 	t := rs.t
 	got := imageHeader{

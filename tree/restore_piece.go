@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// A restore reads an image in pieces. It begins with a few bytes, so that a short image needs little memory.
+// A restore reads an image in pieces. The first piece is small, so that a short image needs little memory.
 const (
 	pieceBytes      = 1 << 20
 	firstPieceBytes = 16 << 10
@@ -51,11 +51,13 @@ func (p *piece) read(r io.Reader, last *piece) error {
 	return nil
 }
 
-// split finds the whole records. The first one of an image must not be a node. If more follows, the nodes that do not fill a
-// block are left for the next piece, unless they are large.
+// split finds the complete records in p.bytes, and groups the node records into parts of one block each. first and last
+// say whether this is the first or the last piece of the image, whose first record must not be a node. Unless this is
+// the last piece, nodes that do not fill a block are left for the next piece, except if they are so large that they
+// fill this one.
 func (p *piece) split(first, last bool) error {
 	p.parts, p.others, p.completeBytes = nil, nil, 0
-	begin, nodes, others := 0, 0, 0 // the part that is not full: where it begins, its nodes, and how many others precede it
+	begin, nodes, others := 0, 0, 0 // the unfinished part: its offset, its nodes, and len(p.others) before it
 	for kind := byte(0); kind != recordEnd && len(p.bytes)-p.completeBytes >= recordPrefixBytes; {
 		b := p.bytes[p.completeBytes:]
 		n := binary.LittleEndian.Uint32(b[1:])

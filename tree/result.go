@@ -28,7 +28,7 @@ type Result struct {
 	MultiFailed bool       // no operation of the multi was applied
 	Config      []byte     // for setConfig: the new text
 	Mirror      wire.MirrorResponse
-	Outdated    []uint64 // for a mirror: sessions that the origin must close
+	Outdated    []uint64 // for OpMirror: sessions that the origin server must close
 	Cost        int      // in the units of TransactionCostMax, at least 1
 	Grown       int64    // what the transaction added to Tree.Bytes; negative if the tree shrank
 	OverQuota   string   // the path of a quota that the transaction was allowed to exceed; empty during a replay

@@ -2,8 +2,9 @@ package tree
 
 import "iter"
 
-// SampleWatches iterates over up to limit watched paths of each table, chosen at random, and the number of watches that each
-// stands for. The numbers are exact if there are no more paths.
+// SampleWatches yields a random sample of the watched paths, up to limit each from the data watches and the child
+// watches. With each path it yields the estimated number of watches that the path represents. The numbers are exact if
+// the sample contains all paths.
 func (r *WatchRegistry) SampleWatches(limit int) iter.Seq2[string, float64] {
 	return func(yield func(string, float64) bool) {
 		for _, t := range [...]*watchTable{&r.data, &r.child} {
@@ -21,8 +22,8 @@ func (r *WatchRegistry) SampleWatches(limit int) iter.Seq2[string, float64] {
 	}
 }
 
-// SampleEphemerals iterates over up to limit of a session's ephemeral znodes, chosen at random. Of paths longer than
-// pathBytesMax, it yields that many bytes and one more.
+// SampleEphemerals iterates over up to limit of a session's ephemeral znodes, chosen at random. It cuts a longer path
+// to pathBytesMax+1 bytes, so that the caller can tell that it was too long.
 func (t *Tree) SampleEphemerals(session uint64, limit, pathBytesMax int) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		s := t.sessions[session]

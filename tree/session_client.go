@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Client names a client for operators. It contains no hash of a password.
+// Client describes a client for operators. It contains no password hashes.
 type Client struct {
 	Address    string   // without a port; "" if it is unknown
 	Identities []string // see Identity.Name
@@ -15,7 +15,8 @@ type Client struct {
 // nameBytesMax limits the name of an identity, which a client may choose.
 const nameBytesMax = 200
 
-// Name returns an identity as operators see it, such as "digest:alice". It is empty for those that name no user.
+// Name returns an identity as operators see it, such as "digest:alice". It is empty for an identity that names no user,
+// such as an IP address.
 func (id Identity) Name() string {
 	user := id.ID
 	switch id.Scheme {
@@ -51,8 +52,11 @@ func (ids Identities) Empty() bool { return len(ids.raw) <= 1 }
 // rememberedBytesMax limits the identities that servers remember of a session.
 const rememberedBytesMax = 512
 
-// Remember returns what to remember of a session's client, given what was known before. A client that reconnects has not logged
-// in yet, so it keeps its users. The result does not alias ids.
+// Remember merges ids, the identities of a session's current connection, with the identities that were stored for the
+// session before. The result has at most rememberedBytesMax bytes, and does not alias ids.
+//
+// A client that has just reconnected has not logged in yet, so ids has only its address. The result then keeps the
+// users from before. If ids has more than one identity, it replaces the stored ones.
 func (ids Identities) Remember(before Identities) Identities {
 	switch {
 	case ids.Empty() || bytes.Equal(ids.raw, before.raw):
@@ -81,20 +85,21 @@ type Expiry struct {
 	Client     Client
 	SilenceMs  int64    // for how long its client was silent; 0 if another server decided
 	Ephemerals int      // how many znodes ended with it
-	Examples   []string // the first of them
+	Examples   []string // the paths of the first few
 }
 
-// Ending says why a session ends.
+// Ending says why a session ended: its client closed it, it expired, or an operator ended it.
 type Ending string
 
-// The reasons.
+// The reasons why a session ends.
 const (
 	Closed  Ending = "closed"  // by its client
 	Expired Ending = "expired" // by the leader, because its client was silent
 	Ended   Ending = "ended"   // by an operator's command
 )
 
-// Ending returns the reason for an OpCloseSession. Its identities are those of the client, or of the operator who ended it.
+// Ending returns why an OpCloseSession transaction ends its session. The transaction's identities are those of the
+// client, or of the operator who ended the session.
 func (txn *Transaction) Ending() Ending {
 	switch {
 	case txn.Origin == 0:

@@ -17,7 +17,7 @@ type Session struct {
 	ID        uint64 // the zxid of its creation, or LocalSessionBit and a number that its server chose
 	TimeoutMs int32
 	Owner     zxid.ServerID // the only server whose writes for it are applied
-	Nonce     uint64        // the owner's connection that it is attached to
+	Nonce     uint64        // the number of the connection, on that server, that it is attached to
 	Password  [wire.PasswordBytes]byte
 }
 
@@ -25,13 +25,14 @@ type session struct {
 	Session
 	ephemerals *ephemerals // nil until the first one
 
-	// began is the transaction that created the session, or made it global. It is not part of the replicated state: it is 0 for a
-	// session from a snapshot or from another cluster, because the history of events begins after those.
+	// began is the transaction that created the session, or made it global. It is not part of the replicated state: it
+	// is 0 for a session from a snapshot or from another cluster, because such a session is older than every event that
+	// the tree remembers.
 	began zxid.Zxid
 }
 
-// ephemerals are the znodes that are removed when the session ends. cost is what that will cost,
-// without their data; it must fit into the budget of one transaction.
+// ephemerals are the znodes that are removed when the session ends. cost is the cost of removing them, not counting
+// their data; it must fit into the budget of one transaction.
 type ephemerals struct {
 	nodes  map[nodeID]struct{}
 	cost   int
@@ -160,8 +161,8 @@ func (t *Tree) Ephemerals(id uint64) []string {
 	return paths
 }
 
-// recentSession returns a session or nil, and remembers it, because the writes of a client often follow each other. Only Apply may
-// call it.
+// recentSession returns the session with this id, or nil. It caches the last session, because a client's writes often
+// come in a row. Only Apply may call it.
 func (t *Tree) recentSession(id uint64) *session {
 	if t.recent == nil || t.recent.ID != id {
 		t.recent = t.sessions[id]

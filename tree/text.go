@@ -11,20 +11,20 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A block keeps the texts of its nodes one after the other in one piece of memory
-// (design note "Znodes store names instead of paths"). The text of a node is its revision, if it
-// has one, its name and its data. A new text is appended. When the piece is full, the texts in use
-// are copied to a new one. So the bytes of a name never change, and strings may alias them. The
-// bytes of the data change only in replaceData, and no reader keeps a slice of them after releasing
-// the tree's lock.
+// A node's text is its revision (if it has one), its name and its data. A block stores the texts of its nodes back to
+// back in one buffer (design note "Znodes store names instead of paths"). A new text is appended. When the buffer is
+// full, the live texts are copied to a new buffer. So the bytes of a name never change, and strings may alias them. The
+// bytes of the data change only in replaceData, and no reader keeps a slice of them after releasing the tree's lock.
 //
-// A text of more than sharedTextMax bytes has its own piece of memory, so that copying the others takes little time.
+// A text of more than sharedTextMax bytes gets a buffer of its own, so that copying the block's buffer takes little
+// time.
 const (
 	sharedTextMax = 1 << 10
 	ownText       = math.MaxUint32 // znode.text of a node whose nodeExtra has the text
 )
 
-// revision is what every change of a node's data sets. Most nodes were never changed, and store none.
+// revision holds the fields that every change of a node's data sets. Most nodes are never changed, and store no
+// revision.
 type revision struct {
 	mzxid   zxid.Zxid
 	mtime   int64
@@ -82,7 +82,7 @@ func setText[N string | []byte](n *znode, r revision, name N, data []byte) {
 	if oldBytes > 0 {
 		n.releaseText(oldBytes)
 	}
-	n.text, n.nameLen = 0, 0 // reserve need not copy the old text
+	n.text, n.nameLen = 0, 0 // so that reserve does not copy the old text
 	var b []byte
 	if block := n.block(); begin+size > sharedTextMax || !block.mayReserve(begin+size) {
 		b = make([]byte, begin+size)
@@ -102,22 +102,23 @@ func setText[N string | []byte](n *znode, r revision, name N, data []byte) {
 	}
 }
 
-// textDemand is the kind of text that needs space. More texts of that kind probably follow.
+// textDemand describes the text that needs space. repack uses it to decide how much to leave free, because more texts
+// of that kind probably follow.
 type textDemand struct {
 	nodes  bool // it belongs to a new node
 	longer bool // much longer than the text that it replaces
 }
 
-// Repacking a block copies up to 2 MiB, and one transaction can touch every block. So it has a budget, which may differ
-// between servers, as the layout of their memory does. Beyond it, a text that does not fit gets its own piece of memory
-// until it changes again.
+// Repacking a block copies up to 2 MiB, and one transaction can touch every block. So each transaction has a budget for
+// repacking. Servers may spend it differently, because their memory layouts differ. Once it is used up, a text that
+// does not fit into its block gets a buffer of its own until it changes again.
 const (
 	repackCostMax      = 10_000 // in the units of budget.go; more for a long transaction, which fills blocks
 	repackCost         = 100    // to visit the nodes of a block
 	repackBytesPerUnit = 512
 )
 
-// allowRepacking begins the budget of a transaction of this length.
+// allowRepacking resets the budget for repacking at the start of a transaction whose body has this length.
 func (s *nodeStore) allowRepacking(length int) {
 	s.repacked, s.repackMax = 0, repackCostMax+8*length/repackBytesPerUnit
 }
@@ -132,7 +133,7 @@ func (b *nodeBlock) mayReserve(size int) bool {
 	return int(b.textSize-b.textUsed) >= size || b.store == nil || b.store.mayRepack()
 }
 
-// reserve returns where size bytes of b's text are free.
+// reserve takes size bytes of b's text buffer, and returns their offset. It repacks the block if necessary.
 func (b *nodeBlock) reserve(size int, demand textDemand) uint32 {
 	if int(b.textSize-b.textUsed) < size {
 		b.repack(size, demand)
@@ -207,7 +208,8 @@ func (n *znode) start() unsafe.Pointer {
 	return unsafe.Add(n.block().text, n.text)
 }
 
-// name returns the last component of n's path. A node without a parent, such as the root, is called by its whole path.
+// name returns the last component of n's path. A node without a parent, such as the root, has its whole path as its
+// name.
 func (n *znode) name() string { return unsafe.String((*byte)(n.start()), n.nameLen) }
 
 // dir returns what precedes the name in n's path.
@@ -220,7 +222,7 @@ func (n *znode) dir() string {
 
 func (n *znode) pathLen() int { return len(n.dir()) + int(n.nameLen) }
 
-// path returns a new string. Where that would take too long, use appendPath.
+// path returns n's path as a new string. On hot paths, use appendPath, which need not allocate.
 func (n *znode) path() string { return n.dir() + n.name() }
 
 func (n *znode) appendPath(dst []byte) []byte { return append(append(dst, n.dir()...), n.name()...) }

@@ -70,7 +70,7 @@ const TimeMsMax = 1<<48 - 1
 type Transaction struct {
 	Op         Op
 	Settings   Settings
-	Format3    bool          // it has the version of format 3, at which earlier releases stop
+	Format3    bool          // encoded as data format 3, which earlier releases cannot read
 	TimeMs     int64         // the leader's clock, ms since the Unix epoch
 	Origin     zxid.ServerID // the client's server
 	Request    uint64        // a RequestNumber

@@ -53,7 +53,7 @@ type Tree struct {
 
 	recent *session // see recentSession
 
-	longDataTerms map[*znode]uint64 // see addDataTerm
+	longDataTerms map[*znode]uint64 // digest terms of long data; see addDataTerm
 
 	prefetched uint64 // keeps the compiler from removing Prefetch's reads
 
@@ -107,7 +107,8 @@ func (t *Tree) SetLastApplied(z zxid.Zxid) {
 // history. LastApplied is not part of it.
 func (t *Tree) Digest() uint64 { return t.digest + t.mirror.digestTerm() }
 
-// Format3 reports whether an operator has turned on data format 3. That belongs to the cluster, so a restore or a copy does not change it.
+// Format3 reports whether an operator has turned on data format 3. The format is a property of the cluster, so a
+// restore or a copy does not change it.
 func (t *Tree) Format3() bool { return t.format3 }
 
 // NodeCount returns the number of nodes, the root and system nodes included.
@@ -203,13 +204,14 @@ func (t *Tree) updateTotals(n *znode, count int32, bytes, memory int64) {
 	}
 }
 
-// replaceData replaces n's data with a copy of data. With overwrite, no one needs the old data any more, so the new data may
-// overwrite it.
+// replaceData replaces n's data with a copy of data. If overwrite is set, the old data is no longer needed, and may be
+// overwritten in place.
 func (t *Tree) replaceData(n *znode, data []byte, overwrite bool) {
 	t.preserveInImage(n)
 	t.removeDataTerm(n)
 	old := n.dataBytes()
-	shorter := len(data) < old && len(data) >= old/2 && n.text != ownText // a long one would keep all its memory
+	// A text with its own buffer would keep all of it.
+	shorter := len(data) < old && len(data) >= old/2 && n.text != ownText
 	if overwrite && len(data) > 0 && (len(data) == old || shorter) {
 		n.dataLen = int32(copy(n.data(), data))
 		if shorter {
@@ -229,7 +231,8 @@ func (t *Tree) replaceData(n *znode, data []byte, overwrite bool) {
 	}
 }
 
-// Lives reports whether a znode exists at path and its time to live has not passed.
+// Lives reports whether a znode exists at path and is not due for deletion, as an expired TTL node or an emptied
+// container is.
 func (t *Tree) Lives(path string, nowMs int64) bool {
 	n := t.nodes.find(path)
 	return n != nil && !n.isIdle(nowMs)

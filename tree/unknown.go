@@ -7,9 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// CheckKnown returns an error if only a later version can have accepted the transaction. Apply fails such a transaction with an error
-// in Result.Err, although that version has carried it out. Every release refuses all of these before it proposes them, so no client can
-// put one into the log.
+// CheckKnown returns an error if the transaction uses a feature that only a later release knows. Apply would fail such
+// a transaction with an error in Result.Err, although the later release has applied it. Every release refuses unknown
+// features before it proposes, so a client cannot cause this error.
 func (txn *Transaction) CheckKnown() error {
 	if _, refused := txn.Refused(); refused { // it fails in every version
 		return nil

@@ -6,21 +6,22 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// A version has 32 bits. After four billion changes it would be -1, which means "any" in a request,
-// so two conditional writes could both succeed. Apply must count as released versions do. So the
-// leader prevents it before it proposes (design note "The leader screens writes").
+// A version has 32 bits. After four billion changes it would be -1, which means "any" in a request, so two conditional
+// writes could both succeed. Apply cannot skip -1, because it must count in the same way as earlier releases. So the
+// leader prevents that version before it proposes (design note "The leader screens writes").
 
-// Wrap says how near a transaction comes to the version -1.
+// Wrap says how close a transaction brings a znode's version to -1.
 type Wrap struct {
-	// Changes is how many further changes of one of its znodes would make it reach -1: 0 if it does so itself, negative if no
-	// number of them would.
+	// Changes is how many more changes, after this transaction, would bring the version of one of its znodes to -1. It
+	// is 0 if the transaction itself does so, and negative if no version is approaching -1.
 	Changes int64
-	// Skip is a transaction that moves the version on, so that this one passes -1 without ending there. It is nil unless
-	// Changes is 0, and for the version of an ACL, which only a transaction of its own can change.
+	// Skip is a transaction to propose first. It advances the znode's version, so that the examined transaction does
+	// not end at -1. Skip is nil unless Changes is 0. It is also nil for the version of an ACL, which cannot be changed
+	// twice in one transaction.
 	Skip []byte
 }
 
-// VersionsWrap reports whether a version has become negative. Until then, Wrap finds nothing.
+// VersionsWrap reports whether any version has overflowed into negative numbers. Until then, Wrap finds nothing.
 func (t *Tree) VersionsWrap() bool { return t.versionsWrap }
 
 func (t *Tree) noteVersion(version int32) {

@@ -2,12 +2,12 @@ package tree
 
 // What watches take in memory; see TestMemoryOfWatches.
 const (
-	watchedPathBytes = 102 // and the path
+	watchedPathBytes = 102 // plus the length of the path
 	watcherBytes     = 64  // in each table
-	watchEntryBytes  = 28  // of each watcher on each path, with its share of the stale and the removed entries
+	watchEntryBytes  = 28  // per watcher and path, with its share of stale and removed entries
 )
 
-// WatchBytes returns what a watch takes that shares its path with no other.
+// WatchBytes returns the memory of a watch whose path has no other watch.
 func WatchBytes(pathBytes int) int64 { return watchedPathBytes + watchEntryBytes + int64(pathBytes) }
 
 // Bytes estimates the memory of all watches.
@@ -29,9 +29,9 @@ func (r *WatchRegistry) Of(id WatcherID) (count int, bytes int64) {
 	return count, bytes
 }
 
-// Admits reports whether a connection may add a watch, if all watches should stay within limit; 0 means no limit. Beyond
-// the limit, it refuses only connections that hold more than half as much as the largest one, so that a client that leaks
-// watches does not stop the others.
+// Admits reports whether a connection may add a watch, given a limit on the memory of all watches; 0 means no limit.
+// Beyond the limit, it refuses only connections that hold more than half as much as the largest one, so that a client
+// that leaks watches does not block the others.
 func (r *WatchRegistry) Admits(id WatcherID, kind WatchKind, path []byte, limit int64) bool {
 	more := WatchBytes(len(path))
 	total := r.Bytes() + more
@@ -48,7 +48,8 @@ func (r *WatchRegistry) Admits(id WatcherID, kind WatchKind, path []byte, limit 
 	return r.data.has(id, path, modeAll)
 }
 
-// compareWithLargest returns the bytes of a connection's watches, and those of the largest known watcher, which it may become.
+// compareWithLargest returns the bytes of a connection's watches, and those of the largest known watcher. If this
+// connection has more, it becomes the largest known watcher.
 func (r *WatchRegistry) compareWithLargest(id WatcherID) (own, largestBytes int64) {
 	_, own = r.Of(id)
 	_, largestBytes = r.Of(r.largest)

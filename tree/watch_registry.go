@@ -95,15 +95,15 @@ func (p *pathWatches) find(id WatcherID) (int, bool) {
 type watchTable struct {
 	paths    map[string]*pathWatches
 	watchers map[WatcherID]*watcherPaths
-	oldLists map[WatcherID][]*pathWatches // the former lists of watchers in the middle of a round
+	oldLists map[WatcherID][]*pathWatches // the lists that are being swept, by watcher
 	total    int
 	// pathMemory is what the paths take, without their entries.
 	pathMemory int64
 }
 
-// watcherPaths lists the paths that a client watches. Fired one-shot watches leave stale elements. Once they outnumber
-// the live ones, a round of sweeping moves the live ones to a new list, a few with each new watch, because a client can have
-// millions.
+// watcherPaths lists the paths that one client watches. A one-shot watch that fires leaves a stale element in the list.
+// Once the stale elements outnumber the live ones, a round of sweeping begins, which moves the live elements to a new
+// list. Each new watch sweeps only a few elements, because a client can have millions.
 type watcherPaths struct {
 	list   []*pathWatches // the paths of entries with this round's bit; watchTable.oldLists has the others
 	memory int64
@@ -256,7 +256,7 @@ type WatchRegistry struct {
 	data, child watchTable
 	recursive   recursivePaths
 	scratch     []WatcherID
-	largest     WatcherID // see Admits
+	largest     WatcherID // the connection with the most watch memory; see Admits
 }
 
 // recursivePaths counts the recursive watches by a hash of their path. An event scans its parent's path once

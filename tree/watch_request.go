@@ -92,7 +92,7 @@ func (t *Tree) setWatches(w *WatchRegistry, id WatcherID, req *wire.SetWatches, 
 	w.addPersistent(id, req)
 }
 
-// addPersistent registers the persistent and the recursive watches of a renewal.
+// addPersistent registers the persistent and the recursive watches of a setWatches request.
 func (r *WatchRegistry) addPersistent(id WatcherID, req *wire.SetWatches) {
 	for path := range req.Persistent.All {
 		r.AddPersistent(id, wire.WatchPersistent, path)

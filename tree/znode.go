@@ -149,7 +149,8 @@ func (n *znode) parent() *znode {
 	return nil
 }
 
-// setPath sets the path and the data of a new node, and its parent, which is nil for the root and does not list it yet.
+// setPath sets the path, the data and the parent of a new node. parent is nil for the root. setPath does not add the
+// node to the parent's list of children.
 func (n *znode) setPath(parent *znode, r revision, path, data []byte) {
 	if parent != nil {
 		n.list = parent.ensureChildren().number
@@ -200,7 +201,8 @@ func (n *znode) putStat(s *wire.Stat) {
 	}
 }
 
-// pathHash is what a path contributes to its node's terms of the digest, which is a sum.
+// pathHash holds the two hashes of a node's path that go into the digest. The digest is a sum, to which each node adds
+// one term for its Stat and one for its data.
 type pathHash struct{ stat, data uint64 }
 
 func hashPath(path []byte) pathHash {
@@ -208,7 +210,8 @@ func hashPath(path []byte) pathHash {
 	return pathHash{stat, data}
 }
 
-// pathHash remembers the last node, because a change to one needs up to four terms.
+// pathHash returns the hashes of n's path. It caches them for the last node, because one change needs them up to four
+// times.
 func (t *Tree) pathHash(n *znode) *pathHash {
 	if t.hashed != n {
 		t.hashPathOf(n)
@@ -247,11 +250,12 @@ func (t *Tree) statTermAt(n *znode, path *pathHash, r revision) uint64 {
 
 func (t *Tree) dataTerm(n *znode) uint64 { return dataTermAt(n, t.pathHash(n)) }
 
-// longDataBytes is the length from which the tree remembers the term of a node's data. That adds about a thousandth to its memory.
+// longDataBytes is the length from which the tree caches the digest term of a node's data. That adds about 0.1% to the
+// node's memory.
 const longDataBytes = 32 << 10
 
-// addDataTerm adds n's data to the digest. It remembers the term of long data, because by the time that it is replaced, it has left
-// the processor's caches, and hashing it again would take longer than storing the new data.
+// addDataTerm adds n's data to the digest. It caches the term of long data: by the time that data is replaced, it has
+// left the CPU caches, and hashing it again would take longer than storing the new data.
 func (t *Tree) addDataTerm(n *znode) {
 	term := t.dataTerm(n)
 	t.digest += term

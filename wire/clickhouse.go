@@ -32,8 +32,9 @@ const (
 // KeeperVersion is the data of PathKeeperVersion: filtered lists and multiRead.
 const KeeperVersion = "2"
 
-// The positions of ClickHouse Keeper's features in KeeperFlags. This server lacks multiWatches (5). It has removeRecursive (4), but does
-// not announce it: some versions of ClickHouse would drop a queue of any size in one multi, and fail beyond DeleteLimitMax.
+// The positions of ClickHouse Keeper's features in KeeperFlags. This server lacks multiWatches (5). It supports
+// removeRecursive (4), but does not announce it, because some versions of ClickHouse would then delete a queue of any
+// size in one multi, and fail beyond DeleteLimitMax.
 const (
 	keeperFilteredList      = 0
 	keeperMultiRead         = 1

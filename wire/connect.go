@@ -3,8 +3,8 @@ package wire
 // PasswordBytes is the size of a session's password.
 const PasswordBytes = 16
 
-// ConnectRequest is the first frame of a connection. Clients up to 3.3 omit the last byte, and
-// expect a response without it.
+// ConnectRequest is the first frame of a connection. Clients up to 3.3 omit the last byte, the read-only flag, and
+// expect a reply without it.
 type ConnectRequest struct {
 	ProtocolVersion int32
 	LastZxidSeen    int64
@@ -44,8 +44,8 @@ func (c *ConnectRequest) Decode(r *Reader) {
 	c.ReadOnly = c.HasReadOnly && r.Bool()
 }
 
-// ConnectResponse answers a ConnectRequest. All zeros mean that the session is refused. It has the
-// last byte only if the request had it.
+// ConnectResponse is the reply to a ConnectRequest. All zeros mean that the session is refused. It has the read-only
+// byte only if the request had it.
 type ConnectResponse struct {
 	ProtocolVersion int32
 	TimeoutMs       int32
@@ -65,7 +65,7 @@ func (c *ConnectResponse) Append(dst []byte) []byte {
 	return dst
 }
 
-// Decode reads the response; a password of another length is truncated or padded.
+// Decode reads the reply; a password of another length is truncated or padded.
 func (c *ConnectResponse) Decode(r *Reader) {
 	c.ProtocolVersion, c.TimeoutMs, c.SessionID = r.Int(), r.Int(), r.Long()
 	c.Password = [PasswordBytes]byte{}

@@ -26,11 +26,11 @@ const (
 	ErrLimitExceeded     ErrorCode = -2002 // a limit was exceeded; nothing was changed
 	ErrNodeReplaced      ErrorCode = -2003 // the node is not the one with that czxid
 	ErrDoneReplyTooLarge ErrorCode = -2004 // a write succeeded, but its reply exceeds the client's limit
-	ErrMirrorBehind      ErrorCode = -2005 // the copy is not complete yet, or its epoch is not above the original's
+	ErrMirrorBehind      ErrorCode = -2005 // the copy is incomplete, or its epoch is not above the original cluster's
 )
 
-// PathExtensions is the znode that lists a server's extensions. It appears in no list of children
-// and in no count. Its czxid is 0, which a node of that name in ZooKeeper cannot have.
+// PathExtensions is the znode that lists a server's extensions. It appears in no list of children and in no count. Its
+// czxid is 0, which distinguishes it from a znode that a client has created at that path in ZooKeeper.
 const PathExtensions = "/zookeeper/extensions"
 
 const extensionFirst = OpLinearizable

@@ -1,6 +1,7 @@
 package wire
 
-// Margin is a leader's report on fault tolerance: which servers may stop without stopping writes.
+// Margin describes a cluster's fault tolerance, as its leader reports it: how many more voters may fail, and which
+// servers may stop without stopping writes.
 type Margin struct {
 	Spare   int           `json:"spare"`   // how many more voters may fail, whichever they are
 	Summary string        `json:"summary"` // a sentence for people
@@ -13,8 +14,8 @@ type StopVerdict struct {
 	MayStop bool   `json:"may_stop"`
 	Why     string `json:"why"`
 	Doubt   string `json:"doubt,omitempty"` // why this voter does not count, such as "is catching up"
-	// Pending is set for a leader while the other voters are still trying connections on which
-	// this verdict depends; since 0.13.0.
+	// Pending is set in the leader's own verdict while the other voters are still testing the connections that the next
+	// election would need. Servers send it since 0.13.0.
 	Pending bool `json:"pending,omitempty"`
 }
 

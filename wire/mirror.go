@@ -1,7 +1,7 @@
 package wire
 
-// MirrorStep says what an OpMirror does. The steps make this cluster a copy of another one, and
-// finally independent again. docs/reference/extension-records.md describes their order.
+// MirrorStep says what an OpMirror does. The steps make this cluster a mirror: a copy of another cluster, the original.
+// The last step makes it independent again. docs/reference/extension-records.md describes their order.
 type MirrorStep int32
 
 // The steps.
@@ -14,8 +14,10 @@ const (
 	MirrorFollow                         // the copy is complete up to Zxid; transactions follow
 	MirrorTransactions                   // applies ZooKeeper's transactions, in order
 	MirrorFinish                         // the copy is complete up to Zxid and becomes independent
-	MirrorHandOver                       // announces that another cluster will take over; repeated with the announcement's Zxid, completes that
-	MirrorForward                        // forwards the clients that this cluster does not serve to the servers in Entries
+	// MirrorHandOver announces that another cluster will take over. A second MirrorHandOver, with the Zxid of the
+	// announcement, makes that final.
+	MirrorHandOver
+	MirrorForward // forwards the clients that this cluster does not serve to the servers in Entries
 	mirrorStepCount
 )
 
@@ -38,7 +40,7 @@ const (
 // or MirrorNode records, or of buffers with one transaction each, as in ZooKeeper's log; or a text with HOST:PORT,...
 type MirrorRequest struct {
 	Step     MirrorStep
-	Copy     int64 // MirrorClear to MirrorFollow: the copy's identifier, which a later MirrorBegin invalidates
+	Copy     int64 // MirrorClear to MirrorFollow: the copy's id, valid until the next MirrorBegin
 	Zxid     int64 // MirrorFollow, MirrorFinish
 	Readable bool  // MirrorFollow: clients may read the copy
 	Replace  bool  // MirrorBegin: replace a tree that is not empty; MirrorClear: also end the sessions that saw it
@@ -63,13 +65,13 @@ func (m *MirrorRequest) Decode(r *Reader) {
 // MirrorResponse answers OpMirror.
 type MirrorResponse struct {
 	Phase MirrorPhase
-	// Zxid is the last record of the original that the copy has. While copying, it is the copy's identifier, and after a
-	// hand-over it is the record of the hand-over.
+	// Zxid is the last record of the original that the copy has. In phase MirrorCopying it is the copy's identifier
+	// instead, and after MirrorHandOver it is the zxid of that step.
 	Zxid  int64
 	Nodes int64 // the number of znodes in the tree
 	More  bool  // MirrorClear: nodes or sessions remain
-	// LeaseMs answers MirrorBegin with the longest timeout of a session that has ephemeral znodes. Servers before 0.4.0 do not
-	// send it, and it is -1 then.
+	// LeaseMs, in the reply to MirrorBegin, is the longest timeout of a session that has ephemeral znodes. It is -1
+	// from servers before 0.4.0, which do not send it.
 	LeaseMs int32
 }
 
@@ -127,7 +129,8 @@ type MirrorNode struct {
 	Created             int64 // number of children ever created, for the names of sequential nodes
 	Kind                NodeKind
 	Owner               uint64 // session of an ephemeral node, time to live in ms of a TTL node
-	// ACLLost says that ZooKeeper's snapshot lacks the ACL, so that ACL is a placeholder. It is not a part of the record.
+	// ACLLost is set if ZooKeeper's snapshot lacks this znode's ACL, in which case the field ACL is a placeholder.
+	// ACLLost is not encoded in the record.
 	ACLLost bool
 }
 

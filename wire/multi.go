@@ -57,7 +57,7 @@ func AppendKeeperError(dst []byte, op OpCode, code ErrorCode) []byte {
 	return MultiHeader{Type: op, Err: code}.Append(dst)
 }
 
-// AppendMultiEnd ends a multi request or response.
+// AppendMultiEnd ends a multi request or reply.
 func AppendMultiEnd(dst []byte) []byte {
 	return MultiHeader{Type: OpError, Done: true, Err: ErrSystem}.Append(dst)
 }

@@ -62,8 +62,9 @@ type opInfo struct {
 	class OpClass
 }
 
-// operations has ZooKeeper's operations by number, and internalOperations those with a negative one.
-// keeperOperations begins with keeperOpFirst, and extensionOperations with extensionFirst. A new operation gets an entry here.
+// These tables describe the operations. operations is indexed by ZooKeeper's number, and internalOperations by the
+// negated number. keeperOperations begins at keeperOpFirst, and extensionOperations at extensionFirst. A new operation
+// needs an entry here.
 var (
 	operations = [...]opInfo{
 		OpNotification:         {"notification", ClassUnknown},

@@ -1,5 +1,6 @@
 package wire
 
-// SchemeOperator is a scheme of auth requests without credentials. It makes an operator the super user on that connection. An
-// operator may already read and replace the whole tree; this lets a command change a part of it, whatever its ACLs.
+// SchemeOperator is the scheme of an auth request that needs no credentials. It makes a client with admin rights (an
+// operator) the super user on that connection. An operator may already read and replace the whole tree; this scheme
+// lets a command change a part of the tree, whatever its ACLs say.
 const SchemeOperator = "operator"

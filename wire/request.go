@@ -90,8 +90,8 @@ func (p *PathWatchRequest) Append(dst []byte) []byte {
 // Decode reads the record.
 func (p *PathWatchRequest) Decode(r *Reader) { p.Path, p.Watch = r.Buffer(), r.Bool() }
 
-// PathRequest is the record of getACL, sync (and its response), getEphemerals,
-// getAllChildrenNumber and the internal deleteContainer.
+// PathRequest is the record of getACL, sync (and its reply), getEphemerals, getAllChildrenNumber and the internal
+// deleteContainer.
 type PathRequest struct{ Path []byte }
 
 // Append appends the record.
@@ -162,7 +162,7 @@ func (a *AuthPacket) Append(dst []byte) []byte {
 // Decode reads the record.
 func (a *AuthPacket) Decode(r *Reader) { a.Type, a.Scheme, a.Auth = r.Int(), r.Buffer(), r.Buffer() }
 
-// SASLToken is the record of sasl and of its response.
+// SASLToken is the record of sasl and of its reply.
 type SASLToken struct{ Token []byte }
 
 // Append appends the record.

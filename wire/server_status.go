@@ -2,7 +2,7 @@ package wire
 
 import "strings"
 
-// ServerStatus is a server's answer to the four-letter word "self", as JSON.
+// ServerStatus is a server's reply to the four-letter word "self", as JSON.
 type ServerStatus struct {
 	Number    uint32           `json:"number"`
 	Row       string           `json:"row,omitempty"` // server.N=… as in /zookeeper/config
@@ -31,8 +31,9 @@ type ServerStatus struct {
 	TreeBytesMax int64 `json:"tree_bytes_max,omitempty"` // since 0.5.0; 0 for no limit
 	KeepsResults bool  `json:"keeps_results,omitempty"`  // it can continue the connections of other servers
 
-	// Elsewhere has the members as in the server's node table, if that has none of the addresses in Members; since 0.8.0. For a copy
-	// of a disk, Members lead to the original cluster.
+	// Elsewhere lists the members as the server's node table has them, if that table has none of the addresses in
+	// Members; since 0.8.0. That happens if a server runs on a copy of another server's disk: the addresses in Members
+	// then lead to the original cluster.
 	Elsewhere []string `json:"elsewhere,omitempty"`
 
 	// The members' weights above 1 and their groups, by server number; since 0.8.0.
@@ -42,7 +43,7 @@ type ServerStatus struct {
 	// Format is the data format that an operator has turned on; 0 for none.
 	Format int `json:"format,omitempty"`
 
-	// HasZero is set if the server's node table has a server 0, which is NumberOfZero in this answer.
+	// HasZero is set if the server's node table has a server 0, which is NumberOfZero in this reply.
 	HasZero bool `json:"has_zero,omitempty"`
 }
 

@@ -3,7 +3,7 @@ package wire
 import "regexp"
 
 // NumberOfZero is zabkeeper's number for the server that a zoo.cfg calls 0, because in zabkeeper 0 means no server. A
-// session ID has only the low byte of a server's number, so it still shows 0.
+// session ID has only the low byte of a server's number, so the IDs of that server's sessions still show 0.
 const NumberOfZero = 256
 
 var (
@@ -12,7 +12,8 @@ var (
 	lineOf256  = regexp.MustCompile(`(?m)^((?:server|weight)\.|group\.\d+=(?:\d+:)*)256\b`)
 )
 
-// NameServerZero changes the text of /zookeeper/config to what a zoo.cfg with a server 0 has: "server.0=" for "server.256=".
+// NameServerZero rewrites the text of /zookeeper/config for a cluster whose zoo.cfg has a server 0: "server.256="
+// becomes "server.0=".
 func NameServerZero(text []byte) []byte { return lineOf256.ReplaceAll(text, []byte("${1}0")) }
 
 // NumberServerZero is the inverse of NameServerZero, also for lines that are separated by commas.

@@ -141,7 +141,7 @@ func (s *SetWatches) DecodePersistent(r *Reader) {
 	s.Persistent, s.Recursive = r.Strings(), r.Strings()
 }
 
-// Whole reports whether no list and no path is null. Otherwise ZooKeeper refuses the request.
+// Whole reports whether no list and no path is null. ZooKeeper refuses a request that contains a null.
 func (s *SetWatches) Whole() bool {
 	for _, list := range [...]Strings{s.Data, s.Exist, s.Child, s.Persistent, s.Recursive} {
 		if list.count < 0 {

@@ -7,10 +7,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// ZooKeeper writes the table of ACLs before the znodes. So a snapshot lacks an ACL that a znode got in the meantime, and only the
-// transaction that created the znode, or set the ACL, has it.
+// ZooKeeper writes a snapshot's table of ACLs before the znodes, while transactions continue. So the table lacks any
+// new ACL that a znode got in the meantime. Only the transaction that created the znode, or set its ACL, has that ACL.
 
-// PlaceholderACL returns what a znode has until then. It allows nothing.
+// PlaceholderACL returns the ACL that a znode has until its real one is found in the log. It allows nothing.
 func PlaceholderACL() wire.ACLs { return wire.NewACLs(wire.WorldAnyone(0)) }
 
 // LostACLs tracks the znodes whose ACL is still missing, each with its ACL version. The zero value is empty.

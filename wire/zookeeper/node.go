@@ -2,7 +2,7 @@ package zookeeper
 
 import "github.com/zabkeeper/zabkeeper/wire"
 
-// DecodeStat decodes a znode's stat from a snapshot, and stores them in n.
+// DecodeStat decodes a znode's stat from a snapshot into n. It returns false if b is too short.
 func DecodeStat(n *wire.MirrorNode, b []byte) bool {
 	r := wire.NewReader(b)
 	n.Czxid, n.Mzxid, n.Ctime, n.Mtime = r.Long(), r.Long(), r.Long(), r.Long()

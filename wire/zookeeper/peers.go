@@ -86,7 +86,8 @@ func ReadSentTree(r io.Reader, to Receiver, file io.Writer) error {
 	return d.err
 }
 
-// LearnerInfo returns the data of FollowerInfo and ObserverInfo. Its version of the configuration is never newer than the leader's.
+// LearnerInfo returns the data of FollowerInfo and ObserverInfo. It reports 0 as the version of the configuration, so
+// that this is never newer than the leader's.
 func LearnerInfo(number int64) []byte {
 	return wire.AppendLong(wire.AppendInt(wire.AppendLong(nil, number), ProtocolVersion), 0)
 }
@@ -132,7 +133,7 @@ func ReadVote(from io.Reader) (Vote, error) {
 // ReadIntroduction returns the number of the server that has connected to an election port.
 func ReadIntroduction(r io.Reader) (number int64, err error) {
 	d := decoder{r: r, peerBytesMax: 1 << 12}
-	if number = d.long(); number < 0 { // that was a version; an address follows the number
+	if number = d.long(); number < 0 { // a negative value is a protocol version; number and address follow
 		number, _ = d.long(), d.buffer()
 	}
 	return number, d.err

@@ -81,8 +81,8 @@ func (t *Transaction) failed() bool {
 	return false
 }
 
-// Outcome returns an entry with the same zxid and the same effect, in which no multi has failed: instead of such a
-// multi, it returns an OpError.
+// Outcome replaces a log entry for a failed multi with an OpError that has the same zxid, and also changes nothing. It
+// returns any other entry unchanged.
 func Outcome(entry []byte) []byte {
 	var t Transaction
 	if !t.Decode(entry) || !t.failed() {
@@ -91,7 +91,7 @@ func Outcome(entry []byte) []byte {
 	return AppendTransaction(nil, &t, nil)
 }
 
-// Attempted yields the same as Changes, but of a multi that failed it yields the steps before the failure.
+// Attempted is like Changes, but for a multi that failed, it yields the steps before the failure.
 func (t *Transaction) Attempted(yield func(*Change) bool) {
 	var change Change
 	r := wire.NewReader(t.body)

@@ -11,11 +11,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Beginning is the state with which a new data directory begins if its server continues with the data of another program.
+// Beginning is the initial content of a new data directory whose server takes over the data of another program, such as
+// ZooKeeper.
 type Beginning struct {
-	State    *replica.State // its last record carries the configuration
+	State    *replica.State // its last record must contain the configuration
 	Accepted zxid.Epoch     // the epoch that was promised while the other program ran
-	// Ready is called when the state is on disk. The directory exists only if it succeeds.
+	// Ready is called once the state is on disk. Create completes the data directory only if Ready succeeds.
 	Ready func() error
 }
 

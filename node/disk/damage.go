@@ -15,8 +15,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A running server has the right state in memory, so it needs no other server to replace damaged files: it writes a fresh snapshot,
-// and then removes them (rule replace-what-is-damaged).
+// A running server has the right state in memory, so it needs no other server to replace damaged files: it writes a
+// fresh snapshot, and then removes the damaged files (rule replace-what-is-damaged).
 
 // Damage describes the damage that reads have found in the directory, and what is needed to repair it.
 type Damage struct {
@@ -65,7 +65,8 @@ func (d *Disk) noteDamage(z zxid.Zxid, err error) {
 	d.damaged[z] = err
 }
 
-// removeDamaged removes the damaged snapshots that are older than a fresh one, which was read back and has all their records.
+// removeDamaged removes the damaged snapshots that are older than the snapshot fresh. Nothing is lost, because fresh
+// was verified by reading it back, and includes all their records.
 func (d *Disk) removeDamaged(fresh zxid.Zxid) error {
 	d.mu.Lock()
 	damaged := slices.Sorted(maps.Keys(d.damaged))
@@ -103,7 +104,8 @@ func (d *Disk) ensureLogFile() error {
 	return d.log.LeaveDamage()
 }
 
-// reclaim makes sure that the names of the log and of the data directory lead to no files that this server must leave alone.
+// reclaim checks that the paths of the log and of the data directory still lead to this server's files. It fails if
+// they lead to files that the server must not change, for example on a disk that was mounted there.
 func (d *Disk) reclaim() error {
 	if err := d.checkPlace(); err != nil {
 		return err
@@ -111,8 +113,8 @@ func (d *Disk) reclaim() error {
 	return d.dir.Reclaim()
 }
 
-// lookForMoreDamage is called before every step that can complete a repair. One accident often damages several files, and
-// the server must not report that the directory is intact when it has found only the first.
+// lookForMoreDamage is called before every step that can complete a repair. One accident often damages several files,
+// and the server must not report that the directory is intact when it has found only the first damaged file.
 func (d *Disk) lookForMoreDamage() {
 	if d.Damage().Err != nil {
 		d.checkDir()
@@ -137,7 +139,7 @@ func (d *Disk) checkEnds() {
 	}
 }
 
-// noteMissingFolder makes repairFiles create the snapshot directory again, if err says that it is missing.
+// noteMissingDir makes repairFiles create the snapshot directory again, if err says that it is missing.
 func (d *Disk) noteMissingFolder(err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		d.mu.Lock()
@@ -171,9 +173,9 @@ func (d *Disk) repairFiles() error {
 	return nil
 }
 
-// PrepareStop checks for deleted and emptied files now, because a server that is stopping cannot wait for the next scrub. It
-// rewrites the files that can be restored without a snapshot, and reports whether a snapshot is needed. The writer must have
-// ended.
+// PrepareStop checks for deleted and emptied files now, because a server that is stopping cannot wait for the next
+// scrub. It rewrites the files that can be restored without a snapshot, and reports whether a snapshot is needed. The
+// goroutine that writes the log must have ended.
 func (d *Disk) PrepareStop() (needsSnapshot bool, err error) {
 	err = d.reclaim()
 	if errors.Is(err, datadir.ErrEmptied) {

@@ -4,8 +4,8 @@
 //
 // Read and Salvage let commands read a directory the way a starting server does.
 //
-// One goroutine, the writer, calls Execute, Idle and TrimIfAsked. Another one writes snapshots. Any goroutine
-// may call Offer, Arrived, Take, AskTrim and Damage, and scrub.
+// One goroutine, the writer, calls Execute, Idle and TrimIfAsked. Another one writes snapshots. Any goroutine may call
+// Offer, Arrived, Take, AskTrim and Damage, and run a Scrub.
 //
 // Only these functions remove, cut or replace a log or a snapshot, and each says why nothing is lost (rule destroy-nothing-unread):
 //
@@ -14,8 +14,9 @@
 //	snapshot  Retain, RemoveTemporary, install, and a Writer or Receiver that gives up its temporary file
 //	datadir   removeLeftovers, Discard
 //
-// These reasons hold only for the files of one history. So a start first calls checkHistory, and a running server checkPlace.
+// These reasons hold only if all files belong to the same history, and not to two copies of the directory that have run
+// separately. So a starting server first calls checkHistory, and a running server first calls checkPlace.
 //
-// After an error from Execute the process must end: nothing that was not reported may be acknowledged, and a
-// failed sync is never repeated (rule failed-sync-is-final).
+// After an error from Execute the process must end: the server may acknowledge only the operations that Execute has
+// reported as durable, and a failed sync is never repeated (rule failed-sync-is-final).
 package disk

@@ -34,11 +34,11 @@ type shared struct {
 	dirDamage error               // damage to the identity, the promised epoch, the lock file or a subdirectory
 }
 
-// Execute carries out ops and returns how many are done. Consecutive appends and marks share one sync.
-// Operations that change the end of the log in another way get their own. report is called with the last
-// operation of each durable group.
+// Execute performs ops in order and returns how many are done. Consecutive appends and marks (PersistMark) share one
+// sync. Every other operation that changes the end of the log gets a sync of its own. After each sync, Execute calls
+// report with the last operation that has become durable.
 //
-// If Lacks reports true for the error, nothing was lost, and the caller may execute the other operations later.
+// If Lacks reports true for the error, nothing was lost, and the caller may execute the remaining operations later.
 func (d *Disk) Execute(ops []zab.PersistOp, report func(op *zab.PersistOp)) (done int, err error) {
 	if err := d.ensureLogFile(); err != nil {
 		return 0, err
@@ -209,7 +209,7 @@ func (d *Disk) Arrived(link zab.LinkID) *replica.State {
 	return d.arrived[link]
 }
 
-// Take is like Arrived, and forgets the snapshot, which replaces the state in memory.
+// Take is like Arrived, but also forgets the snapshot. The caller uses it to replace the state in memory.
 func (d *Disk) Take(link zab.LinkID) *replica.State {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -225,7 +225,8 @@ func (d *Disk) Idle(committed zxid.Zxid) error {
 	return d.log.Seal()
 }
 
-// SealLazily is like Idle, but a power cut may undo it until the next append is durable, or Idle is called.
+// SealLazily is like Idle, but does not sync. A power cut may undo its effect until the next append is durable, or
+// until Idle is called.
 func (d *Disk) SealLazily(committed zxid.Zxid) error {
 	d.log.NoteCommitted(committed)
 	return d.log.SealLazily()
@@ -250,8 +251,9 @@ func (d *Disk) AskTrim() {
 	d.mu.Unlock()
 }
 
-// TrimIfAsked removes log segments up to the oldest kept snapshot (rule keep-good-snapshots), if AskTrim was
-// called, and damaged ones that the newest snapshot covers. It returns the zxid after which the log now begins.
+// TrimIfAsked does nothing unless AskTrim was called. It then removes the log segments up to the oldest kept snapshot
+// (rule keep-good-snapshots), and the damaged segments that the newest snapshot covers. It returns the zxid after which
+// the log now begins.
 func (d *Disk) TrimIfAsked() (base zxid.Zxid, trimmed bool, err error) {
 	d.mu.Lock()
 	requested := d.trimRequested

@@ -18,9 +18,9 @@ import (
 
 // The functions here judge a log before a server starts. They change nothing, and build no tree unless they suspect a contradiction.
 
-// LogEnd is what a start would make of a log.
+// LogEnd says where a log ends, and whether a server could start with it.
 type LogEnd struct {
-	Last wal.Position // with Err, the last readable record
+	Last wal.Position // if Err is set, the last readable record
 	Err  error        // why a start would refuse the log
 
 	fs              vfs.FS
@@ -28,7 +28,8 @@ type LogEnd struct {
 	base, committed zxid.Zxid
 }
 
-// ReadLogEnd reads the whole log in logDir as if it were that of the data directory (rule one-reader).
+// ReadLogEnd reads the whole log in logDir and checks it as a starting server would if it were the log of the data
+// directory at the path data (rule one-reader).
 func ReadLogEnd(fsys vfs.FS, data, logDir string) LogEnd {
 	end := LogEnd{fs: fsys, dir: logDir}
 	d := newDisk(Options{FS: fsys, Dir: data})

@@ -14,8 +14,9 @@ import (
 
 // This file removes files that the server does not need. All of that also works on a full disk.
 
-// removeSurplus removes the snapshots beyond Options.SnapshotsKept, whether this server has written or received them. It spares the newest one
-// that the log continues, even if enough later ones have arrived, because those may never be installed.
+// removeSurplus removes the snapshots beyond Options.SnapshotsKept, whether this server has written or received them.
+// It always keeps the newest snapshot that the log continues, because later snapshots that were received may never be
+// installed.
 func (d *Disk) removeSurplus() error { return d.removeSurplusBefore(d.currentSnapshot()) }
 
 func (d *Disk) removeSurplusBefore(neededFrom zxid.Zxid) error {
@@ -41,14 +42,15 @@ func (d *Disk) removeSurplusBefore(neededFrom zxid.Zxid) error {
 	return err
 }
 
-// freeSpace is removeSurplus for work that can succeed without it. The end of the next snapshot reports an error that lasts.
+// freeSpace calls removeSurplus and ignores its error, for work that may succeed anyway. If the error persists, the
+// next snapshot reports it when it completes.
 func (d *Disk) freeSpace() { _ = d.removeSurplus() }
 
 // errSpaceFreed says that a start has lacked disk space, and is worth another attempt.
 var errSpaceFreed = errors.New("surplus snapshots were removed")
 
-// freeSpaceForStart reports whether it has removed a snapshot. It spares all that the log continues, because someone may have started
-// the server without its settings.
+// freeSpaceForStart removes surplus snapshots, and reports whether it has removed any. It keeps every snapshot that the
+// log continues, because the server may have been started without its settings, and so with the wrong SnapshotsKept.
 func (d *Disk) freeSpaceForStart() bool {
 	before, _ := listSnapshots(d.opt.FS, d.dir.SnapDir()) // after an error, nothing counts as removed
 	base, _ := d.log.Base()
@@ -59,8 +61,9 @@ func (d *Disk) freeSpaceForStart() bool {
 	return err == nil && len(after) < len(before)
 }
 
-// emptyLog lets the log begin after a verified snapshot. That takes a new segment, so on a full disk the old ones go first. Nothing is
-// lost: the snapshot has all their committed records, and a start after a crash uses it if the rest of the log is not enough.
+// emptyLog empties the log, so that it begins after a verified snapshot. That needs a new segment, so on a full disk it
+// first removes the old segments. Nothing is lost: the snapshot has all their committed records, and after a crash the
+// next start uses the snapshot if the remaining log is not enough.
 func (d *Disk) emptyLog(s *replica.State) error {
 	err := d.log.Rebase(s.Zxid, s.Chain)
 	if !Lacks(err) || !vfs.LacksSpace(err) {
@@ -96,8 +99,9 @@ func (d *Disk) keepReceived(r *snapshot.Receiver) (snapshot.Info, error) {
 	return info, nil
 }
 
-// removeUninstalled removes the snapshots that have arrived too late for an orderly stop, because the next start could not tell them from
-// files of another history. Nothing is lost: this server has acknowledged none of them, and their sender has the data.
+// removeUninstalled removes the snapshots that were received but not installed before an orderly stop. The next start
+// could not tell them from the files of another copy of the directory. Nothing is lost: this server has acknowledged
+// none of them, and their sender has the data.
 func (d *Disk) removeUninstalled() error {
 	d.mu.Lock()
 	received := slices.Clone(d.uninstalled)

@@ -66,7 +66,7 @@ func (e *DamageError) Unwrap() error { return e.Err }
 // errNoSnapshot says that the log needs a snapshot, and that all are damaged.
 var errNoSnapshot = errors.New("no snapshot is readable")
 
-// isDamage reports whether an error of load or of the directory is about the content of files.
+// isDamage reports whether an error of load or of the directory means that files are damaged or missing.
 func isDamage(err error) bool {
 	if vfs.Lacks(err) || errors.Is(err, fs.ErrPermission) {
 		return false
@@ -120,7 +120,7 @@ func salvage(fsys vfs.FS, dir string, cause error) (Content, *Loss, error) {
 		return Content{}, nil, err
 	}
 	if corrupt, ok := errors.AsType[*wal.CorruptError](cause); ok && corrupt.After >= loss.Last {
-		loss.Open = true // such as zeros at the end, in which wal.Salvage sees no frame
+		loss.Open = true // for example, zeros at the end of the log, in which wal.Salvage sees no frame
 	}
 	if cause != nil && len(loss.Damage) == 0 {
 		loss.Damage = append(loss.Damage, cause)

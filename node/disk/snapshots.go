@@ -18,8 +18,9 @@ import (
 
 // Snapshot is a snapshot of the state at one record while it is being written.
 //
-// Its writer calls Take with the state read-locked, and then Write, until Taken returns true. Then it calls
-// Write until that is done. At the end, successful or not, it calls Release, and Abort after an error.
+// The goroutine that writes it alternates between Take, with the state read-locked, and Write, until Taken returns
+// true. It then calls Write until Write reports done. At the end it always calls Release, and after an error also
+// Abort.
 type Snapshot struct {
 	d      *Disk
 	header snapshot.Header
@@ -27,7 +28,7 @@ type Snapshot struct {
 	file   *snapshot.Writer
 	piece  []byte
 	taken  bool // the whole image was copied
-	behind bool // the image has a backlog
+	behind bool // see Behind
 	ended  bool // the file is complete and is being checked
 }
 
@@ -203,8 +204,7 @@ func (d *Disk) FinishReceiving(r *snapshot.Receiver) (*replica.State, zab.Snapsh
 	return s, summary, nil
 }
 
-// encodeMeta encodes the zxid and content of the configuration in force, the part of a snapshot other than tree
-// and history.
+// encodeMeta encodes the zxid and the content of the configuration in force, for the Meta field of a snapshot's header.
 func encodeMeta(s *replica.State) []byte {
 	b := binary.LittleEndian.AppendUint64(nil, uint64(s.ConfigZxid))
 	return append(b, s.Config...)

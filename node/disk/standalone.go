@@ -12,7 +12,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// UsedError refuses a directory in which clients have written, while its server ran alone under another number.
+// UsedError refuses a data directory that has clients' writes from a time when its server ran standalone under another
+// server number.
 type UsedError struct {
 	Dir    string
 	Znodes int
@@ -30,9 +31,10 @@ func (e *UsedError) Error() string {
 		"To drop them, move the content of %s away, and that of any dataLogDir, but leave myid", e.Dir, znodes, e.Was, e.Is, e.Was, e.Dir)
 }
 
-// checkAlone decides about a directory whose server founded a cluster alone, usually because it was started before it had a
-// node table. If no client has written to it, it is set aside, and the server can join the others or found a cluster with
-// them. Otherwise the server must be the one that the others join.
+// checkAlone handles a directory whose server has bootstrapped a cluster on its own, usually because it was started
+// before it had a node table. If no client has written to it, checkAlone sets its content aside, so that the server can
+// join the other servers or bootstrap a cluster with them. Otherwise the server keeps its data, and the others must
+// join it.
 func (d *Disk) checkAlone(state *replica.State, rec *zab.Recovered) (setAside string, err error) {
 	owner := d.dir.Identity().Server
 	cfg, configZxid := Newest(rec)
@@ -41,8 +43,9 @@ func (d *Disk) checkAlone(state *replica.State, rec *zab.Recovered) (setAside st
 	if alone {
 		znodes = writtenNodes(state, rec)
 	}
-	// The members have never changed if the founding record has them. Other servers may be bound to a cluster that had more.
-	// A restored directory is never unused, because even an empty tree has the zxids above those that clients have seen.
+	// The directory counts as unused only if the members have never changed, so that the configuration is still that of
+	// the bootstrap record. If the cluster once had more members, other servers may still be bound to it. A restored
+	// directory never counts as unused: even with an empty tree, it keeps the zxids above those that clients have seen.
 	unused := alone && znodes == 0 && configZxid.Counter() == 0 && !cfg.AwaitsVoters() || cfg == nil && owner != d.opt.Server
 	switch {
 	case !unused && owner == d.opt.Server:

@@ -1,6 +1,6 @@
-// Package faults injects faults into a server, for tests. It sits between the event loop and the transport to
-// other servers, and delays messages of some phases of the broadcast, or drops all messages. Delays apply only to
-// the transactions after a link's synchronization, because the timeouts of recovery would start it over again and again.
+// Package faults injects faults into a server, for tests. It sits between the event loop and the transport to other
+// servers, and delays messages of some phases of the broadcast, or drops all messages. Delays apply only after a
+// follower has caught up with its leader. Delaying that recovery would make it time out and restart again and again.
 package faults
 
 import (
@@ -93,8 +93,9 @@ func (f Faults) String() string {
 	return strings.Join(parts, ",")
 }
 
-// SessionTimeout returns a timeout with which a session works although every server has these delays. A write at a follower is then
-// delayed twice on its way there and twice on its way back, and a client gives each of its servers only a part of the timeout.
+// SessionTimeout returns a session timeout that is long enough even if every server has these delays. A write that is
+// sent to a follower is delayed twice before the followers get the proposal, and up to three more times until it is
+// committed there. In addition, a client waits for each server for only a part of the timeout.
 func (f Faults) SessionTimeout() time.Duration {
 	const longest = 24 * time.Hour
 	write := 2*min(f.Propose, longest) + min(f.Acknowledge, longest) + 2*min(f.Commit, longest)
@@ -104,8 +105,8 @@ func (f Faults) SessionTimeout() time.Duration {
 // delayedMax is the number of delayed messages above which a link is closed.
 const delayedMax = 20_000
 
-// delayed is a message that is held back. Later messages of its link in the same direction wait too, except those that
-// skipsQueue and overtakes name.
+// delayed is a message that is held back. Later messages of its link in the same direction wait too, unless skipsQueue
+// or overtakes lets them pass.
 type delayed struct {
 	due time.Time
 	m   zab.Message
@@ -149,10 +150,11 @@ type direction struct {
 // others, because a slow phase is not a lost connection.
 func skipsQueue(m *zab.Message) bool {
 	return m.Kind == zab.Ping || m.Kind == zab.Pong || m.Kind == zab.Arriving || m.Kind == replica.SessionTouch ||
-		m.Kind == zab.ReadRequest || m.Kind == zab.ReadGrant // they confirm a SessionTouch
+		m.Kind == zab.ReadRequest || m.Kind == zab.ReadGrant // clients confirm a SessionTouch with these
 }
 
-// overtakes reports whether a proposal has only commits before it. It does not depend on them, and would otherwise get their delay.
+// overtakes reports whether m is a proposal and the queue holds only commits. A proposal does not depend on them, and
+// would get their delay if it waited.
 func overtakes(m *zab.Message, queue []delayed) bool {
 	return m.Kind == zab.Proposal && !slices.ContainsFunc(queue, func(d delayed) bool { return !isCommit(&d.m) })
 }
@@ -224,7 +226,7 @@ type Injector struct {
 	paused  atomic.Bool
 	in, out direction
 	lossy   sync.Map // the links that have lost a message
-	synced  sync.Map // by link: the zxid up to which its follower recovers, once the leader has sent up_to_date
+	synced  sync.Map // by link: the last zxid of the follower's recovery; set once the leader has sent up_to_date
 }
 
 // New returns an injector in front of an event loop. Join adds the transport.
@@ -304,7 +306,8 @@ func (i *Injector) Send(id zab.LinkID, m []zab.Message) {
 	}
 }
 
-// afterRecovery returns a function like delay that spares the messages of a link's recovery. It must see every message of the link.
+// afterRecovery wraps delay so that it does not delay the messages with which a follower catches up on this link. The
+// returned function must see every message of the link, to notice when the recovery ends.
 func (i *Injector) afterRecovery(id zab.LinkID, delay func(*zab.Message) time.Duration) func(*zab.Message) time.Duration {
 	return func(m *zab.Message) time.Duration {
 		if m.Kind == zab.UpToDate {
@@ -324,7 +327,8 @@ func (i *Injector) recoveryEnd(id zab.LinkID) (end zxid.Zxid, known bool) {
 	return end, known
 }
 
-// drops reports whether a link's messages are lost. A link must not lose messages and continue, so it ends with the fault.
+// drops reports whether a link's messages must be dropped. A link must not continue after it has lost messages, so
+// drops closes such a link once the fault is turned off.
 func (i *Injector) drops(id zab.LinkID, f Faults) bool {
 	if f.Drop {
 		i.lossy.Store(id, true)

@@ -12,7 +12,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// accessRules returns the rules that this server applies. A stand-in applies none, because a ZooKeeper serves its clients.
+// accessRules returns the rules that this server applies. A server that stands in for a ZooKeeper during a migration
+// applies none, because a real ZooKeeper serves its clients.
 func (m *Monitor) accessRules() *access.Rules {
 	if m.standIn != nil {
 		return nil
@@ -20,14 +21,15 @@ func (m *Monitor) accessRules() *access.Rules {
 	return m.clients.AccessRules()
 }
 
-// clientRules returns what this server demands of its clients now.
+// clientRules returns the rules that this server currently enforces on its clients.
 func (m *Monitor) clientRules() wire.ClientRules {
 	rules := m.opt.ClientRules
 	rules.Access = m.accessRules().Fingerprint()
 	return rules
 }
 
-// listsZnodes reports whether a word or an admin command would show names that access rules hide, in force or on trial.
+// listsZnodes reports whether a four-letter word or an admin command would show paths that access rules may hide.
+// Dry-run rules (trial = true) count too.
 func (m *Monitor) listsZnodes(name string) bool {
 	return slices.Contains(ListingZnodes, name) && m.accessRules() != nil
 }
@@ -44,7 +46,8 @@ func (m *Monitor) refuseListing(word string, c *clients.Conn) string {
 	return ""
 }
 
-// guardListings passes a request for an admin command on, unless its sender may not use it.
+// guardListings wraps the handler of the admin commands. It refuses a command that lists znodes if the sender may not
+// use it.
 func (m *Monitor) guardListings(sender func(*http.Request) auth.Connection, next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if name := r.PathValue("command"); m.listsZnodes(name) {

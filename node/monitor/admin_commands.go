@@ -11,7 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// adminCommand is a command for administrators; see clients.Service.Govern.
+// privilegedCommand is an admin command that only administrators may use; see clients.Service.Govern. The other admin
+// commands are in commands.go.
 type adminCommand struct {
 	name, short, method string
 	needsOnAll          wire.Perms // the permissions that the command needs on all znodes
@@ -24,7 +25,7 @@ var adminCommands = []adminCommand{
 	{"snapshot", "snap", http.MethodGet, wire.PermRead, (*Monitor).commandSnapshot},
 }
 
-// errAnswered is returned by a command that has already sent its answer.
+// errResponseSent is returned by a command that has already written its HTTP response.
 var errAnswered = errors.New("answered")
 
 func (m *Monitor) runAdminCommand(c *adminCommand, from auth.Connection, w http.ResponseWriter, r *http.Request) {
@@ -49,8 +50,9 @@ func (m *Monitor) runAdminCommand(c *adminCommand, from auth.Connection, w http.
 	}
 }
 
-// authorize checks that a request comes from an administrator. Header and status codes are ZooKeeper's. Even operators need
-// the header, because other sites cannot make a browser send it.
+// authorize checks that a request comes from an administrator. It uses the Authorization header and the status codes as
+// ZooKeeper does. Even operators must send the header. That prevents cross-site request forgery, because another site
+// cannot make a browser send it.
 func (m *Monitor) authorize(c *adminCommand, from *auth.Connection, r *http.Request) error {
 	scheme, credentials := login(r)
 	if err := m.clients.AdmitCommand(c.name, scheme, credentials, from, r.RemoteAddr); err != nil {
@@ -67,7 +69,7 @@ func login(r *http.Request) (scheme string, credentials []byte) {
 	return scheme, []byte(rest)
 }
 
-// unauthorized returns the answer to a client that was refused.
+// unauthorized returns the error for the response to a refused client.
 func unauthorized(scheme string, err error) error {
 	switch {
 	case scheme == "":

@@ -14,8 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/counters"
 )
 
-// countMemory adds the memory of each part of the state, its limit, and how often that has refused a client. It also
-// adds the histories of watch events and results.
+// countMemory adds, for each part of the state, its memory, its limit, and how often the limit has refused a request.
+// It also adds the memory of the histories of watch events and results.
 func (m *Monitor) countMemory(list *measurements) {
 	if m.standIn != nil {
 		return
@@ -83,8 +83,9 @@ func (m *Monitor) collectCapacity(out chan<- prometheus.Metric) {
 	}
 }
 
-// publicLabels returns the top-level znode above the largest subtree, and "hidden" if a client stands out. Metrics have no access
-// control, so they name no deeper path and no client.
+// publicLabels returns the label values for the largest users of memory: the top-level znode above the largest subtree,
+// and the word "hidden" if one client stands out. Metrics have no access control, so they name no deeper path and no
+// client.
 func publicLabels(h clients.Holders) (subtree, client string) {
 	if h.Subtree != "" {
 		name, _, _ := strings.Cut(strings.TrimPrefix(h.Subtree, "/"), "/")
@@ -96,7 +97,7 @@ func publicLabels(h clients.Holders) (subtree, client string) {
 	return subtree, client
 }
 
-// collectProblems adds the codes of the server's observations.
+// collectProblems adds a metric for each kind of problem that the server currently observes.
 func (m *Monitor) collectProblems(out chan<- prometheus.Metric) {
 	if m.standIn != nil {
 		return
@@ -110,7 +111,8 @@ func (m *Monitor) collectProblems(out chan<- prometheus.Metric) {
 	}
 }
 
-// spaceGauge measures free disk space. A disk that hangs must not stop the other metrics, which report just that.
+// spaceGauge measures free disk space. A disk that hangs must not block the other metrics, because they are the ones
+// that report the hang.
 type spaceGauge struct{ busy sync.Mutex }
 
 // diskSpace is the free and total bytes of the file system that holds the snapshots or the log.
@@ -121,7 +123,8 @@ type diskSpace struct {
 
 const diskSpaceTimeout = 200 * time.Millisecond
 
-// measure returns nothing if the disk is slow to answer, or has not answered an earlier call.
+// measure returns the space on the file systems of the two directories. It returns nil if the disk takes longer than
+// diskSpaceTimeout, or if an earlier call is still blocked.
 func (g *spaceGauge) measure(snapshots, log string) []diskSpace {
 	if !g.busy.TryLock() {
 		return nil

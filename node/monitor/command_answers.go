@@ -20,7 +20,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// confNames maps the lines of the word conf to the fields of the command configuration.
+// confNames maps the keys in the output of the four-letter word "conf" to the fields of the admin command
+// "configuration".
 var confNames = map[string]string{"clientPort": "client_port", "dataDir": "data_dir", "dataLogDir": "data_log_dir",
 	"tickTime": "tick_time", "maxClientCnxns": "max_client_cnxns", "minSessionTimeout": "min_session_timeout",
 	"maxSessionTimeout": "max_session_timeout", "serverId": "server_id",
@@ -203,7 +204,7 @@ func committedMembers(r *replica.Replica) (all []wire.EnsembleServer) {
 // Members returns the members in the format of a dynamic configuration file.
 func (m *Monitor) Members() string { return serverLines(m.members()) }
 
-// MembersForTable is Members, but returns "" while they must not be written over this server's node table.
+// MembersForTable is like Members, but returns "" unless the members should replace this server's node table.
 func (m *Monitor) MembersForTable() (text string) {
 	m.runInLoop(func(r *replica.Replica) {
 		if m.engine.MembersSupersedeTable() {

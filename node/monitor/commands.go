@@ -94,8 +94,8 @@ var commands = []command{
 	{"zabstate", "", true, (*Monitor).commandZabState},
 }
 
-// ListingZnodes are the names of the commands whose answers contain paths of znodes. The caller must check that the client
-// may use the tree.
+// ListingZnodes are the names of the commands whose responses contain paths of znodes. The caller must check that the
+// client may use the tree.
 var ListingZnodes = []string{"dump", "watches", "wchc", "watches_by_path", "wchp"}
 
 func emptyAnswer(*Monitor, *http.Request) (object, error) { return nil, nil }
@@ -105,8 +105,8 @@ func (m *Monitor) Commands(path string, trees Trees) http.Handler {
 	return m.CommandsFrom(path, trees, func(*http.Request) auth.Connection { return auth.Connection{} })
 }
 
-// CommandsFrom returns a handler for ZooKeeper's admin commands below a path such as /commands. Call it only
-// once. sender describes the client behind a request.
+// CommandsFrom returns a handler for ZooKeeper's admin commands below a path such as /commands. Call it only once.
+// sender returns what is known about the connection on which a request has arrived.
 func (m *Monitor) CommandsFrom(path string, trees Trees, sender func(*http.Request) auth.Connection) http.Handler {
 	m.trees = trees
 	path = strings.TrimRight(path, "/")
@@ -136,7 +136,8 @@ func (m *Monitor) CommandsFrom(path string, trees Trees, sender func(*http.Reque
 	return mux
 }
 
-// commandError sets the HTTP status of the answer. Other errors are sent with status 200, as ZooKeeper does.
+// commandError is an error that sets the HTTP status of the response. Other errors are sent with status 200, as
+// ZooKeeper does.
 type commandError struct {
 	status int
 	text   string
@@ -180,8 +181,8 @@ func finish(w http.ResponseWriter, name string, o object, err error) {
 	answerJSON(w, status, append(o, field{"command", name}, field{"error", text}))
 }
 
-// keyColon finds the places where ZooKeeper writes a space that Go does not. Some health checks look for
-// "error" : null.
+// keyColon matches a JSON key and its colon. ZooKeeper writes a space before the colon and Go does not, and some health
+// checks search for the exact text "error" : null.
 var keyColon = regexp.MustCompile(`(?m)^( *"(?:[^"\\]|\\.)*"): `)
 
 func answerJSON(w http.ResponseWriter, status int, o object) {

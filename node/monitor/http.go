@@ -31,7 +31,8 @@ func (m *Monitor) Handler() http.Handler {
 	return mux
 }
 
-// health makes both checks. With ?verbose it lists their results in the format of Kubernetes.
+// health serves /healthz, which combines the checks of /livez and /readyz. With ?verbose it lists their results in the
+// format of Kubernetes.
 func (m *Monitor) health(w http.ResponseWriter, r *http.Request) {
 	loop, serving := m.Alive(), m.ready()
 	if !r.URL.Query().Has("verbose") {
@@ -55,7 +56,8 @@ func (m *Monitor) health(w http.ResponseWriter, r *http.Request) {
 	_, _ = fmt.Fprintf(w, "role: %s\nlast zxid: %s\nhealthz check %s\n", m.Role(), m.status().Applied, passed)
 }
 
-// writeTableWaits adds to an answer what an edited node table waits for. The server is healthy all the same.
+// writeTableWaits adds a line to a response if an edited node table has not taken effect yet, which says what it is
+// waiting for. The server still counts as healthy.
 func (m *Monitor) writeTableWaits(w http.ResponseWriter) {
 	if why := m.status().Waiting; why != "" {
 		_, _ = fmt.Fprintf(w, "waiting: %s\n", why)

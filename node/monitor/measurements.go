@@ -20,7 +20,7 @@ import (
 // measurement is a measured value with ZooKeeper's name for it.
 type measurement struct {
 	name  string
-	key   string // what the value belongs to, if there are several
+	key   string // the label, such as a namespace, if the metric has several values
 	value any    // text, a number or a summary
 	kind  kind
 }
@@ -75,7 +75,7 @@ func inMs(h latency.Histogram) summary {
 	ms := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 	s := summary{h.Count, ms(h.Total), h.Mean(), h.Min.Milliseconds(), h.Max.Milliseconds(), map[float64]float64{}, nil}
 	for _, fraction := range [...]float64{0.5, 0.9, 0.99} {
-		s.quantiles[fraction] = math.NaN() // as ZooKeeper before the first value
+		s.quantiles[fraction] = math.NaN() // as ZooKeeper reports before the first value
 		if h.Count > 0 {
 			s.quantiles[fraction] = ms(h.Quantile(fraction))
 		}
@@ -90,7 +90,7 @@ func ofNumbers(n latency.NumberSum) summary {
 	return summary{uint64(n.Count), float64(n.Total), n.Mean(), int64(n.Least), int64(n.Most), nil, nil}
 }
 
-// eachPart calls put for each line that ZooKeeper makes of a measurement; a summary has at least five.
+// eachPart calls put for each line that ZooKeeper prints for a measurement. A summary has at least five lines.
 func (f *measurement) eachPart(put func(name, value string)) {
 	name := f.name
 	if f.key != "" {
@@ -121,7 +121,8 @@ func (m *Monitor) wordMonitor() string {
 	return b.String()
 }
 
-// measurements returns all measured values. ZooKeeper's internal queues and caches do not exist here.
+// measurements returns all measured values. It omits the metrics of ZooKeeper's internal queues and caches, which do
+// not exist here.
 func (m *Monitor) measurements() (list measurements) {
 	status := m.status()
 	requests := m.requests()
@@ -187,7 +188,7 @@ func countTraffic(list *measurements, requests *requestStatistics) {
 	list.gauge("max_client_response_size", longest)
 }
 
-// answerSizes returns -1 before the first reply, as ZooKeeper does.
+// replySizes returns the sizes of replies to clients, or -1 before the first reply, as ZooKeeper does.
 func answerSizes(t *clients.Traffic) (last, shortest, longest int) {
 	if t.LongestAnswer == 0 {
 		return -1, -1, -1
@@ -265,7 +266,7 @@ func (m *Monitor) countWork(list *measurements) {
 	list.counter("stale_sessions_expired", counters.Expired.Load())
 	list.counter("fsync_threshold_exceed_count", counters.SlowSyncs.Load())
 	list.counter("digest_mismatches_count", m.digestMismatches())
-	list.counter("unrecoverable_error_count", 0) // the server ends instead
+	list.counter("unrecoverable_error_count", 0) // the server exits on such an error
 	list.addDurations("fsynctime", counters.Sync.Get())
 	list.numbers("sync_processor_batch_size", counters.Batches.Get())
 	list.addDurations("snapshottime", counters.Snapshot.Get())
@@ -275,7 +276,7 @@ func (m *Monitor) countWork(list *measurements) {
 	list.addDurations("hold_time", counters.Holds.Get())
 	list.counter("resent_writes", counters.Resent.Load())
 	list.addDurations("jvm_pause_time_ms", counters.Pauses.Get())
-	list.addDurations("pause_time_ms", counters.Pauses.Get()) // its name in an earlier version
+	list.addDurations("pause_time_ms", counters.Pauses.Get()) // the name of the same metric in an earlier version
 	start := &m.opt.Recovery
 	var recovery latency.Histogram
 	recovery.Add(start.Took)
@@ -306,9 +307,9 @@ func (m *Monitor) countQuorum(list *measurements) {
 	})
 }
 
-// countFollowers adds a leader's measurements. Learners include servers that follow without being members.
-// zk_followers counts only servers that call themselves follower or observer, because Solr's admin page
-// compares the two.
+// countFollowers adds a leader's measurements. Learners include servers that follow without being members. zk_followers
+// counts only the servers that report their mode as follower or observer, because Solr's admin page compares it with
+// the number of such servers.
 func (m *Monitor) countFollowers(list *measurements, r *replica.Replica) {
 	var voters, observers, nonMembers, members int
 	followers := r.Core().Followers()

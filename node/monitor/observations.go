@@ -13,7 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/state"
 )
 
-// The limits here and in recent.go are also those of packaging/monitoring/alerts.yaml.
+// The thresholds here and in recent.go must match those in packaging/monitoring/alerts.yaml.
 const (
 	// filesLowPercent is the percentage of file descriptors in use above which a server reports that it is running out of
 	// them.
@@ -69,7 +69,7 @@ func (m *Monitor) observeLongMessages(found *observations, asker *clients.Conn) 
 		if asker != nil {
 			path = asker.PathOf(&long)
 		}
-		if long.Bytes == 0 { // the server has stopped counting
+		if long.Bytes == 0 { // the server stopped counting at the limit, so the size is unknown
 			found.add(diagnosis.LargeZnode, "a %s for %s was refused, and the limit is %d bytes", long.Kind, path, long.Limit)
 		} else {
 			found.add(diagnosis.LargeZnode, "a %s for %s had %d bytes, and the limit is %d", long.Kind, path, long.Bytes, long.Limit)
@@ -99,7 +99,8 @@ func (m *Monitor) observeService(found *observations) {
 	}
 }
 
-// treeIsIncomplete reports whether a command has replaced only a part of the tree so far.
+// treeIsIncomplete reports whether a command that replaces the whole tree, such as a restore, has done only a part of
+// its work.
 func (m *Monitor) treeIsIncomplete() bool {
 	m.state.RLock()
 	defer m.state.RUnlock()
@@ -134,7 +135,7 @@ func requestsWere(n uint64) string {
 
 func (m *Monitor) observeSpace(found *observations) {
 	if m.engine.DiskFull() {
-		return // the engine has said so
+		return // the engine already reports a full disk
 	}
 	m.state.RLock()
 	needed := 2*m.state.Current().Tree.Bytes() + diskLogBytes
@@ -142,12 +143,13 @@ func (m *Monitor) observeSpace(found *observations) {
 	for _, d := range m.recent.lastSpace() {
 		if d.size > 0 && d.free < max(needed, min(d.size/10, diskEnoughBytes)) {
 			found.add(diagnosis.DiskLow, "the disk for the %s has %d of %d MiB left", d.usedFor, d.free>>20, d.size>>20)
-			return // it is usually the same disk
+			return // both directories are usually on the same disk
 		}
 	}
 }
 
-// observeFiles counts connections instead of open files, because listing those for every status request would take too long.
+// observeFiles reports when file descriptors run low. It counts connections instead of open files, because listing the
+// open files for every status request would take too long.
 func (m *Monitor) observeFiles(found *observations) {
 	limit := resources.FitClients(0, 1)
 	if open := m.clients.Count(); limit > 0 && open*100 > limit*filesLowPercent {

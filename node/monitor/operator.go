@@ -39,14 +39,14 @@ func (m *Monitor) runOperatorCommand(c *clients.Conn, line string) string {
 			return wording.Refused + fmt.Sprintf("%.20q is not the number of a server\n", argument)
 		}
 		m.runInLoop(func(r *replica.Replica) { answer = m.handOver(r, zxid.ServerID(to)) })
-	case "conf": // also if the word conf is disabled
+	case "conf": // even if the four-letter word "conf" is disabled
 		return m.wordConf()
 	case "fault":
 		return m.operateFaults(argument)
 	default:
 		if len(command) == 4 {
-			if _, known := wire.FourLetterWord([4]byte([]byte(command))); known { // also if the settings do not enable it
-				return cmp.Or(m.word(command, c), "\n") // no answer at all means that a server does not know oper
+			if _, known := wire.FourLetterWord([4]byte([]byte(command))); known { // even if the settings do not enable it
+				return cmp.Or(m.word(command, c), "\n") // an empty reply would mean that the server does not know "oper"
 			}
 		}
 		answer = wording.Refused + fmt.Sprintf("unknown command: %.100q %.100q\n", command, argument)

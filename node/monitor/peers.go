@@ -14,19 +14,19 @@ import (
 )
 
 const (
-	// peersEvery is how often the monitor looks for due trials and failed dials.
+	// peersEvery is how often the monitor looks for link probes that are due, and for failed dials.
 	peersEvery = 5 * time.Second
-	// outageLogEvery is how often it logs failed dials while their number stays the same.
+	// outageLogEvery is how often the monitor logs failed dials again, unless their number has grown.
 	outageLogEvery = time.Minute
 )
 
-// peerWatch is what WatchPeers shares with the answers.
+// peerWatch is the state that WatchPeers shares with the code that answers operators.
 type peerWatch struct {
 	transport atomic.Pointer[peer.Transport]
 	woken     chan struct{}
 }
 
-// wake makes WatchPeers begin the trials that are due.
+// wake makes WatchPeers start the link probes that are due.
 func (w *peerWatch) wake() {
 	select {
 	case w.woken <- struct{}{}:
@@ -34,8 +34,9 @@ func (w *peerWatch) wake() {
 	}
 }
 
-// WatchPeers has a leader's voters try the links of the next election, and logs the failed dials of
-// a server without a leader. It returns when the server has ended, and t is closed.
+// WatchPeers does two jobs. While this server leads, it makes the other voters probe the links to each other, which
+// they would need after the next election. While this server has no leader, it logs the failed dials. It returns when
+// the server has ended and t is closed.
 func (m *Monitor) WatchPeers(t *peer.Transport) {
 	m.peers.transport.Store(t)
 	var trials sync.WaitGroup
@@ -60,14 +61,15 @@ func (m *Monitor) WatchPeers(t *peer.Transport) {
 			trials.Go(func() {
 				obstacle := t.TryLink(l.Follower, l.Candidate)
 				m.runInLoop(func(*replica.Replica) { l.Finish(obstacle) })
-				m.peers.wake() // a roll call may have demanded a newer trial
+				m.peers.wake() // the word "roll" may have asked for a newer probe
 			})
 		}
 	}
 }
 
-// failedDials returns what may explain why this server lacks a leader. While it serves, a failed
-// dial only means that another server is down, which status reports anyway.
+// failedDials describes the failed connection attempts that may explain why this server has no leader. It returns nil
+// while the server serves clients: a failed dial then only means that another server is down, which 'zabkeeper status'
+// reports anyway.
 func (m *Monitor) failedDials() []string {
 	t, mode := m.peers.transport.Load(), m.state.Mode()
 	if t == nil || m.engine.Stopping() || mode != state.Closed && mode != state.ReadOnly {
@@ -83,7 +85,8 @@ type outageLog struct {
 	loggedAt time.Time
 }
 
-// due returns nothing at the first check, because dials also fail during a normal election or start.
+// due returns the failures that should be logged now. It returns nothing the first time that it sees failures, because
+// dials also fail during a normal election or start.
 func (o *outageLog) due(failed []string, now time.Time) []string {
 	if len(failed) == 0 || !o.lasts {
 		*o = outageLog{lasts: len(failed) > 0}

@@ -36,7 +36,7 @@ func (c metrics) Collect(out chan<- prometheus.Metric) {
 			continue
 		}
 		value, err := strconv.ParseFloat(fmt.Sprint(f.value), 64)
-		if err != nil { // text
+		if err != nil { // the value is text, which Prometheus cannot show
 			continue
 		}
 		valueType := prometheus.GaugeValue
@@ -56,7 +56,7 @@ func (c metrics) Collect(out chan<- prometheus.Metric) {
 	c.collectOwn(out)
 }
 
-// collectMemory adds the names that dashboards for ZooKeeper use for its memory.
+// collectMemory reports this process's memory under the JVM metric names that dashboards for ZooKeeper use.
 func collectMemory(out chan<- prometheus.Metric) {
 	used := []measured.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	measured.Read(used)

@@ -24,14 +24,14 @@ const (
 	slowWrite      = time.Second
 )
 
-// counts are the counters from which observations are made.
+// counts is a sample of the counters from which the monitor detects recent problems.
 type counts struct {
 	elections, pauses, expired uint64
 	syncs, writes              durations
 	refused                    map[clients.Part]uint64
 }
 
-// durations counts measurements, and those of them that were too long.
+// durations counts all measured durations, and the slow ones among them.
 type durations struct{ all, slow uint64 }
 
 func countSlow(h latency.Histogram, limit time.Duration) (d durations) {
@@ -46,13 +46,13 @@ func countSlow(h latency.Histogram, limit time.Duration) (d durations) {
 
 // since returns the measurements after an earlier count.
 func (d durations) since(before durations) durations {
-	if d.all < before.all || d.slow < before.slow { // srst has reset them
+	if d.all < before.all || d.slow < before.slow { // the four-letter word "srst" has reset the counters
 		return d
 	}
 	return durations{d.all - before.all, d.slow - before.slow}
 }
 
-// tooSlow reports whether more than one in a hundred were slow, and not just a few.
+// tooSlow reports whether more than 1 % of the durations were slow, and more than toleratedCount of them.
 func (d durations) tooSlow() bool { return d.slow > toleratedCount && d.slow*100 > d.all }
 
 func (m *Monitor) counts() counts {
@@ -107,7 +107,7 @@ func (r *history) lastSpace() []diskSpace {
 	return r.space
 }
 
-// sample runs until the server ends.
+// sample records the counters and the free disk space periodically, until the server ends.
 func (m *Monitor) sample() {
 	for wait.For(sampleEvery, m.ended) {
 		m.recent.add(m.counts(), m.space.measure(m.disk.Dirs()))

@@ -14,7 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Status is what a server knows about itself in both of its phases: as a stand-in for a ZooKeeper, and as a node.
+// Status is what a server knows about itself. A server can have two phases: during a migration it first stands in for a
+// ZooKeeper (a stand-in), and afterwards it runs as a normal server (a node).
 type Status struct {
 	Role    engine.Role
 	Mode    state.Mode
@@ -22,7 +23,8 @@ type Status struct {
 	Clients int
 	Waiting string // what the server waits for, although it may serve clients
 
-	// Only a stand-in sets these. A node's parts are asked when an answer needs them.
+	// Only a stand-in sets these fields. On a node, the monitor reads the values from the server's components when it
+	// needs them.
 	Self     wire.ServerStatus
 	Znodes   int
 	Rejected uint64 // the number of client connections that were rejected
@@ -37,25 +39,27 @@ type Status struct {
 func (s Status) role() role.Role { return role.Role(s.Role.Mode) }
 
 // ForStandIn returns the monitor of a server that stands in for a ZooKeeper. Such a monitor has no engine, clients,
-// state or disk. Answers get what they need from the functions in this file, which work in both phases. An answer that
-// uses a part directly must check standIn, or be listed in unavailableOnStandIn.
+// state or disk. Commands get what they need from the functions in this file, which work in both phases. A command that
+// uses one of these components directly must check standIn, or be listed in unavailableOnStandIn.
 func ForStandIn(o Options, status func() Status) *Monitor {
 	m := New(o, Server{})
 	m.standIn = status
 	return m
 }
 
-// unavailableOnStandIn are the words and commands that a stand-in refuses, because their answers would be wrong.
+// unavailableOnStandIn are the words and commands that a stand-in refuses, because their replies would be wrong.
 var unavailableOnStandIn = []string{"dump", "hash", "last_snapshot", "oper", "restore", "shed_connections", "snapshot"}
 
-// ErrStandIn is a stand-in's answer to them.
+// ErrStandIn is the error for a four-letter word or an admin command that is unavailable while the server stands in for
+// a ZooKeeper.
 var ErrStandIn = errors.New("this is not available while the server stands in for a ZooKeeper; ask the ZooKeeper that leads")
 
 func (m *Monitor) isUnavailable(name string) bool {
 	return m.standIn != nil && slices.Contains(unavailableOnStandIn, name)
 }
 
-// status takes no lock that the event loop holds for long, so probes get an answer even while the loop is stuck.
+// status returns the server's Status. It takes no lock that the event loop holds for long, so health probes get a
+// response even while the loop is stuck.
 func (m *Monitor) status() Status {
 	if m.standIn != nil {
 		return m.standIn()
@@ -87,14 +91,15 @@ type requestStatistics struct {
 	deficit     clients.TokenDeficit
 }
 
-// requests visits every connection, so an answer should call it only once.
+// requests returns the statistics of all clients' requests. It visits every connection, so a command should call it
+// only once.
 func (m *Monitor) requests() requestStatistics {
 	if m.standIn != nil {
 		return requestStatistics{}
 	}
 	s := requestStatistics{deficit: m.clients.TokenDeficit()}
 	s.traffic, s.outstanding = m.clients.Traffic()
-	s.latency = m.clients.Counters.Reads.Get().Sum // Traffic has updated the counters, and Latency would do so again
+	s.latency = m.clients.Counters.Reads.Get().Sum // not Latency, which would update the counters again after Traffic
 	s.latency.Merge(m.clients.Counters.Writes.Get().Sum)
 	return s
 }
@@ -143,7 +148,7 @@ func (m *Monitor) resetStats() {
 	if m.standIn != nil {
 		return
 	}
-	m.clients.UpdateCounters() // or earlier reads would be counted later
+	m.clients.UpdateCounters() // otherwise earlier reads would be counted after the reset
 	m.clients.Counters.Reads.Reset()
 	m.clients.Counters.Writes.Reset()
 	m.clients.ResetTraffic()

@@ -36,7 +36,7 @@ func (m *Monitor) beginTreeTransfer(w http.ResponseWriter, enabled bool, setting
 		return nil, &commandError{http.StatusTooManyRequests, "another snapshot or restore is in progress"}
 	}
 	end, c := time.Now().Add(treeTransferTimeout), http.NewResponseController(w)
-	_, _ = c.SetReadDeadline(end), c.SetWriteDeadline(end) // the usual limits are for short answers
+	_, _ = c.SetReadDeadline(end), c.SetWriteDeadline(end) // the usual deadlines are for short responses
 	return m.treeBusy.Unlock, nil
 }
 

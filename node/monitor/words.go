@@ -115,13 +115,13 @@ func (m *Monitor) wordConf() string {
 		return settings
 	case m.opt.MemberList.ZooKeeper == nil:
 		return settings + "membership: \n" + m.memberList() + "\n"
-	case m.status().Mode == state.ReadOnly: // as ZooKeeper, which also does not end the last line
+	case m.status().Mode == state.ReadOnly: // ZooKeeper omits the members here; it also ends their list without a newline
 		return settings
 	}
 	return settings + "membership: \n" + m.memberList()
 }
 
-// inEffect corrects a line of the settings that the cluster's configuration overrules.
+// inEffect corrects the line peerType of the settings if the cluster's configuration gives this server another role.
 func (m *Monitor) inEffect(line string) string {
 	if !strings.HasPrefix(line, "peerType=") {
 		return line
@@ -149,7 +149,7 @@ func (m *Monitor) memberList() string {
 	})
 	text := strings.Join(lines, "\n")
 	if m.opt.MemberList.ZooKeeper == nil {
-		return text // no client connects to the addresses in these answers
+		return text // no client connects to the addresses in these replies
 	}
 	return m.opt.MemberList.Show(text, memberlist.Client{})
 }
@@ -204,7 +204,7 @@ func decimal(v float64) string {
 	return s
 }
 
-// Environment returns the answer to the word envi.
+// Environment returns the reply to the four-letter word "envi".
 func Environment(version string) string {
 	host, _ := os.Hostname()
 	var b strings.Builder
@@ -265,8 +265,8 @@ func dumpList(b *strings.Builder, kind string, sessions []tree.Session) {
 	}
 }
 
-// dumpSets lists sessions in the format of the server that expires them. ZooKeeper has one set for each expiry time; here
-// there is one for each timeout.
+// dumpSets lists sessions in the format that ZooKeeper uses on the server that expires sessions. ZooKeeper has one set
+// for each expiry time; here there is one for each timeout.
 func dumpSets(b *strings.Builder, sessions []tree.Session) {
 	sets := map[int32][]uint64{}
 	for _, s := range sessions {
@@ -331,7 +331,8 @@ func bySession(a, b dataWatch) int {
 	return cmp.Or(cmp.Compare(a.session, b.session), strings.Compare(a.path, b.path))
 }
 
-// wordWatches lists watches. A client can watch a path that no znode could have, such as one with line ends or escape sequences.
+// wordWatches lists watches. It escapes the paths, because a client can watch a path that no znode could have, such as
+// one with newlines or terminal escape sequences.
 func (m *Monitor) wordWatches(word string) string {
 	if word == "wchs" {
 		conns, paths, total := m.watchCounts()

@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/record"
 )
 
-// backlog holds the committed records that wait to be applied, in order. The broadcast keeps it from growing without a bound.
+// backlog holds the committed records that wait to be applied, in order. The replica reports its size to zab.Core,
+// whose flow control bounds it.
 type backlog struct {
 	records []record.Record
 	bytes   int // their encoded size

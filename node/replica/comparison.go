@@ -11,33 +11,34 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file lets servers compare their trees (design note "Servers compare their trees"). The
-// leader asks for the digest after the last record of its log. No follower has applied a later one,
-// because those follow the question on the same link. So servers need not remember past digests.
+// This file lets servers compare their trees (design note "Servers compare their trees"). The leader asks each follower
+// for the digest of its tree as of the last record in the leader's log. No follower can have applied a later record
+// yet, because later records follow the request on the same link. So servers need not remember past digests.
 
 // In these messages, Seq is the record after which the trees are compared. Releases before 0.8.0 ignore them.
 const (
 	digestRequest  zab.Kind = leaderport.DigestRequest
-	digestReport   zab.Kind = leaderport.DigestReport   // the answer, with the digest as u64
+	digestReport   zab.Kind = leaderport.DigestReport   // the reply, with the digest as u64
 	digestMismatch zab.Kind = leaderport.DigestMismatch // the result, only if the digests differ
 )
 
 const (
-	// compareEvery is the time between two rounds, and so the time that followers have for their answers.
+	// compareEvery is the time between two rounds, and so the time that followers have to reply.
 	compareEvery clock.Millis = 5000
 	// firstComparisonAfter gives the followers of a new leader time to catch up.
 	firstComparisonAfter clock.Millis = 1000
-	// mismatchLasts is how long a mismatch is reported unless another round finds it again. That bridges a change of leader.
+	// mismatchLasts is how long a mismatch is reported unless another round finds it again. It is long enough for the
+	// report to survive a change of leader.
 	mismatchLasts = 3 * compareEvery
 )
 
-// comparison is a server's part in the comparisons under one leader.
+// comparison is the state of this server's tree comparisons. It is reset when the leader changes.
 type comparison struct {
 	wanted zxid.Zxid // the record after which this server must report its digest; 0 for none
 
-	// Only a leader has these.
-	round     *digests.Round // nil unless it waits for answers
-	nextRound clock.Millis   // 0 until it serves
+	// Only a leader uses the following fields.
+	round     *digests.Round // nil unless the leader is waiting for replies
+	nextRound clock.Millis   // when the next round begins; 0 until the leader serves
 }
 
 // foundMismatch is the last mismatch that a server has learned of.
@@ -46,8 +47,8 @@ type foundMismatch struct {
 	until  clock.Millis
 }
 
-// Mismatch returns how the servers' trees differ, or nil if no recent comparison has found a difference. Each comparison that finds
-// one has a new pointer.
+// Mismatch returns how the servers' trees differ, or nil if no recent comparison has found a difference. Each
+// comparison that finds a difference yields a new pointer, so the caller can tell a new result from a known one.
 func (r *Replica) Mismatch() *digests.Mismatch {
 	if r.now >= r.mismatch.until {
 		return nil
@@ -70,7 +71,8 @@ func (r *Replica) compareIfDue() {
 	}
 }
 
-// withPingAfter returns a time after this delay at which an idle leader is awake anyway.
+// withPingAfter returns the time that is delay from now, counted from the start of the current ping interval. An idle
+// leader wakes up for its pings anyway, so a comparison causes no extra wake-up.
 func (r *Replica) withPingAfter(delay clock.Millis) clock.Millis {
 	return r.now - r.now%r.opt.Zab.Timing.Ping + delay
 }
@@ -92,7 +94,7 @@ func (r *Replica) beginComparison() {
 	r.wantDigestAfter(at)
 }
 
-// wantDigestAfter has this server report its digest as soon as it has applied a record.
+// wantDigestAfter makes this server report its digest as soon as it has applied the record z.
 func (r *Replica) wantDigestAfter(z zxid.Zxid) {
 	r.comparison.wanted = z
 	if r.state.Zxid == z {
@@ -121,7 +123,7 @@ func (r *Replica) addDigest(server zxid.ServerID, at zxid.Zxid, digest uint64) {
 	}
 }
 
-// endComparison tells the servers that have answered if their digests differ.
+// endComparison ends the current round. If the digests differ, it sends the result to all servers that have replied.
 func (r *Replica) endComparison() {
 	round := r.comparison.round
 	if round == nil {

@@ -11,7 +11,7 @@ import (
 
 // Servers no longer use the names in this file. They stay for programs that were written for earlier releases.
 
-// Expired is Expiries with only the sessions.
+// Expired is like Expiries, but returns only the session ids.
 //
 // Deprecated: Servers no longer use it.
 func (r *Replica) Expired() (sessions []uint64) {
@@ -49,7 +49,7 @@ func (g *Greeter) roster() *roster.Roster {
 	return g.cached
 }
 
-// Know stores the committed configuration, nil for none, and those in force.
+// Know stores the committed configuration (nil for none) and the configurations that are in force.
 func (g *Greeter) Know(committed *zab.Configuration, inForce []*zab.Configuration) {
 	g.roster().Configure(committed, inForce, func(zxid.ServerID) bool { return false })
 }
@@ -83,7 +83,8 @@ func (g *Greeter) RefusedAsCopy(cluster [16]byte, refusal error) bool {
 	return g.roster().RefusedAsCopy(cluster, refusal)
 }
 
-// Witness notes what a server has reported as durable. inc is zero for the data directory that was accepted last.
+// Witness records how far a server has reported its data to be durable. If inc is zero, the report is for the data
+// directory that was last accepted for that server.
 func (g *Greeter) Witness(id zxid.ServerID, inc zab.Incarnation, progress zxid.Zxid) {
 	g.roster().NoteDurable(id, inc, progress)
 }
@@ -131,17 +132,17 @@ type Introduction struct {
 	Server      zxid.ServerID
 	Incarnation zab.Incarnation
 	Run         uint64    // see RunNumber
-	Progress    zxid.Zxid // when this run began; 0 from earlier versions
+	Progress    zxid.Zxid // how far its data had got when its process started; 0 from earlier versions
 	Cluster     [16]byte
 	TableHash   uint64
 	TableText   string
 	Row         string          // its line in /zookeeper/config
 	Dialled     bool            // this server made the connection
-	Address     string          // that this server dialled, if that was a server_port
+	Address     string          // the address that this server dialled, if that was a server_port
 	Follows     bool            // the other server wants a copy of the data
 	Proof       []byte          // the signature made with its token
 	Standing    Standing        // the result of checking Proof
-	Present     zab.Incarnation // of the server with the same number that is already connected
+	Present     zab.Incarnation // the incarnation of an already connected server with the same number
 }
 
 func (in *Introduction) hello() *roster.Hello {
@@ -214,12 +215,13 @@ type (
 // Deprecated: Servers no longer use it.
 func RunNumber(boot, random uint64) uint64 { return roster.RunNumber(boot, random) }
 
-// Progress returns how far a data directory has got; never 0.
+// Progress combines a data directory's promised epoch and last record into one value that says how far its data has
+// got. The result is never 0.
 //
 // Deprecated: Servers no longer use it.
 func Progress(accepted zxid.Epoch, last zxid.Zxid) zxid.Zxid { return roster.Progress(accepted, last) }
 
-// Reported returns the progress of its sender that a message proves; 0 for none.
+// Reported returns the Progress that the sender of m must have reached to send it; 0 if m proves none.
 //
 // Deprecated: Servers no longer use it.
 func Reported(m *zab.Message) zxid.Zxid { return roster.Reported(m) }

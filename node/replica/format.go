@@ -9,9 +9,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file turns data format 3 on (design note "Only an operator turns a new format on"). Earlier
-// releases stop at its first record, so the leader's check protects the cluster's availability, and
-// not its data.
+// This file turns data format 3 on (design note "Only an operator turns a new format on"). The leader first checks that
+// every server can read that format. The check protects only the cluster's availability. The data is safe without it,
+// because an earlier release stops at the first record of format 3.
 
 func asksForFormat(reconfig *tree.Transaction) bool {
 	var req wire.ReconfigRequest
@@ -20,8 +20,8 @@ func asksForFormat(reconfig *tree.Transaction) bool {
 	return string(req.Joining) == formats.SwitchRequest && len(req.Leaving)+len(req.NewMembers) == 0
 }
 
-// switchFormat returns what to propose in the place of a reconfig that asks for the format. It does not look for the session,
-// which a follower may have applied before this leader.
+// switchFormat returns the transaction to propose in place of a reconfig that asks for format 3. It does not check that
+// the client's session exists, because a follower may have applied the session's creation before this leader has.
 func (r *Replica) switchFormat(txn *tree.Transaction) []byte {
 	if txn.Settings&tree.SettingOperator == 0 {
 		return refuseReconfig(txn, wire.ErrNoAuth)
@@ -35,13 +35,13 @@ func (r *Replica) switchFormat(txn *tree.Transaction) []byte {
 	return tree.AppendTransaction(nil, txn)
 }
 
-// FormatObstacles names the servers that keep this leader from turning format 3 on. Only a connected server counts as able to read
-// it, because any other may return with an earlier program.
+// FormatObstacles names the servers that keep this leader from turning format 3 on. Only a connected server counts as
+// able to read it, because a disconnected server may come back running an earlier release.
 func (r *Replica) FormatObstacles() (obstacles []string) {
 	if r.state.Tree.Format3() {
 		return nil
 	}
-	if r.diskFull { // the switch must be written down before any further record, so this leader would stop serving
+	if r.diskFull { // this leader must store the switch before any further record, so it would stop serving
 		obstacles = append(obstacles, formats.FullDisk(uint32(r.opt.Zab.Self)))
 	}
 	connected := map[zxid.ServerID]bool{r.opt.Zab.Self: true}
@@ -63,8 +63,9 @@ func (r *Replica) FormatObstacles() (obstacles []string) {
 	return obstacles
 }
 
-// mayServe implements zab.Options.MayServe. Releases before 0.8.0 skip a record of a later format until their log writer reaches it,
-// and their clients and backups must not see that tree.
+// mayServe implements zab.Options.MayServe: once format 3 is on, a follower may serve only if it can read that format.
+// Releases before 0.8.0 skip a record of a later format until their log writer reaches it. Their tree is wrong in the
+// meantime, so their clients and backups must not see it.
 func (r *Replica) mayServe(format uint8) bool {
 	return format >= formats.Newest || !r.state.Tree.Format3()
 }

@@ -24,13 +24,13 @@ func (r *Replica) ElectionMessage(m *election.Message) {
 	r.maybeHandOverByPriority(m)
 }
 
-// followsLostLeader reports whether a heartbeat shows that this server waits for a leader that is gone. After giving that
-// leader up, it may have followed it again, on the advice of a server that had not noticed the loss yet. It would then wait
-// for a second timeout while the others serve.
+// followsLostLeader reports whether a heartbeat shows that this server is waiting for a leader that has failed. That
+// happens if this server gave the leader up, and then followed it again on the advice of a server that had not noticed
+// the failure yet. Without this check, this server would wait for a second timeout while the others already serve.
 func (r *Replica) followsLostLeader(m *election.Message) bool {
 	leader, epoch := r.core.Leader()
 	if r.core.Role() != zab.Following || epoch != 0 {
-		return false // it does not wait for an offer of an epoch
+		return false // this server is not waiting for a leader to offer an epoch
 	}
 	if m.From == leader || m.Role != election.Leading || !m.Established {
 		return false // the sender is not another working leader

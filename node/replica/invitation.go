@@ -34,8 +34,8 @@ func (t Token) key() ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(seed[:])
 }
 
-// Invitation returns the path of the node that makes the token valid: a TTL node for a server that stays, and an
-// ephemeral one for a server that may follow only as long as the session of the program that invited it lasts.
+// Invitation returns the path of the znode that makes the token valid. For a server that joins permanently, that znode
+// has a TTL. For a temporary follower it is ephemeral, so the permission ends with the session of the inviting program.
 func (t Token) Invitation() string {
 	return roster.InvitationPath(t.key().Public().(ed25519.PublicKey))
 }
@@ -46,10 +46,12 @@ func (t Token) Proof(inc zab.Incarnation) []byte {
 	return append([]byte(key.Public().(ed25519.PublicKey)), ed25519.Sign(key, inc[:])...)
 }
 
-// guestMissedScansMax is how many scans in a row may miss a guest before it loses its permission. A machine has time to restart.
+// guestMissedScansMax is the number of consecutive reaper scans during which a guest (a server that follows without
+// being a member) may be absent before it loses its permission. That gives its machine time to restart.
 const guestMissedScansMax = 5
 
-// departedGuests returns the znodes of guests that have left for good.
+// departedGuests counts one more missed scan for each absent guest. It returns the znodes that hold the permissions of
+// the guests that have reached guestMissedScansMax.
 func (r *Replica) departedGuests() (paths []string) {
 	missed := make(map[string]int)
 	for path, data := range r.state.Tree.WithPrefix(roster.GuestPrefix) {

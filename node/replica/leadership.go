@@ -9,14 +9,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file has the reasons to change the leader other than its failure and priorities.
+// This file handles deliberate changes of the leader: a called election, a leadership transfer (HandOver in the
+// exported names), a full or stuck disk, and a server that is stopping. Transfers by priority are in priority.go.
 
 const (
 	electionReason = "an election was called"
 	handOverReason = "an operator chose another leader"
 )
 
-// CallElection starts an election. A server without a leader stands; otherwise the leader steps down. No
+// CallElection starts an election. A server without a leader stands for election; otherwise the leader steps down. No
 // acknowledged write is lost. It returns false if this server cannot reach its leader.
 func (r *Replica) CallElection() bool {
 	switch r.core.Role() {
@@ -33,8 +34,9 @@ func (r *Replica) CallElection() bool {
 	return true
 }
 
-// electionCall is an election for which the leader has yet to step down. Ranks count only what is on disk, so it first lets the
-// last writes reach every disk. There usually is one, because the caller has just opened its session (rule highest-rank-first).
+// electionCall is an election that was requested, but for which the leader has not stepped down yet. A candidate's rank
+// counts only the records on its disk, so the leader first lets the latest writes reach every disk. There usually is
+// such a write, because the client that called the election has just opened its session (rule highest-rank-first).
 type electionCall struct {
 	last     zxid.Zxid    // the leader's last record at the time of the call
 	deadline clock.Millis // 0 if no election is called
@@ -71,8 +73,8 @@ func (r *Replica) allVotersHave(z zxid.Zxid) bool {
 	return r.core.Durable() >= z
 }
 
-// HandOver asks the leader to give its leadership to a server, or to the most up-to-date follower if
-// to is 0. It returns false if this server leads and that follower cannot take over, or if it has no leader.
+// HandOver asks the leader to transfer its leadership to the server to, or to the most up-to-date follower if to is 0.
+// It returns false if this server has no leader, or if it is the leader and the chosen follower cannot take over.
 func (r *Replica) HandOver(to zxid.ServerID) bool {
 	if r.core.Linked() {
 		r.core.SendToLeader(zab.Message{Kind: HandOverCall, Seq: uint64(to)})
@@ -81,8 +83,8 @@ func (r *Replica) HandOver(to zxid.ServerID) bool {
 	return r.core.HandOver(to, handOverReason)
 }
 
-// takeOver accepts the successor that a leader has named, without an election. Discovery still decides
-// whether it can lead.
+// takeOver acts on a leadership transfer: without an election, this server follows the successor that the leader has
+// named, or tries to lead if it is the successor. Zab's discovery phase still decides whether the successor can lead.
 func (r *Replica) takeOver(successor zxid.ServerID) {
 	r.handOverPending = true
 	if successor != r.opt.Zab.Self {
@@ -97,10 +99,10 @@ func (r *Replica) takeOver(successor zxid.ServerID) {
 	}
 }
 
-// SetRoom reports whether the disk has space for another log segment. Without it the server gives up
-// leadership and does not stand for election, unless too few others have space
-// (rules foresee-a-full-disk, only-the-fit-stand). It can still write to the segment that it has reserved. Call
-// SetRoom(false) again from time to time, because others may get space.
+// SetRoom tells the replica whether the disk has free space for another log segment. Without that space, the server
+// gives up leadership and does not stand for election, unless too few other servers have space (rules
+// foresee-a-full-disk, only-the-fit-stand). It can still write to the segment that it has reserved. While the disk
+// stays full, repeat SetRoom(false) from time to time, because other servers may have gained space.
 func (r *Replica) SetRoom(hasSpace bool) {
 	r.diskFull = !hasSpace
 	if r.diskFull && r.core.IsLeader() && r.election.RoomElsewhere() {
@@ -116,7 +118,7 @@ func (r *Replica) stepDownIfDiskStuck() {
 	}
 }
 
-// stepDown hands the leadership over. If no follower can take it, the servers elect a leader.
+// stepDown transfers the leadership to a follower. If no follower can take it, the servers elect a leader.
 func (r *Replica) stepDown(reason string) {
 	handedOver := r.core.HandOver(0, reason)
 	if !handedOver {
@@ -124,10 +126,10 @@ func (r *Replica) stepDown(reason string) {
 	}
 }
 
-// Retire leaves leadership to other servers, as long as they are a quorum without this one
-// (rule drain-leaves-no-doubt). A leader hands over to the follower with the highest rank among those that are not
-// stopping too. That is not always possible, and others may hand over to this server later, so the caller repeats the
-// call.
+// Retire prepares this server to stop: it avoids being the leader, as long as the other servers are a quorum without it
+// (rule drain-leaves-no-doubt). A leader transfers its leadership to the follower with the most records, among those
+// that are not stopping too. The caller must repeat the call, because a transfer is not always possible, and another
+// server may transfer the leadership to this one later.
 func (r *Replica) Retire() {
 	r.election.Retire()
 	if !r.core.IsLeader() || !r.election.RoomElsewhere() {

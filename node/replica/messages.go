@@ -18,7 +18,7 @@ const (
 	SessionTouch zab.Kind = leaderport.SessionTouch
 	// ElectionCall asks the leader to step down, so that a new election starts.
 	ElectionCall zab.Kind = leaderport.ElectionCall
-	// HandOverCall asks the leader to give its leadership to the server in Seq.
+	// HandOverCall asks the leader to transfer its leadership to the server in Seq.
 	HandOverCall zab.Kind = leaderport.HandOverCall
 )
 
@@ -80,7 +80,8 @@ func (r *Replica) Submit(txn []byte) {
 	r.forward = tree.Frame(r.forward, txn)
 }
 
-// forwardChunkBytes is the size of the buffers from which short messages of forwarded transactions are cut, one after the other.
+// forwardChunkBytes is the minimum size of a buffer for forwarded transactions. Consecutive short messages share one
+// buffer.
 const forwardChunkBytes = 64 << 10
 
 // forwardBytesMax limits a message of forwarded transactions; a single larger transaction is still sent.

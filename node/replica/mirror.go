@@ -8,7 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// This file has the leader's duties while the tree is a copy of another cluster's, or is being handed over to one.
+// This file has the leader's duties during a migration: while the tree is a copy of another cluster's tree, or while
+// this cluster is putting another cluster in charge of its data.
 
 // stayAboveOriginalEpoch keeps this cluster's epoch above that of the cluster that it copies (rule outrank-the-original).
 func (r *Replica) stayAboveOriginalEpoch() {
@@ -17,18 +18,19 @@ func (r *Replica) stayAboveOriginalEpoch() {
 	}
 }
 
-// takeback is the state of a hand-over or a replacement of the tree that has begun, and can still be undone.
+// takeback tracks a migration step that has begun and can still be undone: putting another cluster in charge, or
+// replacing the tree.
 type takeback struct {
 	steps [][]byte     // the bodies of the transactions that would undo it; empty if there is nothing to undo
 	since clock.Millis // when the steps last changed, or were last proposed
 }
 
-// takebackAfter is how long a command may take to complete or undo what it has begun. 'zabkeeper lead' gives up before that
-// time, and a command that copies another cluster begins to clear the tree at once.
+// takebackAfter is how long the leader waits before it undoes an unfinished step. A command that is still running needs
+// less: 'zabkeeper lead' gives up earlier, and a command that copies another cluster begins to clear the tree at once.
 const takebackAfter clock.Millis = 15_000
 
-// takeBack puts this cluster in charge again if a command was interrupted that had only begun to hand over or to
-// replace the tree.
+// takeBack puts this cluster in charge again after an interrupted command. It does so only if the command had merely
+// begun to put another cluster in charge, or to replace the tree.
 func (r *Replica) takeBack() {
 	steps := r.state.Tree.Mirror().TakeBack()
 	if !slices.EqualFunc(steps, r.takeback.steps, bytes.Equal) {

@@ -16,9 +16,9 @@ import (
 type ordering struct {
 	waiting          []byte    // framed transactions in order of arrival
 	newest           zxid.Zxid // the last record of the newest batch
-	inFlight         zxid.Zxid // the same while transactions must wait for that batch, else 0
+	inFlight         zxid.Zxid // equals newest while transactions must wait for that batch; otherwise 0
 	screening        screening
-	newestAtLastTick zxid.Zxid // newest at the last tick
+	newestAtLastTick zxid.Zxid // the value of newest at the last tick
 	followersAreFar  bool      // a batch has been in flight for a whole tick without being committed
 }
 
@@ -34,8 +34,8 @@ func (o *ordering) tick(c *zab.Core) {
 	o.newestAtLastTick = o.newest
 }
 
-// unbatchedInFlight is the number of transactions in flight that do not make others wait. Without it, two clients
-// with one request each would take turns.
+// unbatchedInFlight is the number of transactions that may be in flight without making new ones wait. If it were 0, two
+// clients with one request each would always wait for each other.
 const unbatchedInFlight = 1
 
 // mayOrder reports whether new transactions may be ordered now. They must never overtake waiting ones.
@@ -69,7 +69,8 @@ func (r *Replica) propose(txn []byte) {
 			return
 		}
 	}
-	// A leader that renews its epoch cannot propose, but still serves. Any other server has closed every link.
+	// A leader that is renewing its epoch cannot propose, but it still serves, so it queues the transaction. A server
+	// that can do neither has closed all its links, so the sender will notice the loss.
 	if r.core.CanPropose() || r.core.Serving() {
 		order.waiting = tree.Frame(order.waiting, txn)
 	}

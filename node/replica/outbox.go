@@ -6,9 +6,9 @@ import "github.com/zabkeeper/zabkeeper/tree"
 // outlive the leader, or the link to it (rule resend-behind-a-barrier,
 // design note "Clients wait through a change of leader").
 //
-// An interruption is any time in which this server does not serve. After it, a transaction that was sent may be in some log,
-// in the leader's queue, or nowhere. So the server first sends a barrier. What was not applied before the barrier never will
-// be:
+// An interruption is any time in which this server does not serve. After it, a transaction that was sent may be in some
+// log, in the leader's queue, or nowhere. So the server first sends a barrier, a transaction that changes nothing. A
+// transaction that was not applied before the barrier never will be, for these reasons:
 //
 //   - The same leader orders what came on the old link before what comes on the new one.
 //   - An earlier leader's records precede the barrier, or are lost for good when it is committed.
@@ -19,8 +19,8 @@ type outbox struct {
 	framed []byte
 	head   int
 	sent   int
-	// sentIndex[next:] describes framed[head:sent]. It lets noteApplied find a transaction without reading framed, which has
-	// left the processor's caches by then.
+	// sentIndex[next:] describes framed[head:sent]. It lets noteApplied find a transaction without reading framed,
+	// which has left the CPU caches by then.
 	sentIndex []sentTransaction
 	next      int
 
@@ -29,13 +29,15 @@ type outbox struct {
 	interrupted bool
 	// barrier is the request number of the barrier that was sent since the last interruption; 0 for none.
 	barrier uint64
-	// barrierIsProof is set if the leader that got framed[head:sent] obeys the last rule above, so that the barrier proves their
-	// fate. Releases up to 0.3.0 do not.
+	// barrierIsProof is set if the leader that received framed[head:sent] drops its queue when it learns of a later
+	// leader. Only then does the barrier prove that the unapplied transactions are lost. Releases up to 0.3.0 keep
+	// their queue.
 	barrierIsProof bool
-	// checkArrivals is set if a connection has lost a transaction. Its later ones may still be on their way here, and must not
-	// be sent, so the next arrivals are checked.
+	// checkArrivals is set after a transaction of some connection was dropped. Later transactions of that connection
+	// may still be on their way to the outbox, and must not be sent. So the next SubmitAwaited filters its input.
 	checkArrivals bool
-	// paused is set after a pause of this server, in which a client may have taken its session elsewhere.
+	// paused is set after this server's process was paused. During the pause, a client may have moved its session to
+	// another server.
 	paused bool
 }
 
@@ -50,8 +52,9 @@ const outboxKeptBytesMax = 4 << 20
 
 // Waiters are the clients whose transactions a Replica keeps until they are applied.
 type Waiters interface {
-	// Awaited is asked about a transaction that no leader can commit. If it returns false, the transaction is dropped, and it
-	// must return false for all later ones of that connection.
+	// Awaited reports whether a client still waits for txn. The replica asks only about transactions that no leader can
+	// commit, and drops txn if the result is false. Awaited must then also return false for all later transactions of
+	// that connection.
 	Awaited(txn *tree.Transaction) bool
 	// Abandon closes the connection of a transaction whose fate cannot be known.
 	Abandon(txn *tree.Transaction)
@@ -120,8 +123,9 @@ func (r *Replica) keepAwaited(framed []byte) []byte {
 	return kept
 }
 
-// dropAbandonedAttaches removes in place the attaches that no client awaits (rule no-attach-for-a-client-that-left). Their
-// connections have no later transactions. All others stay, because a client may close its session and hang up at once.
+// dropAbandonedAttaches removes, in place, the transactions that would attach a session for a client that no longer
+// waits (rule no-attach-for-a-client-that-left). The connection of such a client has no later transactions. All other
+// transactions stay even if no client waits, because a client may close its session and disconnect at once.
 func (r *Replica) dropAbandonedAttaches(framed []byte) []byte {
 	kept := framed[:0]
 	var txn tree.Transaction
@@ -173,8 +177,8 @@ func (r *Replica) noteApplied(txn *tree.Transaction) {
 		}
 		return
 	}
-	// It is usually the oldest transaction in the outbox. Older ones remain only if a snapshot contained them, or if a
-	// leader of an earlier release lost them.
+	// txn is usually the oldest transaction in the outbox. Older transactions remain only if a snapshot contained them,
+	// or if a leader of an earlier release lost them.
 	start := outbox.head
 	for i := outbox.next; i < len(outbox.sentIndex); i++ {
 		t := outbox.sentIndex[i]
@@ -204,7 +208,8 @@ func (o *outbox) reset() {
 	}
 }
 
-// onBarrierApplied decides about the transactions that were sent, but not applied before the barrier.
+// onBarrierApplied handles the transactions that were sent, but not applied before the barrier. They are sent again if
+// the barrier proves that they are lost. Otherwise their connections are closed.
 func (r *Replica) onBarrierApplied() {
 	outbox := &r.outbox
 	if !outbox.barrierIsProof {
@@ -216,7 +221,7 @@ func (r *Replica) onBarrierApplied() {
 	outbox.next = 0
 }
 
-// abandon gives up the transactions before end.
+// abandon drops the unapplied transactions before the offset end in outbox.framed, and closes their connections.
 func (r *Replica) abandon(end int) {
 	outbox := &r.outbox
 	if outbox.head == end {

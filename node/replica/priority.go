@@ -10,13 +10,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// preferred is what this server knows about one with a higher priority.
+// preferred is what this server knows about another server that has a higher priority.
 type preferred struct {
 	priority      uint8
-	eligibleSince clock.Millis // it has been fit to take over from this server since then
-	eligibleAt    clock.Millis // the time of its last heartbeat that showed it to be fit; 0 if it is not fit
-	offers        int          // how often any leader has handed over to it lately
-	offeredAt     clock.Millis // when a leader last handed over to it
+	eligibleSince clock.Millis // since when it has been able to take over from this server
+	eligibleAt    clock.Millis // when its last heartbeat showed that it is eligible; 0 if it is not
+	offers        int          // how many recent leadership transfers, by any leader, went to it
+	offeredAt     clock.Millis // when the last of these transfers happened
 }
 
 // isEligible reports whether the server's recent heartbeats say that it could take over.
@@ -24,21 +24,22 @@ func (p *preferred) isEligible(now clock.Millis) bool {
 	return p.eligibleAt != 0 && now-p.eligibleAt <= eligibleGapMax
 }
 
-// doublingsMax is how often eligibleFor doubles at most.
+// doublingsMax limits how many times eligibleFor is doubled.
 const doublingsMax = 6
 
 const (
-	// eligibleFor is how long a preferred server must be eligible before it gets the leadership. The time doubles with each hand-over,
-	// so that a server that keeps failing disturbs the cluster ever more rarely.
+	// eligibleFor is how long a preferred server must be eligible before it gets the leadership. The time doubles with
+	// each leadership transfer to that server, so that a server that keeps failing disturbs the cluster ever more
+	// rarely.
 	eligibleFor clock.Millis = 10_000
-	// offerExpiry is how long a hand-over counts toward that doubling.
+	// offerExpiry is how long a transfer counts toward the doubling of eligibleFor.
 	offerExpiry clock.Millis = 30 * 60_000
-	// eligibleGapMax is the longest time between two heartbeats of a server that stays fit.
+	// eligibleGapMax is the longest time between two heartbeats of a server that counts as continuously eligible.
 	eligibleGapMax clock.Millis = 1000
 )
 
-// maybeHandOverByPriority hands over to the sender of a heartbeat if it has the highest priority of the servers that are fit to lead, and has
-// been fit for a while (rule priority-by-hand-over).
+// maybeTransferByPriority transfers the leadership to the sender of a heartbeat, if the sender has the highest priority
+// among the eligible servers, and has been eligible for long enough (rule priority-by-hand-over).
 func (r *Replica) maybeHandOverByPriority(m *election.Message) {
 	if m.Priority <= r.opt.Priority || !slices.Contains(r.local.Peers, m.From) {
 		return
@@ -71,12 +72,13 @@ func (r *Replica) maybeHandOverByPriority(m *election.Message) {
 	r.core.HandOver(m.From, fmt.Sprintf("server %d has a higher priority", m.From))
 }
 
-// forgetPreferred drops the servers that are neither members nor guests any more.
+// forgetPreferred drops the entries of servers that no longer get this server's heartbeats, because they have left the
+// cluster.
 func (r *Replica) forgetPreferred() {
 	maps.DeleteFunc(r.preferred, func(id zxid.ServerID, _ *preferred) bool { return !slices.Contains(r.local.Peers, id) })
 }
 
-// offeredTo notes that a leader has handed over to id.
+// offeredTo notes that a leader has transferred its leadership to id.
 func (r *Replica) offeredTo(id zxid.ServerID) {
 	if candidate := r.preferred[id]; candidate != nil {
 		candidate.offers++

@@ -6,16 +6,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// ReadIndex starts a round of reads that must see everything that any server has answered so far. Round
-// numbers increase, and one round serves all reads that arrived together. Ready.ReadIndex reports when they
-// may be answered.
+// ReadIndex starts a round of reads that must see every change that any server has shown to a client so far. Round
+// numbers increase, and one round serves all reads that arrived together. Ready.ReadIndex reports when they may be
+// answered.
 func (r *Replica) ReadIndex(round uint64) {
 	r.lastReadRound = round
 	r.core.ReadIndex(round)
 }
 
-// noteGrant stores the leader's answer to a round of reads. It accepts only rounds that this server has asked for, and
-// each only once, so that a faulty leader cannot fill its memory.
+// noteGrant stores the leader's reply to a round of reads. It accepts only rounds that this server has asked for, and
+// each only once, so that a faulty leader cannot fill this server's memory.
 func (r *Replica) noteGrant(g zab.Grant) {
 	if g.Round > r.lastReadRound {
 		return

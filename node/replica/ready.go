@@ -155,8 +155,8 @@ func electionRole(c *zab.Core) election.Role {
 	return election.Looking
 }
 
-// SetGuests names the servers that get this one's heartbeats although they are not members, so that they can find and
-// follow the leader without a vote. The roster knows them, and limits them.
+// SetGuests names the guests: servers that are not members, but get this server's heartbeats, so that they can find and
+// follow the leader without a vote. The caller takes them from package roster, which limits their number.
 func (r *Replica) SetGuests(guests []zxid.ServerID) {
 	r.guests = guests
 	r.serversChanged = true

@@ -23,7 +23,8 @@ type reaper struct {
 	scan     tree.ReapScan
 	idle     []string // found by the last step of the scan, and not removed yet
 	pace     reapPace
-	// missed says how many scans in a row have missed a guest, by its znode.
+	// missed counts, for each guest (a server that follows without being a member), the consecutive scans during which
+	// it was absent. The key is the path of the znode that holds its permission.
 	missed map[string]int
 }
 

@@ -23,8 +23,9 @@ type Reconfig struct {
 	VotersMin int
 }
 
-// reconfigure carries out a client's reconfig. If the reconfig is refused, it returns a transaction that
-// reports the error to the client; otherwise nil, or the transaction that changes the format.
+// reconfigure executes a client's reconfig, and returns what the caller must still propose. For a refused reconfig,
+// that is a transaction that reports the error to the client. For a request to switch the data format, it is the
+// transaction that does so. Otherwise it is nil.
 func (r *Replica) reconfigure(encoded []byte) []byte {
 	var txn tree.Transaction
 	if tree.DecodeTransaction(encoded, &txn) != nil {
@@ -53,7 +54,7 @@ func (r *Replica) tryReconfigure(txn *tree.Transaction) wire.ErrorCode {
 	current := r.core.Configuration().Members
 	// A server without a node table has no address in the log until it gets other members.
 	alone := len(current) == 1 && current[0].Address == "" && r.opt.Reconfig.Address != ""
-	byOperator := txn.Settings&tree.SettingOperator != 0 // the origin has checked that
+	byOperator := txn.Settings&tree.SettingOperator != 0 // the client's server has checked this permission
 	switch {
 	case !body.OK():
 		return wire.ErrMarshalling

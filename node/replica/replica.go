@@ -28,7 +28,8 @@ type Options struct {
 	Reconfig     Reconfig
 	// MayReconfigure can refuse the members that a reconfig asks for; nil allows all.
 	MayReconfigure func(current, next []zab.Member) bool
-	// Priority makes a leader with a lower one hand over to this server.
+	// Priority is this server's priority for leadership. A leader with a lower priority transfers its leadership to
+	// this server.
 	Priority uint8
 	Random   *rand.Rand
 }
@@ -46,7 +47,8 @@ type Ready struct {
 	// Confirmed is the newest round for which the leader has shown that it still has a quorum; 0 if there is no new one. Unlike
 	// ReadIndex, it does not wait for any record.
 	Confirmed uint64
-	// Resent is the number of clients' transactions that were sent late or again, after an interruption of the service.
+	// Resent is the number of clients' transactions that were sent late, or sent again, because of an interruption of
+	// the service.
 	Resent int
 	// Apply asks for a call of Replica.Apply.
 	Apply bool
@@ -94,10 +96,10 @@ type Replica struct {
 	serversChanged bool
 	// guests are the servers that get heartbeats although they are not members; see SetGuests.
 	guests []zxid.ServerID
-	// succession only informs Margin.
+	// succession holds the results of probing the links between the other voters. Only Margin uses them.
 	succession linkprobe.Links
-	// handOverPending is set if a hand-over has made the broadcast lead or follow without the election's advice. The broadcast
-	// then has more outputs, which exchange must fetch.
+	// transferPending is set if a leadership transfer has made the broadcast lead or follow without the election's
+	// advice. The broadcast then has more outputs, which exchange must fetch.
 	handOverPending bool
 	// electionCall is zero unless this server leads.
 	electionCall electionCall
@@ -113,8 +115,8 @@ type Replica struct {
 	forward []byte
 	order   ordering
 
-	// lastReadRound is the newest round of reads that this server has started. grants are the leader's answers, in order,
-	// for which this server has not applied enough records yet.
+	// lastReadRound is the newest round of reads that this server has started. grants are the leader's replies, in
+	// order. Each stays until this server has applied the record that it names.
 	lastReadRound uint64
 	grants        []zab.Grant
 
@@ -197,11 +199,13 @@ func (r *Replica) Tick(now clock.Millis, wallMs int64) {
 	r.compareIfDue()
 }
 
-// clockStepBackMsMax is the largest step back of the wall clock that timestamps hide.
+// clockStepBackMsMax is the largest backward step of the wall clock during which timestamps stand still instead of
+// going back.
 const clockStepBackMsMax = 60_000
 
-// nextTimestamp returns the timestamp that follows last when the wall clock says now. Small corrections of the
-// clock do not make timestamps go back. After a large one the earlier time was wrong, so it is given up.
+// nextTimestamp returns the timestamp that follows last when the wall clock says now. Small corrections of the clock do
+// not make timestamps go back. A large correction means that the earlier time was wrong, so timestamps follow the
+// clock.
 func nextTimestamp(last, now int64) int64 {
 	if last-now > clockStepBackMsMax {
 		return now

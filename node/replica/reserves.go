@@ -7,13 +7,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A full tree may still grow by what keeps applications alive: ephemeral znodes, and small znodes
-// such as their parents. It may also grow by what an operator needs against a leak: quotas and ACLs
-// (design note "Refusals suit the client libraries").
+// A tree that has reached its size limit may still grow a little, into reserves. They admit the writes that keep
+// applications alive: ephemeral znodes, and small znodes such as their parents. They also admit the writes that an
+// operator needs to stop a leak: quotas and ACLs (design note "Refusals suit the client libraries"). Each session may
+// use only its share of a reserve.
 
-// The reserves end one after the other, so that a leak of one kind leaves space for the next. A unit is a 64th of the limit.
+// These constants say how far each kind of write may take the tree beyond its limit, in units of 1/64 of the limit.
+// They differ so that a leak of one kind leaves space for the kinds listed after it.
 const (
-	unitsForAnyEphemerals = 2 // ignoring shares, so that a client with many ephemeral znodes can create them again
+	unitsForAnyEphemerals = 2 // shares do not apply yet, so that a client with many ephemeral znodes can create them again
 	unitsForSmall         = 4
 	unitsForContainers    = 5
 	unitsForEphemerals    = 6
@@ -27,34 +29,39 @@ const (
 	// shareBytes is a session's share of the reserve for ephemeral znodes, and its minimum share of the reserve for small
 	// znodes. It is enough for about 50 locks.
 	shareBytes = 16 << 10
-	// sharesInUnit makes the share of small znodes grow with the limit. A client that keeps locking new paths needs that, because
-	// servers delete its containers only once a minute.
+	// sharesInUnit makes a session's share of small znodes grow with the limit: it is one unit divided by this number.
+	// A client that keeps locking new paths needs that, because servers delete its containers only once a minute.
 	sharesInUnit = 2
 	// recordBytes is the memory that it takes to track a share or one path, without the path itself.
 	recordBytes = 128
-	// recordedBytesMin is the lowest limit for the memory that tracks all shares. For large trees the limit is two units.
+	// recordedBytesMin is the lower bound of the memory limit for tracking all shares. For large trees, that limit is
+	// two units.
 	recordedBytesMin = 1 << 20
 
-	// A share with more than reviewAtOnce paths is compared with the tree at most once in reviewEvery.
+	// Looking for the deleted znodes of a share costs time. So for a share with more than reviewAtOnce paths, the
+	// leader does it at most once per reviewEvery.
 	reviewAtOnce              = shareBytes / recordBytes
 	reviewEvery  clock.Millis = 1000
 )
 
-// reserves is what a leader has given out beyond the tree's limit. No other server knows it, and neither does Apply.
+// reserves tracks the space that a leader has granted beyond the tree's limit. It is not replicated, and Apply does not
+// depend on it.
 type reserves struct {
 	unit int64 // in bytes; see unitsInLimit
 	// start is the size of the tree from which the reserves count; 0 before the tree was first full. It is the limit, unless this
 	// leader has found the tree larger than that: after an election, a restore, or a change of the limit.
 	start int64
-	// ceiling is where all reserves end, however far start is beyond the limit. Otherwise each new leader would add its own.
+	// ceiling is the tree size at which all reserves end, even if start is beyond the limit. Without it, each new
+	// leader would add its reserves on top of its predecessor's.
 	ceiling int64
 
 	shares       map[shareKey]*share
 	recordsBytes int64 // the memory that tracks the shares
 }
 
-// shareKey names a share. A session has a second one for containers, so that a program that has filled the tree with small
-// znodes can still start Curator's recipes. Some of those do not recover from an error for their parents, even after a reconnect.
+// shareKey names a share. A session has a second share for containers, so that a program that has filled the tree with
+// small znodes can still start Curator's recipes. Some of these recipes do not recover if creating their parent znodes
+// fails, even after a reconnect.
 type shareKey struct {
 	session    uint64
 	containers bool
@@ -62,13 +69,14 @@ type shareKey struct {
 
 // share is what one session has of the reserves. The tree itself counts the session's ephemeral znodes.
 type share struct {
-	after      zxid.Zxid        // the record before the session's last one that used a reserve
+	after      zxid.Zxid        // the end of the log just before the session last used a reserve
 	small      map[string]int64 // the bytes of its small znodes, by path; some may have been deleted
 	smallBytes int64            // their sum
-	reviewedAt clock.Millis     // when deleted ones were last forgotten
+	reviewedAt clock.Millis     // when forgetDeleted last ran for this share
 }
 
-// useReserves decides whether a transaction with this growth may take a full tree to these bytes.
+// useReserves decides whether a transaction may use the reserves of a full tree. bytes is the size that the tree would
+// have after it.
 func (r *Replica) useReserves(txn *tree.Transaction, growth tree.Growth, bytes int64) verdict {
 	t := r.state.Tree
 	reserves := &r.order.screening.reserves
@@ -178,7 +186,7 @@ func (rs *reserves) end(units int64) int64 { return min(rs.start+units*rs.unit, 
 func (rs *reserves) shareOf(holder shareKey, t *tree.Tree) *share {
 	if limit := max(2*rs.unit, recordedBytesMin); rs.recordsBytes > limit {
 		rs.forgetEnded(t)
-		if rs.recordsBytes > limit/2 { // this renews all shares, but the reserves themselves still end
+		if rs.recordsBytes > limit/2 { // every session then gets a fresh share, but the reserves as a whole stay limited
 			rs.shares = nil
 			rs.recordsBytes = 0
 		}
@@ -206,7 +214,7 @@ func (rs *reserves) record(ownShare *share, path string, bytes int64) {
 	ownShare.smallBytes += bytes - before
 }
 
-// forgetDeleted gives a share its deleted znodes back.
+// forgetDeleted removes the znodes that no longer exist from a share, so that the session can use their space again.
 func (rs *reserves) forgetDeleted(ownShare *share, t *tree.Tree) {
 	for path, bytes := range ownShare.small {
 		if _, exists := t.EphemeralOwner(path); !exists {

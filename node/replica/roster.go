@@ -5,7 +5,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// This file has the names of the roster that packages outside node need.
+// This file re-exports the names of the internal package roster that packages outside node need.
 
 // HelperNumbers is the lowest server number that a command such as 'backup create' uses when it follows a cluster. It is far
 // above the numbers of members.
@@ -14,7 +14,8 @@ const HelperNumbers = roster.HelperNumbers
 type (
 	// MisconfiguredError means that this server must stop, because it was started with wrong settings.
 	MisconfiguredError = roster.MisconfiguredError
-	// RivalError stops a server that founded its cluster alone, as another server of its node table did.
+	// RivalError stops a server that has bootstrapped a cluster on its own, if another server of its node table has
+	// done the same.
 	RivalError = roster.RivalError
 )
 

@@ -11,15 +11,16 @@ func (r *Replica) SetRoundTrip(id zxid.ServerID, roundTrip clock.Millis) {
 	r.core.SetRoundTrip(id, roundTrip)
 }
 
-// distantRoundTrip is the round trip from which it is worthwhile to guess what another server does, instead of asking it.
+// distantRoundTrip is the round-trip time from which a server counts as distant. It then saves time to anticipate what
+// that server does, instead of waiting for its message.
 const distantRoundTrip clock.Millis = 10
 
 func (r *Replica) isDistant(id zxid.ServerID) bool {
 	return r.election.RoundTrip(id) >= distantRoundTrip
 }
 
-// CheckConnections gives up a distant leader whose connections on both ports have just ended, as they do with its process
-// (rule dial-ahead). connected reports whether a server is connected to this one's server_port.
+// CheckConnections gives up a distant leader if its connections on both ports have just closed, which suggests that its
+// process has ended (rule dial-ahead). connected reports whether a server is connected to this one's server_port.
 func (r *Replica) CheckConnections(connected func(zxid.ServerID) bool) {
 	if leader := r.core.Redials(); leader != 0 && r.isDistant(leader) && !connected(leader) {
 		r.election.Refused(leader)

@@ -12,16 +12,16 @@ import (
 // not make: the limit of the tree's size, and versions that would wrap to -1
 // (design note "The leader screens writes").
 
-// screening accounts for what the leader has proposed, and its tree does not show yet. It keeps only two sums, and needs no
-// memory for each record: once all records of older are applied, newer becomes older. So a record may be counted for a while
-// after it is applied.
+// screening accounts for the transactions that the leader has proposed, but not yet applied to its tree. It keeps only
+// two running totals, older and newer, so it needs no memory per record. Once all records counted in older are applied,
+// newer becomes older. A record may therefore still be counted for a while after it was applied.
 type screening struct {
 	older, newer unapplied
 	olderEnds    zxid.Zxid // the last record that older includes
-	skip         []byte    // the last tree.Wrap.Skip that was proposed for the transaction that waits
+	skip         []byte    // the last tree.Wrap.Skip that avoidWrap has proposed for the waiting transaction
 	reserves     reserves
-	// neutralMultiAfter is the record before the last multi that a full tree has admitted because it frees as much as it adds; 0
-	// for none.
+	// neutralMultiAfter is set when the leader admits a multi into a full tree because it frees as much as it adds. It
+	// is the record that precedes the latest such multi; 0 for none.
 	neutralMultiAfter zxid.Zxid
 }
 
@@ -80,11 +80,11 @@ const (
 	postpone              // it can be judged only when the tree shows earlier transactions
 	refuseGrowth          // the tree is full, and the transaction has no claim to a reserve
 	refuseShare           // it belongs to a lock or a registration, but its session has used up its share of the reserve
-	refuseReserve         // it has a claim, but other sessions have used the reserve up
+	refuseReserve         // it may use a reserve, but other sessions have used that reserve up
 )
 
-// judgeGrowth decides whether the tree has space for a transaction that adds at most this much. If so, it also returns the
-// bytes to count until the transaction is applied.
+// judgeGrowth decides whether the tree has space for a transaction that adds at most growthMax bytes. If so, it also
+// returns the bytes to count until the transaction is applied.
 func (r *Replica) judgeGrowth(txn []byte, growthMax int64) (growth int64, v verdict) {
 	screening := &r.order.screening
 	limit := r.opt.TreeBytesMax
@@ -122,17 +122,19 @@ func (r *Replica) judgeGrowth(txn []byte, growthMax int64) (growth int64, v verd
 	return 0, admit
 }
 
-// appliedBeyond reports whether the tree shows the record after z, if there is one.
+// appliedBeyond reports whether the record after z has been applied, or the log has no unapplied record at all.
 func (r *Replica) appliedBeyond(z zxid.Zxid) bool { return r.state.Zxid > z || !r.hasUnapplied() }
 
 // hasUnapplied reports whether the log has records that the tree does not show yet.
 func (r *Replica) hasUnapplied() bool { return r.state.Zxid < r.core.Last() }
 
-// changeBytesMin is less than the length of any change of a znode in a transaction.
+// changeBytesMin is a lower bound for the encoded length of one change of a znode in a transaction.
 const changeBytesMin = 12
 
-// avoidWrap keeps a transaction from making a version -1. Near that version, it waits until the tree shows all earlier
-// transactions. Then the leader moves the version on, and refuses the transaction only if it cannot.
+// avoidWrap keeps a transaction from raising a znode's version to -1, which clients use to mean "any version". If the
+// version is close to -1, the transaction waits until all earlier transactions are applied. If it would then reach -1,
+// the leader first proposes a transaction that skips that version. It refuses the client's transaction only if skipping
+// is impossible.
 func (r *Replica) avoidWrap(txn []byte) (_ []byte, wait bool) {
 	var decoded tree.Transaction
 	if tree.DecodeTransaction(txn, &decoded) != nil {
@@ -141,7 +143,8 @@ func (r *Replica) avoidWrap(txn []byte) (_ []byte, wait bool) {
 	screening := &r.order.screening
 	wrap := r.state.Tree.Wrap(&decoded)
 	if r.hasUnapplied() && wrap.Changes >= 0 {
-		// Until expiry begins, records of earlier leaders may be unapplied, and their length is unknown.
+		// Until this leader has applied its epoch record (r.expiry is nil until then), records of earlier leaders may
+		// be unapplied, and their length is unknown.
 		return txn, r.expiry == nil || wrap.Changes <= (screening.older.length+screening.newer.length)/changeBytesMin
 	}
 	previousSkip := screening.skip

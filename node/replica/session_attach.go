@@ -8,10 +8,11 @@ import (
 // refuseStaleAttach returns what to propose in the place of a transaction that a follower has forwarded, usually the transaction
 // itself. followerApplied is the last record that the follower had applied by then.
 //
-// While a link holds up an attach, its client may give up and continue the session elsewhere. So the leader refuses an attach if
-// the follower did not know the session's latest one (rule no-attach-for-a-client-that-left). The follower asks again if its client
-// still waits. For followers up to 0.4.0, followerApplied is 0. They get no refusal, because they would tell the client that
-// its session has expired.
+// An attach is the transaction that moves a session to a new connection. While a slow link delays it, the client may
+// give up and continue its session on another server. So the leader refuses an attach if the follower had not yet
+// applied the session's latest attach (rule no-attach-for-a-client-that-left). The follower asks again if its client is
+// still waiting. Followers up to 0.4.0 send 0 for followerApplied. The leader never refuses their attaches, because
+// they would tell the client that its session has expired.
 func (r *Replica) refuseStaleAttach(encoded []byte, followerApplied zxid.Zxid) []byte {
 	if followerApplied == 0 {
 		return encoded
@@ -25,7 +26,7 @@ func (r *Replica) refuseStaleAttach(encoded []byte, followerApplied zxid.Zxid) [
 }
 
 // noteAttach keeps a session from expiring until a transaction that attaches it is applied. Its client is not silent,
-// but waits for the answer.
+// but waits for the reply.
 func (r *Replica) noteAttach(encoded []byte) {
 	if session, ok := r.attachedBy(encoded); ok {
 		r.noteActive(session)

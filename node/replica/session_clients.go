@@ -11,7 +11,7 @@ import (
 // if it has applied a transaction with which the client connected or created an ephemeral znode.
 type sessionClients struct {
 	byID   map[uint64]tree.Identities
-	closed tree.Identities // of the last session that ended
+	closed tree.Identities // the client of the last session that ended
 }
 
 // note updates the clients after t has applied a transaction.
@@ -32,7 +32,7 @@ func (c *sessionClients) note(t *tree.Tree, txn *tree.Transaction, res *tree.Res
 		}
 	case tree.OpCreateSession, tree.OpAttachSession:
 		c.remember(id, txn.Identities)
-	case tree.OpSetData, tree.OpSetACL: // also on another session's znodes
+	case tree.OpSetData, tree.OpSetACL: // these say nothing about the owner, because any session can change an ephemeral znode
 	default:
 		if id != 0 && createsEphemeral(res, id) {
 			c.remember(id, txn.Identities)
@@ -57,7 +57,7 @@ func (c *sessionClients) remember(id uint64, ids tree.Identities) {
 	if c.byID == nil {
 		c.byID = make(map[uint64]tree.Identities)
 	}
-	if ids.Empty() { // releases before 0.4.0 name no client when it connects, and it may have another address now
+	if ids.Empty() { // releases before 0.4.0 do not name a connecting client, whose address may have changed
 		delete(c.byID, id)
 		return
 	}
@@ -70,8 +70,9 @@ func (s *State) IdentitiesOf(session uint64) tree.Identities { return s.clients.
 // expiryExamples is how many ephemeral znodes an Expiry names.
 const expiryExamples = 5
 
-// noteExpiry records the end of a session for Expiries, if it has expired. The leader reports every expiry. If it did not
-// know the client, because it has restarted or is an earlier release, the client's server reports it too.
+// noteExpiry records the end of a session for Expiries, if the session has expired. The leader reports every expiry.
+// The leader may not know who the client was, because it has restarted or runs an earlier release. In that case the
+// server to which the client was connected reports the expiry too.
 func (r *Replica) noteExpiry(txn *tree.Transaction, res *tree.Result) {
 	if txn.Ending() != tree.Expired {
 		return

@@ -6,12 +6,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// expiry holds the deadlines of sessions. Only a serving leader has one. Deadlines are rounded up to a
-// granule, so touching a session is cheap. Servers report their active sessions only periodically, so every deadline also
-// allows for the wait until the next report (rule no-early-expiry).
+// expiry holds the deadlines of sessions. Only a serving leader has one. Deadlines are rounded up to a multiple of
+// granularity, so touching a session is cheap. Servers report their active sessions only periodically, so every
+// deadline also allows for the wait until the next report (rule no-early-expiry).
 //
-// A new leader restarts the timeout of every session. There may be a million, so each tick handles a part of
-// the table. A session cannot expire before the leader has reached it.
+// A new leader restarts the timeout of every session. There may be a million sessions, so each tick scans only a part
+// of the session table. A session cannot expire before the leader has given it a deadline.
 type expiry struct {
 	granularity clock.Millis
 	reportDelay clock.Millis // the longest time from a request to its report
@@ -19,11 +19,12 @@ type expiry struct {
 	pausedFor   clock.Millis // total time for which this server was paused; it extends every deadline
 
 	sessions map[uint64]*deadline
-	// buckets lists the sessions by their rounded deadline. A touch adds a session to a later bucket and leaves it
-	// in the earlier one, so an entry counts only if deadline.bucket agrees. All granules before nextBucket are done.
+	// buckets lists the sessions by their rounded deadline. A touch adds a session to a later bucket and leaves it in
+	// the earlier one, so an entry counts only if deadline.bucket agrees. All buckets before nextBucket are done.
 	buckets    map[int64][]uint64
 	nextBucket int64
-	// silences says how long the clients were silent whose sessions this leader has proposed to close, for the log.
+	// silences holds, for each session that this leader has proposed to close, how long its client was silent. It is
+	// used only for logging.
 	silences map[uint64]clock.Millis
 
 	// lastScanned is the last session that scan has reached, and scanned is set when it has reached all.
@@ -60,7 +61,8 @@ func (e *expiry) remove(session uint64) {
 	delete(e.silences, session)
 }
 
-// attaching counts the transactions that are about to attach a session. It does not expire while there are any.
+// attaching adds delta to the number of pending transactions that attach a session to a connection. The session does
+// not expire while there are any.
 func (e *expiry) attaching(session uint64, delta int) {
 	if d := e.sessions[session]; d != nil {
 		d.attaches = max(0, d.attaches+delta)

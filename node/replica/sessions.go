@@ -53,7 +53,7 @@ func (r *Replica) expire() {
 		return
 	}
 	if _, handedOver, _ := r.state.Tree.Mirror().Successor(); handedOver {
-		return // the other cluster decides
+		return // another cluster is in charge now, and decides when sessions expire
 	}
 	for _, due := range r.expiry.due(r.now, expireMax) {
 		s := due.session
@@ -66,8 +66,9 @@ func (r *Replica) expire() {
 	}
 }
 
-// considerExpiry lets a leader begin to expire sessions when it has applied its epoch record, however many later
-// records wait. A copy of another cluster gives all sessions their full timeout again when it takes charge.
+// considerExpiry starts session expiry on a leader as soon as it has applied the record that begins its epoch, even if
+// later records are still unapplied. When a cluster that was a copy of another cluster takes charge, it restarts the
+// timeouts of all sessions.
 func (r *Replica) considerExpiry() {
 	wasCopy := r.wasCopy
 	r.wasCopy = !r.state.Tree.Mirror().InCharge()
@@ -116,8 +117,8 @@ func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink S
 		sink.SessionClosed(res)
 	default:
 		if txn.Origin == r.opt.Zab.Self {
-			// These are ordinary transactions, which servers of every version apply alike
-			// (design note "A restore uses ordinary transactions").
+			// Close the sessions that a restore has made outdated. This uses ordinary transactions, which servers of
+			// every version apply in the same way (design note "A restore uses ordinary transactions").
 			for _, s := range res.Outdated {
 				r.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCloseSession, Origin: txn.Origin, Session: s}))
 			}

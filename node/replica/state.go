@@ -15,8 +15,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// State is the replicated state as of one record, and the summary of the history up to there that a snapshot
-// contains. Restarts, live traffic and the simulator all change it only through Apply.
+// State is the replicated state as of the record Zxid. It includes the summary of the history that a snapshot stores
+// (Chain and Spans). Restarts, live traffic and the simulator all change it only through Apply.
 type State struct {
 	Tree  *tree.Tree
 	Zxid  zxid.Zxid
@@ -31,7 +31,8 @@ type State struct {
 	Watches *tree.WatchRegistry
 	// Results remembers the replies to writes; nil for none.
 	Results *resulthistory.History
-	// ZooKeeper is told what each record has done, as a ZooKeeper's log has it; may be nil.
+	// ZooKeeper, if not nil, is called after each record with the record's effect, encoded as an entry of Apache
+	// ZooKeeper's transaction log.
 	ZooKeeper func(after *State, entry []byte)
 
 	clients sessionClients
@@ -51,11 +52,13 @@ func (s *State) Apply(r record.Record, sink tree.EventSink) (*tree.Transaction, 
 	return s.applyAndExport(&r, sink)
 }
 
-// Err reports that Apply has met a record that only a later version understands. Without that record, this tree would differ from
-// those of other servers. So the state remains that before the record, and Apply ignores all later ones.
+// Err reports that Apply has met a record that only a later version understands. Without that record, this tree would
+// differ from those of other servers. So the state stays as it was before that record, and Apply ignores all later
+// records.
 func (s *State) Err() error { return s.unknown }
 
-// applyAndExport is Apply without copying the record. It also passes the changes to ZooKeeper, if that is set.
+// applyAndExport is Apply without copying the record. It also passes the changes to the callback s.ZooKeeper, if that
+// is set.
 func (s *State) applyAndExport(r *record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
 	if s.ZooKeeper == nil {
 		return s.apply(r, sink)
@@ -131,7 +134,7 @@ func (s *State) TakeMultiSteps() int64 {
 	return steps
 }
 
-// Prefetch loads what the next records will access into the processor's caches.
+// Prefetch loads the memory that the next records will access into the CPU caches.
 func (s *State) Prefetch(next []record.Record) {
 	var bodies [tree.PrefetchMax][]byte
 	n := 0

@@ -1,5 +1,5 @@
-// Package top tells operators what the clients of a cluster do and who they are, and lets them end sessions and slow clients.
-// It also fetches the messages that the servers have recorded for 'zabkeeper trace'.
+// Package top tells operators what the clients of a cluster do and who they are, and lets them end sessions and
+// throttle clients. It also fetches the messages that the servers have recorded for 'zabkeeper trace'.
 //
 // A program sends one Request to any server with Ask. That Server asks the other members, and answers for the cluster.
 //

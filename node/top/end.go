@@ -13,14 +13,15 @@ import (
 )
 
 const (
-	// EndTimeouts multiplies the timeout of a request: the server that was asked may spend that long on ending sessions.
+	// EndTimeouts is the factor by which OpEnd may exceed a request's timeout: the server that was asked may spend that
+	// many timeouts on ending sessions.
 	EndTimeouts = 10
 	// endBatchSize limits the number of sessions that are being ended at the same time.
 	endBatchSize = 1000
 )
 
-// end first ends the matching sessions that this server knows. Then it asks the other servers to do the same, because only
-// they know all identities of their clients, and their local sessions.
+// end first ends the matching sessions that this server knows. Then it asks the other servers to do the same, because
+// only a client's own server knows all its identities, and whether it has a local session.
 func (s *Server) end(ctx context.Context, q *peerRequest, others []member) (*Answer, error) {
 	target, _ := ParseTarget(q.Target) // it was checked
 	own := s.timeOwnAnswer(func() *Answer {
@@ -39,8 +40,8 @@ func (s *Server) end(ctx context.Context, q *peerRequest, others []member) (*Ans
 	return answer, nil
 }
 
-// endOwn ends the matching sessions that are connected to this server, or belong to one for which covers returns true. It counts
-// those whose end this server has applied.
+// endOwn ends the matching sessions that are connected to this server, or that belong to a server for which covers
+// returns true. The result counts the sessions whose end this server has applied.
 func (s *Server) endOwn(ctx context.Context, q *peerRequest, covers func(zxid.ServerID) bool, limit time.Duration) *Answer {
 	target, _ := ParseTarget(q.Target) // it was checked
 	deadline, answer := time.Now().Add(limit), &Answer{}
@@ -68,10 +69,11 @@ func (s *Server) endOwn(ctx context.Context, q *peerRequest, covers func(zxid.Se
 	return answer
 }
 
-// resendAfter is when a request to end sessions is sent again, because it may have been lost in a change of leader.
+// resendAfter is how long the server waits before it submits the closing of sessions again, because a change of leader
+// may have lost the first attempt.
 const resendAfter = time.Second
 
-// endSessions returns how many sessions are left when the time is over. It changes the slice.
+// endSessions closes sessions, and returns how many are still open at the deadline. It modifies the slice.
 func (s *Server) endSessions(ctx context.Context, sessions []uint64, operator tree.Identities, deadline time.Time) int {
 	for len(sessions) > 0 && ctx.Err() == nil && time.Now().Before(deadline) {
 		var framed []byte
@@ -89,7 +91,7 @@ func (s *Server) endSessions(ctx context.Context, sessions []uint64, operator tr
 	return len(sessions)
 }
 
-// identitiesOf returns identities that name c in the history.
+// identitiesOf returns the identities under which 'zabkeeper history' shows the client c.
 func identitiesOf(c tree.Client) tree.Identities {
 	list := []tree.Identity{{Scheme: "ip", ID: c.Address}}
 	for _, name := range firstIdentities(c.Identities) {

@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// report asks the other members first, because this server must count the sessions of those that do not answer.
+// report builds the Report for the whole cluster. It asks the other members first, because this server must count the
+// sessions of the members that do not reply.
 func (s *Server) report(ctx context.Context, q *peerRequest, others []member) (*Answer, error) {
 	q.Query = q.Query.withDefaults()
 	if _, err := runSerialized(ctx, q.Timeout(), s.measuring, func() bool { q.Also = s.largest(q.Query); return true }); err != nil {
@@ -36,13 +37,13 @@ func (s *Server) report(ctx context.Context, q *peerRequest, others []member) (*
 		}
 	}
 	if own.Report == nil {
-		subtrees.add(&Row{Path: q.Query.Path}) // without sizes, which this server would have added
+		subtrees.add(&Row{Path: q.Query.Path}) // without sizes, because this server is too busy to read them
 	} else {
 		s.addSizes(q, subtrees, &r.Total)
 	}
 	root := subtrees[q.Query.Path]
 	delete(subtrees, root.Path)
-	if root.Path == "/" { // these are exact
+	if root.Path == "/" { // the totals are exact, whereas rows are estimated from samples
 		root.Watches, root.Ephemerals = r.Total.Watches, r.Total.Ephemerals
 	}
 	root.round()
@@ -113,13 +114,14 @@ func depthBelow(path, root string) (depth int) {
 	return depth
 }
 
-// measureWithin returns nil if the state stays locked for too long.
+// measureWithin calls measure, but returns nil if that does not finish within the request's timeout, for example
+// because the state stays locked.
 func (s *Server) measureWithin(ctx context.Context, q *peerRequest, covers func(zxid.ServerID) bool) *measurement {
 	m, _ := runSerialized(ctx, q.Timeout(), s.measuring, func() *measurement { return s.measure(q.Query, q.Also, covers) })
 	return m
 }
 
-// answer returns the server's part with up to limit rows in each table. m may be nil.
+// answer returns this server's part of a report, with up to limit rows in each table. If m is nil, it returns an error.
 func (m *measurement) answer(s *Server, limit int) *Answer {
 	if m == nil {
 		return &Answer{Error: "too busy to count its clients in time"}

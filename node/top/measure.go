@@ -13,11 +13,12 @@ import (
 
 // Limits of a measurement.
 const (
-	samplesMax     = 2048   // of watched paths, and of ephemeral znodes
+	samplesMax     = 2048   // sampled watched paths, and sampled ephemeral znodes
 	sessionRowsMax = 1024   // the table of sessions is pruned when it has this many rows
 	addressesMax   = 20_000 // the same for addresses; the sum of a pruned address restarts at 0
 	pathsMax       = 20_000 // rows for subtrees; further subtrees count only in their ancestors
-	// The pause after a report is about a hundred times what it takes; see BenchmarkTop in package node.
+	// These constants add up to Report.PauseMs, the recommended pause between reports. Each is about a hundred times
+	// the cost of its item; see BenchmarkTop in package node.
 	pausePerSession = 400 * time.Microsecond
 	pausePerSample  = 100 * time.Microsecond
 )
@@ -40,7 +41,7 @@ func (s *Server) measure(q Query, extraPaths []string, covers func(zxid.ServerID
 	m := &measurement{s: s, query: q, extraPaths: extraPaths, sessions: table{}, addresses: table{}, subtrees: table{}, active: map[uint64]*Row{}}
 	m.traffic()
 	s.eachSession(covers, m.session)
-	for id, r := range m.active { // they have ended or moved
+	for id, r := range m.active { // these sessions have ended or moved to another server
 		m.addSession(id, r, r.Address)
 	}
 	s.read(func(st *replica.State) {
@@ -84,7 +85,7 @@ func (m *measurement) session(st *replica.State, sess *session) {
 		count, bytes := st.Watches.Of(sess.conn.Watcher())
 		m.s.State.Watches.Unlock()
 		r.Watches, r.Stored = float64(count), float64(bytes+sess.conn.Bytes())
-		znodes = max(znodes, min(sess.conn.Grown(), st.Tree.Bytes())) // others may have deleted them
+		znodes = max(znodes, min(sess.conn.Grown(), st.Tree.Bytes())) // other clients may have deleted the znodes that it has added
 	}
 	r.Stored += float64(tree.SessionBytes + znodes)
 	if count := st.Tree.EphemeralsOf(sess.id); count > 0 {
@@ -162,7 +163,7 @@ type session struct {
 	remote string
 }
 
-// address has the port if it is known.
+// address returns the client's address, with the port if the client is connected to this server.
 func (sess *session) address() string {
 	if sess.conn != nil {
 		return sess.remote

@@ -27,7 +27,7 @@ func (s *Server) owner(ctx context.Context, q *peerRequest, others []member) (*A
 	}
 	q.Target = sessionText(id)
 	owner := s.describe(id)
-	if owner != nil && owner.Address != "" { // only its own server can add anything
+	if owner != nil && owner.Address != "" { // only the session's own server can know more
 		others = slices.DeleteFunc(others, func(m member) bool { return uint32(m.id) != owner.Server })
 	}
 	parts := s.askAll(ctx, others, q)

@@ -12,24 +12,24 @@ type Report struct {
 	Servers   []ServerState `json:"servers"`
 	Total     Usage         `json:"total"`
 	Clients   []Row         `json:"clients"`   // by session
-	Addresses []Row         `json:"addresses"` // the sums of their sessions
-	Subtrees  []Row         `json:"subtrees"`  // each includes those below it; the first is the Query's path
+	Addresses []Row         `json:"addresses"` // by address: the sums over the sessions from each address
+	Subtrees  []Row         `json:"subtrees"`  // a row includes the subtrees below it; the first row is the Query's path
 	Slowed    []Slowed      `json:"slowed"`
-	// PauseMs is how long to wait between reports so that they cost a server about 1 % of a processor.
+	// PauseMs is how long to wait between reports so that they cost a server about 1 % of a CPU.
 	PauseMs int64 `json:"pause_ms"`
 }
 
 // Row is a session, an address or a subtree.
 type Row struct {
 	Session    string   `json:"session,omitempty"`
-	Address    string   `json:"address,omitempty"` // of a session: with the port while it is connected
+	Address    string   `json:"address,omitempty"` // for a session, it includes the port while the client is connected
 	Identities []string `json:"identities,omitempty"`
 	Server     uint32   `json:"server,omitempty"`
 	Path       string   `json:"path,omitempty"`
 	Usage
 }
 
-// Usage has rates in the last five seconds, and current numbers.
+// Usage holds the request rates over the last five seconds, and the current counts and memory.
 type Usage struct {
 	Requests   float64 `json:"requests_per_second"` // without pings
 	Writes     float64 `json:"writes_per_second"`
@@ -70,12 +70,12 @@ func (u *Usage) round() {
 	}
 }
 
-// Slowed is an address or identity whose requests wait.
+// Slowed is an address or identity whose requests are being throttled.
 type Slowed struct {
 	Target  string   `json:"target"`
-	Rate    float64  `json:"requests_per_second"` // at each server
+	Rate    float64  `json:"requests_per_second"` // the limit, which each server applies separately
 	LeftMs  int64    `json:"left_ms"`
-	Servers []uint32 `json:"servers"` // where it is in force
+	Servers []uint32 `json:"servers"` // the servers that apply the limit
 }
 
 // key is what tells the rows of a table apart.
@@ -91,7 +91,7 @@ func (t table) add(r *Row) {
 		t[r.key()] = &copied
 		return
 	}
-	if r.Sessions > 0 && existing.Sessions == 0 { // the session has moved there
+	if r.Sessions > 0 && existing.Sessions == 0 { // the session has moved to the server that reported r
 		existing.Address, existing.Identities, existing.Server = r.Address, r.Identities, r.Server
 	}
 	existing.add(&r.Usage)
@@ -124,7 +124,7 @@ func (t table) topRows(column string, limit int) []Row {
 	return rows
 }
 
-// ranking returns the first rows by a column, except those that have 0 there.
+// ranking returns up to limit rows with the highest values in a column, except the rows whose value is 0.
 func (t table) ranking(column, limit int) (list []*Row) {
 	for _, r := range t {
 		if *r.columns()[column] == 0 || len(list) == limit && compare(column, r, list[limit-1]) > 0 {

@@ -21,16 +21,16 @@ type Op string
 
 // The operations.
 const (
-	OpCheck   Op = "check"   // only whether the server answers this client
-	OpReport  Op = "report"  // for the Query
-	OpOwner   Op = "owner"   // of the Target: a session, or the path of an ephemeral znode
-	OpEnd     Op = "end"     // the sessions of the Target
-	OpSlow    Op = "slow"    // the Target, to Rate for ForMs
-	OpRelease Op = "release" // the Target, which was slowed
+	OpCheck   Op = "check"   // only checks that the server accepts this client as an operator
+	OpReport  Op = "report"  // returns a Report for the Query
+	OpOwner   Op = "owner"   // returns the Owner of the Target: a session, or the path of an ephemeral znode
+	OpEnd     Op = "end"     // ends the sessions of the Target
+	OpSlow    Op = "slow"    // throttles the Target to Rate, for ForMs
+	OpRelease Op = "release" // stops throttling the Target
 	OpToken   Op = "token"   // creates a token with which a browser sees reports and owners for TokenTime
-	OpTrace   Op = "trace"   // the messages between the servers; without Request.Trace, like OpCheck
+	OpTrace   Op = "trace"   // returns the messages between the servers; without Request.Trace, like OpCheck
 
-	opSlowed Op = "slowed" // only between servers
+	opSlowed Op = "slowed" // lists the throttled clients; only servers send it
 )
 
 // Request is an operator's command.
@@ -44,8 +44,8 @@ type Request struct {
 	ForMs  int64   `json:"for_ms,omitempty"`
 	// TimeoutMs is how long each server may take, without the round trip; 0 for DefaultTimeout.
 	TimeoutMs int64 `json:"timeout_ms,omitempty"`
-	// Token is set by the web page, which is itself an operator, when it asks on behalf of a browser. The server then also
-	// checks that the token is valid.
+	// Token is set when the web page asks on behalf of a browser. The web page itself has an operator's rights, so the
+	// server also checks that the browser's token is valid.
 	Token string `json:"token,omitempty"`
 	// Trace is for OpTrace. Only 'zabkeeper trace' can set it.
 	Trace *tracing.Request `json:"trace,omitempty"`
@@ -60,7 +60,7 @@ type Login struct {
 // Query says what a Report shows. Zero values are the defaults.
 type Query struct {
 	Path  string `json:"path,omitempty"`  // only traffic and subtrees below it count
-	Depth int    `json:"depth,omitempty"` // of subtrees below Path
+	Depth int    `json:"depth,omitempty"` // how many levels of subtrees below Path to show
 	Limit int    `json:"limit,omitempty"` // rows of each table
 	Sort  string `json:"sort,omitempty"`  // one of Columns; "" for the top rows of all columns
 }
@@ -76,7 +76,7 @@ const (
 	timeoutMax   = time.Minute
 	rateMin      = 0.01
 	slowTimeMax  = 7 * 24 * time.Hour
-	pathBytesMax = 200 // of a subtree's name
+	pathBytesMax = 200 // the longest path of a subtree in a report
 )
 
 func (q Query) withDefaults() Query {
@@ -109,7 +109,8 @@ func (r *Request) Check() error {
 	return fmt.Errorf("%s %.20q", unknownOperation, r.Op)
 }
 
-// unknownOperation must stay as it is, because it shows that a server has an earlier release.
+// unknownOperation is the error for an unknown Op. Its text must not change, because callers recognize a server of an
+// earlier release by it.
 const unknownOperation = "this server does not know the operation"
 
 func (r *Request) checkTarget() error {
@@ -143,10 +144,10 @@ func (q Query) check() error {
 
 // Answer is the result of a Request.
 type Answer struct {
-	Servers []ServerState `json:"servers,omitempty"` // that were asked
+	Servers []ServerState `json:"servers,omitempty"` // the servers that were asked
 	Report  *Report       `json:"report,omitempty"`
 	Owner   *Owner        `json:"owner,omitempty"`
-	Count   int           `json:"count,omitempty"` // sessions that ended, connections that are slowed, or servers that released them
+	Count   int           `json:"count,omitempty"` // sessions ended, connections throttled, or servers that stopped throttling
 	Token   string        `json:"token,omitempty"` // the result of OpToken
 
 	Trace []tracing.Batch `json:"trace,omitempty"` // the result of OpTrace, with a batch for each member
@@ -160,16 +161,16 @@ type ServerState struct {
 	Number  uint32 `json:"number"`
 	Role    string `json:"role,omitempty"`
 	TookMs  int64  `json:"took_ms"`
-	Problem string `json:"problem,omitempty"` // why it has not; "" for success
-	Usage   *Usage `json:"usage,omitempty"`   // of its clients, in a Report
+	Problem string `json:"problem,omitempty"` // why the server has not done its part; "" for success
+	Usage   *Usage `json:"usage,omitempty"`   // the total of its clients; only in a Report
 }
 
 // Owner is the client of a session.
 type Owner struct {
 	Session    string   `json:"session"`
-	Address    string   `json:"address,omitempty"` // with the port while it is connected
+	Address    string   `json:"address,omitempty"` // includes the port while the client is connected
 	Identities []string `json:"identities,omitempty"`
-	Server     uint32   `json:"server"` // to which it connected last
+	Server     uint32   `json:"server"` // the server to which the client last connected
 	Connected  bool     `json:"connected"`
 	TimeoutMs  int32    `json:"timeout_ms"`
 	Ephemerals int      `json:"ephemerals"`
@@ -213,7 +214,8 @@ func (a *Answer) err() error {
 	return &refusedError{a.Error, map[string]error{ErrNotOperator.Error(): ErrNotOperator, ErrNotFound.Error(): ErrNotFound}[a.Kind]}
 }
 
-// Command precedes a Request, as JSON, after the four-letter word oper.
+// Command is the operator command for this package. A client sends the four-letter word "oper", then Command, then a
+// Request as JSON.
 const Command = "top"
 
 // Ask sends a request over a new connection to a client port, and closes it.
@@ -226,11 +228,11 @@ func Ask(ctx context.Context, nc net.Conn, r Request) (*Answer, error) {
 	text, err := client.Ask(ctx, dial, nc.RemoteAddr().String(), "oper "+Command+" "+string(line)+"\n")
 	var a Answer
 	switch {
-	case err != nil: // its text has the request, and so the login
+	case err != nil: // unwrap it: its text contains the request, including the login
 		return nil, cmp.Or(errors.Unwrap(err), err)
 	case strings.HasPrefix(text, "refused: the command is too long"):
 		return nil, errors.New("the request is too long; name the session instead of the path")
-	case strings.HasPrefix(text, "refused: ") && !strings.HasPrefix(text, "refused: unknown command"): // such as a load balancer's
+	case strings.HasPrefix(text, "refused: ") && !strings.HasPrefix(text, "refused: unknown command"): // for example, from a load balancer
 		return nil, &refusedError{strings.TrimSpace(text), ErrUnsupported}
 	case json.Unmarshal([]byte(text), &a) != nil:
 		return nil, ErrUnsupported

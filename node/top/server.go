@@ -22,7 +22,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Options are the parts of a server.
+// Options give a Server access to the other components of the server in which it runs.
 type Options struct {
 	ID      zxid.ServerID
 	Engine  *engine.Engine
@@ -51,16 +51,16 @@ type peerRequest struct {
 	Request
 	Also     []string    `json:"also,omitempty"` // subtrees that a report must count
 	Operator tree.Client `json:"operator,omitzero"`
-	Digest   string      `json:"digest,omitempty"` // of a new token
+	Digest   string      `json:"digest,omitempty"` // the digest of a new token, for OpToken
 }
 
-// Operate answers what a client has sent after Command. ctx ends when the server stops.
+// Operate handles the text that a client has sent after Command, and returns the reply. ctx ends when the server stops.
 func (s *Server) Operate(ctx context.Context, c *clients.Conn, line string) string {
 	a, err := s.operate(ctx, c, line)
 	if err != nil {
 		a = failure(err)
 	}
-	text, _ := json.Marshal(a) // it has only finite numbers
+	text, _ := json.Marshal(a) // cannot fail, because all its numbers are finite
 	return string(text) + "\n"
 }
 
@@ -154,11 +154,11 @@ func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []
 
 func (s *Server) isSelf(id zxid.ServerID) bool { return id == s.ID }
 
-// carryOut does this server's part of anything but a report.
+// doOwnPart does this server's part of any request other than a report or a trace.
 func (s *Server) carryOut(ctx context.Context, q *peerRequest) *Answer {
 	switch q.Op {
 	case OpOwner:
-		id, _ := ParseSession(q.Target) // no session has the id 0
+		id, _ := ParseSession(q.Target) // on an error, id is 0, which matches no session
 		return &Answer{Owner: s.describe(id)}
 	case OpEnd:
 		return s.endOwn(ctx, q, s.isSelf, q.Timeout()*3/4)
@@ -175,7 +175,7 @@ func (s *Server) carryOut(ctx context.Context, q *peerRequest) *Answer {
 const decodedBytesMax = 4 << 20
 
 func encode(v any) []byte {
-	text, _ := json.Marshal(v) // it has only finite numbers
+	text, _ := json.Marshal(v) // cannot fail, because all its numbers are finite
 	return s2.Encode(nil, text)
 }
 
@@ -249,7 +249,7 @@ func (s *Server) read(f func(*replica.State)) {
 	f(s.State.Current())
 }
 
-// serverAnswer is the answer of one server. Its Answer is empty if there was none.
+// serverReply is the reply of one server. If the server did not reply, Problem says why.
 type serverAnswer struct {
 	ServerState
 	Answer
@@ -268,13 +268,13 @@ func newServerAnswer(id zxid.ServerID, began time.Time, a *Answer) serverAnswer 
 	return p
 }
 
-// timeOwnAnswer calls do, and returns the result as this server's answer, with the time that it took.
+// timeOwnReply calls do, and returns the result as this server's reply, with the time that it took.
 func (s *Server) timeOwnAnswer(do func() *Answer) serverAnswer {
 	began := time.Now()
 	return newServerAnswer(s.ID, began, s.withRole(do()))
 }
 
-// askAll asks servers at the same time.
+// askAll sends a request to all given servers concurrently, and returns their replies.
 func (s *Server) askAll(ctx context.Context, servers []member, q *peerRequest) []serverAnswer {
 	parts, text := make([]serverAnswer, len(servers)), encode(q)
 	var all sync.WaitGroup
@@ -341,7 +341,8 @@ func await(ctx context.Context, timeout time.Duration, done func() bool) bool {
 	return true
 }
 
-// catchUp reports whether this server has applied everything that was committed before the call.
+// catchUp waits until this server has applied everything that was committed before the call. It returns false if the
+// server has no leader, or after the timeout.
 func (s *Server) catchUp(ctx context.Context, timeout time.Duration) bool {
 	return s.Engine.Role().Leader != 0 && await(ctx, timeout, s.Clients.Sync())
 }

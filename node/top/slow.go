@@ -13,7 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// slow slows or releases clients of this server.
+// slow starts or stops throttling the matching clients of this server.
 func (s *Server) slow(q *peerRequest) *Answer {
 	target, _ := ParseTarget(q.Target) // it was checked
 	if q.Op == OpRelease {
@@ -61,11 +61,12 @@ func (s *Server) slowed() (list []Slowed) {
 	return list
 }
 
-// adoptEvery is how often Adopt tries.
+// adoptEvery is the initial pause between two attempts of Adopt.
 const adoptEvery = 250 * time.Millisecond
 
-// Adopt asks the other members which clients they slow, and slows them here too. A server calls it when it starts, because
-// slowdowns are only in memory. It returns when a member has answered, when there is none to ask, or when ctx ends.
+// Adopt asks the other members which clients they throttle, and throttles the same clients here. A server calls it when
+// it starts, because slowdowns are only in memory. It returns when a member has answered, when there is no other member
+// to ask, or when ctx ends.
 func (s *Server) Adopt(ctx context.Context) {
 	for pause := adoptEvery; ctx.Err() == nil; pause = min(pause+adoptEvery/4, timeoutMax) {
 		others, err := s.others(ctx, timeoutMax)

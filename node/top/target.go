@@ -20,7 +20,7 @@ type Target struct {
 // ParseSession reads the id of a session, as the commands print it or in decimal.
 func ParseSession(text string) (uint64, error) {
 	id, err := strconv.ParseUint(text, 0, 64)
-	if signed, e := strconv.ParseInt(text, 0, 64); err != nil && e == nil { // as Java prints some
+	if signed, e := strconv.ParseInt(text, 0, 64); err != nil && e == nil { // Java prints an id with the highest bit set as a negative number
 		id, err = uint64(signed), nil
 	}
 	if err != nil || id == 0 {

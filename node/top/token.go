@@ -12,7 +12,7 @@ import (
 // TokenTime is how long a token for the web page is valid.
 const TokenTime = time.Hour
 
-// tokensMax limits the valid tokens. A further one replaces the oldest.
+// tokensMax limits the number of valid tokens. Beyond it, a new token replaces the oldest.
 const tokensMax = 64
 
 var errToken = fmt.Errorf("%w: this server does not know the token; it has expired, or the server has restarted", ErrNotOperator)

@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	// traceBatchBytes is about as much as fits into one answer between servers, once it is compressed.
+	// traceBatchBytes is about as many bytes as fit into one reply between servers, once they are compressed.
 	traceBatchBytes = 3 * peer.LetterBytesMax
-	// traceBatchesMax lets one request fetch all that a server keeps, and ends it even if that server records faster.
+	// traceBatchesMax limits the batches that one request fetches from a server. It is enough for all that a server
+	// keeps, and makes the request end even if that server records faster than it is read.
 	traceBatchesMax = 2 * tracing.KeptBytesMax / traceBatchBytes
 )
 
@@ -37,7 +38,7 @@ func (s *Server) trace(ctx context.Context, q *peerRequest, others []member) *An
 	return &Answer{Trace: batches}
 }
 
-// drainTrace joins the batches of one server, until that has no more.
+// drainTrace fetches batches from one server until that server has no more, and joins them into one.
 func (s *Server) drainTrace(ctx context.Context, id zxid.ServerID, r *tracing.Request) tracing.Batch {
 	joined := tracing.Batch{Server: uint32(id), Cursor: r.Cursors[uint32(id)]}
 	for n := range traceBatchesMax {
@@ -46,7 +47,7 @@ func (s *Server) drainTrace(ctx context.Context, id zxid.ServerID, r *tracing.Re
 			return tracing.Batch{Server: uint32(id), Problem: traceProblem(err)}
 		}
 		if err != nil {
-			break // the next request continues
+			break // the operator's next request continues from the cursor
 		}
 		joined.Messages = append(joined.Messages, batch.Messages...)
 		joined.Missed += batch.Missed
@@ -81,7 +82,7 @@ func (s *Server) fetchTrace(ctx context.Context, id zxid.ServerID, periodic bool
 	return a.Trace[0], nil
 }
 
-// answerTrace is the other end of fetchTrace.
+// answerTrace replies to another server's fetchTrace.
 func (s *Server) answerTrace(r *tracing.Request) []byte {
 	if r == nil {
 		return encode(failure(errMalformed))

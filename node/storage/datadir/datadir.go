@@ -63,7 +63,8 @@ type Dir struct {
 	noFileIdentity bool
 }
 
-// Beginning is what a new directory contains if its server continues with the data of another program.
+// Beginning is the initial content of a new directory whose server takes over the data of another program, such as
+// ZooKeeper.
 type Beginning struct {
 	Cluster [16]byte
 	Meta    Meta
@@ -71,7 +72,8 @@ type Beginning struct {
 	Fill func(*Dir) error
 }
 
-// Create creates a data directory that is not empty, and closes it. It can be repeated after a crash interrupted it.
+// Create creates a data directory with the initial content b, and closes it. It can be repeated after a crash
+// interrupted it.
 func Create(fsys vfs.FS, dir string, o Options, b *Beginning) error {
 	o.beginning = b
 	d, err := Open(fsys, dir, o)
@@ -222,7 +224,7 @@ func (d *Dir) create(o Options) (err error) {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	for p := d.dir; parent(p) != p; p = parent(p) {
-		// The server has created nothing in an ancestor that cannot be synced.
+		// If an ancestor cannot be synced, the server has not created anything in it, so that error is harmless.
 		if err := d.fs.SyncDir(parent(p)); err != nil && !errno.CannotSync(err) {
 			return fmt.Errorf("data directory: %w", err)
 		}
@@ -283,7 +285,7 @@ func (d *Dir) slots() (valid []Meta, err error) {
 }
 
 // removeLeftovers removes what an interrupted Create has left behind. It fails if a server has ever started with this
-// directory, so the files have only what the caller is about to write again.
+// directory. So nothing is lost: the removed files contain only what the caller is about to write again.
 func (d *Dir) removeLeftovers() error {
 	metas, err := d.slots()
 	if err != nil {
@@ -342,11 +344,11 @@ func (d *Dir) SnapDir() string { return d.path("snap") }
 // Identity returns the directory's identity. Any goroutine may call it.
 func (d *Dir) Identity() Identity { return *d.identity.Load() }
 
-// Meta returns the durable numbers.
+// Meta returns the current content of the meta file.
 func (d *Dir) Meta() Meta { return d.meta.current }
 
-// Fresh reports whether this server has never belonged to a cluster or promised an epoch, so that
-// it may help to found one (rule found-together).
+// Fresh reports whether this server has never belonged to a cluster or promised an epoch, so that it may help to
+// bootstrap a cluster (rule found-together).
 func (d *Dir) Fresh() bool {
 	return d.Identity().ClusterID == [16]byte{} && d.meta.current.Accepted == 0 && d.meta.current.Config == 0
 }

@@ -13,10 +13,10 @@
 //	restoring/   exists until a restore into the directory has finished; no server starts before that
 //	set-aside-…  files of a cluster that this server founded alone and no client has used, also in log/ and snap/
 //
-// The identity is the last file written when a directory is created. So a directory without one
-// either has no acknowledged data, or has lost its identity, which is refused (rules
-// found-together, votes-belong-to-directories). A promise is durable only after both slots of meta
-// were written and synced one after the other, so one damaged slot loses nothing.
+// The identity is the last file written when a directory is created. So a directory without that file either has no
+// acknowledged data, or has lost the file, in which case Open refuses it (rules found-together,
+// votes-belong-to-directories). A promise to follow a leader's epoch is durable only after both slots of meta were
+// written and synced one after the other, so one damaged slot loses nothing.
 //
 // Use a Dir from one goroutine only.
 package datadir

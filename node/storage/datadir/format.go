@@ -62,7 +62,7 @@ func (d *Dir) UseFormat3() error {
 		return err
 	}
 	id.Format3 = true
-	if err := d.writeFormatFile(id); err != nil { // first, because it gives the clearer message
+	if err := d.writeFormatFile(id); err != nil { // first, because this file gives an earlier release the clearer error message
 		return err
 	}
 	return d.changeIdentity(id)

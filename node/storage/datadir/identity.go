@@ -17,7 +17,8 @@ const (
 	identityVersion = 1
 	identityBytes   = 52
 
-	// identityVersionFormat3 stops the releases that ignore the format file. They would skip the records that they cannot read.
+	// identityVersionFormat3 is the version of the identity file once data format 3 is on. It keeps releases that
+	// ignore the format file from starting. They would otherwise skip the records that they cannot read.
 	identityVersionFormat3 = 3
 )
 
@@ -28,10 +29,10 @@ type Identity struct {
 	Server      zxid.ServerID
 	Incarnation [16]byte // chosen at random when the directory was created
 	ClusterID   [16]byte // zero until the server belongs to a cluster
-	Format3     bool     // the directory may have records or snapshots of that format
+	Format3     bool     // the directory may have records or snapshots in data format 3
 }
 
-// Bound reports whether a data directory exists and belongs to a cluster. It may be in use.
+// Bound reports whether a data directory exists and belongs to a cluster. A server may be running in the directory.
 func Bound(fsys vfs.FS, dir string) (bool, error) {
 	b, err := vfs.ReadFile(fsys, path.Join(dir, IdentityFile), slotBytes)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -20,8 +20,8 @@ const (
 
 // Meta has the numbers that a server must never forget.
 type Meta struct {
-	Accepted   zxid.Epoch    // the highest epoch promised
-	PromisedTo zxid.ServerID // the server that it was promised to
+	Accepted   zxid.Epoch    // the highest epoch that this server has promised to follow
+	PromisedTo zxid.ServerID // the leader of that epoch
 	Boots      uint64        // how often the server has started
 	Config     zxid.Zxid     // the newest configuration known to be committed (rule mark-committed-members)
 	Clean      bool          // the last shutdown was clean
@@ -64,7 +64,7 @@ func decodeSlot(b []byte) (generation uint64, m Meta, ok bool) {
 type metaFile struct {
 	f          vfs.File
 	generation uint64
-	written    atomic.Uint64 // the generation that both slots have, for other goroutines
+	written    atomic.Uint64 // the generation that both slots have; other goroutines may read it
 	next       int64         // the slot to write first; never the only valid one
 	current    Meta
 	failed     error
@@ -106,7 +106,7 @@ func (m *metaFile) write(meta Meta) error {
 			err = m.f.Sync()
 		}
 		if vfs.Lacks(err) {
-			m.next = slot // the other one is valid
+			m.next = slot // the other slot is valid, so a retry must write this one first
 			return fmt.Errorf("write meta: %w", err)
 		}
 		if err != nil {

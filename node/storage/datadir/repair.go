@@ -10,7 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// ErrEmptied says that the directory of a running server is no longer its own. Nothing is written there: an operator may want it empty.
+// ErrEmptied says that the directory of a running server is no longer its own. The server then writes nothing there,
+// because an operator may have emptied it on purpose.
 var ErrEmptied = errors.New("the data directory was emptied, moved or replaced while the server ran")
 
 // Check reads the identity and meta files from the disk. It returns an error if they are damaged, or if the snapshot
@@ -61,8 +62,8 @@ func (d *Dir) lostLock() bool {
 }
 
 // Reclaim makes sure that the directory is still this server's, before a file is created in place of a deleted one. It
-// returns ErrEmptied if both the lock file and the identity are gone, or if another run has left the directory. Otherwise it takes
-// the lock again.
+// returns ErrEmptied if both the lock file and the identity are gone, or if the directory now has the files of another
+// run of the server. Otherwise it takes the lock again.
 func (d *Dir) Reclaim() error {
 	if !d.lostLock() {
 		return nil
@@ -89,7 +90,8 @@ func (d *Dir) Reclaim() error {
 	return (*d.lock.Swap(&lock)).Close()
 }
 
-// isOfAnotherRun reports whether m cannot be an earlier state of this directory.
+// isOfAnotherRun reports whether m must come from another run of the server, because it is neither the current Meta of
+// this directory nor an earlier one.
 func (d *Dir) isOfAnotherRun(m Meta) bool {
 	own := d.meta.current
 	return m.Accepted > own.Accepted || m.Boots > own.Boots || m.Boots == own.Boots && m.Clean && !own.Clean
@@ -103,7 +105,7 @@ func (d *Dir) Mend() error {
 	if err := d.Reclaim(); err != nil {
 		return err
 	}
-	if err := d.fs.MkdirAll(d.SnapDir()); err != nil { // the next step syncs its name
+	if err := d.fs.MkdirAll(d.SnapDir()); err != nil { // WriteFile below syncs the parent directory
 		return err
 	}
 	if err := vfs.WriteFile(d.fs, d.path(IdentityFile), d.Identity().encode()); err != nil {
@@ -135,7 +137,7 @@ func (d *Dir) writeMeta(m Meta) error {
 	if err != nil {
 		return fmt.Errorf("write meta: %w", err)
 	}
-	_ = d.meta.f.Close() // nothing needs it
+	_ = d.meta.f.Close() // the old file is no longer needed
 	d.meta.f = f
 	return d.meta.write(m)
 }

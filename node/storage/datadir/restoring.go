@@ -8,14 +8,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// RestoringDir exists in a data directory from the beginning of a restore to its success. The restore works in it.
+// RestoringDir is a subdirectory that exists in a data directory from the beginning of a restore until it succeeds. The
+// restore keeps its working files there.
 const RestoringDir = "restoring"
 
-// CheckRestoring returns an error if a restore into dir has begun, and has not finished. No server may start there, because empty
-// servers would found a cluster with an empty tree.
+// CheckRestoring returns an error if a restore into dir has begun, and has not finished. No server may start there,
+// because empty servers would bootstrap a cluster with an empty tree.
 func CheckRestoring(fsys vfs.FS, dir string) error {
 	mark := path.Join(dir, RestoringDir)
-	if names, _ := fsys.List(dir); !slices.Contains(names, RestoringDir) { // others report why it cannot be read
+	if names, _ := fsys.List(dir); !slices.Contains(names, RestoringDir) { // if dir is unreadable, a later step reports that
 		return nil
 	}
 	return fmt.Errorf("a restore into %s has not finished, and without it the servers could found a cluster with an empty tree; "+

@@ -18,7 +18,8 @@ const asidePrefix = "set-aside-"
 // SetAside renames the directory's content, so that the next Open finds a new directory. The log must be closed. It returns
 // what the new names begin with.
 //
-// The identity is the first file to be renamed, and meta the last one. So after a crash, Open knows that it has to go on.
+// The identity is the first file to be renamed, and meta the last one. So if Open finds a renamed identity without a
+// renamed meta, a crash has interrupted SetAside, and Open finishes the work.
 func (d *Dir) SetAside() (prefix string, err error) {
 	id := d.Identity()
 	prefix = asidePrefix + hex.EncodeToString(id.Incarnation[:4]) + "-"
@@ -28,7 +29,7 @@ func (d *Dir) SetAside() (prefix string, err error) {
 	return prefix, d.finishSettingAside()
 }
 
-// finishSettingAside completes what a crash has interrupted, if anything.
+// finishSettingAside renames the remaining files if SetAside has renamed the identity. Otherwise it does nothing.
 func (d *Dir) finishSettingAside() error {
 	names, err := d.fs.List(d.dir)
 	if err != nil {

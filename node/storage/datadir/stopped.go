@@ -8,9 +8,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// stoppedFile holds the last record of the log at a clean shutdown. Without it, a log that was truncated at a seal, or has
-// lost its newest segment, looks complete. It is valid only for the start that it names, because versions up to 0.4.0 do not
-// update it.
+// stoppedFile holds the last record of the log at a clean shutdown. Without this file, a log would look complete even
+// if it had lost its newest segment, or was truncated at a point where it had been idle (a seal). The file is valid
+// only for the start whose number it contains, because versions up to 0.4.0 do not update it.
 const stoppedFile = "stopped"
 
 const stoppedText = "directory %x\nstart %d\nlast record %016x\n"

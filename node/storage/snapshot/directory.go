@@ -31,11 +31,11 @@ func List(fsys vfs.FS, dir string) ([]Info, error) {
 	return found, nil
 }
 
-// Retain keeps the newest good snapshots, as many as keep says, and deletes everything older,
-// including damaged snapshots (rule keep-good-snapshots). It returns the good ones, newest first. If
-// there are fewer than keep, it deletes nothing. The log may be trimmed up to the last snapshot
-// returned. Retain does not read a snapshot again if verified, which may be nil, reports it as good.
-// Nothing is lost, because a later snapshot of the same history has all that an earlier one has.
+// Retain keeps the newest good snapshots, as many as keep says, and deletes everything older, including damaged
+// snapshots (rule keep-good-snapshots). It returns the good ones, newest first. If there are fewer than keep, it
+// deletes nothing. The log may be trimmed up to the last snapshot returned. Retain reads each snapshot that it keeps to
+// verify it, unless verified returns true for its name; verified may be nil. Nothing is lost, because a later snapshot
+// of the same history has all that an earlier one has.
 func Retain(fsys vfs.FS, dir string, keep int, verified func(name string) bool) (good []Info, err error) {
 	all, err := List(fsys, dir)
 	if err != nil {
@@ -71,8 +71,8 @@ func Retain(fsys vfs.FS, dir string, keep int, verified func(name string) bool) 
 	return good, fsys.SyncDir(dir)
 }
 
-// RemoveTemporary removes unfinished files that a crash left behind. Call it only at the start of the process.
-// Nothing is lost: no record is acknowledged or removed for a snapshot before it has its final name.
+// RemoveTemporary removes unfinished files that a crash left behind. Call it only at the start of the process. Nothing
+// is lost: until a snapshot has its final name, the server does not rely on it to acknowledge or remove any record.
 func RemoveTemporary(fsys vfs.FS, dir string) error {
 	names, err := fsys.List(dir)
 	if err != nil {

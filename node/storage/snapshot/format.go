@@ -15,7 +15,7 @@ const (
 	magic        = "ZKPRSNAP"
 	version      = 2
 	prefixBytes  = 16       // magic, version, length
-	fixedBytes   = 40       // of the header after the prefix
+	fixedBytes   = 40       // the fixed-size fields of the header, after the prefix
 	headerMax    = 16 << 20 // including spans and meta
 	blockBytes   = 256 << 10
 	blockMax     = 1 << 20
@@ -42,7 +42,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 type Header struct {
 	ClusterID [16]byte
 	Zxid      zxid.Zxid // the last record that it includes
-	Chain     uint64    // the chain at Zxid
+	Chain     uint64    // the hash of all records up to Zxid
 	Spans     []record.Span
 	Meta      []byte // for the caller, such as the configuration
 }
@@ -57,7 +57,7 @@ type Info struct {
 // Name returns the file name of the snapshot as of z.
 func Name(z zxid.Zxid) string { return vfs.NumberedName(namePrefix, uint64(z)) }
 
-// ParseName returns the record whose state the file with this name has.
+// ParseName is the inverse of Name. It returns false if name is not that of a snapshot.
 func ParseName(name string) (zxid.Zxid, bool) {
 	z, ok := vfs.ParseNumberedName(namePrefix, name)
 	return zxid.Zxid(z), ok

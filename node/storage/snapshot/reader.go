@@ -38,7 +38,7 @@ func open(fsys vfs.FS, file, name string) (*Reader, error) {
 	if err := r.begin(name); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	// The decoder need not check its own checksums, because the blocks and the body have some.
+	// The decoder need not check its own checksums, because the blocks and the body have their own.
 	r.decoder = s2.NewReader(&r.blocks, s2.ReaderMaxBlockSize(windowBytes), s2.ReaderAllocBlock(blockBytes), s2.ReaderIgnoreCRC())
 	return r, nil
 }

@@ -44,8 +44,8 @@ func Create(fsys vfs.FS, dir string, h Header) (*Writer, error) {
 		return nil, fmt.Errorf("create snapshot: %w", err)
 	}
 	w.blocks = blockWriter{f: f}
-	// S2, because clients' reads and writes need the processor too: it takes a third of the time
-	// of zstd's fastest level.
+	// Use S2, which takes a third of the time of zstd's fastest level, because clients' reads and writes need the CPU
+	// too.
 	w.encoder = s2.NewWriter(&w.blocks, s2.WriterConcurrency(1), s2.WriterBlockSize(windowBytes))
 	if err := w.blocks.put(encoded); err != nil {
 		return nil, errors.Join(err, w.Abort())
@@ -133,7 +133,8 @@ func (w *Writer) finish() error {
 	return b.f.Sync()
 }
 
-// Abort removes the file. It does nothing after Finish. Nothing relies on a file without its final name.
+// Abort removes the file. It does nothing after Finish. No data is lost, because the server relies on a snapshot only
+// once it has its final name.
 func (w *Writer) Abort() error {
 	if w.blocks.f == nil {
 		return nil

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Linux does a sync in its own threads (io_submit with IOCB_CMD_FDSYNC, 4.18 and later) and reports
-// the end through an eventfd, for which a goroutine waits as for a socket
-// (design note "Sockets and the log bypass the Go scheduler"). See also writeRing.
+// This file syncs files asynchronously. Linux runs the sync in a kernel thread (io_submit with IOCB_CMD_FDSYNC, 4.18
+// and later) and signals its completion on an eventfd. The goroutine waits for the eventfd in Go's poller, as it would
+// for a socket (design note "Sockets and the log bypass the Go scheduler"). See also writeRing.
 
 // From include/uapi/linux/aio_abi.h.
 const (
@@ -46,7 +46,7 @@ type syncRing struct {
 	batch   [1]*iocb
 	outcome ioEvent
 	counter [8]byte
-	isDone  func(fd uintptr) bool // read, bound once so that a sync does not allocate
+	isDone  func(fd uintptr) bool // the method read, bound once so that a sync does not allocate
 }
 
 // ringPool holds the unused rings of one kind. It never shrinks, so there are as many rings as were ever in use at the same

@@ -12,9 +12,9 @@ import (
 // changed, and a later attempt may succeed. Only Windows refuses operations for that reason.
 var ErrInUse = errors.New("another program has the file open")
 
-// Lacks reports whether an operation failed only because the machine has run out of file
-// descriptors, memory or disk space. Then nothing was lost, and the caller may repeat the operation.
-// That is never true for a failed Sync (rule failed-sync-is-final).
+// Lacks reports whether an operation failed only because the machine has run out of file descriptors, memory or disk
+// space. Then nothing was lost, and the caller may repeat the operation. Lacks always returns false for a failed Sync
+// (rule failed-sync-is-final).
 func Lacks(err error) bool {
 	var pathErr *fs.PathError
 	if errors.As(err, &pathErr) && pathErr.Op == opSync {

@@ -8,9 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openPath reads the path that the kernel knows for one open file. That touches no disk and cannot
-// wait, so the call is not announced to Go's scheduler
-// (design note "Sockets and the log bypass the Go scheduler").
+// openPath reads the path that the kernel knows for one open file. That touches no disk and cannot block, so it uses a
+// raw system call, which bypasses Go's scheduler (design note "Sockets and the log bypass the Go scheduler").
 type openPath struct {
 	// link is a descriptor of the file's link in /proc. It stays open, because finding the link would cost as much as reading it.
 	link   int

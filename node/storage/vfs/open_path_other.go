@@ -4,7 +4,7 @@ package vfs
 
 import "os"
 
-// openPath knows no path on this system, so every check looks the name up.
+// openPath cannot get the path of an open file on this system, so nameCheck looks the name up every time.
 type openPath struct{}
 
 func (*openPath) read(*os.File) []byte { return nil }

@@ -15,8 +15,8 @@ type OS struct{}
 
 var _ FS = OS{}
 
-// osFile writes with Go's normal system calls, because a write can wait, even if it only copies to
-// the page cache (design note "Sockets and the log bypass the Go scheduler").
+// osFile writes with Go's normal system calls, because a write can block, even if it only copies to the page cache
+// (design note "Sockets and the log bypass the Go scheduler").
 type osFile struct {
 	*os.File
 	names *nameCheck
@@ -138,7 +138,7 @@ func (OS) Lock(name string) (io.Closer, error) {
 		return nil, &fs.PathError{Op: "flock", Path: name, Err: err}
 	}
 	holder := strconv.Itoa(os.Getpid()) + "\n"
-	if _, err = f.WriteAt([]byte(holder), 0); err == nil { // before Truncate, because an empty file would need a full disk's space again
+	if _, err = f.WriteAt([]byte(holder), 0); err == nil { // write before truncating: a full disk might not give an emptied file its block back
 		err = f.Truncate(int64(len(holder)))
 	}
 	if err != nil {

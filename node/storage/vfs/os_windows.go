@@ -34,7 +34,7 @@ func markInUse(err error) error {
 	return err
 }
 
-// openDir asks for the right to write, which a sync needs.
+// openDir opens a directory with write access, which Windows requires for a sync.
 func openDir(dir string) (*os.File, error) {
 	name, err := windows.UTF16PtrFromString(dir)
 	var h windows.Handle
@@ -53,7 +53,8 @@ func remove(name string) error { return markInUse(os.Remove(name)) }
 // replaceTimeout is how long rename waits for another program to close a file.
 const replaceTimeout = 5 * time.Second
 
-// rename waits if it replaces a file, because callers can neither postpone that nor work around it.
+// rename renames a file. If newName exists and another program has one of the files open, it retries for up to
+// replaceTimeout, because callers can neither postpone replacing a file nor work around it.
 func rename(oldName, newName string) error {
 	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		err := markInUse(renameOnce(oldName, newName))

@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// Unlinked reports whether a name no longer leads to an open file or lock, because that was deleted, moved or replaced. Writes to such
-// a file succeed, and are lost with the process. It returns false if it cannot tell. A File that wraps another one needs a method
-// Unwrap that returns it.
+// Unlinked reports whether name no longer leads to the open file or lock, because the file was deleted, moved or
+// replaced. Writes to such a file succeed, but are lost when the process ends. Unlinked returns false if it cannot
+// tell. A File that wraps another File must have a method Unwrap that returns the inner one.
 func Unlinked(open io.Closer, name string) bool {
 	switch f := open.(type) {
 	case osFile:
@@ -35,8 +35,8 @@ func Unlinked(open io.Closer, name string) bool {
 	return false
 }
 
-// Locate is like Unlinked, but never relies on an earlier lookup. If the name does not lead to the file, elsewhere says that the file
-// was moved or hidden by a mount, and not deleted.
+// Locate reports whether name still leads to the open file. Unlike Unlinked, it never uses a cached lookup. If named is
+// false, elsewhere reports that the file still exists, because it was moved or hidden by a mount rather than deleted.
 func Locate(open File, name string) (named, elsewhere bool) {
 	switch f := open.(type) {
 	case osFile:
@@ -87,23 +87,23 @@ func leadsTo(name string, f *os.File) (bool, error) {
 	return os.SameFile(own, named), nil
 }
 
-// nameCheck caches the fact that a name refers to an open file, so that the log can check before
-// every write. A real lookup may wait for the disk, so it must be announced to Go's scheduler, and
-// that would add a tenth to the cost of a write
-// (design note "Sockets and the log bypass the Go scheduler").
+// nameCheck caches the fact that a name refers to an open file, so that the log can check before every write. A real
+// lookup may block on the disk, so it needs a system call that goes through Go's scheduler, and that would add a tenth
+// to the cost of a write (design note "Sockets and the log bypass the Go scheduler").
 type nameCheck struct {
 	mu sync.Mutex
 	// name led to the file at the time checkedAt, when the kernel's own path for the file was kernelPath.
 	name       string
 	checkedAt  time.Time
 	kernelPath []byte
-	sizedAt    time.Time // when SizeIfDue last answered
+	sizedAt    time.Time // when SizeIfDue last checked the size
 
 	link openPath
 }
 
-// nameCheckTTL is how long an unchanged kernel path stands in for a lookup. That path follows every move and deletion on this
-// machine, but not a changed symbolic link, a mount over the directory, or another client of a network file system.
+// nameCheckTTL is how long an unchanged kernel path stands in for a lookup. That path reflects every move and deletion
+// on this machine. It does not reflect a changed symbolic link, a mount over the directory, or a change by another
+// client of a network file system.
 const nameCheckTTL = time.Second
 
 func (c *nameCheck) unlinked(f *os.File, name string) bool {

@@ -34,8 +34,8 @@ type File interface {
 	Size() (int64, error)
 }
 
-// SyncWriter is implemented by files that can write and sync in one step, which is faster. If done is false, this
-// was not possible: use WriteAt and Sync. An error is that of a failed sync.
+// SyncWriter is implemented by files that can write and sync in one step, which is faster. If done is false, that was
+// not possible, and the caller must use WriteAt and Sync. Treat any error as a failed sync.
 type SyncWriter interface {
 	WriteSync(b []byte, at int64) (done bool, err error)
 }

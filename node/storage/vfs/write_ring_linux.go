@@ -18,7 +18,7 @@ const (
 	ringOpWrite     = 23
 	ringFsyncData   = 1
 	ringLink        = 1 << 2    // the next request begins when this one has succeeded completely
-	ringAsync       = 1 << 4    // a thread of the kernel carries it out, even if it would not have to wait
+	ringAsync       = 1 << 4    // a kernel thread executes the request, even if it would not block
 	ringSkipSuccess = 1 << 6    // posts no result if it succeeds; if it fails, the linked request posts none
 	ringFeatures    = 1 | 1<<11 // one mapping for both queues, and ringSkipSuccess (5.17)
 	ringRequestsAt  = 0x10000000
@@ -57,8 +57,8 @@ type ringResult struct {
 	_      uint32
 }
 
-// writeRing carries out one write at a time and the sync after it, both in a thread of the kernel.
-// So they take one system call, which never waits and need not involve Go's scheduler
+// writeRing uses io_uring to run one write at a time, and the sync after it, in a kernel thread. Together they take one
+// system call, which never blocks and need not involve Go's scheduler
 // (design note "Sockets and the log bypass the Go scheduler").
 type writeRing struct {
 	file      *os.File
@@ -126,7 +126,7 @@ func (r *writeRing) write(fd uintptr, b []byte, at int64) error {
 	r.requests[1] = ringRequest{opcode: ringOpFsync, fd: int32(fd), options: ringFsyncData, isSync: 1}
 	atomic.AddUint32(r.submitted, ringRequests)
 	switch n, _, e := unix.RawSyscall6(unix.SYS_IO_URING_ENTER, r.fd, ringRequests, 0, 0, 0, 0); {
-	case e != 0: // the kernel has taken neither
+	case e != 0: // the kernel has accepted neither request
 		atomic.AddUint32(r.submitted, ^uint32(ringRequests-1))
 		return errNotSubmitted
 	case n != ringRequests: // the write may still be using b

@@ -61,7 +61,8 @@ func Find(fsys vfs.FS, dir string, z zxid.Zxid, visit func(record.Record)) (Posi
 	return found, nil
 }
 
-// Has reports whether p is the log's base or one of its records. Unlike a zxid, the chain tells copies apart that have run separately.
+// Has reports whether p is the log's base or one of its records. It compares the chain hash too, because two copies of
+// a log that have run separately can use the same zxid for different records.
 func (l *Log) Has(p Position) (bool, error) {
 	l.mu.Lock()
 	holds, last := l.holds(p.Zxid), Position{l.last, l.chain}
@@ -77,8 +78,9 @@ func (l *Log) Has(p Position) (bool, error) {
 	return next.Chain == record.NextChain(p.Chain, next.Zxid, next.Kind, next.Body()), nil
 }
 
-// IsSupplanted reports whether the log's directory has the files of another log now, for example because a disk was mounted there. Files
-// are removed and replaced by their names, so the log must not change then (rule destroy-nothing-unread). A copy of this log does not count.
+// IsSupplanted reports whether the log's directory has the files of another log now, for example because a disk was
+// mounted there. The log must not be changed in that case, because it removes and replaces files by name, and would
+// destroy the other log's files (rule destroy-nothing-unread). A copy of this log does not count.
 func (l *Log) IsSupplanted() (bool, error) {
 	l.mu.Lock()
 	active, known := l.active(), l.landmarks
@@ -111,6 +113,8 @@ func (l *Log) IsSupplanted() (bool, error) {
 	if vfs.Lacks(err) {
 		return false, fmt.Errorf("read the files in %s: %w", l.o.Dir, err)
 	}
-	// Nothing proves that it is a copy. Ending the process keeps both logs, unless it has the last reference to its own.
+	// Nothing proves that the files are a copy of this log. If this log's file still exists elsewhere, report it as
+	// supplanted: the process then ends, and both logs survive. If the file was deleted, this process holds the last
+	// reference to it, and must keep running.
 	return elsewhere, nil
 }

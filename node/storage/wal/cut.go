@@ -13,10 +13,10 @@ import (
 // rebuildBatch is how much of a segment rebuild copies with one write.
 const rebuildBatch = 1 << 20
 
-// rebuild copies the records of src up to and including z into a new segment with the same base,
-// which is not installed yet. It returns the chain at z. It keeps the boundaries of frames, because
-// other frames might compress worse and exceed the size of the file. Only the frame with z can become
-// longer, by at most an eighth of frameTarget, if compressing the rest of it does not pay off.
+// rebuild copies the records of src up to and including z into a new segment with the same base, which is not installed
+// yet. It returns the chain hash at z. It keeps the boundaries of frames, because other frames might compress worse and
+// exceed the size of the file. Only the frame with z can become longer, if its remaining records are no longer worth
+// compressing. It grows by at most an eighth of frameTarget.
 func (l *Log) rebuild(src *segment, z zxid.Zxid) (*segment, uint64, error) {
 	h := src.header
 	h.generation = l.generation + 1
@@ -61,7 +61,8 @@ func (l *Log) rebuild(src *segment, z zxid.Zxid) (*segment, uint64, error) {
 // The change is durable when it returns (rule truncate-before-append). As with Append, an error is
 // final if the log has begun to change.
 //
-// The records were never committed: the caller has found that a leader's history, which has all committed ones, lacks them.
+// Nothing is lost, because the removed records were never committed: a leader has all committed records, and the caller
+// has found that its leader lacks these.
 func (l *Log) TruncateAfter(z zxid.Zxid) error {
 	if l.failed != nil {
 		return l.failed

@@ -14,7 +14,7 @@ import (
 type Place struct {
 	generation uint64
 	off        int64
-	cursor     *cursor // reuses its buffers, because a server that allocates does not count as idle, and then frees no memory
+	cursor     *cursor // kept to reuse its buffers: a server that allocates does not count as idle, and then frees no memory
 }
 
 // Check reads about size bytes of the log from the disk, and notes damage for Damage. It returns where to continue and how much
@@ -118,7 +118,8 @@ func (l *Log) noteDamage(s *segment, err error) {
 // Damage is what Read and Check have found in the segments that are still part of the log.
 type Damage struct {
 	Err error // nil for none
-	// Through is the last record of the last damaged segment. TrimThrough removes the damage with this record or a later one.
+	// Through is the last record of the last damaged segment. To remove the damage, call TrimThrough with this zxid or
+	// a later one.
 	Through zxid.Zxid
 	// Active is set if that segment is still written to. Call LeaveDamage first.
 	Active bool
@@ -160,8 +161,9 @@ func AfterDamage(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (ba
 	return zxid.Zxid(next), zxid.Zxid(next) <= z
 }
 
-// DropDamaged removes the segments of a closed log before the one that AfterDamage names. If that returns false, it changes nothing.
-// It compares only zxids, so the caller must know that the snapshot and the rest of the log have all that the server has acknowledged.
+// DropDamaged removes the damaged segment of a closed log, and all segments before it. It changes nothing if
+// AfterDamage returns false. It compares only zxids, so the caller must know that the snapshot and the rest of the log
+// have all that the server has acknowledged.
 func DropDamaged(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (dropped bool, err error) {
 	base, covered := AfterDamage(fsys, dir, damage, z)
 	if !covered {

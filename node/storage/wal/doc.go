@@ -30,8 +30,8 @@
 // change fails with ErrFailed (rule failed-sync-is-final). The process must then end, and the next
 // Open copies everything that was not known to be durable into a new file before using it.
 //
-// A seal of SealLazily is part of the uncertain tail, like the batch that follows it. No frame calls it
-// durable before a sync has covered it, so a power cut that loses it leaves at most a torn tail.
+// A seal that SealLazily has written is part of the uncertain tail, like the batch that follows it. No frame records it
+// as durable before a sync has covered it, so a power cut that loses it leaves at most a torn tail.
 //
 // # Recovery
 //

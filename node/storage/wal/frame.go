@@ -37,7 +37,7 @@ func (h frame) isSeal() bool { return h.length == 0 && !h.packed }
 
 // frameSum returns the checksum of a frame's header and offset.
 func frameSum(b []byte, off int64) uint32 {
-	// Add the eight bytes of the offset without package crc32, which would allocate them.
+	// Add the eight bytes of the offset without package crc32, which would move them to the heap.
 	offset, crc := uint64(off), ^uint32(0)
 	for range 8 {
 		crc = castagnoli[byte(crc)^byte(offset)] ^ crc>>8

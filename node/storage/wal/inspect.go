@@ -18,7 +18,8 @@ func (f readOnly) OpenWrite(name string) (vfs.File, error) { return f.Open(name)
 // inspectTries is how often Inspect reads a log that a server is changing.
 const inspectTries = 10
 
-// errChanged does not wrap fs.ErrNotExist, which callers take for a directory without a log.
+// errChanged says that a running server changed the log during a read. It does not wrap fs.ErrNotExist, which callers
+// would take to mean that the directory has no log.
 var errChanged = errors.New("the log changed while it was read; try again")
 
 // Inspect reads a log without changing it, even while a server is writing to it. It calls fn in order for
@@ -27,8 +28,9 @@ func Inspect(fsys vfs.FS, dir string, fn func(record.Record) error) (base, commi
 	return (&inspection{fs: readOnly{fsys}, dir: dir, fn: fn}).run()
 }
 
-// InspectAll is like Inspect, but also passes the records that the log does not mark as committed yet. The mark is written
-// after its records, so clients may already have been told that they are committed. It returns the last record.
+// InspectAll is like Inspect, but also passes the records that the log does not mark as committed yet. The mark is
+// written after its records, so clients may already have been told that unmarked records are committed. It returns the
+// last record.
 func InspectAll(fsys vfs.FS, dir string, fn func(record.Record) error) (base, last zxid.Zxid, err error) {
 	return (&inspection{fs: readOnly{fsys}, dir: dir, fn: fn, all: true}).run()
 }
@@ -86,7 +88,7 @@ type inspection struct {
 	after           zxid.Zxid // the last record that fn got
 }
 
-// read passes the committed records that fn does not have yet.
+// read passes to fn the committed records that an earlier try has not passed yet.
 func (i *inspection) read() error {
 	l, _, err := inspect(i.fs, Options{Dir: i.dir}.withDefaults())
 	if err != nil {

@@ -8,12 +8,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// landmarks are positions by which a log recognizes its own earlier copies when it can no longer read their records: the base of each
-// segment, and the first records and the last one of each epoch. A copy that runs separately begins its own epoch, so it differs there.
+// landmarks are positions that a log remembers, so that it can recognize an earlier copy of itself even when it can no
+// longer read its own records from that time. They are the base of each segment, and the first few records and the last
+// record of each epoch. A copy that has run separately begins its own epoch, so it differs at one of these positions.
 type landmarks []Position
 
 const (
-	// firstRecords reaches past the records without a time, which two histories can have in common.
+	// firstRecords is how many records at the start of each epoch are landmarks. One is not enough, because the first
+	// records contain no timestamp, and so can be identical in two histories.
 	firstRecords = 8
 	landmarksMax = 1 << 16
 )

@@ -21,7 +21,8 @@ type Options struct {
 	ClusterID    [16]byte // zero until the cluster has one
 	Create       bool     // create a missing log instead of returning ErrMissing
 	Clean        bool     // the last shutdown was clean, so a torn tail is corruption
-	// ReadOnly opens a log only to read it, even while a server writes to it. Open judges it as usual, but repairs nothing.
+	// ReadOnly opens a log only to read it, even while a server writes to it. Open checks it as usual, but repairs
+	// nothing.
 	ReadOnly bool
 	// From makes Open ignore the segments with a lower base.
 	From zxid.Zxid
@@ -56,9 +57,9 @@ type Log struct {
 	frames          []bufferedFrame // the frames in buf
 	packer          packer
 	durable         int64      // offset in the active segment
-	sealed          bool       // the last frame of the active segment is a seal that calls all earlier ones durable
+	sealed          bool       // the active segment ends with a seal (an empty frame) that marks all earlier frames as durable
 	onlySealsDirty  bool       // every frame after durable is a seal
-	partialWriteEnd int64      // where a partial write ends that failed because the disk was full; 0 for none
+	partialWriteEnd int64      // the end of a write that a full disk has cut short; 0 for none
 	committed       zxid.Zxid  // stored in frames, as a hint for recovery
 	generation      uint64     // the highest generation used so far
 	floor           uint64     // see header.floor
@@ -107,8 +108,8 @@ func (l *Log) NoteCommitted(z zxid.Zxid) {
 	}
 }
 
-// Committed returns the newest record known to be committed. After the log was replaced it can be
-// ahead of the last record.
+// Committed returns the newest record known to be committed. After the log was replaced, the result can be ahead of the
+// last record.
 func (l *Log) Committed() zxid.Zxid { return l.committed }
 
 // Append writes records after the last one, without making them durable. It refuses records that
@@ -116,7 +117,8 @@ func (l *Log) Committed() zxid.Zxid { return l.committed }
 // descriptor for a new segment (vfs.Lacks). In these cases it adds nothing, and the log stays usable.
 func (l *Log) Append(recs []record.Record) error { return l.append(recs, false) }
 
-// AppendLast is like Append for records that the caller makes durable next. It may already do that, which is faster.
+// AppendLast is like Append, for a caller that calls Sync next. Where possible, it writes and syncs in one step, which
+// is faster.
 func (l *Log) AppendLast(recs []record.Record) error { return l.append(recs, true) }
 
 func (l *Log) append(recs []record.Record, syncNext bool) error {
@@ -141,7 +143,8 @@ func (l *Log) append(recs []record.Record, syncNext bool) error {
 		size += int64(len(r.Raw))
 	}
 	size += (3 + 2*size/frameTarget) * frameHeader // the maximum for frame headers and a seal
-	// Do not begin a new segment if this one has no records, but perhaps a seal: both would have the same name.
+	// Do not begin a new segment if the active one has no records (it may have a seal), because both would have the
+	// same name.
 	if s := l.active(); s.end+size > l.o.SegmentBytes && l.last != s.base {
 		if err := l.rotate(); err != nil {
 			return err
@@ -183,7 +186,7 @@ func (l *Log) write(s *segment, syncNext bool) error {
 		_, err = s.f.WriteAt(l.buf, s.end)
 	}
 	switch {
-	case vfs.Lacks(err): // a file system that copies on write can need space here; the next write overwrites this one
+	case vfs.Lacks(err): // a copy-on-write file system can run out of space here; the next write overwrites this one
 		l.partialWriteEnd = max(l.partialWriteEnd, end)
 		return fmt.Errorf("write %s: %w", s.name, withoutSpareName(err))
 	case err != nil:
@@ -245,7 +248,7 @@ func (l *Log) noteWritten(s *segment) {
 
 // Sync makes everything appended durable.
 func (l *Log) Sync() error {
-	if l.onlySealsDirty { // an election must not wait for them
+	if l.onlySealsDirty { // an election must not wait for a sync that covers only seals
 		return l.failed
 	}
 	return l.syncFrames()
@@ -289,10 +292,10 @@ func (l *Log) SealLazily() error {
 	return l.writeSeal(false)
 }
 
-// writeSeal adds a seal to the active segment. syncNext is as for write.
+// writeSeal adds a seal, a frame without records, to the active segment. syncNext is as for write.
 func (l *Log) writeSeal(syncNext bool) error {
 	s := l.active()
-	coversAll := l.durable == s.end // if an earlier seal is not synced yet, Seal adds one more; older releases would copy the segment
+	coversAll := l.durable == s.end // if not, Seal adds another seal later; without it, older releases would copy the segment
 	l.buf = append(l.buf[:0], make([]byte, frameHeader)...)
 	putFrame(l.buf, s.end, s.generation, frame{durable: l.durable, committed: l.committed})
 	if err := l.write(s, syncNext); err != nil {
@@ -364,7 +367,7 @@ func (l *Log) Base() (zxid.Zxid, uint64) {
 	return l.segs[0].base, l.segs[0].header.chain
 }
 
-// Spans returns the epoch vector of the log, including the base's epoch.
+// Spans returns the last record of each epoch in the log, including the base's epoch.
 func (l *Log) Spans() []record.Span {
 	l.mu.Lock()
 	defer l.mu.Unlock()

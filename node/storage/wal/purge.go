@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// On Windows, a file cannot be renamed or removed while another program, such as one for backups,
-// has it open. That loses nothing, so the log works around such a file.
+// On Windows, a file cannot be renamed or removed while another program, such as a backup tool, has it open. That loses
+// nothing, so the log works around such a file.
 
 // purge retires the obsolete segments. If one is in use, it and the later ones stay for the next
 // call, and the log remains usable.
@@ -32,8 +32,8 @@ func (l *Log) purge() error {
 	return nil
 }
 
-// renameSpare gives a durable new segment its name. If its spare file is in use, a copy gets the
-// name, and the spare waits for the next purge.
+// renameSpare gives a new, durable segment its final name in place of its name as a spare file. If another program has
+// the spare file open, a copy of it gets the final name, and the next purge removes the spare.
 func (l *Log) renameSpare(s *segment) error {
 	name := segmentName(s.base)
 	err := l.fs.Rename(l.path(s.name), l.path(name))

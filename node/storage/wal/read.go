@@ -8,7 +8,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// locate returns the segment with the record after z and holds it until release. It returns
+// locate returns the segment with the record after z and keeps its file open until the caller calls release. It returns
 // nil if z is the last record.
 func (l *Log) locate(z zxid.Zxid) (s *segment, from, end int64, err error) {
 	s, from, end, err = l.reserve(z)
@@ -74,8 +74,8 @@ func (l *Log) segmentOf(z zxid.Zxid) int {
 	return i
 }
 
-// Read appends the encoded records that follow after to dst: as many as fit into maxBytes, but at
-// least one if there is one. It includes records that are not durable yet.
+// Read appends to dst the encoded records that follow the zxid after: as many as fit into maxBytes, but at least one if
+// there is one. It includes records that are not durable yet.
 func (l *Log) Read(after zxid.Zxid, maxBytes int, dst []byte) ([]byte, error) {
 	start := len(dst)
 	for {
@@ -106,7 +106,7 @@ func (l *Log) Read(after zxid.Zxid, maxBytes int, dst []byte) ([]byte, error) {
 	}
 }
 
-// ForEach calls fn for all records that follow after, several at a time. They are valid only during the call.
+// ForEach calls fn for all records that follow the zxid after, several at a time. They are valid only during the call.
 func (l *Log) ForEach(after zxid.Zxid, fn func([]record.Record) error) error {
 	for {
 		s, from, end, err := l.locate(after)

@@ -27,8 +27,8 @@ type TornTail struct {
 	Reason string
 	// Records is the number of records in the first frame that was removed; 0 if its header is invalid.
 	Records uint32
-	// Doubtful: the frame seems to be fully written, so the disk may have damaged it later. In that
-	// case the lost record is newer than the last Seal.
+	// Doubtful is set if the frame seems to have been written completely. Then the cause may be later damage by the
+	// disk, and not a crash. Even so, the lost records are newer than the last Seal.
 	Doubtful bool
 }
 
@@ -97,8 +97,8 @@ func Scan(fsys vfs.FS, o Options) (*Log, error) {
 
 // Repair is the second half of Open. After an error, Close the log.
 //
-// It removes the segments that a Rebase has invalidated, whose caller had a snapshot in their place. It also removes a torn tail, which no
-// later frame calls durable, and so was not acknowledged.
+// Repair removes the segments that a Rebase has invalidated; the caller of Rebase had a snapshot that replaces them. It
+// also removes a torn tail. No later frame marks that tail as durable, so the server has not acknowledged it.
 func (l *Log) Repair() (Recovered, error) {
 	scan, names := &l.unrepaired.scan, l.unrepaired.names
 	for _, s := range l.unrepaired.invalidated {
@@ -150,7 +150,7 @@ func (l *Log) Repair() (Recovered, error) {
 	}
 	l.noFileIdentity = vfs.Unlinked(l.active().f, l.path(l.active().name))
 	l.durable = l.active().end
-	for range scan.seals { // all of them, because one that remained after the end would look like a torn tail
+	for range scan.seals { // rewrite every seal, because one left beyond the end would look like a torn tail
 		l.sealed = false
 		if err := l.Seal(); err != nil {
 			return Recovered{}, err
@@ -211,9 +211,9 @@ func (l *Log) openSegment(name string, base zxid.Zxid) (*segment, error) {
 	return &segment{header: h, name: name, end: segmentHeader}, nil
 }
 
-// adoptSpares keeps the reusable files of earlier runs and removes the others. New segments get
-// higher generations than the spares, so that old frames in them are recognised. A spare is a retired segment or one that was never
-// installed, so no record in it is needed.
+// adoptSpares keeps the reusable files of earlier runs and removes the others. New segments get higher generations than
+// the spares, so that the old frames in a reused file are recognised as stale. A spare is a retired segment or one that
+// was never installed, so no record in it is needed.
 func (l *Log) adoptSpares(names []string) error {
 	for _, name := range names {
 		digits, ok := strings.CutPrefix(name, sparePrefix)

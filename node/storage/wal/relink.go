@@ -7,8 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// Unlinked reports whether the active segment's file was deleted or replaced, so that further records would be lost with the process.
-// Call it before every change that will be acknowledged, and then Relink (rule write-only-to-named-files).
+// Unlinked reports whether the active segment's file was deleted or replaced, so that further records would be lost
+// with the process. Call it before every change that will be acknowledged, and call Relink if it returns true
+// (rule write-only-to-named-files).
 func (l *Log) Unlinked() bool {
 	if l.failed != nil || l.noFileIdentity {
 		return false
@@ -21,8 +22,9 @@ func (l *Log) Unlinked() bool {
 	return vfs.Unlinked(active.f, l.activePath.path)
 }
 
-// NoteCutShort reports whether the active segment's file has become shorter, and notes that for Damage. Further writes would succeed,
-// but no start could read them. Call it before every change that will be acknowledged, and then LeaveDamage.
+// NoteCutShort reports whether the active segment's file has become shorter, and notes that for Damage. Further writes
+// would succeed, but no start could read them. Call it before every change that will be acknowledged, and call
+// LeaveDamage if it returns true.
 func (l *Log) NoteCutShort() bool {
 	if l.failed != nil {
 		return false
@@ -65,11 +67,12 @@ func errUnlinked(name string) error {
 	return fmt.Errorf("%s was deleted or replaced while this server had it open", name)
 }
 
-// Relink copies the active segment, which is still open, to a new file with its name, and creates the log's directory if that is missing.
-// The segment counts as damaged, because older ones may be gone too, and only a snapshot replaces these. As with Append, the log stays
-// usable if the disk is full.
+// Relink copies the active segment, which is still open, to a new file with its name, and creates the log's directory
+// if that is missing. The segment counts as damaged, because older segments may have been deleted too, and only a
+// snapshot can replace them. As with Append, the log stays usable if the disk is full.
 //
-// It replaces the file that has the name now, so the caller must have asked IsSupplanted.
+// Relink replaces any file that now has the segment's name, so the caller must first check that IsSupplanted returns
+// false.
 func (l *Log) Relink() error {
 	old := l.active()
 	l.noteDamage(old, errUnlinked(old.name))
@@ -100,7 +103,7 @@ func (l *Log) Relink() error {
 	return nil
 }
 
-// reopenDir makes Log.dir the directory that has the log's name now.
+// reopenDir opens Log.dir again by its path, and creates the directory if it is missing.
 func (l *Log) reopenDir() error {
 	if err := makeDir(l.fs, l.o.Dir); err != nil {
 		return err

@@ -92,7 +92,8 @@ func (l *Log) begin(h header) (*segment, error) {
 // the same base. The directory is synced before any record in the segment can be acknowledged
 // (rule durable-before-heard). If it fails, it closes the segment's file.
 //
-// A replaced segment has no records (rotate), was copied into s (rebuild), or is given up by TruncateAfter or Rebase.
+// Replacing a segment loses nothing: the old segment either has no records (rotate), or was copied into s (rebuild), or
+// is being discarded by TruncateAfter or Rebase.
 func (l *Log) install(s *segment) error {
 	err := s.f.Sync()
 	if err == nil {
@@ -108,8 +109,8 @@ func (l *Log) install(s *segment) error {
 	return err
 }
 
-// withoutSpareName lets an error of an open segment name the log's directory. The file still has the name under which it was
-// opened, which install has changed since.
+// withoutSpareName replaces the name of a spare file in an error by the log's directory. An open segment reports errors
+// under the name with which it was opened, but install has renamed the file since, so that name would mislead.
 func withoutSpareName(err error) error {
 	failed, ok := err.(*fs.PathError) //nolint:errorlint // the text of a wrapped error can no longer change
 	if !ok || !strings.HasPrefix(filepath.Base(failed.Path), sparePrefix) {
@@ -137,7 +138,7 @@ func (l *Log) rotate() error {
 	}
 	full := l.active()
 	l.mu.Lock()
-	if full.base == s.base { // it had no records, and its file was replaced
+	if full.base == s.base { // the old segment had no records, and the new file has replaced it
 		l.segs = l.segs[:len(l.segs)-1]
 	}
 	l.segs = append(l.segs, s)

@@ -110,7 +110,7 @@ func (s *salvager) read(f vfs.File, floor uint64) error {
 	return err
 }
 
-// frame reads the first frame from off on. It returns where to go on, or -1 at the end.
+// frame reads the first frame at or after off. It returns the offset at which to continue, or -1 at the end.
 func (s *salvager) frame(w *window, off int64, segment header) (next int64, err error) {
 	at, err := nextFrame(w, off, segment)
 	if err != nil || at < 0 {
@@ -158,7 +158,7 @@ func (s *salvager) decode(body []byte, h frame) (records []record.Record, err er
 	return records, err
 }
 
-// nextFrame returns the first offset from off on that has the beginning of a frame of this segment, valid or not; -1 for none.
+// nextFrame returns the offset of this segment's first frame, valid or not, at or after off; -1 for none.
 func nextFrame(w *window, off int64, s header) (int64, error) {
 	var needle [12]byte
 	binary.LittleEndian.PutUint32(needle[:], frameMagic)

@@ -25,8 +25,8 @@ type scanner struct {
 	landmarks landmarks
 	committed zxid.Zxid
 
-	count     uint32    // of the records in the frame that is being read
-	seals     int64     // how many of the last frames are seals that no frame calls durable
+	count     uint32    // the number of records in the frame that is being read
+	seals     int64     // the number of trailing seals (empty frames) that no later frame marks as durable
 	maybeTorn bool      // the end of the newest segment was not known to be durable
 	torn      *TornTail // the removed end of the newest segment
 }
@@ -80,7 +80,7 @@ func (sc *scanner) scanSegment(s *segment, later []*segment) error {
 	if err := sc.checkEnd(s, w, st); err != nil {
 		return err
 	}
-	s.end -= sc.seals * frameHeader // Open writes them again, because they may be in the page cache only
+	s.end -= sc.seals * frameHeader // Repair writes these seals again, because they may be in the page cache only
 	sc.maybeTorn = sc.torn != nil || s.end > max(knownDurable, segmentHeader)
 	return nil
 }
@@ -182,8 +182,8 @@ func (sc *scanner) checkEnd(s *segment, w *window, st scanEnd) error {
 	return nil
 }
 
-// search looks for frames of the segment's generation from off on. It reports whether there are
-// any, valid or not, and the highest offset that valid ones report as durable.
+// search looks for frames of the segment's generation at or after off. It reports whether there are any, valid or not,
+// and the highest offset that the valid frames report as durable.
 func search(w *window, off int64, s header) (hasFrames bool, durable int64, err error) {
 	var needle [12]byte
 	binary.LittleEndian.PutUint32(needle[:], frameMagic)

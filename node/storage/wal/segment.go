@@ -35,7 +35,7 @@ type header struct {
 	generation uint64
 	floor      uint64    // segments with a lower generation are invalid, see Rebase
 	base       zxid.Zxid // the record before the first one
-	chain      uint64    // the chain at base
+	chain      uint64    // the hash of all records up to base
 }
 
 func (h header) encode() []byte {
@@ -96,7 +96,8 @@ type segment struct {
 	cutShort bool
 }
 
-// hold keeps the file of s open until release. So the number of open files does not grow with the log.
+// hold keeps the file of s open until release. Segments are open only while they are in use, so the number of open
+// files does not grow with the log.
 func (l *Log) hold(s *segment) error {
 	l.mu.Lock()
 	s.users++
@@ -160,8 +161,8 @@ func (l *Log) release(s *segment) {
 
 func segmentName(base zxid.Zxid) string { return vfs.NumberedName(segmentPrefix, uint64(base)) }
 
-// noteFrame extends the index. size is how much a reader must read of the frame: header and
-// uncompressed records, not its size on disk, which can be tiny.
+// noteFrame extends the index. size is the length of the frame's header and uncompressed records, which determines a
+// reader's work. The compressed size on disk can be far smaller.
 func (s *segment) noteFrame(m indexEntry, size int64) {
 	if len(s.index) == 0 || s.unindexedBytes >= indexEvery {
 		s.index, s.unindexedBytes = append(s.index, m), 0
@@ -171,7 +172,7 @@ func (s *segment) noteFrame(m indexEntry, size int64) {
 	s.frameBytes += size
 }
 
-// seek returns the offset of a frame at or before the record that follows after.
+// seek returns the offset of a frame at or before the record that follows the zxid after.
 func (s *segment) seek(after zxid.Zxid) int64 {
 	i := sort.Search(len(s.index), func(i int) bool { return s.index[i].first > after })
 	if i == 0 {
@@ -191,8 +192,8 @@ func (c *cursor) move(s *segment, from, end int64) {
 	c.w, c.segment, c.off = window{f: s.f, limit: end, buf: c.w.buf[:0]}, s.header, from
 }
 
-// walk calls fn for the cursor's records that follow after, frame by frame, until fn returns false. Records are
-// valid only during the call.
+// walk calls fn for the cursor's records that follow the zxid after, frame by frame, until fn returns false. Records
+// are valid only during the call.
 //
 // One damaged byte in a compressed block can turn a record into a valid copy of another one. So
 // walk also checks the number and the order of a frame's records.

@@ -30,7 +30,12 @@ func Create(o Options, b *Beginning) error {
 		if _, err := WriteState(o.FS, d.SnapDir(), b.State); err != nil {
 			return fmt.Errorf("the first snapshot: %w", err)
 		}
-		l, _, err := wal.Open(o.FS, wal.Options{Dir: d.LogDir(), SegmentBytes: o.SegmentBytes, ClusterID: cfg.Cluster, Create: true})
+		l, _, err := wal.Open(o.FS, wal.Options{
+			Dir:          d.LogDir(),
+			SegmentBytes: o.SegmentBytes,
+			ClusterID:    cfg.Cluster,
+			Create:       true,
+		})
 		if err != nil {
 			return err
 		}
@@ -40,6 +45,9 @@ func Create(o Options, b *Beginning) error {
 		return b.Ready()
 	}
 	return datadir.Create(o.FS, o.Dir, datadir.Options{ServerID: o.Server, Incarnation: o.Incarnation, Program: o.Program},
-		&datadir.Beginning{Cluster: cfg.Cluster, Fill: fill,
-			Meta: datadir.Meta{Accepted: max(b.Accepted, b.State.Zxid.Epoch()), PromisedTo: o.Server, Config: b.State.ConfigZxid}})
+		&datadir.Beginning{
+			Cluster: cfg.Cluster,
+			Fill:    fill,
+			Meta:    datadir.Meta{Accepted: max(b.Accepted, b.State.Zxid.Epoch()), PromisedTo: o.Server, Config: b.State.ConfigZxid},
+		})
 }

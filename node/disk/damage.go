@@ -58,7 +58,8 @@ func (d *Disk) usableSnapshot() zxid.Zxid {
 func (d *Disk) noteDamage(z zxid.Zxid, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err == nil || vfs.Lacks(err) || formats.IsUnknown(err) || errors.Is(err, fs.ErrNotExist) && z != d.newest {
+	olderWasRemoved := errors.Is(err, fs.ErrNotExist) && z != d.newest
+	if err == nil || vfs.Lacks(err) || formats.IsUnknown(err) || olderWasRemoved {
 		return
 	}
 	delete(d.verified, snapshot.Name(z))
@@ -140,7 +141,7 @@ func (d *Disk) checkEnds() {
 }
 
 // noteMissingDir makes repairFiles create the snapshot directory again, if err says that it is missing.
-func (d *Disk) noteMissingFolder(err error) {
+func (d *Disk) noteMissingDir(err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		d.mu.Lock()
 		d.dirDamage = err

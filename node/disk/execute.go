@@ -48,7 +48,8 @@ func (d *Disk) Execute(ops []zab.PersistOp, report func(op *zab.PersistOp)) (don
 		switch op.Kind {
 		case zab.PersistAppend:
 			i, err = d.append(ops, i)
-			if op = &ops[i]; err == nil && i+1 < len(ops) {
+			op = &ops[i]
+			if err == nil && i+1 < len(ops) {
 				continue
 			}
 		case zab.PersistMark:

@@ -74,7 +74,12 @@ func LooksComplete(fsys vfs.FS, dir *datadir.Dir) bool {
 	if cmp.Or(logErr, err) != nil || len(bases) == 0 {
 		return false
 	}
-	l, _, err := wal.Open(fsys, wal.Options{Dir: dir.LogDir(), ClusterID: dir.Identity().ClusterID, ReadOnly: true, From: slices.Max(bases)})
+	l, _, err := wal.Open(fsys, wal.Options{
+		Dir:       dir.LogDir(),
+		ClusterID: dir.Identity().ClusterID,
+		ReadOnly:  true,
+		From:      slices.Max(bases),
+	})
 	if err != nil {
 		return false
 	}

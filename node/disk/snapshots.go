@@ -37,8 +37,17 @@ const imageNodes = 128
 
 // BeginSnapshot starts a snapshot. The tree must not change during the call, but it may change afterwards.
 func (d *Disk) BeginSnapshot(s *replica.State) *Snapshot {
-	return &Snapshot{d: d, img: s.Tree.BeginImage(), header: snapshot.Header{ClusterID: d.dir.Identity().ClusterID,
-		Zxid: s.Zxid, Chain: s.Chain, Spans: append(s.Spans[:0:0], s.Spans...), Meta: encodeMeta(s)}}
+	return &Snapshot{
+		d:   d,
+		img: s.Tree.BeginImage(),
+		header: snapshot.Header{
+			ClusterID: d.dir.Identity().ClusterID,
+			Zxid:      s.Zxid,
+			Chain:     s.Chain,
+			Spans:     append(s.Spans[:0:0], s.Spans...),
+			Meta:      encodeMeta(s),
+		},
+	}
 }
 
 // Zxid returns the last record in the snapshot.
@@ -68,7 +77,7 @@ func (s *Snapshot) Write() (done bool, err error) {
 		}
 		s.d.freeSpace()
 		if s.file, err = snapshot.Create(s.d.opt.FS, s.d.dir.SnapDir(), s.header); err != nil {
-			s.d.noteMissingFolder(err)
+			s.d.noteMissingDir(err)
 			return false, err
 		}
 	}
@@ -179,7 +188,7 @@ func (d *Disk) OpenSnapshot() (zxid.Zxid, *snapshot.Raw, error) {
 func (d *Disk) Receive(z zxid.Zxid, size int64) (*snapshot.Receiver, error) {
 	d.freeSpace()
 	r, err := snapshot.Receive(d.opt.FS, d.dir.SnapDir(), d.dir.Identity().ClusterID, z, size)
-	d.noteMissingFolder(err)
+	d.noteMissingDir(err)
 	return r, err
 }
 

@@ -46,7 +46,9 @@ func (d *Disk) checkAlone(state *replica.State, rec *zab.Recovered) (setAside st
 	// The directory counts as unused only if the members have never changed, so that the configuration is still that of
 	// the bootstrap record. If the cluster once had more members, other servers may still be bound to it. A restored
 	// directory never counts as unused: even with an empty tree, it keeps the zxids above those that clients have seen.
-	unused := alone && znodes == 0 && configZxid.Counter() == 0 && !cfg.AwaitsVoters() || cfg == nil && owner != d.opt.Server
+	unusedCluster := alone && znodes == 0 && configZxid.Counter() == 0 && !cfg.AwaitsVoters()
+	emptyAndRenumbered := cfg == nil && owner != d.opt.Server
+	unused := unusedCluster || emptyAndRenumbered
 	switch {
 	case !unused && owner == d.opt.Server:
 		return "", nil

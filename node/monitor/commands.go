@@ -44,7 +44,7 @@ func (o object) MarshalJSON() ([]byte, error) {
 type command struct {
 	name, short string
 	always      bool // available even while no clients are served
-	answer      func(m *Monitor, r *http.Request) (object, error)
+	run         func(m *Monitor, r *http.Request) (object, error)
 }
 
 // commands are sorted by name.
@@ -74,9 +74,9 @@ var commands = []command{
 	{"last_snapshot", "lsnp", false, (*Monitor).commandLastSnapshot},
 	{"leader", "lead", false, (*Monitor).commandLeader},
 	{"monitor", "mntr", true, (*Monitor).commandMonitor},
-	{"observer_connection_stat_reset", "orst", false, emptyAnswer},
+	{"observer_connection_stat_reset", "orst", false, emptyResponse},
 	{"observers", "obsr", false, (*Monitor).commandObservers},
-	{"ruok", "", false, emptyAnswer},
+	{"ruok", "", false, emptyResponse},
 	{"server_stats", "srvr", false, func(m *Monitor, _ *http.Request) (object, error) { return m.serverStats(), nil }},
 	{"set_trace_mask", "stmk", true, (*Monitor).commandSetTraceMask},
 	{"stat_reset", "srst", false, func(m *Monitor, _ *http.Request) (object, error) {
@@ -98,7 +98,7 @@ var commands = []command{
 // client may use the tree.
 var ListingZnodes = []string{"dump", "watches", "wchc", "watches_by_path", "wchp"}
 
-func emptyAnswer(*Monitor, *http.Request) (object, error) { return nil, nil }
+func emptyResponse(*Monitor, *http.Request) (object, error) { return nil, nil }
 
 // Commands is CommandsFrom for a caller that knows nothing about its clients, so that only a login gives them rights.
 func (m *Monitor) Commands(path string, trees Trees) http.Handler {
@@ -115,11 +115,11 @@ func (m *Monitor) CommandsFrom(path string, trees Trees, sender func(*http.Reque
 	for _, c := range commands {
 		names = append(names, c.name)
 	}
-	for _, c := range adminCommands {
+	for _, c := range privilegedCommands {
 		names = append(names, c.name)
 		for _, name := range []string{c.name, c.short} {
 			for _, method := range []string{"GET ", "POST "} {
-				mux.HandleFunc(method+path+"/"+name, func(w http.ResponseWriter, r *http.Request) { m.runAdminCommand(&c, sender(r), w, r) })
+				mux.HandleFunc(method+path+"/"+name, func(w http.ResponseWriter, r *http.Request) { m.runPrivilegedCommand(&c, sender(r), w, r) })
 			}
 		}
 	}
@@ -150,7 +150,7 @@ func (m *Monitor) command(w http.ResponseWriter, r *http.Request) {
 	i := slices.IndexFunc(commands,
 		func(c command) bool { return c.name == name || slices.Contains(strings.Fields(c.short), name) })
 	if i < 0 {
-		answerJSON(w, http.StatusOK, object{{"command", name}, {"error", "Unknown command: " + name}})
+		respondJSON(w, http.StatusOK, object{{"command", name}, {"error", "Unknown command: " + name}})
 		return
 	}
 	c := &commands[i]
@@ -161,7 +161,7 @@ func (m *Monitor) command(w http.ResponseWriter, r *http.Request) {
 	} else if !c.always && m.status().Mode == state.Closed {
 		err = errNotServing
 	} else {
-		o, err = c.answer(m, r)
+		o, err = c.run(m, r)
 	}
 	finish(w, c.name, o, err)
 }
@@ -178,14 +178,14 @@ func finish(w http.ResponseWriter, name string, o object, err error) {
 	if err != nil {
 		text = err.Error()
 	}
-	answerJSON(w, status, append(o, field{"command", name}, field{"error", text}))
+	respondJSON(w, status, append(o, field{"command", name}, field{"error", text}))
 }
 
 // keyColon matches a JSON key and its colon. ZooKeeper writes a space before the colon and Go does not, and some health
 // checks search for the exact text "error" : null.
 var keyColon = regexp.MustCompile(`(?m)^( *"(?:[^"\\]|\\.)*"): `)
 
-func answerJSON(w http.ResponseWriter, status int, o object) {
+func respondJSON(w http.ResponseWriter, status int, o object) {
 	text, err := json.MarshalIndent(o, "", "  ")
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)

@@ -22,9 +22,9 @@ func (m *Monitor) Handler() http.Handler {
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
-	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { answer(w, m.Alive()) })
+	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { respond(w, m.Alive()) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, m.ready())
+		respond(w, m.ready())
 		m.writeTableWaits(w)
 	})
 	mux.HandleFunc("GET /healthz", m.health)
@@ -36,7 +36,7 @@ func (m *Monitor) Handler() http.Handler {
 func (m *Monitor) health(w http.ResponseWriter, r *http.Request) {
 	loop, serving := m.Alive(), m.ready()
 	if !r.URL.Query().Has("verbose") {
-		answer(w, cmp.Or(loop, serving))
+		respond(w, cmp.Or(loop, serving))
 		return
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
@@ -64,7 +64,7 @@ func (m *Monitor) writeTableWaits(w http.ResponseWriter) {
 	}
 }
 
-func answer(w http.ResponseWriter, problem string) {
+func respond(w http.ResponseWriter, problem string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	if problem != "" {
 		w.WriteHeader(http.StatusServiceUnavailable)

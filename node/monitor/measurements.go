@@ -182,14 +182,14 @@ func countTraffic(list *measurements, requests *requestStatistics) {
 	list.counter("bytes_received_count", traffic.BytesReceived)
 	list.counter("response_bytes", traffic.BytesSent)
 	list.gauge("outstanding_requests", requests.outstanding)
-	last, shortest, longest := answerSizes(&traffic)
+	last, shortest, longest := replySizes(&traffic)
 	list.gauge("last_client_response_size", last)
 	list.gauge("min_client_response_size", shortest)
 	list.gauge("max_client_response_size", longest)
 }
 
 // replySizes returns the sizes of replies to clients, or -1 before the first reply, as ZooKeeper does.
-func answerSizes(t *clients.Traffic) (last, shortest, longest int) {
+func replySizes(t *clients.Traffic) (last, shortest, longest int) {
 	if t.LongestAnswer == 0 {
 		return -1, -1, -1
 	}

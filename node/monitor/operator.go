@@ -29,16 +29,16 @@ func (m *Monitor) runOperatorCommand(c *clients.Conn, line string) string {
 		return wording.Refused + reason + "\n"
 	}
 	command, argument, _ := strings.Cut(line, " ")
-	answer := ""
+	reply := ""
 	switch command {
 	case "elect":
-		m.runInLoop(func(r *replica.Replica) { answer = m.callElection(r) })
+		m.runInLoop(func(r *replica.Replica) { reply = m.callElection(r) })
 	case "handover":
 		to, err := strconv.ParseUint(argument, 10, 32)
 		if err != nil {
 			return wording.Refused + fmt.Sprintf("%.20q is not the number of a server\n", argument)
 		}
-		m.runInLoop(func(r *replica.Replica) { answer = m.handOver(r, zxid.ServerID(to)) })
+		m.runInLoop(func(r *replica.Replica) { reply = m.transferLeadership(r, zxid.ServerID(to)) })
 	case "conf": // even if the four-letter word "conf" is disabled
 		return m.wordConf()
 	case "fault":
@@ -49,9 +49,9 @@ func (m *Monitor) runOperatorCommand(c *clients.Conn, line string) string {
 				return cmp.Or(m.word(command, c), "\n") // an empty reply would mean that the server does not know "oper"
 			}
 		}
-		answer = wording.Refused + fmt.Sprintf("unknown command: %.100q %.100q\n", command, argument)
+		reply = wording.Refused + fmt.Sprintf("unknown command: %.100q %.100q\n", command, argument)
 	}
-	return answer
+	return reply
 }
 
 // operateFaults shows or changes the injected faults.
@@ -86,7 +86,7 @@ func (m *Monitor) callElection(r *replica.Replica) string {
 	return "called: the leader steps down, and the servers elect a leader\n"
 }
 
-func (m *Monitor) handOver(r *replica.Replica, to zxid.ServerID) string {
+func (m *Monitor) transferLeadership(r *replica.Replica, to zxid.ServerID) string {
 	m.opt.Log.Info().Uint32("server", uint32(to)).Msg("an operator chose a leader")
 	leader, _ := r.Core().Leader()
 	switch role := r.Core().Role(); {
@@ -142,10 +142,21 @@ func jsonLine(d *diagnosis.Self) string {
 func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 	core, role := r.Core(), m.engine.Role()
 	own := m.opt.Self
-	d := wire.ServerStatus{Number: uint32(own.ID), Mode: role.Mode, Phase: role.Phase, Leader: uint32(role.Leader),
-		Epoch: uint32(role.Epoch), Zxid: m.state.Applied().String(), Serving: m.state.Mode() == state.ReadWrite,
-		Version: m.opt.Version, Clients: m.clientRules(), Why: m.engine.Why(), Trouble: m.engine.Trouble(), WritesWait: m.engine.WritesWait(),
-		LagMs: int64(core.Lag())}
+	d := wire.ServerStatus{
+		Number:     uint32(own.ID),
+		Mode:       role.Mode,
+		Phase:      role.Phase,
+		Leader:     uint32(role.Leader),
+		Epoch:      uint32(role.Epoch),
+		Zxid:       m.state.Applied().String(),
+		Serving:    m.state.Mode() == state.ReadWrite,
+		Version:    m.opt.Version,
+		Clients:    m.clientRules(),
+		Why:        m.engine.Why(),
+		Trouble:    m.engine.Trouble(),
+		WritesWait: m.engine.WritesWait(),
+		LagMs:      int64(core.Lag()),
+	}
 	d.HasZero = m.opt.HasZero
 	d.TreeBytesMax = r.TreeBytesMax()
 	d.KeepsResults = r.State().Results != nil
@@ -171,8 +182,16 @@ func (m *Monitor) describeSelf(r *replica.Replica) wire.ServerStatus {
 	if core.IsLeader() {
 		d.Margin, _ = r.Margin(0)
 		for _, f := range core.Followers() {
-			s := wire.FollowerStatus{Number: uint32(f.Server), Member: f.Member, Voter: f.Voter, UpToDate: f.UpToDate,
-				Zxid: f.Matched.String(), InFlight: f.InFlight, LagMs: int64(f.Lag), RoundTripMs: m.engine.RoundTrip(f.Server).Seconds() * 1000}
+			s := wire.FollowerStatus{
+				Number:      uint32(f.Server),
+				Member:      f.Member,
+				Voter:       f.Voter,
+				UpToDate:    f.UpToDate,
+				Zxid:        f.Matched.String(),
+				InFlight:    f.InFlight,
+				LagMs:       int64(f.Lag),
+				RoundTripMs: m.engine.RoundTrip(f.Server).Seconds() * 1000,
+			}
 			if !f.Member {
 				s.Row = m.engine.GuestRow(f.Server)
 			}

@@ -39,8 +39,8 @@ func (w *peerWatch) wake() {
 // the server has ended and t is closed.
 func (m *Monitor) WatchPeers(t *peer.Transport) {
 	m.peers.transport.Store(t)
-	var trials sync.WaitGroup
-	defer trials.Wait()
+	var probes sync.WaitGroup
+	defer probes.Wait()
 	var outage outageLog
 	for tick := time.Tick(peersEvery); ; {
 		select {
@@ -58,7 +58,7 @@ func (m *Monitor) WatchPeers(t *peer.Transport) {
 		var due []*linkprobe.Link
 		m.runInLoop(func(r *replica.Replica) { due = r.Succession().Begin() })
 		for _, l := range due {
-			trials.Go(func() {
+			probes.Go(func() {
 				obstacle := t.TryLink(l.Follower, l.Candidate)
 				m.runInLoop(func(*replica.Replica) { l.Finish(obstacle) })
 				m.peers.wake() // the word "roll" may have asked for a newer probe

@@ -84,7 +84,8 @@ func (c metrics) collectOwn(out chan<- prometheus.Metric) {
 	flag("is_leader", "1 on the leader and on a standalone server, otherwise 0.", status.role().Leads())
 	flag("is_serving", "1 while the server serves clients, otherwise 0.", status.Mode == state.ReadWrite)
 	var margin *wire.Margin
-	if c.m.runInLoop(func(r *replica.Replica) { margin, _ = r.Margin(0) }); margin != nil {
+	c.m.runInLoop(func(r *replica.Replica) { margin, _ = r.Margin(0) })
+	if margin != nil {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("spare_voters", "On a leader: how many more voters may fail without stopping writes.",
 			nil, nil), prometheus.GaugeValue, float64(margin.Spare))
 	}

@@ -70,7 +70,7 @@ func TestStandInAnswersEveryRoute(t *testing.T) {
 	for _, c := range commands {
 		check(admin, http.MethodGet, "/commands/"+c.name, slices.Contains(unavailableOnStandIn, c.name))
 	}
-	for _, c := range adminCommands {
+	for _, c := range privilegedCommands {
 		check(admin, c.method, "/commands/"+c.name, true)
 	}
 }

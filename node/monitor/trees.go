@@ -59,7 +59,7 @@ func (m *Monitor) commandSnapshot(w http.ResponseWriter, r *http.Request) (objec
 	h.Set("Content-Type", "application/octet-stream")
 	h.Set("Content-Length", fmt.Sprint(treeCopy.Size))
 	_, _ = io.Copy(w, treeCopy) // if this fails, the client notices by the length
-	return nil, errAnswered
+	return nil, errResponseSent
 }
 
 func (m *Monitor) commandRestore(w http.ResponseWriter, r *http.Request) (object, error) {

@@ -37,8 +37,13 @@ func (m *Monitor) word(word string, c *clients.Conn) string {
 	case "ruok":
 		return "imok"
 	case "isro":
-		return [...]string{state.Closed: "null", state.ReadWrite: "rw", state.ReadOnly: "ro", state.Hidden: "null",
-			state.Mirrored: "ro"}[m.status().Mode]
+		return [...]string{
+			state.Closed:    "null",
+			state.ReadWrite: "rw",
+			state.ReadOnly:  "ro",
+			state.Hidden:    "null",
+			state.Mirrored:  "ro",
+		}[m.status().Mode]
 	case "gtmk":
 		return strconv.FormatInt(m.traceMask.Load(), 10)
 	case "envi":

@@ -44,8 +44,14 @@ func (g *Greeter) roster() *roster.Roster {
 	if g.cached == nil {
 		g.cached = roster.New(roster.Options{})
 	}
-	g.cached.SetOptions(roster.Options{Self: g.Self, Table: g.Table, TableHash: g.TableHash, TableDiffers: g.TableDiffers,
-		Joins: g.Joins, Open: g.Open})
+	g.cached.SetOptions(roster.Options{
+		Self:         g.Self,
+		Table:        g.Table,
+		TableHash:    g.TableHash,
+		TableDiffers: g.TableDiffers,
+		Joins:        g.Joins,
+		Open:         g.Open,
+	})
 	return g.cached
 }
 
@@ -146,10 +152,22 @@ type Introduction struct {
 }
 
 func (in *Introduction) hello() *roster.Hello {
-	return &roster.Hello{Server: in.Server, Incarnation: in.Incarnation, Run: in.Run, Progress: in.Progress,
-		Cluster: in.Cluster, TableHash: in.TableHash, TableText: in.TableText, Row: in.Row, Dialled: in.Dialled,
-		Address: in.Address, Follows: in.Follows, Proof: in.Proof, Permission: roster.Permission(in.Standing),
-		Present: in.Present}
+	return &roster.Hello{
+		Server:      in.Server,
+		Incarnation: in.Incarnation,
+		Run:         in.Run,
+		Progress:    in.Progress,
+		Cluster:     in.Cluster,
+		TableHash:   in.TableHash,
+		TableText:   in.TableText,
+		Row:         in.Row,
+		Dialled:     in.Dialled,
+		Address:     in.Address,
+		Follows:     in.Follows,
+		Proof:       in.Proof,
+		Permission:  roster.Permission(in.Standing),
+		Present:     in.Present,
+	}
 }
 
 // Verdict says how to treat an accepted server.

@@ -21,7 +21,7 @@ func (r *Replica) ElectionMessage(m *election.Message) {
 	if r.followsLostLeader(m) {
 		r.core.Leave("its leader is silent, and another one works")
 	}
-	r.maybeHandOverByPriority(m)
+	r.maybeTransferByPriority(m)
 }
 
 // followsLostLeader reports whether a heartbeat shows that this server is waiting for a leader that has failed. That

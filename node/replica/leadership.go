@@ -14,7 +14,7 @@ import (
 
 const (
 	electionReason = "an election was called"
-	handOverReason = "an operator chose another leader"
+	transferReason = "an operator chose another leader"
 )
 
 // CallElection starts an election. A server without a leader stands for election; otherwise the leader steps down. No
@@ -80,13 +80,13 @@ func (r *Replica) HandOver(to zxid.ServerID) bool {
 		r.core.SendToLeader(zab.Message{Kind: HandOverCall, Seq: uint64(to)})
 		return true
 	}
-	return r.core.HandOver(to, handOverReason)
+	return r.core.HandOver(to, transferReason)
 }
 
 // takeOver acts on a leadership transfer: without an election, this server follows the successor that the leader has
 // named, or tries to lead if it is the successor. Zab's discovery phase still decides whether the successor can lead.
 func (r *Replica) takeOver(successor zxid.ServerID) {
-	r.handOverPending = true
+	r.transferPending = true
 	if successor != r.opt.Zab.Self {
 		r.core.FollowSuccessor(successor)
 		return
@@ -120,8 +120,8 @@ func (r *Replica) stepDownIfDiskStuck() {
 
 // stepDown transfers the leadership to a follower. If no follower can take it, the servers elect a leader.
 func (r *Replica) stepDown(reason string) {
-	handedOver := r.core.HandOver(0, reason)
-	if !handedOver {
+	transferred := r.core.HandOver(0, reason)
+	if !transferred {
 		r.core.Leave(reason)
 	}
 }
@@ -143,8 +143,8 @@ func (r *Replica) Retire() {
 		if !r.election.Fit(f.Server) {
 			continue
 		}
-		handedOver := r.core.HandOver(f.Server, "this server is stopping")
-		if handedOver {
+		transferred := r.core.HandOver(f.Server, "this server is stopping")
+		if transferred {
 			return
 		}
 	}

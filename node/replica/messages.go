@@ -57,7 +57,7 @@ func (r *Replica) fromFollower(m *zab.Message) {
 		r.beginElectionCall()
 	case HandOverCall:
 		if m.Seq <= math.MaxUint32 {
-			r.core.HandOver(zxid.ServerID(m.Seq), handOverReason)
+			r.core.HandOver(zxid.ServerID(m.Seq), transferReason)
 		}
 	default: // the other kinds belong to the broadcast
 	}

@@ -40,7 +40,7 @@ const (
 
 // maybeTransferByPriority transfers the leadership to the sender of a heartbeat, if the sender has the highest priority
 // among the eligible servers, and has been eligible for long enough (rule priority-by-hand-over).
-func (r *Replica) maybeHandOverByPriority(m *election.Message) {
+func (r *Replica) maybeTransferByPriority(m *election.Message) {
 	if m.Priority <= r.opt.Priority || !slices.Contains(r.local.Peers, m.From) {
 		return
 	}

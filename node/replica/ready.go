@@ -39,8 +39,8 @@ func (r *Replica) exchange() {
 			r.takeAdvice(fromElection.Suggestion)
 		case r.isDistant(fromElection.Expected):
 			r.core.Expect(fromElection.Expected)
-		case r.handOverPending:
-			r.handOverPending = false
+		case r.transferPending:
+			r.transferPending = false
 		default:
 			return
 		}

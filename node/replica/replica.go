@@ -100,7 +100,7 @@ type Replica struct {
 	succession linkprobe.Links
 	// transferPending is set if a leadership transfer has made the broadcast lead or follow without the election's
 	// advice. The broadcast then has more outputs, which exchange must fetch.
-	handOverPending bool
+	transferPending bool
 	// electionCall is zero unless this server leads.
 	electionCall electionCall
 	// diskFull is set while the disk has no space for another segment of the log.

@@ -82,8 +82,12 @@ func (r *Replica) noteExpiry(txn *tree.Transaction, res *tree.Result) {
 	if !r.core.IsLeader() && !knowsMore {
 		return
 	}
-	expiry := tree.Expiry{Session: res.Session, Client: client.Client(), Ephemerals: len(res.Ephemerals),
-		Examples: slices.Clone(res.Ephemerals[:min(len(res.Ephemerals), expiryExamples)])}
+	expiry := tree.Expiry{
+		Session:    res.Session,
+		Client:     client.Client(),
+		Ephemerals: len(res.Ephemerals),
+		Examples:   slices.Clone(res.Ephemerals[:min(len(res.Ephemerals), expiryExamples)]),
+	}
 	if r.expiry != nil {
 		expiry.SilenceMs = int64(r.expiry.silences[res.Session.ID])
 	}

@@ -41,8 +41,15 @@ type deadline struct {
 }
 
 func newExpiry(granularity, reportDelay, now clock.Millis) *expiry {
-	return &expiry{granularity: granularity, reportDelay: reportDelay, start: now, sessions: make(map[uint64]*deadline), buckets: make(map[int64][]uint64),
-		silences: make(map[uint64]clock.Millis), nextBucket: int64(now / granularity)}
+	return &expiry{
+		granularity: granularity,
+		reportDelay: reportDelay,
+		start:       now,
+		sessions:    make(map[uint64]*deadline),
+		buckets:     make(map[int64][]uint64),
+		silences:    make(map[uint64]clock.Millis),
+		nextBucket:  int64(now / granularity),
+	}
 }
 
 func (e *expiry) add(session uint64, timeout, now clock.Millis) {

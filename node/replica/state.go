@@ -154,7 +154,12 @@ func (s *State) applyConfig(r record.Record, sink tree.EventSink) (*tree.Transac
 	s.ConfigZxid = r.Zxid
 	cfg, err := zab.DecodeConfiguration(s.Config)
 	invariant.Hold(err == nil, "configuration at %s: %v", s.ConfigZxid, err)
-	s.txn = tree.Transaction{Op: tree.OpSetConfig, Origin: cfg.Origin, Request: cfg.Request, Body: configText(cfg, r.Zxid)}
+	s.txn = tree.Transaction{
+		Op:      tree.OpSetConfig,
+		Origin:  cfg.Origin,
+		Request: cfg.Request,
+		Body:    configText(cfg, r.Zxid),
+	}
 	s.Tree.Apply(r.Zxid, &s.txn, s.Watches, sink, &s.res)
 	if cfg.Origin == 0 {
 		return nil, nil

@@ -23,12 +23,12 @@ const (
 // end first ends the matching sessions that this server knows. Then it asks the other servers to do the same, because
 // only a client's own server knows all its identities, and whether it has a local session.
 func (s *Server) end(ctx context.Context, q *peerRequest, others []member) (*Answer, error) {
-	target, _ := ParseTarget(q.Target) // it was checked
-	own := s.timeOwnAnswer(func() *Answer {
+	target, _ := ParseTarget(q.Target) // Request.Check has validated it
+	own := s.timeOwnReply(func() *Answer {
 		return s.endOwn(ctx, q, func(zxid.ServerID) bool { return true }, EndTimeouts*q.Timeout())
 	})
 	if own.Problem != "" || target.Session != 0 && own.Count > 0 {
-		return sum([]serverAnswer{own}), nil
+		return sum([]serverReply{own}), nil
 	}
 	if target.Session != 0 && !tree.IsLocalSession(target.Session) {
 		others = nil
@@ -43,7 +43,7 @@ func (s *Server) end(ctx context.Context, q *peerRequest, others []member) (*Ans
 // endOwn ends the matching sessions that are connected to this server, or that belong to a server for which covers
 // returns true. The result counts the sessions whose end this server has applied.
 func (s *Server) endOwn(ctx context.Context, q *peerRequest, covers func(zxid.ServerID) bool, limit time.Duration) *Answer {
-	target, _ := ParseTarget(q.Target) // it was checked
+	target, _ := ParseTarget(q.Target) // Request.Check has validated it
 	deadline, answer := time.Now().Add(limit), &Answer{}
 	if !s.catchUp(ctx, min(limit, q.Timeout())) {
 		return &Answer{Error: "no leader answers it, so it has ended no session"}
@@ -58,7 +58,8 @@ func (s *Server) endOwn(ctx context.Context, q *peerRequest, covers func(zxid.Se
 	total := answer.Count + len(sessions)
 	for batch := range slices.Chunk(sessions, endBatchSize) {
 		left := s.endSessions(ctx, batch, identitiesOf(q.Operator), deadline)
-		if answer.Count += len(batch) - left; left > 0 {
+		answer.Count += len(batch) - left
+		if left > 0 {
 			answer.Error = fmt.Sprintf("the leader has not confirmed the end of %d of %d sessions in time; repeat the command", total-answer.Count, total)
 			break
 		}
@@ -78,7 +79,12 @@ func (s *Server) endSessions(ctx context.Context, sessions []uint64, operator tr
 	for len(sessions) > 0 && ctx.Err() == nil && time.Now().Before(deadline) {
 		var framed []byte
 		for _, id := range sessions {
-			framed = tree.AppendFramed(framed, &tree.Transaction{Op: tree.OpCloseSession, Origin: s.ID, Session: id, Identities: operator})
+			framed = tree.AppendFramed(framed, &tree.Transaction{
+				Op:         tree.OpCloseSession,
+				Origin:     s.ID,
+				Session:    id,
+				Identities: operator,
+			})
 		}
 		s.Engine.Do(func(r *replica.Replica) { tree.EachFramed(framed, r.Submit) })
 		await(ctx, min(resendAfter, time.Until(deadline)), func() bool {

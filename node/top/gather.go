@@ -18,9 +18,9 @@ func (s *Server) report(ctx context.Context, q *peerRequest, others []member) (*
 	}
 	parts := s.askAll(ctx, others, q)
 	covers := func(id zxid.ServerID) bool {
-		return !slices.ContainsFunc(parts, func(p serverAnswer) bool { return p.Number == uint32(id) && p.Report != nil })
+		return !slices.ContainsFunc(parts, func(p serverReply) bool { return p.Number == uint32(id) && p.Report != nil })
 	}
-	own := s.timeOwnAnswer(func() *Answer { return s.measureWithin(ctx, q, covers).answer(s, q.Query.Limit*overfetch) })
+	own := s.timeOwnReply(func() *Answer { return s.measureWithin(ctx, q, covers).answer(s, q.Query.Limit*overfetch) })
 	parts = append(parts, own)
 	r := &Report{Slowed: []Slowed{}}
 	sessions, addresses, subtrees := table{}, table{}, table{}

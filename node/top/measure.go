@@ -38,7 +38,15 @@ type measurement struct {
 // measure counts the traffic, watches and sessions of this server's clients. It also counts the sessions of the servers for which
 // covers returns true, as far as the tree knows them.
 func (s *Server) measure(q Query, extraPaths []string, covers func(zxid.ServerID) bool) *measurement {
-	m := &measurement{s: s, query: q, extraPaths: extraPaths, sessions: table{}, addresses: table{}, subtrees: table{}, active: map[uint64]*Row{}}
+	m := &measurement{
+		s:          s,
+		query:      q,
+		extraPaths: extraPaths,
+		sessions:   table{},
+		addresses:  table{},
+		subtrees:   table{},
+		active:     map[uint64]*Row{},
+	}
 	m.traffic()
 	s.eachSession(covers, m.session)
 	for id, r := range m.active { // these sessions have ended or moved to another server
@@ -122,7 +130,8 @@ func (m *measurement) addPath(path string, u *Usage) {
 	for depth := 0; depth < m.query.Depth && end+1 < len(path); depth++ {
 		name := path[end+1 : min(len(path), pathBytesMax+2)]
 		name, _, _ = strings.Cut(name, "/")
-		if end += 1 + len(name); end > pathBytesMax {
+		end += 1 + len(name)
+		if end > pathBytesMax {
 			return
 		}
 		m.addSubtree(path[:end], u)
@@ -142,10 +151,16 @@ func (m *measurement) addSubtree(path string, u *Usage) {
 	}
 }
 
-// report returns up to limit rows of each table, and the subtrees that every server reports.
+// report returns up to limit rows of each table. It always includes the query's path and extraPaths, so that their
+// sums over all servers are complete.
 func (m *measurement) report(limit int) *Report {
-	r := &Report{Total: m.total, Clients: m.sessions.topRows(m.query.Sort, limit), Addresses: m.addresses.topRows(m.query.Sort, limit),
-		Subtrees: m.subtrees.topRows(m.query.Sort, limit), PauseMs: m.pause.Milliseconds()}
+	r := &Report{
+		Total:     m.total,
+		Clients:   m.sessions.topRows(m.query.Sort, limit),
+		Addresses: m.addresses.topRows(m.query.Sort, limit),
+		Subtrees:  m.subtrees.topRows(m.query.Sort, limit),
+		PauseMs:   m.pause.Milliseconds(),
+	}
 	for _, path := range append([]string{m.query.Path}, m.extraPaths...) {
 		if row := m.subtrees[path]; row != nil && !slices.ContainsFunc(r.Subtrees, func(r Row) bool { return r.Path == path }) {
 			r.Subtrees = append(r.Subtrees, *row)
@@ -207,10 +222,12 @@ func (s *Server) eachSession(covers func(zxid.ServerID) bool, visit func(*replic
 		s.read(func(st *replica.State) {
 			left := sessionsAtOnce
 			for stored := range st.Tree.SessionsAfter(last) {
-				if last = stored.ID; covers(stored.Owner) && !connected[stored.ID] {
+				last = stored.ID
+				if covers(stored.Owner) && !connected[stored.ID] {
 					visit(st, &session{id: stored.ID, server: stored.Owner, client: st.IdentitiesOf(stored.ID).Client()})
 				}
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					break
 				}
 			}

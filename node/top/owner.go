@@ -58,8 +58,14 @@ func (s *Server) describe(id uint64) (owner *Owner) {
 	s.read(func(st *replica.State) {
 		if stored, live := st.Tree.Session(id); live {
 			c := st.IdentitiesOf(id).Client()
-			owner = &Owner{Session: sessionText(id), Address: c.Address, Identities: c.Identities, Server: uint32(stored.Owner),
-				TimeoutMs: stored.TimeoutMs, Ephemerals: st.Tree.EphemeralsOf(id)}
+			owner = &Owner{
+				Session:    sessionText(id),
+				Address:    c.Address,
+				Identities: c.Identities,
+				Server:     uint32(stored.Owner),
+				TimeoutMs:  stored.TimeoutMs,
+				Ephemerals: st.Tree.EphemeralsOf(id),
+			}
 		}
 	})
 	for _, c := range s.Clients.Connections() {

@@ -107,7 +107,7 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*An
 		return s.trace(ctx, &q, others), nil
 	default:
 	}
-	own := s.timeOwnAnswer(func() *Answer { return s.carryOut(ctx, &q) })
+	own := s.timeOwnReply(func() *Answer { return s.doOwnPart(ctx, &q) })
 	a := sum(append(s.askAll(ctx, others, &q), own))
 	a.Token = secret
 	if q.Op == OpRelease && a.Count == 0 && a.complete() {
@@ -141,7 +141,7 @@ func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []
 		return s.answerTrace(q.Trace)
 	}
 	if q.Op != OpReport {
-		return encode(s.withRole(s.carryOut(ctx, &q)))
+		return encode(s.withRole(s.doOwnPart(ctx, &q)))
 	}
 	q.Query = q.Query.withDefaults()
 	m := s.measureWithin(ctx, &q, s.isSelf)
@@ -155,7 +155,7 @@ func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []
 func (s *Server) isSelf(id zxid.ServerID) bool { return id == s.ID }
 
 // doOwnPart does this server's part of any request other than a report or a trace.
-func (s *Server) carryOut(ctx context.Context, q *peerRequest) *Answer {
+func (s *Server) doOwnPart(ctx context.Context, q *peerRequest) *Answer {
 	switch q.Op {
 	case OpOwner:
 		id, _ := ParseSession(q.Target) // on an error, id is 0, which matches no session
@@ -250,7 +250,7 @@ func (s *Server) read(f func(*replica.State)) {
 }
 
 // serverReply is the reply of one server. If the server did not reply, Problem says why.
-type serverAnswer struct {
+type serverReply struct {
 	ServerState
 	Answer
 }
@@ -260,8 +260,8 @@ func (s *Server) withRole(a *Answer) *Answer {
 	return a
 }
 
-func newServerAnswer(id zxid.ServerID, began time.Time, a *Answer) serverAnswer {
-	p := serverAnswer{ServerState{Number: uint32(id), TookMs: time.Since(began).Milliseconds(), Problem: a.Error}, *a}
+func newServerReply(id zxid.ServerID, began time.Time, a *Answer) serverReply {
+	p := serverReply{ServerState{Number: uint32(id), TookMs: time.Since(began).Milliseconds(), Problem: a.Error}, *a}
 	if len(a.Servers) > 0 {
 		p.Role = a.Servers[0].Role
 	}
@@ -269,14 +269,14 @@ func newServerAnswer(id zxid.ServerID, began time.Time, a *Answer) serverAnswer 
 }
 
 // timeOwnReply calls do, and returns the result as this server's reply, with the time that it took.
-func (s *Server) timeOwnAnswer(do func() *Answer) serverAnswer {
+func (s *Server) timeOwnReply(do func() *Answer) serverReply {
 	began := time.Now()
-	return newServerAnswer(s.ID, began, s.withRole(do()))
+	return newServerReply(s.ID, began, s.withRole(do()))
 }
 
 // askAll sends a request to all given servers concurrently, and returns their replies.
-func (s *Server) askAll(ctx context.Context, servers []member, q *peerRequest) []serverAnswer {
-	parts, text := make([]serverAnswer, len(servers)), encode(q)
+func (s *Server) askAll(ctx context.Context, servers []member, q *peerRequest) []serverReply {
+	parts, text := make([]serverReply, len(servers)), encode(q)
 	var all sync.WaitGroup
 	for i, m := range servers {
 		all.Go(func() {
@@ -290,7 +290,7 @@ func (s *Server) askAll(ctx context.Context, servers []member, q *peerRequest) [
 			if err != nil {
 				a = &Answer{Error: problem(err)}
 			}
-			parts[i] = newServerAnswer(m.id, began, a)
+			parts[i] = newServerReply(m.id, began, a)
 		})
 	}
 	all.Wait()
@@ -307,7 +307,7 @@ func problem(err error) string {
 	return err.Error()
 }
 
-func statesOf(parts []serverAnswer) (states []ServerState) {
+func statesOf(parts []serverReply) (states []ServerState) {
 	for _, p := range parts {
 		states = append(states, p.ServerState)
 	}
@@ -315,7 +315,7 @@ func statesOf(parts []serverAnswer) (states []ServerState) {
 	return states
 }
 
-func sum(parts []serverAnswer) *Answer {
+func sum(parts []serverReply) *Answer {
 	a := &Answer{Servers: statesOf(parts)}
 	for _, p := range parts {
 		a.Count += p.Count

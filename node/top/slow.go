@@ -15,7 +15,7 @@ import (
 
 // slow starts or stops throttling the matching clients of this server.
 func (s *Server) slow(q *peerRequest) *Answer {
-	target, _ := ParseTarget(q.Target) // it was checked
+	target, _ := ParseTarget(q.Target) // Request.Check has validated it
 	if q.Op == OpRelease {
 		if !s.Clients.Release(target.String()) {
 			return &Answer{}
@@ -40,7 +40,7 @@ func (s *Server) slow(q *peerRequest) *Answer {
 
 // logFor returns a logger that names a command's target and its operator.
 func (s *Server) logFor(q *peerRequest) *zerolog.Logger {
-	target, _ := ParseTarget(q.Target) // it was checked
+	target, _ := ParseTarget(q.Target) // Request.Check has validated it
 	log := s.logOperator(q).With().Str("target", wording.PrintableLine(target.String())).Logger()
 	return &log
 }
@@ -56,7 +56,12 @@ func (s *Server) logOperator(q *peerRequest) zerolog.Logger {
 
 func (s *Server) slowed() (list []Slowed) {
 	for _, d := range s.Clients.Slowdowns() {
-		list = append(list, Slowed{Target: d.Name, Rate: d.Rate, LeftMs: max(1, d.Left.Milliseconds()), Servers: []uint32{uint32(s.ID)}})
+		list = append(list, Slowed{
+			Target:  d.Name,
+			Rate:    d.Rate,
+			LeftMs:  max(1, d.Left.Milliseconds()),
+			Servers: []uint32{uint32(s.ID)},
+		})
 	}
 	return list
 }
@@ -73,7 +78,7 @@ func (s *Server) Adopt(ctx context.Context) {
 		if err == nil && len(others) == 0 && s.Engine.Role().Leader != 0 {
 			return
 		}
-		parts := slices.DeleteFunc(s.askAll(ctx, others, &peerRequest{Request: Request{Op: opSlowed}}), func(p serverAnswer) bool { return p.Report == nil })
+		parts := slices.DeleteFunc(s.askAll(ctx, others, &peerRequest{Request: Request{Op: opSlowed}}), func(p serverReply) bool { return p.Report == nil })
 		for _, p := range parts {
 			for _, d := range p.Report.Slowed {
 				q := &peerRequest{Request: Request{Op: OpSlow, Target: d.Target, Rate: d.Rate, ForMs: d.LeftMs}}

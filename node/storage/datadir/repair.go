@@ -94,7 +94,8 @@ func (d *Dir) Reclaim() error {
 // this directory nor an earlier one.
 func (d *Dir) isOfAnotherRun(m Meta) bool {
 	own := d.meta.current
-	return m.Accepted > own.Accepted || m.Boots > own.Boots || m.Boots == own.Boots && m.Clean && !own.Clean
+	hasUnknownStop := m.Boots == own.Boots && m.Clean && !own.Clean
+	return m.Accepted > own.Accepted || m.Boots > own.Boots || hasUnknownStop
 }
 
 // Mend rewrites the identity and meta files, and creates the snapshot directory if it is missing.

@@ -121,8 +121,14 @@ func (r *writeRing) close() error {
 // and there was no sync, so the caller may do both in another way. After any other error it is unknown what is durable,
 // and the ring must not be reused.
 func (r *writeRing) write(fd uintptr, b []byte, at int64) error {
-	r.requests[0] = ringRequest{opcode: ringOpWrite, flags: ringLink | ringAsync | ringSkipSuccess, fd: int32(fd),
-		offset: at, address: uint64(uintptr(unsafe.Pointer(&b[0]))), length: uint32(len(b))}
+	r.requests[0] = ringRequest{
+		opcode:  ringOpWrite,
+		flags:   ringLink | ringAsync | ringSkipSuccess,
+		fd:      int32(fd),
+		offset:  at,
+		address: uint64(uintptr(unsafe.Pointer(&b[0]))),
+		length:  uint32(len(b)),
+	}
 	r.requests[1] = ringRequest{opcode: ringOpFsync, fd: int32(fd), options: ringFsyncData, isSync: 1}
 	atomic.AddUint32(r.submitted, ringRequests)
 	switch n, _, e := unix.RawSyscall6(unix.SYS_IO_URING_ENTER, r.fd, ringRequests, 0, 0, 0, 0); {

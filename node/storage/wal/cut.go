@@ -40,7 +40,8 @@ func (l *Log) rebuild(src *segment, z zxid.Zxid) (*segment, uint64, error) {
 			return false, nil
 		}
 		chain, lastCopied = recs[len(recs)-1].Chain, recs[len(recs)-1].Zxid
-		if l.encodeFrame(dst, recs, segmentHeader); len(l.buf) > rebuildBatch {
+		l.encodeFrame(dst, recs, segmentHeader)
+		if len(l.buf) > rebuildBatch {
 			err = flush()
 		}
 		return true, err
@@ -135,7 +136,13 @@ func (l *Log) Rebase(base zxid.Zxid, chain uint64) error {
 		}
 	}
 	generation := l.generation + 1
-	s, err := l.begin(header{cluster: l.o.ClusterID, generation: generation, floor: generation, base: base, chain: chain})
+	s, err := l.begin(header{
+		cluster:    l.o.ClusterID,
+		generation: generation,
+		floor:      generation,
+		base:       base,
+		chain:      chain,
+	})
 	if err == nil {
 		// This invalidates all other segments, even if their files still exist.
 		err = l.install(s)

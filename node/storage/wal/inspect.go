@@ -102,7 +102,8 @@ func (i *inspection) read() error {
 	if base > i.after {
 		return errChanged
 	}
-	if i.committed = min(l.committed, l.last); i.all {
+	i.committed = min(l.committed, l.last)
+	if i.all {
 		i.committed = l.last
 	}
 	done := errors.New("done")

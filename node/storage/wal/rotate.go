@@ -128,7 +128,11 @@ func (l *Log) rotate() error {
 		return err
 	}
 	s, err := l.begin(header{
-		cluster: l.o.ClusterID, generation: l.generation + 1, floor: l.floor, base: l.last, chain: l.chain,
+		cluster:    l.o.ClusterID,
+		generation: l.generation + 1,
+		floor:      l.floor,
+		base:       l.last,
+		chain:      l.chain,
 	})
 	if err == nil {
 		err = l.install(s)

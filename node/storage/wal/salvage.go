@@ -121,7 +121,8 @@ func (s *salvager) frame(w *window, off int64, segment header) (next int64, err 
 		return -1, err
 	}
 	h, valid := getFrame(b, at, segment)
-	if valid = valid && h.length <= w.limit-at-frameHeader; !valid || at != off {
+	valid = valid && h.length <= w.limit-at-frameHeader
+	if !valid || at != off {
 		s.skip(off, "no valid frame header")
 	}
 	if !valid {

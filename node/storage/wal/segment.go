@@ -218,7 +218,8 @@ func (s *segment) walk(c *cursor, after zxid.Zxid, fn func([]record.Record) (boo
 				err = fmt.Errorf("%w: record %v after %v", errFrame, r.Zxid, last)
 				break
 			}
-			if last = r.Zxid; last <= after {
+			last = r.Zxid
+			if last <= after {
 				begin = i + 1
 			}
 		}

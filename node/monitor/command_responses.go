@@ -22,10 +22,17 @@ import (
 
 // confNames maps the keys in the output of the four-letter word "conf" to the fields of the admin command
 // "configuration".
-var confNames = map[string]string{"clientPort": "client_port", "dataDir": "data_dir", "dataLogDir": "data_log_dir",
-	"tickTime": "tick_time", "maxClientCnxns": "max_client_cnxns", "minSessionTimeout": "min_session_timeout",
-	"maxSessionTimeout": "max_session_timeout", "serverId": "server_id",
-	"clientPortListenBacklog": "client_port_listen_backlog"}
+var confNames = map[string]string{
+	"clientPort":              "client_port",
+	"dataDir":                 "data_dir",
+	"dataLogDir":              "data_log_dir",
+	"tickTime":                "tick_time",
+	"maxClientCnxns":          "max_client_cnxns",
+	"minSessionTimeout":       "min_session_timeout",
+	"maxSessionTimeout":       "max_session_timeout",
+	"serverId":                "server_id",
+	"clientPortListenBacklog": "client_port_listen_backlog",
+}
 
 func (m *Monitor) commandConfiguration(*http.Request) (o object, _ error) {
 	for _, line := range m.opt.Conf {
@@ -99,8 +106,13 @@ func (m *Monitor) connections(full bool) object {
 	plain, secure := []object{}, []object{}
 	for _, c := range m.conns() {
 		info := c.Info()
-		o := object{{"remote_socket_address", info.Remote}, {"interest_ops", 1}, {"outstanding_requests", info.Queued},
-			{"packets_received", info.Received}, {"packets_sent", info.Sent}}
+		o := object{
+			{"remote_socket_address", info.Remote},
+			{"interest_ops", 1},
+			{"outstanding_requests", info.Queued},
+			{"packets_received", info.Received},
+			{"packets_sent", info.Sent},
+		}
 		if full {
 			o = append(o, sessionFields(&info)...)
 		}
@@ -119,11 +131,19 @@ func sessionFields(info *clients.Info) object {
 	if op == "NA" {
 		xid, last = -1, -1
 	}
-	return object{{"session_id", int64(info.Session)}, {"last_operation", op}, {"established", info.OpenedMs},
-		{"session_timeout", info.TimeoutMs}, {"last_cxid", xid}, {"last_zxid", last},
-		{"last_response_time", info.LastResponse.Milliseconds()}, {"last_latency", info.LastLatency.Milliseconds()},
-		{"min_latency", info.Latency.Min.Milliseconds()}, {"avg_latency", int64(info.Latency.Mean())},
-		{"max_latency", info.Latency.Max.Milliseconds()}}
+	return object{
+		{"session_id", int64(info.Session)},
+		{"last_operation", op},
+		{"established", info.OpenedMs},
+		{"session_timeout", info.TimeoutMs},
+		{"last_cxid", xid},
+		{"last_zxid", last},
+		{"last_response_time", info.LastResponse.Milliseconds()},
+		{"last_latency", info.LastLatency.Milliseconds()},
+		{"min_latency", info.Latency.Min.Milliseconds()},
+		{"avg_latency", int64(info.Latency.Mean())},
+		{"max_latency", info.Latency.Max.Milliseconds()},
+	}
 }
 
 // commandDump lists sessions by the time at which they expire if their clients stay silent.
@@ -148,7 +168,7 @@ func (m *Monitor) serverStats() object {
 	requests := m.requests()
 	latencies := requests.latency
 	traffic := requests.traffic
-	answers := bufferSizes(answerSizes(&traffic))
+	sizes := bufferSizes(replySizes(&traffic))
 	snapshots, log := m.dirBytes()
 	local, remote := 0, 0
 	for _, c := range m.conns() {
@@ -161,17 +181,31 @@ func (m *Monitor) serverStats() object {
 		}
 	}
 	nodes := m.znodes()
-	o := object{{"version", m.opt.Version}, {"read_only", status.Mode == state.ReadOnly}, {"server_stats", object{
-		{"packets_sent", traffic.Sent}, {"packets_received", traffic.Received},
-		{"fsync_threshold_exceed_count", m.engineCounters().SlowSyncs.Load()},
-		{"client_response_stats", answers}, {"uptime", time.Since(m.started).Milliseconds()}, {"data_dir_size", snapshots},
-		{"log_dir_size", log},
-		{"provider_null", false}, {"server_state", status.role()}, {"last_processed_zxid", int64(status.Applied)},
-		{"outstanding_requests", requests.outstanding},
-		{"avg_latency", json.Number(decimal(latencies.Mean()))}, {"max_latency", latencies.Max.Milliseconds()},
-		{"min_latency", latencies.Min.Milliseconds()},
-		{"num_alive_client_connections", status.Clients}, {"auth_failed_count", m.clientCounters().AuthFailed.Load()},
-		{"non_mtlsremote_conn_count", remote}, {"non_mtlslocal_conn_count", local}}}, {"client_response", answers}}
+	o := object{
+		{"version", m.opt.Version},
+		{"read_only", status.Mode == state.ReadOnly},
+		{"server_stats", object{
+			{"packets_sent", traffic.Sent},
+			{"packets_received", traffic.Received},
+			{"fsync_threshold_exceed_count", m.engineCounters().SlowSyncs.Load()},
+			{"client_response_stats", sizes},
+			{"uptime", time.Since(m.started).Milliseconds()},
+			{"data_dir_size", snapshots},
+			{"log_dir_size", log},
+			{"provider_null", false},
+			{"server_state", status.role()},
+			{"last_processed_zxid", int64(status.Applied)},
+			{"outstanding_requests", requests.outstanding},
+			{"avg_latency", json.Number(decimal(latencies.Mean()))},
+			{"max_latency", latencies.Max.Milliseconds()},
+			{"min_latency", latencies.Min.Milliseconds()},
+			{"num_alive_client_connections", status.Clients},
+			{"auth_failed_count", m.clientCounters().AuthFailed.Load()},
+			{"non_mtlsremote_conn_count", remote},
+			{"non_mtlslocal_conn_count", local},
+		}},
+		{"client_response", sizes},
+	}
 	if status.role() == role.Leader {
 		o = append(o, field{"proposal_stats", bufferSizes(m.proposalSizes())})
 	}
@@ -242,8 +276,11 @@ func (m *Monitor) commandLeader(*http.Request) (object, error) {
 		return nil, errors.New("server is not initialized")
 	}
 	status := m.status()
-	return object{{"is_leader", status.role() == role.Leader}, {"leader_id", status.Role.Leader},
-		{"leader_ip", m.member(status.Role.Leader).Host}}, nil
+	return object{
+		{"is_leader", status.role() == role.Leader},
+		{"leader_id", status.Role.Leader},
+		{"leader_ip", m.member(status.Role.Leader).Host},
+	}, nil
 }
 
 func (m *Monitor) commandVotingView(*http.Request) (object, error) {
@@ -253,9 +290,12 @@ func (m *Monitor) commandVotingView(*http.Request) (object, error) {
 	}
 	for _, s := range m.members() {
 		if !s.Observer {
-			view[strconv.Itoa(int(s.Number))] = object{{"server_addresses", []string{s.QuorumAddress()}},
-				{"election_addresses", []string{s.ElectionAddress()}}, {"client_address", m.clientAddress(s)},
-				{"learner_type", "participant"}}
+			view[strconv.Itoa(int(s.Number))] = object{
+				{"server_addresses", []string{s.QuorumAddress()}},
+				{"election_addresses", []string{s.ElectionAddress()}},
+				{"client_address", m.clientAddress(s)},
+				{"learner_type", "participant"},
+			}
 		}
 	}
 	return object{{"current_config", view}}, nil
@@ -271,8 +311,11 @@ func (m *Monitor) commandObservers(*http.Request) (object, error) {
 		}
 		for _, f := range r.Core().Followers() {
 			if !f.Voter && f.UpToDate {
-				observers = append(observers, object{{"sid", f.Server}, {"queued_packets_size", f.InFlight},
-					{"last_zxid", int64(f.Matched)}})
+				observers = append(observers, object{
+					{"sid", f.Server},
+					{"queued_packets_size", f.InFlight},
+					{"last_zxid", int64(f.Matched)},
+				})
 			}
 		}
 	})
@@ -283,10 +326,18 @@ func (m *Monitor) commandObservers(*http.Request) (object, error) {
 func multiAddress(host string, port uint16) object {
 	one := net.JoinHostPort(host, strconv.Itoa(int(port)))
 	all := []string{one}
-	return object{{"empty", false}, {"all_addresses", all}, {"all_reachable_addresses", all}, {"one", one},
-		{"reachable_address", one}, {"wildcard_addresses", []string{net.JoinHostPort("0.0.0.0", strconv.Itoa(int(port)))}},
-		{"all_ports", []uint16{port}}, {"all_host_strings", []string{host}}, {"all_reachable_addresses_or_all", all},
-		{"reachable_or_one", one}}
+	return object{
+		{"empty", false},
+		{"all_addresses", all},
+		{"all_reachable_addresses", all},
+		{"one", one},
+		{"reachable_address", one},
+		{"wildcard_addresses", []string{net.JoinHostPort("0.0.0.0", strconv.Itoa(int(port)))}},
+		{"all_ports", []uint16{port}},
+		{"all_host_strings", []string{host}},
+		{"all_reachable_addresses_or_all", all},
+		{"reachable_or_one", one},
+	}
 }
 
 // zabPhase returns ZooKeeper's name for the phase that the server is in; "" if it has none.
@@ -317,10 +368,18 @@ func (m *Monitor) commandZabState(*http.Request) (object, error) {
 	applied := status.Applied
 	voting := status.Self.Voter
 	m.runInLoop(func(r *replica.Replica) { voting = r.Core().Voter() })
-	return object{{"myid", m.opt.Self.ID}, {"is_leader", status.role() == role.Leader},
-		{"quorum_address", multiAddress(own.Host, own.QuorumPort)}, {"election_address", multiAddress(own.Host, own.ElectionPort)},
-		{"client_address", clientAddress}, {"voting", voting}, {"last_zxid", applied.String()}, {"zab_epoch", applied.Epoch()},
-		{"zab_counter", applied.Counter()}, {"zabstate", zabPhase(status)}}, nil
+	return object{
+		{"myid", m.opt.Self.ID},
+		{"is_leader", status.role() == role.Leader},
+		{"quorum_address", multiAddress(own.Host, own.QuorumPort)},
+		{"election_address", multiAddress(own.Host, own.ElectionPort)},
+		{"client_address", clientAddress},
+		{"voting", voting},
+		{"last_zxid", applied.String()},
+		{"zab_epoch", applied.Epoch()},
+		{"zab_counter", applied.Counter()},
+		{"zabstate", zabPhase(status)},
+	}, nil
 }
 
 func (m *Monitor) commandWatchSummary(*http.Request) (object, error) {

@@ -13,22 +13,22 @@ import (
 
 // privilegedCommand is an admin command that only administrators may use; see clients.Service.Govern. The other admin
 // commands are in commands.go.
-type adminCommand struct {
+type privilegedCommand struct {
 	name, short, method string
 	needsOnAll          wire.Perms // the permissions that the command needs on all znodes
 	run                 func(*Monitor, http.ResponseWriter, *http.Request) (object, error)
 }
 
-var adminCommands = []adminCommand{
+var privilegedCommands = []privilegedCommand{
 	{"restore", "rest", http.MethodPost, wire.PermAll, (*Monitor).commandRestore},
 	{"shed_connections", "shed", http.MethodPost, 0, (*Monitor).commandShed},
 	{"snapshot", "snap", http.MethodGet, wire.PermRead, (*Monitor).commandSnapshot},
 }
 
 // errResponseSent is returned by a command that has already written its HTTP response.
-var errAnswered = errors.New("answered")
+var errResponseSent = errors.New("answered")
 
-func (m *Monitor) runAdminCommand(c *adminCommand, from auth.Connection, w http.ResponseWriter, r *http.Request) {
+func (m *Monitor) runPrivilegedCommand(c *privilegedCommand, from auth.Connection, w http.ResponseWriter, r *http.Request) {
 	if r.Method != c.method {
 		w.Header().Set("Allow", c.method)
 		http.Error(w, c.method+" this command", http.StatusMethodNotAllowed)
@@ -45,7 +45,7 @@ func (m *Monitor) runAdminCommand(c *adminCommand, from auth.Connection, w http.
 	if err == nil {
 		result, err = c.run(m, w, r)
 	}
-	if !errors.Is(err, errAnswered) {
+	if !errors.Is(err, errResponseSent) {
 		finish(w, c.name, result, err)
 	}
 }
@@ -53,7 +53,7 @@ func (m *Monitor) runAdminCommand(c *adminCommand, from auth.Connection, w http.
 // authorize checks that a request comes from an administrator. It uses the Authorization header and the status codes as
 // ZooKeeper does. Even operators must send the header. That prevents cross-site request forgery, because another site
 // cannot make a browser send it.
-func (m *Monitor) authorize(c *adminCommand, from *auth.Connection, r *http.Request) error {
+func (m *Monitor) authorize(c *privilegedCommand, from *auth.Connection, r *http.Request) error {
 	scheme, credentials := login(r)
 	if err := m.clients.AdmitCommand(c.name, scheme, credentials, from, r.RemoteAddr); err != nil {
 		return unauthorized(scheme, err)

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/record"
 )
 
-// flipBits flips bits in a file that was durable, often the leader's. A server that keeps running must replace the file by itself
-// (rule replace-what-is-damaged). Operators help only one that does not start.
+// flipBits flips bits in a file that was durable, often the leader's. A server that keeps running must replace the file
+// by itself (rule replace-what-is-damaged). The simulated operators step in only if a server no longer starts.
 func (w *World) flipBits(s *server, r *rand.Rand) {
 	if r.IntN(3) == 0 {
 		w.atLeader(func(leader *server) { s = leader })
@@ -19,7 +19,8 @@ func (w *World) flipBits(s *server, r *rand.Rand) {
 	if !s.up || !s.engine.Sealed() || s.failSyncs || !w.canLoseDirectory(s) {
 		return // damage to an unsealed last write looks like a torn write
 	}
-	// A power cut must not remove the seal either. Few logs here are idle until the server syncs it, so do that now.
+	// A power cut must not remove the seal, the mark that the log is durable. Simulated logs are rarely idle for long
+	// enough that the server syncs the seal itself, so sync it now.
 	if err := s.disk.Idle(0); s.endIfPowerFailed() || err != nil {
 		return
 	}
@@ -50,9 +51,10 @@ func (w *World) flip(s *server, name string, at int64) {
 
 // fileDamage describes the damage to a server's files.
 type fileDamage struct {
-	run, scrubs uint64 // server.run and the number of scrubs when the files were last damaged or could not be opened
+	run, scrubs uint64 // server.run and the scrub count when the files were last damaged or could not be opened
 
-	// singleFileLoss says that the only damage is that of one call of loseFiles, and that the server could open its files since.
+	// singleFileLoss is set if all damage comes from one call of loseFiles, and the server has been able to open its
+	// files ever since.
 	singleFileLoss bool
 	noticed        bool   // the server has noticed that loss
 	logEnd         string // the last segment that was deleted or emptied while it was the newest
@@ -68,7 +70,7 @@ func (s *server) markFilesUnverified() {
 	s.fileDamage = fileDamage{run: s.run, scrubs: s.engine.Counters.Scrubs.Load(), logEnd: s.fileDamage.logEnd}
 }
 
-// checkHealed checks the files of a damaged server, when it has read them all and sees nothing more to replace.
+// checkHealed verifies the files of a damaged server, once the server has scrubbed them all and reports no more damage.
 func (w *World) checkHealed(s *server) {
 	if !s.damaged || !s.up {
 		return
@@ -77,7 +79,7 @@ func (w *World) checkHealed(s *server) {
 	if s.run == s.fileDamage.run {
 		scrubs -= s.fileDamage.scrubs
 	}
-	if scrubs < 2 || s.disk.Damage().Err != nil { // the first one may have begun before the damage
+	if scrubs < 2 || s.disk.Damage().Err != nil { // the first scrub may have begun before the damage
 		return
 	}
 	s.damaged, s.fileDamage = false, fileDamage{}

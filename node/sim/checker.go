@@ -22,7 +22,7 @@ type checker struct {
 	chains        map[zxid.Zxid]uint64        // the chain hash of every record that was ever in a log
 	digests       map[zxid.Zxid]uint64        // the digest of every state at the end of a batch
 	proposals     map[zxid.Zxid]request       // the records with requests of clients and operators
-	requests      map[request]zxid.Zxid       // those that are committed
+	requests      map[request]zxid.Zxid       // the requests that are committed
 	archive       map[zab.Incarnation]entries // the logs of lost data directories
 	lastCommitted map[zxid.Epoch]entry        // by epoch: the last record that its leader has committed before any other server
 	lastApplied   map[zxid.Epoch]zxid.Zxid    // the last record of the epoch that any server applied
@@ -31,18 +31,18 @@ type checker struct {
 	committed       entry           // the highest commit point of all servers
 	order           entries         // all committed records: the global order
 	sharedAcked     int             // highest acknowledged version of the shared counter
-	answers         int             // the number of answered operations
-	newestWrite     zxid.Zxid       // the newest write that a client has got an answer to
-	claimed         claim           // the newest sighting of a holder of the lock
+	replies         int             // the number of answered operations
+	newestWrite     zxid.Zxid       // the newest write whose reply a client has received
+	claimed         claim           // the latest time that a client saw itself holding the lock
 	established     int             // how often a leader was established
 	leaderID        zxid.ServerID   // the last established leader
-	successor       zxid.ServerID   // the one that this leader has handed over to
-	deposed         []zxid.ServerID // the leaders that were replaced without a handover
+	successor       zxid.ServerID   // the server to which this leader has transferred its leadership
+	deposed         []zxid.ServerID // the leaders that were replaced without a leadership transfer
 	deposedAt       int64           // when the last of them got a successor
 	droppedConns    []droppedConn
 	snapshots       int       // the number of snapshots that servers have installed
-	newestState     zxid.Zxid // of any server
-	leasesEndUntil  int64     // until then, leases may end: replacing a broken leader may have taken too long for short sessions
+	newestState     zxid.Zxid // the newest record that any server has applied
+	leasesEndUntil  int64     // leases may end until then: replacing a broken leader may take too long for short sessions
 	inactivePeriods []inactivePeriod
 	introductions   []introduction
 	configurations  []zxid.Zxid // all records with members that were ever in a log
@@ -55,13 +55,13 @@ type checker struct {
 	establishedAt int64
 	reportedAt    map[uint64]int64   // when a leader last got a report of each global session, or a server attached it
 	expiredAt     map[uint64]int64   // when the expiry of each session was committed
-	needsNoAnswer map[zxid.Zxid]bool // records that may be committed without an answer: those that open a session, or have failed
+	needsNoReply  map[zxid.Zxid]bool // records that may be committed without a reply: those that open a session, or have failed
 	sentToOld     map[request]bool   // the requests that a leader of an old release got
-	abandoned     map[request]bool   // by origin and connection: those whose clients had left before the server read from them
+	abandoned     map[request]bool   // by origin and connection: the client had left before the server read its request
 
 	sidecarOf         map[request]*sidecar // by origin and connection
 	sidecarsOfSession map[uint64][]*sidecar
-	moves             int // that sidecars have completed
+	moves             int // the number of moves that sidecars have completed
 
 	mustHideFailover bool // while set, clients must not notice a change of leader
 	snapshotSentAt   int64
@@ -77,13 +77,26 @@ type promise struct {
 }
 
 func newChecker(w *World) *checker {
-	return &checker{w: w, leaders: make(map[zxid.Epoch]zab.Incarnation), promises: make(map[promise]zab.Incarnation),
-		chains: make(map[zxid.Zxid]uint64), digests: make(map[zxid.Zxid]uint64), requests: make(map[request]zxid.Zxid),
-		archive: make(map[zab.Incarnation]entries), lastCommitted: make(map[zxid.Epoch]entry),
-		lastApplied: make(map[zxid.Epoch]zxid.Zxid), expiries: make(map[zxid.Zxid]uint64), proposals: make(map[zxid.Zxid]request),
-		reportedAt: make(map[uint64]int64), expiredAt: make(map[uint64]int64), needsNoAnswer: make(map[zxid.Zxid]bool),
-		sentToOld: make(map[request]bool), abandoned: make(map[request]bool),
-		sidecarOf: make(map[request]*sidecar), sidecarsOfSession: make(map[uint64][]*sidecar)}
+	return &checker{
+		w:                 w,
+		leaders:           make(map[zxid.Epoch]zab.Incarnation),
+		promises:          make(map[promise]zab.Incarnation),
+		chains:            make(map[zxid.Zxid]uint64),
+		digests:           make(map[zxid.Zxid]uint64),
+		requests:          make(map[request]zxid.Zxid),
+		archive:           make(map[zab.Incarnation]entries),
+		lastCommitted:     make(map[zxid.Epoch]entry),
+		lastApplied:       make(map[zxid.Epoch]zxid.Zxid),
+		expiries:          make(map[zxid.Zxid]uint64),
+		proposals:         make(map[zxid.Zxid]request),
+		reportedAt:        make(map[uint64]int64),
+		expiredAt:         make(map[uint64]int64),
+		needsNoReply:      make(map[zxid.Zxid]bool),
+		sentToOld:         make(map[request]bool),
+		abandoned:         make(map[request]bool),
+		sidecarOf:         make(map[request]*sidecar),
+		sidecarsOfSession: make(map[uint64][]*sidecar),
+	}
 }
 
 // checkPersistOps checks the operations that a server passes to its log writer.
@@ -113,7 +126,7 @@ func (ch *checker) checkPersistOps(s *server, ops []zab.PersistOp) {
 	}
 }
 
-// checkPromise checks that a data directory never promises one epoch to two others
+// checkPromise checks that a data directory never promises one epoch to two different leaders
 // (rule one-promise-per-epoch).
 func (ch *checker) checkPromise(s *server, e zxid.Epoch, to zab.Incarnation) {
 	key := promise{s.identity(), e}
@@ -149,7 +162,7 @@ func (ch *checker) checkNewRecord(s *server, r record.Record) {
 		ch.checkPrimaryIntegrity(s, r.Zxid.Epoch())
 	}
 	if r.Kind == record.Epoch && r.Chain == record.NextChain(0, r.Zxid, r.Kind, r.Body()) {
-		ch.checkFounding(s, r)
+		ch.checkBootstrap(s, r)
 	}
 	if hasMembers(r) {
 		ch.configurations = append(ch.configurations, r.Zxid)
@@ -172,7 +185,7 @@ func (ch *checker) checkNewRecord(s *server, r record.Record) {
 		ch.proposals[r.Zxid] = request{txn.Origin, txn.Request}
 		ch.checkAttach(&txn)
 		if txn.Op == tree.OpCreateSession || txn.Op == tree.OpAttachSession {
-			ch.needsNoAnswer[r.Zxid] = true
+			ch.needsNoReply[r.Zxid] = true
 		}
 	case txn.Op == tree.OpCloseSession:
 		ch.expiries[r.Zxid] = txn.Session
@@ -181,15 +194,16 @@ func (ch *checker) checkNewRecord(s *server, r record.Record) {
 	}
 }
 
-// checkFounding checks the first record of a history: every voter of the new cluster must have been there, with its data directory.
-func (ch *checker) checkFounding(s *server, r record.Record) {
+// checkBootstrap checks the first record of a new cluster: every voter of the node table must have taken part in the
+// bootstrap, so the record must name its data directory.
+func (ch *checker) checkBootstrap(s *server, r record.Record) {
 	cfg, err := zab.DecodeConfiguration(r.Body())
 	if err != nil {
 		ch.w.fail("server %d founds a cluster without members: %v (found-together)", s.id, err)
 		return
 	}
 	for _, m := range s.table {
-		if founder := cfg.Member(m.ID); m.Voter && (founder == nil || founder.Incarnation == zab.Incarnation{}) {
+		if member := cfg.Member(m.ID); m.Voter && (member == nil || member.Incarnation == zab.Incarnation{}) {
 			ch.w.fail("server %d founds a cluster without voter %d (found-together)", s.id, m.ID)
 		}
 	}
@@ -278,8 +292,8 @@ func (ch *checker) checkQuorumHas(s *server, cfg *zab.Configuration, e entry) {
 	}
 }
 
-// contains reports whether a log contains e. If the log begins with a snapshot that is newer
-// than e, the global order decides.
+// contains reports whether a log contains e. If the log begins with a snapshot that is newer than e, it checks instead
+// that both e and that snapshot are in the global order.
 func (ch *checker) contains(log entries, e entry) bool {
 	if len(log) > 0 && e.zxid < log[0].zxid {
 		return ch.order.holds(e) && ch.order.holds(log[0])
@@ -375,7 +389,8 @@ func (ch *checker) checkApplied(s *server, before zxid.Zxid) {
 	ch.trackInCharge(s)
 }
 
-// checkNoFalseAlarm checks that servers find no difference between their trees, because compareState would have found it first.
+// checkNoFalseAlarm checks that the servers' own comparison of their trees reports no mismatch. A report would be a
+// false alarm, because compareState would have found a real difference first.
 func (ch *checker) checkNoFalseAlarm(s *server) {
 	if m := s.engine.Replica().Mismatch(); m != nil && !ch.treeChanged {
 		ch.w.fail("server %d raises a false alarm: %s (same-record-same-state)", s.id, m)

@@ -9,18 +9,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// client is a client that speaks the real protocol and behaves badly. It pipelines reads and
-// writes, hangs up with requests in flight, resumes its session on any server while its old
-// connection still holds requests, and reads slowly. It checks every answer against what it knows.
+// client is a client that speaks the real protocol and behaves badly. It pipelines reads and writes, hangs up with
+// requests in flight, resumes its session on any server while its old connection still holds requests, and reads
+// slowly. It checks every reply against what it knows.
 type client struct {
 	w            *World
 	n            int // its number, from 0
 	user         user
 	address      string
 	home         *server   // the only server that it connects to; nil for any
-	candidates   []*server // if it has no home: it connects to those of these servers that serve; nil for any server
-	waitsForever bool      // it has no timer
-	reading      *reading  // nil for that of the run
+	candidates   []*server // if home is nil, it connects to those of these servers that serve; nil for any server
+	waitsForever bool      // it has no timeout for replies
+	reading      *reading  // how fast it reads; nil for the run's default
 	hasSidecar   bool
 	cutOffUntil  int64
 
@@ -40,13 +40,14 @@ type client struct {
 	unexpectedDisconnects int    // connections that ended although the client had not closed its session
 	lastZxid              zxid.Zxid
 	exchanges             []exchange // the recent ones of this connection
-	keptAlive             exchange   // the last exchange, as long as the client has never been silent for its timeout on this connection
+	keptAlive             exchange   // the last request and reply, unless the client has been silent for a whole timeout on this connection
 	pingsManually         bool       // its user decides when it pings
 
 	clientModel
 }
 
-// user decides what a client requests: at the beginning of each connection, and after that.
+// user decides which requests a client sends. The client calls begin at the start of each connection, and next for each
+// further action.
 type user interface {
 	begin()
 	next()
@@ -70,16 +71,16 @@ func (c *client) readingSpeed() reading {
 	return reading{c.w.params.receiveBufferBytes, c.w.params.readUs}
 }
 
-// call is a request that waits for its answer.
+// call is a request that waits for its reply.
 type call struct {
-	xid    int32
-	kind   string
-	value  int
-	write  bool
-	body   []byte
-	sentAt int64     // when it was sent, in µs
-	newest zxid.Zxid // the newest write that any client had an answer to when this was sent
-	answer func(*call, wire.ReplyHeader, *wire.Reader)
+	xid     int32
+	kind    string
+	value   int
+	write   bool
+	body    []byte
+	sentAt  int64     // when it was sent, in µs
+	newest  zxid.Zxid // the newest write whose reply any client had received when this was sent
+	onReply func(*call, wire.ReplyHeader, *wire.Reader)
 }
 
 // sessionTimeoutMs is the usual timeout of a session.
@@ -113,7 +114,8 @@ func (c *client) act() {
 	}
 }
 
-// waitsSince returns since when the client's present server owes it the oldest answer.
+// waitsSince returns since when the client has been waiting for its oldest reply. Time during faults, or before its
+// sidecar's last move, does not count.
 func (c *client) waitsSince() int64 {
 	since := max(c.calls[0].sentAt, c.w.faultFreeSince)
 	if c.sidecar != nil {
@@ -130,8 +132,8 @@ func (c *client) pauseUsMax() int64 {
 	return 2 * c.w.params.thinkUs * int64(c.w.params.burst)
 }
 
-// replyTimeoutUs returns how many microseconds the client waits for an answer. Some clients have no timer, like kazoo while it
-// sends requests; a timer would hide a server that neither answers nor closes the connection.
+// replyTimeoutUs returns how many microseconds the client waits for a reply. Some clients have no timer, like kazoo
+// while it sends requests; a timer would hide a server that neither answers nor closes the connection.
 func (c *client) replyTimeoutUs() int64 {
 	switch {
 	case c.conn.repliesDelayed:
@@ -180,8 +182,14 @@ func (c *client) connect() {
 		return
 	}
 	c.conn, c.hasSession, c.input, c.exchanges = sock, false, nil, nil
-	req := wire.ConnectRequest{LastZxidSeen: int64(c.lastZxid), TimeoutMs: c.timeoutMs, SessionID: c.session,
-		Password: c.password[:], HasReadOnly: true, ReadOnly: c.address == operatorAddress}
+	req := wire.ConnectRequest{
+		LastZxidSeen: int64(c.lastZxid),
+		TimeoutMs:    c.timeoutMs,
+		SessionID:    c.session,
+		Password:     c.password[:],
+		HasReadOnly:  true,
+		ReadOnly:     c.address == operatorAddress,
+	}
 	if c.hasSidecar {
 		c.offer(req)
 	} else {
@@ -190,8 +198,8 @@ func (c *client) connect() {
 	c.calls = []call{{kind: "connect", sentAt: c.w.sched.now}}
 }
 
-// onDisconnect ends the connection. Requests in flight may have been carried out. Those that were
-// not must never be carried out once the client has resumed its session.
+// onDisconnect ends the connection. Requests in flight may or may not have been executed. Any that were not must never
+// be executed once the client has resumed its session.
 func (c *client) onDisconnect(sock *socket) {
 	if c.conn != sock {
 		return
@@ -220,10 +228,11 @@ func (c *client) checkDisconnect(sock *socket) {
 	}
 }
 
-// leaseMayEnd reports whether the limits in docs/develop/sessions.md allow the server to close this connection now. Two
-// thirds of the lease must be used up, and there must be a reason why the leader has not renewed it: the leader is broken or
-// has only just been replaced, this server still follows a broken one, the network is too slow for so short a session, or
-// the client itself has stayed silent for too long.
+// leaseMayEnd reports whether the limits in docs/develop/sessions.md allow the server to close this connection now. The
+// lease is the time for which the server knows that the leader will not expire the session. Two thirds of the lease
+// must be used up, and there must be a reason why the leader has not renewed it: the leader is broken or has only just
+// been replaced, this server still follows a broken leader, the network is too slow for so short a session, or the
+// client itself has stayed silent for too long.
 func (sock *socket) leaseMayEnd() bool {
 	w, timeoutUs := sock.c.w, int64(sock.c.timeoutMs)*1000
 	start := sock.conn.LeaseStart()
@@ -281,7 +290,7 @@ func (c *client) breaksAfterFrame() bool {
 	return c.w.clientRand.IntN(20*c.w.params.disconnectEvery) == 0
 }
 
-// onConnectResponse handles the response to the connect request.
+// onConnectResponse handles the reply to the connect request.
 func (c *client) onConnectResponse(r *wire.Reader) {
 	var a wire.ConnectResponse
 	a.Decode(r)
@@ -346,7 +355,7 @@ func (c *client) onReply(r *wire.Reader) {
 	req := c.calls[0]
 	c.calls = c.calls[1:]
 	c.answeredCalls++
-	c.w.check.answers++
+	c.w.check.replies++
 	z := zxid.Zxid(h.Zxid)
 	if req.kind == loggingIn { // its reply has no zxid
 		z = c.lastZxid
@@ -366,26 +375,26 @@ func (c *client) onReply(r *wire.Reader) {
 	if l, isListener := c.user.(*listener); isListener {
 		l.replied(z, &req)
 	}
-	if req.xid != wire.XidPing { // the Java client's rule
+	if req.xid != wire.XidPing { // as in the Java client, the reply to a ping does not update lastZxid
 		c.lastZxid = z
 	}
 	c.noteExchange(&req)
 	if h.Err == wire.ErrThrottledOp && c.w.params.throttle.RefuseWait > 0 {
 		c.throttled(&req)
-	} else if req.answer != nil {
-		req.answer(&req, h, r)
+	} else if req.onReply != nil {
+		req.onReply(&req, h, r)
 	}
 }
 
-// throttled handles a request that the server has refused, because it had waited too long. Like the Java client, this one does not
-// notice if that is the renewal of a watch.
+// throttled handles a request that the server has refused, because it had waited too long. Like the Java client, this
+// client does not notice if the refused request was the renewal of a watch.
 func (c *client) throttled(req *call) {
 	switch req.kind {
 	case "lock", "release":
 		c.lock.busy = false
 	case "sync":
 		if len(c.calls) > 0 && c.calls[0].kind == "read after sync" {
-			c.calls[0].answer = nil
+			c.calls[0].onReply = nil
 		}
 	}
 }

@@ -12,7 +12,7 @@ type droppedConn struct {
 	session int64
 	moved   zxid.Zxid // when the session moved to another connection; 0 if it has not
 	overdue bool      // the server should already have closed it at the previous check
-	lastOut int64     // of sock, at the previous check
+	lastOut int64     // the value of sock.lastOut at the previous check
 }
 
 // sessionMoved records that a client has resumed its session on a new connection, as of at least
@@ -25,9 +25,9 @@ func (ch *checker) sessionMoved(c *client, at zxid.Zxid) {
 	}
 }
 
-// checkConnections checks once a second that every session has one connection. When a server learns
-// that a session has moved, it must close the old connection after the last answers, for which a
-// slow server may need a second (rule one-connection-per-session).
+// checkConnections checks once a second that every session has one connection. When a server learns that a session has
+// moved, it must close the old connection after sending the last replies. A slow server may need a second for that
+// (rule one-connection-per-session).
 func (ch *checker) checkConnections() {
 	gone := func(dropped droppedConn) bool {
 		return dropped.sock.ended || dropped.sock.closed || !dropped.sock.task.alive()
@@ -38,7 +38,7 @@ func (ch *checker) checkConnections() {
 		s, wasOverdue := dropped.sock.s, dropped.overdue
 		dropped.overdue = dropped.moved != 0 && s.state.Applied() >= dropped.moved && len(dropped.sock.unsent) == 0 &&
 			!s.isStalled(eventLoop, "sender") && !dropped.sock.task.stalled()
-		stillSends := dropped.sock.lastOut != dropped.lastOut // a replay leaves a buffer at a time
+		stillSends := dropped.sock.lastOut != dropped.lastOut // a replay of watch events is sent one buffer at a time
 		dropped.lastOut = dropped.sock.lastOut
 		if dropped.overdue && wasOverdue && !stillSends {
 			ch.w.fail("server %d has applied %s but keeps a connection that session %x left before %s "+

@@ -15,11 +15,12 @@ import (
 // becomes of the copies, the originals must not notice them (rule settings-lead-to-a-cluster). The checker ignores the copies,
 // which have a history of their own.
 
-// copyHost begins the host names of copies.
+// copyHost is the prefix of the host names of copies.
 const copyHost = "copy"
 
-// startStaging copies the disk of one member, or of all. The copies get a node table with other addresses for all members, and
-// start at once or some seconds apart. They may be pods, or have anyHost in their own rows.
+// startStaging copies the disk of one member, or of all. The copies get a node table with other addresses for all
+// members, and start at once or some seconds apart. In some runs they behave like Kubernetes pods, or have anyHost in
+// their own rows of the table.
 func (w *World) startStaging(chosen *server, r *rand.Rand) {
 	cfg := w.newestMembers()
 	if cfg == nil || len(cfg.Members) < 2 || len(w.copies) > 0 {
@@ -48,7 +49,7 @@ func (w *World) startStaging(chosen *server, r *rand.Rand) {
 	}
 }
 
-// stagingTable returns the table of the members, in which some have the addresses of their copies.
+// stagingTable returns a node table of the members, in which the servers in copied have the addresses of their copies.
 func (w *World) stagingTable(members []*server, copied ...*server) table {
 	t := w.tableOf(members)
 	for _, s := range copied {
@@ -62,8 +63,16 @@ func (w *World) stagingTable(members []*server, copied ...*server) table {
 // copyDisk returns a machine with a snapshot of a server's volume, which is not started yet.
 func (w *World) copyDisk(original *server, t table, r *rand.Rand) *server {
 	w.outsidersStarted++
-	c := &server{w: w, id: original.id, outsider: w.outsidersStarted, isCopy: true, fs: original.fs.Crash(r), secrets: r,
-		clockRate: 1, table: t}
+	c := &server{
+		w:         w,
+		id:        original.id,
+		outsider:  w.outsidersStarted,
+		isCopy:    true,
+		fs:        original.fs.Crash(r),
+		secrets:   r,
+		clockRate: 1,
+		table:     t,
+	}
 	c.fs.SetCapacity(1 << 40)
 	w.copies = append(w.copies, c)
 	return c
@@ -88,7 +97,8 @@ func (s *server) endCopy() {
 	s.w.copies = slices.DeleteFunc(s.w.copies, func(c *server) bool { return c == s })
 }
 
-// copyFailed ends a copy that cannot go on. One that was refused must say how to make a staging cluster.
+// copyFailed ends a copy that cannot go on. If the cluster has refused the copy, the error must say how to make a
+// staging cluster.
 func (s *server) copyFailed(err error) {
 	s.w.trace("the copy of server %d ends: %v", s.id, err)
 	if errors.Is(err, datadir.ErrRefused) && !strings.Contains(err.Error(), "staging") {
@@ -107,7 +117,7 @@ func (w *World) copyAt(id zxid.ServerID) *server {
 	return nil
 }
 
-// checkAccepted checks a hello that s has accepted.
+// checkAccepted checks that s, which has accepted the handshake of other, has not let a copy into the original cluster.
 func (s *server) checkAccepted(other *server) {
 	switch {
 	case s.outsider != 0 || !other.isCopy:
@@ -118,8 +128,9 @@ func (s *server) checkAccepted(other *server) {
 	}
 }
 
-// maybeStartClone runs a copy of a member with that member's own settings, in some runs (rule the-address-decides). The cluster is
-// quiet, so the copy lacks nothing. All servers must hear the original, because otherwise this would be a move.
+// maybeStartClone runs a copy of a member with that member's own settings, in some runs (rule the-address-decides). The
+// cluster is quiet, so the copy lacks nothing. All servers must be connected to the original. Otherwise the clone would
+// look like the original after a move to another machine.
 func (w *World) maybeStartClone(r *rand.Rand) {
 	original := w.servers[r.IntN(len(w.servers))]
 	if r.IntN(3) > 0 || len(w.copies) > 0 || w.newestMembers().Member(original.id) == nil {

@@ -8,11 +8,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A volume that is rolled back breaks the assumptions of all other checks, so no run does that. Instead, every server is asked
-// once a second whether it would accept such a voter.
+// A voter whose disk is rolled back to an older copy breaks the assumptions of all other checks, so no run does that.
+// Instead, the checker asks every server once a second whether it would accept such a voter.
 
-// votingDirectory returns the data directory whose vote this server counts for another one; zero if there is none, or if the
-// members are changing.
+// votingDirectory returns the data directory that, according to this server, holds the vote of the server id. It
+// returns zero if there is none, or if the members are changing.
 func (s *server) votingDirectory(id zxid.ServerID) zab.Incarnation {
 	if len(s.inForce) != 1 {
 		return zab.Incarnation{}
@@ -33,7 +33,8 @@ func (s *server) noteProgress(from *server, last zxid.Zxid) {
 	}
 }
 
-// checkOlderCopiesRefused checks that each server refuses a voter that starts with less than it has reported.
+// checkOlderCopiesRefused checks that each server refuses a voter that starts with fewer records than it has reported
+// earlier.
 func (ch *checker) checkOlderCopiesRefused() {
 	for _, s := range ch.w.servers {
 		for _, voter := range ch.w.servers {

@@ -101,7 +101,7 @@ func (w *World) startScripted(s *server, script func(*client)) *client {
 	return c
 }
 
-func (c *client) expectSuccess(kind string) *call { return &call{kind: kind, answer: c.expect()} }
+func (c *client) expectSuccess(kind string) *call { return &call{kind: kind, onReply: c.expect()} }
 
 func (c *client) get(path string) {
 	c.send(c.expectSuccess("get"), wire.OpGetData, getBody(path, false))
@@ -248,7 +248,7 @@ func startReplays(t *testing.T, w *World, s *server, r *rand.Rand) {
 	write()
 	for _, c := range movers {
 		renewal := wire.SetWatches{RelativeZxid: int64(since), Persistent: wire.NewStrings("/topic")}
-		c.send(&call{kind: "setWatches2", answer: func(_ *call, _ wire.ReplyHeader, r *wire.Reader) {
+		c.send(&call{kind: "setWatches2", onReply: func(_ *call, _ wire.ReplyHeader, r *wire.Reader) {
 			if string(r.Rest()) != watchreplay.Complete {
 				w.fail("client %d gets no replay", c.n)
 			}

@@ -25,11 +25,12 @@ func (s *server) cutPower(n int, r *rand.Rand) { s.power = powerCut{armed: true,
 // rareWrites aims power cuts at the rare kinds of disk work: promises, truncations, snapshots from a leader, and changes of
 // the members.
 type rareWrites struct {
-	remaining int // how many of the next ones are hit
+	remaining int // how many of the next such writes get a power cut
 	r         *rand.Rand
 }
 
-// crashAtRareWrites causes a change of leader or of members, and cuts the power of servers while they store what follows from that.
+// crashAtRareWrites causes a change of leader or of members, and cuts the power of servers while they store the
+// resulting promises, truncations and records.
 func (w *World) crashAtRareWrites(s *server, r *rand.Rand) {
 	w.check.rareWrites = rareWrites{remaining: 1 + r.IntN(3), r: r}
 	if r.IntN(2) == 0 {
@@ -51,7 +52,7 @@ func (t *rareWrites) maybeCutPower(s *server, op *zab.PersistOp) {
 		}
 	case zab.PersistBarrier:
 		return
-	case zab.PersistPromise: // so common that they would leave no cuts for the others
+	case zab.PersistPromise: // promises are so common that they would use up all the power cuts
 		oneIn = 8
 	case zab.PersistMark, zab.PersistTruncate, zab.PersistInstall:
 	}
@@ -71,7 +72,8 @@ func (s *server) diskFaultHook(op vfs.Op, name string) error {
 		return errLogEndLost
 	}
 	if s.power.armed && op.Changes() {
-		if s.power.after--; s.power.after <= 0 {
+		s.power.after--
+		if s.power.after <= 0 {
 			s.w.trace("server %d: the power fails at operation %d on %s", s.id, op, name)
 			s.power.happened = true
 			return vfs.ErrPowerCut
@@ -91,7 +93,8 @@ func (s *server) diskFaultHook(op vfs.Op, name string) error {
 	return nil
 }
 
-// checkLoopIsFree is called in every file operation, which must not hold up the event loop.
+// checkLoopIsFree is called in every file operation. It checks that the operation does not block the event loop, either
+// directly or by holding the state's lock.
 func (s *server) checkLoopIsFree(name string) {
 	switch {
 	case !s.up || !s.loop.alive():

@@ -13,11 +13,12 @@
 // narrow links and slow or hung disks remain. Last of all, the leader of the idle servers steps down, is killed or stops, and the highest
 // number must lead next.
 //
-// Simulated clients send real bytes over their connections. They pipeline requests, read slowly, lose connections, and take their
-// sessions to other servers. They use ephemeral and sequential znodes, watches, multis and locks. Some listen with persistent
-// watches across reconnects, and all that they get is compared with the events of a watcher that is never disconnected. Some are
-// behind a sidecar, whose connections break at any byte. Some have several logins, meet ACLs, access rules and quotas, and create
-// containers and znodes with a time to live. Some clusters begin as a copy of a ZooKeeper ensemble, and then take over.
+// Simulated clients send real bytes over their connections. They pipeline requests, read slowly, lose connections, and
+// take their sessions to other servers. They use ephemeral and sequential znodes, watches, multis and locks. Some
+// listen with persistent watches across reconnects, and the checker compares all events that they get with the events
+// of a watcher that is never disconnected. Some are behind a sidecar, whose connections break at any byte. Some have
+// several logins, are subject to ACLs, access rules and quotas, and create containers and znodes with a time to live.
+// Some clusters begin as a copy of a ZooKeeper ensemble, and then take over.
 //
 // The faults are these:
 //
@@ -33,6 +34,6 @@
 //     table; servers that behave like an earlier release; a voter that is replaced while it runs, so that its address leads to
 //     two machines in turns; copies of one disk or of all, started as a staging cluster, also as pods or with 0.0.0.0 in their
 //     rows; a clone beside its original.
-//   - Leaders: hand-overs, drains, orderly stops and requested elections; epoch counters that are used up after 300 writes;
+//   - Leaders: leadership transfers, drains, orderly stops and requested elections; epoch counters that are used up after 300 writes;
 //     breaks aimed at barriers; a leader that renews its epoch while another one leads.
 package sim

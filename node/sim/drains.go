@@ -11,7 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// terminate stops a server as SIGTERM does: the leader half of the time, and sometimes all servers at once.
+// terminate stops a server as SIGTERM does, so that it drains its clients first. Half of the time it picks the leader,
+// and sometimes all servers at once.
 func (w *World) terminate(s *server, r *rand.Rand) {
 	chosen := []*server{s}
 	switch r.IntN(6) {
@@ -38,7 +39,7 @@ func (w *World) terminate(s *server, r *rand.Rand) {
 	}
 }
 
-// delayReplies holds up the answers to some clients of a server, for longer than a closed connection usually lingers.
+// delayReplies delays the replies to some clients of a server, for longer than a closed connection usually lingers.
 func (s *server) delayReplies(r *rand.Rand) {
 	for _, sock := range s.sockets {
 		if r.IntN(3) == 0 {
@@ -50,11 +51,11 @@ func (s *server) delayReplies(r *rand.Rand) {
 // drainResult is what happens to the clients in one drain.
 type drainResult struct {
 	server       zxid.ServerID
-	warned       bool                   // the server has logged that clients lack answers
+	warned       bool                   // the server has logged that some clients did not get their replies
 	drainedConns map[uint64]drainedConn // by connection
 }
 
-// drainedConn is a connection that a stopping server has closed, with the last record that its client got an answer to.
+// drainedConn is a connection that a stopping server has closed, with the last record for which its client got a reply.
 type drainedConn struct {
 	client   int
 	answered zxid.Zxid
@@ -79,16 +80,17 @@ func (d *drainResult) noteClosed(sock *socket) {
 	}
 }
 
-// noteDrained records that a server stops at the end of its drain. Unless it has logged a warning, all its clients must have
-// their answers; see checkDrainedWrites.
+// noteDrained records that a server stops at the end of its drain. Unless it has logged a warning, all its clients must
+// have their replies; see checkDrainedWrites.
 func (ch *checker) noteDrained(s *server) {
 	if !s.drainResult.warned {
 		ch.drainResults = append(ch.drainResults, s.drainResult)
 	}
 }
 
-// requireCleanDrain stops a server of a healthy cluster. It must not lead at the end, the others must keep their clients, and no write of its
-// own clients may be carried out without an answer (rule drain-leaves-no-doubt).
+// requireCleanDrain gracefully stops a server of a healthy cluster. That server must not be the leader when it exits,
+// and the other servers must keep their clients. Every write of its own clients that is committed must get a reply
+// (rule drain-leaves-no-doubt).
 func (w *World) requireCleanDrain(r *rand.Rand) {
 	s := w.servers[r.IntN(len(w.servers))]
 	if i := slices.IndexFunc(w.clients, func(c *client) bool { return c.hasSession }); i >= 0 {
@@ -141,13 +143,14 @@ func (w *World) requireCleanDrain(r *rand.Rand) {
 	w.awaitServing(w.servers, r)
 }
 
-// checkDrainedWrites checks, for every drain without a warning, that the clients got answers to all their writes that were carried out.
+// checkDrainedWrites checks, for every drain without a warning, that the clients got replies to all their committed
+// writes.
 func (ch *checker) checkDrainedWrites() {
 	for _, drain := range ch.drainResults {
 		for _, e := range ch.order {
 			q := ch.proposals[e.zxid]
 			d, disconnected := drain.drainedConns[tree.RequestConnection(q.number)]
-			if q.origin != drain.server || !disconnected || ch.needsNoAnswer[e.zxid] {
+			if q.origin != drain.server || !disconnected || ch.needsNoReply[e.zxid] {
 				continue
 			}
 			if e.zxid > d.answered {

@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// faults are the kinds of faults. Every run leaves some of them out, so that each kind also
-// occurs without the others (swarm testing). Their order is part of what a seed means.
+// faults are the kinds of faults. Every run leaves some of them out, so that each kind also occurs without the others
+// (swarm testing). Changing their order changes the run that a seed produces.
 var faults = []struct {
 	kind string
 	do   func(w *World, s *server, r *rand.Rand)
@@ -174,9 +174,9 @@ func (w *World) restartLater(s *server, us int64) {
 	})
 }
 
-// canLoseDirectory reports whether the cluster can do without the data directory of s. The fault model
-// lets a minority of the directories be lost at a time, and the next one only after the cluster
-// has admitted the replacement of the last one.
+// canLoseDirectory reports whether the cluster can do without the data directory of s. The fault model lets a minority
+// of the directories be lost at a time, and a further directory only after the cluster has admitted the replacement of
+// the previous one.
 func (w *World) canLoseDirectory(s *server) bool {
 	if w.sched.now < w.reconfiguresUntil || w.network.twins != nil {
 		return false
@@ -200,7 +200,7 @@ func (w *World) canLoseDirectory(s *server) bool {
 			}
 		}
 	}
-	tables := slices.Clone(w.tables) // the members may follow any of them later
+	tables := slices.Clone(w.tables) // the members may later change to any of these node tables
 	for _, o := range w.servers {
 		if o.rewritten != nil {
 			tables = append(tables, o.table, o.rewritten)

@@ -11,16 +11,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// formatSwitch is an operator who upgrades servers amid the faults, and keeps asking for format 3.
+// formatSwitch is a simulated operator who upgrades servers during the faults, and keeps asking the cluster to switch
+// to data format 3.
 type formatSwitch struct {
 	random   *rand.Rand
-	outdated map[*server]bool // these report no format, like earlier releases
-	records  []entry          // all that would turn the format on, committed or not
-	rounds   int              // that users of Keeper's writes have completed
+	outdated map[*server]bool // these servers report no format, like earlier releases
+	records  []entry          // all records that would turn the format on, committed or not
+	rounds   int              // the number of rounds that keeperUser has completed
 }
 
-// maybeSwitchFormat starts that operator and a user of Keeper's writes, in a third of the random runs that could have them.
-// Runs with a single client keep their light load.
+// maybeSwitchFormat starts a formatSwitch and a client that sends ClickHouse Keeper's writes, in a third of the random
+// runs that could have them. Runs with a single client keep their light load.
 func (w *World) maybeSwitchFormat() {
 	r := w.randomStream(111)
 	if w.params.clients == 1 || w.params.migrates || w.mode == Lasting || w.params.throttle.RefuseWait > 0 || r.IntN(3) > 0 {
@@ -47,7 +48,8 @@ func (w *World) upgrade(s *server) {
 	}
 }
 
-// askForFormat sometimes changes the members at the same time, or cuts the leader's power while the record is on its way.
+// askForFormat asks a random server for format 3, and repeats that until the format is on. Sometimes it changes the
+// members at the same time, or cuts the leader's power while the record is in flight.
 func (w *World) askForFormat() {
 	r := w.format.random
 	if !w.faulty || w.check.hasFormat3(w.check.committed.zxid) {
@@ -92,7 +94,9 @@ func (ch *checker) checkFormatOfRecord(leader *server, r record.Record, txn *tre
 		if !w.format.outdated[s] {
 			continue
 		}
-		// A simulated leader cannot ignore the request as an earlier release does, and a second machine may answer for a member.
+		// The check has two exceptions. An outdated leader is excused, because the simulator cannot make it ignore the
+		// request as an earlier release would. And while a member has two machines, the other machine may have reported
+		// the format.
 		if s != leader && w.network.twins == nil && leader.core().Configuration().Member(s.id) != nil {
 			w.fail("server %d turns format 3 on in %s, although member %d cannot read it", leader.id, r.Zxid, s.id)
 		}

@@ -12,7 +12,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file has faults that target the writes which servers hold during a change of leader.
+// While the leader changes, a server keeps its clients connected and holds their writes (a hold). This file has the
+// faults that target these writes.
 
 // isOldRelease reports whether this server behaves like release 0.3.0: it keeps no clients without a leader, and as leader it ignores rule
 // renewal-adopts-nothing.
@@ -52,7 +53,7 @@ func (w *World) resetLink(follower *server) {
 	}
 }
 
-// noteBarriers interrupts a server that sends a barrier, before or after that arrives.
+// noteBarriers interrupts a server that sends a barrier, before or after the barrier arrives.
 func (ch *checker) noteBarriers(s *server, sent []zab.Outbound) {
 	if ch.barrierBreaks == 0 || !ch.w.faulty {
 		return
@@ -69,8 +70,8 @@ func (ch *checker) noteBarriers(s *server, sent []zab.Outbound) {
 	}
 }
 
-// renewDuringOtherLeader makes the leader renew its epoch slowly, so that writes queue up. In the meantime the others follow
-// another leader, and they return before the first one notices that they were gone.
+// renewDuringOtherLeader makes the leader renew its epoch slowly, so that writes queue up. In the meantime the others
+// follow another leader, and they return before the first leader notices that they were gone.
 func (w *World) renewDuringOtherLeader(successor *server, _ *rand.Rand) {
 	w.atLeader(func(first *server) {
 		if successor == first || !successor.up || !successor.core().Eligible() {
@@ -112,8 +113,8 @@ func forceRole(core *zab.Core, self, leader zxid.ServerID) {
 	}
 }
 
-// requireHiddenFailover changes the leader of a healthy cluster and resets its links, while there are no faults. No client
-// may lose its connection, or wait long for an answer.
+// requireHiddenFailover changes the leader of a healthy cluster and resets its links, while there are no faults. No
+// client may lose its connection, or wait long for a reply.
 func (w *World) requireHiddenFailover(r *rand.Rand) {
 	if w.mode == Liveness || w.params.oldServers != 0 {
 		return
@@ -144,14 +145,15 @@ func (c *client) waitsForBrokenOldLeader() bool {
 	return previous.isOldRelease() && previous.broken
 }
 
-// mustKeepClients reports whether a server must keep its clients although it has no leader. A snapshot ends a hold.
+// mustKeepClients reports whether a server must keep its clients although it has no leader. It need not shortly after a
+// leader has sent a snapshot, because a server that receives one disconnects its clients.
 func (s *server) mustKeepClients() bool {
 	ch := s.w.check
 	return ch.mustHideFailover && s.w.sched.now-ch.snapshotSentAt > 3_000_000 && s.admittedByEveryLeader()
 }
 
-// admittedByEveryLeader reports whether every leader must let this server follow. A guest that has used no token depends on the
-// leader's node table (rule one-token-one-server).
+// admittedByEveryLeader reports whether every leader must let this server follow. A server that is not a member and has
+// used no token may follow only a leader whose node table lists it (rule one-token-one-server).
 func (s *server) admittedByEveryLeader() bool {
 	cfg := s.w.newestMembers()
 	if cfg == nil || !s.up || cfg.Member(s.id) != nil ||

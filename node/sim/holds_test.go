@@ -27,13 +27,13 @@ func busyCluster(t *testing.T, seed uint64, servers int, timeoutMs int32, change
 		c.timeoutMs, c.home = timeoutMs, w.servers[i]
 	}
 	w.awaitServing(w.servers, w.randomStream(8))
-	w.awaitAnswers(t, w.clients)
+	w.awaitReplies(t, w.clients)
 	w.faulty = true
 	return w
 }
 
-// awaitAnswers runs until each of these clients has got many answers.
-func (w *World) awaitAnswers(t *testing.T, clients []*client) {
+// awaitReplies runs until each of these clients has got many answers.
+func (w *World) awaitReplies(t *testing.T, clients []*client) {
 	t.Helper()
 	for _, c := range clients {
 		goal := c.answeredCalls + 40
@@ -71,7 +71,7 @@ func TestChangeOfLeaderIsUnnoticed(t *testing.T) {
 			c.do(w, leader)
 			w.run(2_000_000)
 			w.heal()
-			w.awaitAnswers(t, others)
+			w.awaitReplies(t, others)
 			for _, observed := range others {
 				if observed.unexpectedDisconnects > 0 {
 					report(t, Result{Err: fmt.Errorf("client %d lost its connection, or gave it up", observed.n), Trace: w.lines})
@@ -119,7 +119,7 @@ func TestSeveralBlockedLeaderPorts(t *testing.T) {
 	for _, seed := range []uint64{1, 2, 4, 5, 6} { // without weights
 		w := busyCluster(t, seed, 5, 30_000)
 		w.handOver(t, w.servers[4])
-		w.awaitAnswers(t, w.clients)
+		w.awaitReplies(t, w.clients)
 		w.faulty, w.lines = true, nil
 		for _, s := range w.servers[3:] {
 			w.network.cutOff(s, true, true, leaderPort)
@@ -128,7 +128,7 @@ func TestSeveralBlockedLeaderPorts(t *testing.T) {
 		if trace := strings.Join(w.lines, "\n"); strings.Count(trace, "4 wants to lead") > 1 || strings.Count(trace, "5 wants to lead") > 1 {
 			report(t, Result{Err: errors.New("a server has tried twice"), Trace: w.lines})
 		}
-		w.awaitAnswers(t, w.clients[:3])
+		w.awaitReplies(t, w.clients[:3])
 		if slices.ContainsFunc(w.clients[:3], func(observed *client) bool { return observed.unexpectedDisconnects > 0 }) {
 			report(t, Result{Err: errors.New("a client of the others has noticed"), Trace: w.lines})
 		}
@@ -159,7 +159,7 @@ func TestSnapshotEndsTheHold(t *testing.T) {
 	}
 	w.heal()
 	w.await(t, "a snapshot is installed", func() bool { return w.check.snapshots > 0 && s.serving() })
-	w.awaitAnswers(t, w.clients)
+	w.awaitReplies(t, w.clients)
 }
 
 // A guest's token is in the log, so the next leader knows it.
@@ -168,7 +168,7 @@ func TestGuestWithATokenKeepsItsClients(t *testing.T) {
 	guest, observed := w.servers[3], w.clients[3]
 	for range 3 {
 		w.handOver(t, w.servers[w.leader().id%3])
-		w.awaitAnswers(t, w.clients)
+		w.awaitReplies(t, w.clients)
 	}
 	if !guest.admittedByEveryLeader() || observed.unexpectedDisconnects > 0 {
 		t.Errorf("welcome everywhere: %v; its client was disconnected %d times", guest.admittedByEveryLeader(), observed.unexpectedDisconnects)
@@ -190,7 +190,7 @@ func TestGuestWithoutATokenDisconnectsItsClients(t *testing.T) {
 	guest.token = replica.Token{}
 	guest.start()
 	w.await(t, "the guest serves", guest.serving)
-	w.awaitAnswers(t, w.clients)
+	w.awaitReplies(t, w.clients)
 	if guest.admittedByEveryLeader() {
 		t.Fatal("the guest has got a token")
 	}
@@ -230,7 +230,7 @@ func TestRenewalWhileAnotherServerLeads(t *testing.T) {
 			w.renewDuringOtherLeader(w.follower(), nil)
 			w.run(500_000)
 			w.awaitServing(w.servers, w.randomStream(8))
-			w.awaitAnswers(t, w.clients)
+			w.awaitReplies(t, w.clients)
 		}
 		if !strings.Contains(strings.Join(w.lines, "\n"), happens) {
 			report(t, Result{Err: fmt.Errorf("the trace lacks %q", happens), Trace: w.lines})

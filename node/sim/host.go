@@ -20,12 +20,12 @@ type task struct {
 	running bool
 	woken   bool // during the current step
 	done    bool
-	parks   int // number of times it was parked; cancels the timers of earlier ones
+	parks   int // how often it was parked; a timer fires only if this has not changed
 
 	busyUntil    int64 // when its last step ends, in µs
 	stalledUntil int64 // this task makes no step until then, while the others run
 
-	snapshotWriter *task // of an event loop: the last one that it has started
+	snapshotWriter *task // for an event loop: the last snapshot writer that it has started
 }
 
 // The names of the workers. The simulator starts the first two, and the server starts the others

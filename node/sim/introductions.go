@@ -6,15 +6,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// introduction is what a server may know about another one's node table from the hello on one link. The link can outlast the
-// other server's process.
+// introduction records which node tables a server may have announced in its handshake on one link, so that the checker
+// knows what the receiver may believe. The link can outlast the sender's process.
 type introduction struct {
 	link     *simLink
 	from, to *server
-	run      uint64   // from's run when the link began
-	tables   []uint64 // the hashes of the tables that from had read when the link began
+	run      uint64   // the value of from.run when the link began
+	tables   []uint64 // the hashes of the tables that the sender had read when the link began
 	arrived  int64
-	used     bool // to has used the link as its leader
+	used     bool // the receiver has used the link as a leader
 }
 
 // tables returns the hashes of the node tables that the server's process has read.

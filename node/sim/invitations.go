@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// inviteNonMembers gives tokens to servers that are not members and may not follow yet. Sometimes it gives a
-// server the token of another one, by mistake.
+// inviteNonMembers gives tokens to servers that are not members and may not follow yet. Sometimes it gives a server
+// another server's token, by mistake.
 func (w *World) inviteNonMembers() {
 	for _, s := range w.servers {
 		inviter := w.servers[w.operatorRand.IntN(len(w.servers))]
@@ -24,8 +24,12 @@ func (w *World) inviteNonMembers() {
 			continue
 		}
 		s.Random(s.token[:])
-		req := wire.CreateRequest{Path: []byte(s.token.Invitation()), ACL: wire.NewACLs(replica.ServersOnly()), Flags: wire.FlagTTL,
-			TTLMs: 100 + w.operatorRand.Int64N(10_000)}
+		req := wire.CreateRequest{
+			Path:  []byte(s.token.Invitation()),
+			ACL:   wire.NewACLs(replica.ServersOnly()),
+			Flags: wire.FlagTTL,
+			TTLMs: 100 + w.operatorRand.Int64N(10_000),
+		}
 		txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreateTTL, Identities: tree.NewIdentities([]tree.Identity{tree.Super}), Body: req.AppendTTL(nil)})
 		w.trace("server %d invites server %d", inviter.id, s.id)
 		inviter.operate(func(r *replica.Replica) { r.Submit(txn) })

@@ -21,7 +21,7 @@ type keeperStep struct {
 }
 
 func (k *keeperUser) begin() {
-	k.c.send(&call{kind: "flags", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	k.c.send(&call{kind: "flags", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		k.c.expect()(q, h, r)
 		announced := bytes.Equal(r.Buffer(), wire.KeeperFlagsWithWrites())
 		if k.announced && !announced {
@@ -42,7 +42,7 @@ func (k *keeperUser) next() {
 		k.sendTogether(steps)
 	case k.announced:
 		k.sendEach(steps)
-	default: // alone, an unknown operation would end the connection
+	default: // outside a multi, an unknown operation would end the connection
 		k.begin()
 	}
 }
@@ -72,7 +72,7 @@ func keeperRound(path string) []keeperStep {
 
 func (k *keeperUser) sendEach(steps []keeperStep) {
 	for _, s := range steps {
-		k.c.send(&call{kind: s.op.String(), answer: func(_ *call, h wire.ReplyHeader, _ *wire.Reader) {
+		k.c.send(&call{kind: s.op.String(), onReply: func(_ *call, h wire.ReplyHeader, _ *wire.Reader) {
 			if h.Err != s.want {
 				k.c.w.fail("client %d: %s returned %v, want %v", k.c.n, s.op, h.Err, s.want)
 			}
@@ -88,7 +88,7 @@ func (k *keeperUser) sendTogether(steps []keeperStep) {
 			body = append(wire.AppendMultiOp(body, s.op), s.body...)
 		}
 	}
-	k.c.send(&call{kind: "multi of Keeper", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	k.c.send(&call{kind: "multi of Keeper", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		if h.Err == wire.ErrUnimplemented && !k.announced {
 			return
 		}

@@ -7,12 +7,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// This file has what mode Lasting requires of a cluster under its permanent conditions.
+// This file has the requirements of mode Lasting, in which long distances, low bandwidth and slow disks last for the
+// whole run.
 
 // lastingSessionMs is long enough for a request under the worst conditions.
 const lastingSessionMs = 40_000
 
-// limitForLasting reduces the parameters to a load that the worst conditions can carry.
+// limitForLasting reduces the parameters to a load that the worst conditions can sustain.
 func (p *parameters) limitForLasting() {
 	p.servers, p.spares, p.clients = min(max(p.servers, 3), 5), min(p.spares, 1), min(p.clients, 3)
 	p.faultyUs, p.thinkUs, p.snapshotEvery = p.faultyUs/4, 4*p.thinkUs, 4*p.snapshotEvery+200
@@ -28,8 +29,8 @@ func (w *World) beginLasting() {
 	w.sessionHolder.user, w.sessionHolder.timeoutMs = idleUser{}, minSessionMs
 	w.others = []*client{bulk, w.sessionHolder}
 	r := w.randomStream(13)
-	if founders := w.servers[:w.params.servers]; w.awaitServing(founders, r) {
-		w.requireProgress(founders)
+	if initial := w.servers[:w.params.servers]; w.awaitServing(initial, r) {
+		w.requireProgress(initial)
 	}
 }
 
@@ -78,7 +79,8 @@ func (w *World) breakMinority(r *rand.Rand) []*server {
 		if excluded[s] {
 			continue
 		}
-		if excluded[s] = true; !w.quorumWithout(excluded) {
+		excluded[s] = true
+		if !w.quorumWithout(excluded) {
 			delete(excluded, s)
 		}
 	}
@@ -104,7 +106,8 @@ func (w *World) breakForGood(s *server, r *rand.Rand) {
 	w.crash(s, r)
 }
 
-// ledByHealthy reports whether s follows a leader without a lasting fault, or need not.
+// ledByHealthy reports whether s follows a leader without a permanent fault. Outside mode Lasting, it always returns
+// true.
 func (w *World) ledByHealthy(s *server) bool {
 	leader, _ := s.core().Leader()
 	return w.mode != Lasting || leader != 0 && !w.servers[leader-1].broken
@@ -128,7 +131,7 @@ func (b *bulkWriter) next() {
 	const transferUs = largeWeight * 8 / mbitMin // of one value on the narrowest link, since 1 Mbit/s is a bit per µs
 	b.nextAt = w.sched.now + 3*count*transferUs
 	for range count {
-		c.createWith("/large", value, wire.FlagPersistent, &call{kind: "large write", answer: c.expect(wire.ErrNodeExists)})
+		c.createWith("/large", value, wire.FlagPersistent, &call{kind: "large write", onReply: c.expect(wire.ErrNodeExists)})
 	}
 }
 

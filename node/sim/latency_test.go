@@ -22,7 +22,7 @@ func (u *timedWriter) next() {
 		return
 	}
 	at := c.conn.s.id
-	c.createWith("/timed", nil, wire.FlagPersistent, &call{kind: "timed write", answer: func(q *call, _ wire.ReplyHeader, _ *wire.Reader) {
+	c.createWith("/timed", nil, wire.FlagPersistent, &call{kind: "timed write", onReply: func(q *call, _ wire.ReplyHeader, _ *wire.Reader) {
 		u.took[at] = append(u.took[at], c.w.sched.now-q.sentAt)
 	}})
 }

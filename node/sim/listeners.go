@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A listener keeps persistent and recursive watches through breaks of its connection. It compares all that it gets, replayed or live,
-// with liveEvents (rule replay-equals-live).
+// A listener is a client that keeps persistent and recursive watches across reconnects. It compares all events that it
+// gets, replayed or live, with liveEvents (rule replay-equals-live).
 
 // topic is a watch of a listener. No event belongs to two topics.
 type topic struct {
@@ -18,8 +18,8 @@ type topic struct {
 	mode wire.AddWatchMode
 }
 
-// Together, the topics have failed multis, ends of sessions, sequential names, events for children, and znodes that a listener may
-// not read.
+// Together, the topics cover failed multis, ends of sessions, sequential names, events for children, and znodes that a
+// listener may not read.
 var topics = []topic{
 	{"/shared", wire.WatchPersistent}, {"/bank-a", wire.WatchPersistent}, {"/locks", wire.WatchPersistent},
 	{"/live", wire.WatchRecursive}, {"/queue", wire.WatchRecursive}, {"/note", wire.WatchRecursive},
@@ -47,7 +47,8 @@ func (w *World) randomReplays() replays {
 	return replays{historyBytes: []int64{600, 3_000, 3_000, 100_000}[r.IntN(4)], byDefault: r.IntN(4) > 0}
 }
 
-// historyBytes is 0 for a server of an earlier release, which replays nothing.
+// historyBytes returns the size of the server's history of watch events. It is 0 for a server of an earlier release,
+// which replays nothing.
 func (s *server) historyBytes() int64 {
 	if s.isOldRelease() || s.outsider != 0 {
 		return 0
@@ -68,10 +69,10 @@ type listener struct {
 	ids         tree.Identities
 	password    [wire.PasswordBytes]byte // identifies its session, because a replaced server can repeat the id of a local one
 	streams     []stream
-	through     zxid.Zxid // if exactlyOnce is set: it has all events up to this record
+	through     zxid.Zxid // if exactlyOnce is set: the listener has all events up to this record
 
-	// Of the current connection:
-	since           zxid.Zxid   // the zxid of the renewal
+	// The following fields describe the current connection.
+	since           zxid.Zxid   // the zxid after which the renewal of the watches asked for events
 	appliedBefore   zxid.Zxid   // what the server had applied before the renewal
 	historyWasShort func() bool // reports whether the server has counted a history that was too short
 
@@ -84,9 +85,9 @@ type listener struct {
 type stream struct {
 	topic
 	set      bool // the session has the watch
-	renewing bool // its renewal is not answered yet
+	renewing bool // the reply to its renewal has not arrived yet
 	resumed  bool // since the renewal, the listener has got neither an event of this stream nor a further reply
-	next     int  // in liveEvents.list
+	next     int  // the index of the next event in liveEvents.list
 	furthest int  // the highest value that next has had
 }
 
@@ -94,8 +95,12 @@ func (w *World) startListeners() {
 	for _, exactlyOnce := range []bool{false, true} {
 		c := w.newConnectingClient(len(w.clients)+len(w.others), clientAddress)
 		c.timeoutMs = listenerTimeoutMs
-		c.user = &listener{c: c, exactlyOnce: exactlyOnce, ids: tree.NewIdentities([]tree.Identity{{Scheme: "ip", ID: clientAddress}}),
-			historyWasShort: func() bool { return false }}
+		c.user = &listener{
+			c:               c,
+			exactlyOnce:     exactlyOnce,
+			ids:             tree.NewIdentities([]tree.Identity{{Scheme: "ip", ID: clientAddress}}),
+			historyWasShort: func() bool { return false },
+		}
 		w.others = append(w.others, c)
 	}
 }
@@ -128,12 +133,12 @@ func (l *listener) begin() {
 // misbehaves decides whether the listener behaves badly on this connection.
 func (l *listener) misbehaves() bool { return l.c.w.faulty && l.c.w.clientRand.IntN(2) == 0 }
 
-// askForEarlierEvents asks for events from before the new session. Any event fails the run, because the listener has no watch yet.
-// It then leaves, so that the watch of this request ends.
+// askForEarlierEvents asks for events from before the new session. Any event fails the run, because the listener has no
+// watch yet. The listener then disconnects, to get rid of the watch that this request sets.
 func (l *listener) askForEarlierEvents() {
 	since := l.c.lastZxid - 1
 	body := (&wire.SetWatches{RelativeZxid: int64(l.c.lastZxid), Recursive: wire.NewStrings("/")}).AppendPersistent(nil)
-	l.c.send(&call{kind: renewal, answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	l.c.send(&call{kind: renewal, onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		l.c.expect()(q, h, r)
 		if string(r.Rest()) == watchreplay.Complete {
 			l.c.w.fail("client %d is given the events after %s, but its session began later (replay-equals-live)", l.c.n, since)
@@ -143,14 +148,15 @@ func (l *listener) askForEarlierEvents() {
 }
 
 func (l *listener) addWatch(s *stream) {
-	l.c.send(&call{kind: "listen", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	l.c.send(&call{kind: "listen", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		l.c.expect()(q, h, r)
 		s.set = true
 		s.next = l.c.w.live.after(zxid.Zxid(h.Zxid))
 	}}, wire.OpAddWatch, (&wire.PathModeRequest{Path: []byte(s.path), Mode: int32(s.mode)}).Append(nil))
 }
 
-// renew sends a packet for each watch, or one for all if exactlyOnce is set.
+// renew sets the watches again on a new connection. It sends a packet for each watch, or one for all if exactlyOnce is
+// set.
 func (l *listener) renew() {
 	server := l.c.conn.s
 	l.historyWasShort = func() bool { return false }
@@ -185,12 +191,15 @@ func (l *listener) sendRenewal(streams []*stream) {
 	for _, s := range streams {
 		paths[s.mode] = append(paths[s.mode], s.path)
 	}
-	body := (&wire.SetWatches{RelativeZxid: int64(l.c.lastZxid), Persistent: wire.NewStrings(paths[wire.WatchPersistent]...),
-		Recursive: wire.NewStrings(paths[wire.WatchRecursive]...)}).AppendPersistent(nil)
+	body := (&wire.SetWatches{
+		RelativeZxid: int64(l.c.lastZxid),
+		Persistent:   wire.NewStrings(paths[wire.WatchPersistent]...),
+		Recursive:    wire.NewStrings(paths[wire.WatchRecursive]...),
+	}).AppendPersistent(nil)
 	if l.exactlyOnce {
 		body = watchreplay.Append(body, int64(l.since))
 	}
-	l.c.send(&call{kind: renewal, answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	l.c.send(&call{kind: renewal, onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		l.c.expect()(q, h, r)
 		complete := string(r.Rest()) == watchreplay.Complete
 		for _, s := range streams {
@@ -236,7 +245,7 @@ func (l *listener) pending(s *stream) *tree.Event {
 	return nil
 }
 
-// checkEventsThrough checks that a stream lacks no event up to record z, unless it may.
+// checkEventsThrough checks that a stream lacks no event up to record z, unless mayMissEvents allows that.
 func (l *listener) checkEventsThrough(s *stream, z zxid.Zxid) {
 	ev := l.pending(s)
 	if ev == nil || zxid.Zxid(ev.Zxid) > z {
@@ -320,7 +329,7 @@ func (l *listener) next() {
 
 // readCounter checks that a listener with exactlyOnce has had one event for each version of the shared counter.
 func (l *listener) readCounter() {
-	l.c.send(&call{kind: "look at counter", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	l.c.send(&call{kind: "look at counter", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		l.c.expect(wire.ErrNoNode)(q, h, r)
 		if h.Err != wire.OK {
 			return
@@ -335,7 +344,7 @@ func (l *listener) readCounter() {
 	}}, wire.OpGetData, getBody("/shared", false))
 }
 
-// noteACLs admit everyone, the listeners' address, and another one.
+// noteACLs are three ACLs, which admit everyone, only the listeners' address, and only some other address.
 var noteACLs = []wire.ACLs{openACL, aclOfAddress(clientAddress), aclOfAddress("192.0.2.99")}
 
 func aclOfAddress(address string) wire.ACLs {
@@ -349,5 +358,5 @@ func (l *listener) createAndDeleteNote() {
 	remove := wire.PathVersionRequest{Path: path, Version: []int32{0, 0, 0, 1}[random.IntN(4)]}
 	body := create.Append(wire.AppendMultiOp(nil, wire.OpCreate))
 	body = remove.Append(wire.AppendMultiOp(body, wire.OpDelete))
-	l.c.send(&call{kind: "note", answer: l.c.expect()}, wire.OpMulti, wire.AppendMultiEnd(body))
+	l.c.send(&call{kind: "note", onReply: l.c.expect()}, wire.OpMulti, wire.AppendMultiEnd(body))
 }

@@ -15,13 +15,13 @@ type liveEvents struct {
 	list []tree.Event
 
 	through zxid.Zxid // the last record that has added events, or that a start has replayed
-	by      *server   // the server that has added the events of that record, and its run
+	by      *server   // the server that has added the events of that record; run is its run
 	run     uint64
 
 	unknown [][2]zxid.Zxid // ranges of records that no server has applied with watches, so their events are unknown
 }
 
-// liveWatcher is the id of that watcher. No connection has it.
+// liveWatcher is the id of the watcher that fills liveEvents. No connection has this id.
 const liveWatcher tree.WatcherID = 1 << 59
 
 // started adds the watcher to a server that has replayed its log.

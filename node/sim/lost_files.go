@@ -25,7 +25,8 @@ func (w *World) loseFiles(s *server, r *rand.Rand) {
 			name = s.newestSegment()
 			size, _ = s.fs.Stat(name)
 		}
-		// Without its lock, the directory is no longer the server's. A temporary file is not a part of it yet.
+		// Spare the lock file, without which the directory is no longer the server's, and temporary files, which are
+		// not part of its data yet.
 		if size > 0 && name != "/data/lock" && !strings.HasSuffix(name, ".tmp") {
 			w.loseFile(s, name, size, r)
 			s.fileDamage.singleFileLoss = wasIntact
@@ -112,7 +113,7 @@ func (w *World) stopCleanly(s *server, r *rand.Rand) {
 	w.restartLater(s, r.Int64N(1_000_000))
 }
 
-// checkRepaired checks a server that has noticed a lost file, at the moment when it sees nothing more to replace.
+// checkRepaired checks that a server that has noticed a lost file could restart, as soon as it reports no more damage.
 func (ch *checker) checkRepaired(s *server) {
 	if !s.fileDamage.singleFileLoss || s.fileDamage.run != s.run {
 		return

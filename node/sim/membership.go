@@ -39,10 +39,18 @@ func (w *World) reconfigure(s *server, r *rand.Rand) {
 func (s *server) askForMembers(joining, leaving []string) {
 	w := s.w
 	s.requests++
-	req := wire.ReconfigRequest{Joining: []byte(strings.Join(joining, ",")),
-		Leaving: []byte(strings.Join(leaving, ",")), ConfigID: -1}
-	txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpReconfig, Settings: tree.SettingOperator,
-		Origin: s.id, Request: tree.RequestNumber(s.run, s.requests), Body: req.Append(nil)})
+	req := wire.ReconfigRequest{
+		Joining:  []byte(strings.Join(joining, ",")),
+		Leaving:  []byte(strings.Join(leaving, ",")),
+		ConfigID: -1,
+	}
+	txn := tree.AppendTransaction(nil, &tree.Transaction{
+		Op:       tree.OpReconfig,
+		Settings: tree.SettingOperator,
+		Origin:   s.id,
+		Request:  tree.RequestNumber(s.run, s.requests),
+		Body:     req.Append(nil),
+	})
 	w.reconfiguresUntil = w.sched.now + 4*w.conditions.roundTripUs()
 	w.trace("server %d is asked to let %v join and %v leave", s.id, joining, leaving)
 	s.operate(func(r *replica.Replica) { r.Submit(txn) })

@@ -80,7 +80,7 @@ func (l *simLink) proposed(from *server, m *zab.Message) {
 			l.bytes += len(r.Raw)
 		}
 	}
-	if windowBytes := from.w.params.windowBytes; l.bytes > 3*windowBytes { // an older cursor may have its own window in flight
+	if windowBytes := from.w.params.windowBytes; l.bytes > 3*windowBytes { // an earlier read position of the leader may still have its own window in flight
 		from.w.fail("server %d has %d bytes of records in flight to one server; the window is %d (bounded-window)",
 			from.id, l.bytes, windowBytes)
 	}
@@ -90,7 +90,7 @@ func (l *simLink) proposed(from *server, m *zab.Message) {
 func (s *server) checkLogHas(r record.Record) {
 	written := s.history.written
 	if len(written) == 0 || r.Zxid < written[0].zxid {
-		return // the checker knows this log only from a snapshot on
+		return // the checker knows only the part of this log that follows a snapshot
 	}
 	if !written.holds(entry{r.Zxid, r.Chain}) {
 		s.w.fail("server %d sends %s, which its log does not have (disk-reads-may-be-stale)", s.id, r.Zxid)

@@ -6,18 +6,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// migrator is the operators' program in runs that begin with a migration. It copies the original to the
-// cluster, which then takes over. Later it begins to move the clients on to another cluster, but never completes
-// that: it takes the step back, or is killed.
+// migrator is the operators' program in runs that begin with a migration. It copies the original ZooKeeper ensemble to
+// the cluster, which then takes over. Later it begins to move the clients on to another cluster, but never completes
+// that: it undoes the step, or is killed.
 type migrator struct {
 	*client
 	from        *original
-	statusKnown bool // status is from the cluster's answer to the last request
+	statusKnown bool // status comes from the cluster's reply to the last request
 	status      wire.MirrorResponse
 	copyID      int64
-	filled      int  // steps of filling this copy that are done
+	filled      int  // the number of completed steps of filling this copy
 	finishing   bool // the cluster may have taken over
-	killed      bool // it has begun a hand-over, and does not take it back
+	killed      bool // it has begun to put another cluster in charge, and will not undo that
 }
 
 // operatorAddress is the address of operators. All other clients have clientAddress.
@@ -46,14 +46,14 @@ func (m *migrator) next() {
 		return
 	}
 	random := m.w.clientRand
-	if random.IntN(50) == 0 { // a new process continues the copy
+	if random.IntN(50) == 0 { // simulate a new migrator process, which continues the copy
 		m.statusKnown = false
 	}
 	req := wire.MirrorRequest{Step: wire.MirrorStatus}
 	switch {
 	case !m.statusKnown:
 	case !m.finishing && (m.status.Phase == wire.MirrorNone || m.w.faulty && random.IntN(30) == 0):
-		req.Step = wire.MirrorBegin // sometimes again, because the original lacks transactions that the copy needs
+		req.Step = wire.MirrorBegin // sometimes start over, as if the original lacked transactions that the copy needs
 	case m.status.Phase == wire.MirrorNone && m.w.faulty && random.IntN(100) == 0:
 		req.Step, m.killed = wire.MirrorHandOver, random.IntN(2) == 0
 	case m.status.Phase == wire.MirrorCopying:
@@ -65,7 +65,7 @@ func (m *migrator) next() {
 	case m.status.Phase == wire.MirrorHandedOver && !m.killed && random.IntN(10) == 0:
 		req.Step, req.Zxid = wire.MirrorFinish, m.status.Zxid
 	}
-	m.send(&call{kind: "mirror", value: int(req.Step), answer: m.onStepReply}, wire.OpMirror, req.Append(nil))
+	m.send(&call{kind: "mirror", value: int(req.Step), onReply: m.onStepReply}, wire.OpMirror, req.Append(nil))
 }
 
 // fill returns the next step of filling an empty copy.
@@ -96,7 +96,8 @@ func (m *migrator) transactions() (batch []byte) {
 
 func (m *migrator) onStepReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	step := wire.MirrorStep(q.value)
-	if m.statusKnown = h.Err == wire.OK; !m.statusKnown {
+	m.statusKnown = h.Err == wire.OK
+	if !m.statusKnown {
 		return // an earlier attempt has had its effect, or the cluster's epoch is still too low
 	}
 	m.status.Decode(r)

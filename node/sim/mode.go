@@ -16,8 +16,8 @@ type Mode string
 const (
 	// Safety: every kind of fault, and healing at random. At the end all servers must serve.
 	Safety Mode = "safety"
-	// Liveness: at the end only a quorum is healthy, and all other servers stay broken for
-	// good. The quorum must serve all the same.
+	// Liveness: at the end only a quorum is healthy, and all other servers stay broken for good. The quorum must serve
+	// nevertheless.
 	Liveness Mode = "liveness"
 	// Oracle: the election is replaced by arbitrary advice. Any server may be told to lead or
 	// to follow at any time, and safety must not depend on it.
@@ -55,15 +55,15 @@ type Options struct {
 
 // parameters are derived from the seed of a run.
 type parameters struct {
-	servers        int // servers that found the cluster
+	servers        int // servers that bootstrap the cluster
 	spares         int // servers that can join later
 	clients        int
 	faultyUs       int64 // simulated microseconds with faults
 	thinkUs        int64 // the average time between a client's requests
-	snapshotEvery  int   // records
+	snapshotEvery  int   // records between two snapshots
 	longLogBytes   int64 // see engine.Options
 	counterLimit   uint32
-	driftMax       float64 // of each server's clock
+	driftMax       float64 // the largest relative error of each server's clock rate
 	adviceUs       int64   // minimum time between two pieces of the oracle's advice
 	migrates       bool    // the cluster begins as a copy of another one
 	editsTables    bool    // operators edit the node tables
@@ -81,11 +81,11 @@ type parameters struct {
 
 	// The servers' limits and workers:
 	stepBytes, requests, outstanding int
-	windowBytes                      int    // that a leader may have in flight to one follower
+	windowBytes                      int    // the bytes that a leader may have in flight to one follower
 	slowKind                         string // the kind of worker that is always slow; "" for none
 	imageNodes                       int
-	senders                          int   // of each server; 0 for one
-	longBytes                        int   // replies of this length are shared, and windows can be this narrow; 0 for the usual one
+	senders                          int   // sender workers per server; 0 for one
+	longBytes                        int   // the length from which a reply counts as long; see clients.Options
 	unreadBytesMax                   int64 // 0 for no limit
 	replays                          replays
 	sidecars                         sidecars
@@ -99,7 +99,7 @@ type parameters struct {
 type timing struct {
 	applyCost  int   // the budget of one step for applying records; 0 for the usual one
 	applyUs    int64 // how long the event loop is busy with each record that it applies
-	oneWayUs   int64 // between all servers; from 1 ms on, followers commit in pairs with their leader
+	oneWayUs   int64 // the latency between all servers; from 1 ms on, followers commit in pairs with their leader
 	overtaking bool  // pings and pongs overtake the other messages of a link
 }
 
@@ -132,7 +132,7 @@ func (w *World) randomParameters(o Options) parameters {
 		counterLimit:   []uint32{300, 2_000, 0xF000_0000, 0xF000_0000}[r.IntN(4)],
 		driftMax:       []float64{0, 0.001, 0.05}[r.IntN(3)],
 		adviceUs:       []int64{500, 3_000, 20_000}[r.IntN(3)],
-		migrates:       w.seed%8 == 5, // not random, so that other seeds keep their meaning
+		migrates:       w.seed%8 == 5, // not random, so that the other seeds still produce the same runs
 		editsTables:    (w.seed%2 == 0) != (w.mode == Liveness),
 		rewritesTables: w.seed/2%2 == 0,
 		sessionMs:      sessionTimeoutMs,

@@ -11,7 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// anyHost in its own row makes a server learn its host from the others.
+// anyHost is the wildcard address. A server that has it in its own row of the node table learns its host name from the
+// other servers.
 const anyHost = "0.0.0.0"
 
 // withHost returns a table in which one server has another host.
@@ -57,7 +58,8 @@ func (w *World) shutDown(s *server) {
 	w.network.crashed(s)
 }
 
-// maybeMoveServer moves a random member in some runs. The members must be those of the table with which they all run.
+// maybeMoveServer moves a random member in some runs. It requires that all servers run with the same node table, and
+// that the members match it.
 func (w *World) maybeMoveServer(r *rand.Rand) {
 	if w.err != nil || w.params.rewritesTables || r.IntN(2) == 0 {
 		return

@@ -28,8 +28,8 @@ type network struct {
 	dead     [portCount]bool               // between all servers
 	cut      [portCount]map[direction]bool // the directions in which messages are lost
 	clogged  map[direction]int64           // nothing arrives before this time
-	queued   map[direction]int64           // the same, but pings and pongs get through
-	lossPct  int                           // of election messages
+	queued   map[direction]int64           // like clogged, but pings and pongs get through
+	lossPct  int                           // the percentage of election messages that are lost
 	delayMax int64
 	links    map[zab.LinkID]*simLink
 	order    []zab.LinkID // the ids of links in the order of their creation, so that runs are deterministic
@@ -50,7 +50,7 @@ type simLink struct {
 	bRun         uint64
 	lastToA      int64 // when the last message to a arrives, to keep the order
 	lastToB      int64
-	pingToA      int64 // the same for the last ping or pong, or the hello; these overtake all other messages
+	pingToA      int64 // like lastToA, for pings, pongs and the hello, which overtake all other messages
 	pingToB      int64
 	busyToA      int64 // until when earlier bytes occupy the link
 	busyToB      int64
@@ -63,8 +63,14 @@ type simLink struct {
 }
 
 func newNetwork(w *World) *network {
-	n := &network{w: w, links: make(map[zab.LinkID]*simLink), clogged: make(map[direction]int64),
-		queued: make(map[direction]int64), lastElectionAt: make(map[direction]int64), delayMax: 1000}
+	n := &network{
+		w:              w,
+		links:          make(map[zab.LinkID]*simLink),
+		clogged:        make(map[direction]int64),
+		queued:         make(map[direction]int64),
+		lastElectionAt: make(map[direction]int64),
+		delayMax:       1000,
+	}
 	for p := range n.cut {
 		n.cut[p] = make(map[direction]bool)
 	}
@@ -105,12 +111,13 @@ func (l *simLink) peerIncarnation(s *server) zab.Incarnation {
 type messageOrder int
 
 const (
-	inOrder    messageOrder = iota // all
-	overtaking                     // only hellos, pings and pongs
-	opening                        // none, and no later message overtakes it
+	inOrder    messageOrder = iota // it follows all earlier messages
+	overtaking                     // it follows only earlier hellos, pings and pongs
+	opening                        // it is the first message, and no later one overtakes it
 )
 
-// orderOf returns the ordering of a message (rule pings-overtake). On a narrow link, the queue is in the socket, where nothing overtakes.
+// orderOf returns the ordering of a message (rule pings-overtake). In mode Lasting, links have low bandwidth, so
+// messages queue in the socket, where no message can overtake another.
 func (n *network) orderOf(m *zab.Message) messageOrder {
 	if n.w.params.overtaking && n.w.mode != Lasting && (m.Kind == zab.Ping || m.Kind == zab.Pong) {
 		return overtaking
@@ -251,7 +258,8 @@ func (n *network) flap(s *server, until int64) {
 	var toggle func()
 	toggle = func() {
 		continues := n.w.faulty && n.w.sched.now <= until
-		if down = !down && continues; down { // end in the connected state
+		down = !down && continues
+		if down { // end in the connected state
 			n.cutOff(s, true, true, electionPort, leaderPort)
 		} else {
 			n.reconnect(s)
@@ -285,7 +293,8 @@ func (n *network) reconnect(s *server) {
 	n.resetBlackholed()
 }
 
-// clearAt returns when the messages that faults hold up now will have arrived. Healing does not make them faster.
+// clearAt returns the time by which all messages that are now delayed by faults will have arrived. Healing does not
+// make them faster.
 func (n *network) clearAt() int64 {
 	at := n.w.sched.now
 	for _, l := range n.links {

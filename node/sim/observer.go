@@ -16,7 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A server observes its own engine on behalf of the checker.
+// Ready implements engine.Observer. A server observes its own engine on behalf of the checker.
 
 func (s *server) Ready(rd *replica.Ready) {
 	s.w.check.checkPersistOps(s, rd.Persist)
@@ -114,7 +114,7 @@ func (h recordingClients) SessionMoved(session uint64, owner zxid.ServerID, numb
 
 func (h recordingClients) Reply(request uint64, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
 	if res.Failed() {
-		h.s.w.check.needsNoAnswer[z] = true
+		h.s.w.check.needsNoReply[z] = true
 	}
 	h.Service.Reply(request, z, txn, res)
 }

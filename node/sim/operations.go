@@ -11,13 +11,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// clientModel is what a client knows. It checks the servers' answers against it.
+// clientModel is what a client knows. The client checks the servers' replies against it.
 type clientModel struct {
 	createdPaths int // how many of the initial paths exist
 
-	// The client's own znode holds a number that only this client changes, and that only
-	// grows. A new session uses a new znode, because writes of the old session may still be
-	// carried out.
+	// The client's own znode holds a number that only this client changes, and that only grows. A new session uses a
+	// new znode, because writes of the old session may still be executed.
 	sessions int
 	own      int  // the number in the znode
 	ownKnown bool // own was read on this connection
@@ -27,7 +26,7 @@ type clientModel struct {
 	casOK        int // acknowledged increments of the shared counter
 	casTried     int // increments that may have happened
 	lastName     string
-	watches      []watch // that have not fired, oldest first
+	watches      []watch // the watches that have not fired, oldest first
 	counterWatch counterWatch
 	lock         lock
 	closing      bool // the client has asked to close its session, or has given the server a reason to close the connection
@@ -36,8 +35,8 @@ type clientModel struct {
 // counterWatch is a persistent watch on the shared counter, which must report every change.
 type counterWatch struct {
 	set     bool
-	known   bool  // the client has read the counter since then
-	version int32 // that it read, plus the events since
+	known   bool  // the client has read the counter since it set the watch
+	version int32 // the version that it read, plus the number of events since
 }
 
 // lock is a client's entry in the queue for the lock.
@@ -86,7 +85,7 @@ var openACL = wire.NewACLs(wire.WorldAnyone(31))
 func (c *client) begin() {
 	c.renewWatches()
 	if c.w.migrator != nil && uint64(c.session) == originalSession(c.n) {
-		c.send(&call{kind: "look at ephemeral", answer: c.expect()}, wire.OpGetData, getBody(ephemeralOf(c.n), false))
+		c.send(&call{kind: "look at ephemeral", onReply: c.expect()}, wire.OpGetData, getBody(ephemeralOf(c.n), false))
 	}
 	if c.createdPaths == len(c.paths()) {
 		c.send(&call{kind: "sync"}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
@@ -100,7 +99,7 @@ func (c *client) begin() {
 // watchCounter sets a persistent watch on the shared counter.
 func (c *client) watchCounter() {
 	body := (&wire.PathModeRequest{Path: []byte("/shared"), Mode: int32(wire.WatchPersistent)}).Append(nil)
-	c.send(&call{kind: "follow", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	c.send(&call{kind: "follow", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		c.expect()(q, h, r)
 		c.counterWatch.set = true
 	}}, wire.OpAddWatch, body)
@@ -128,17 +127,17 @@ func (c *client) next() {
 	case roll < 32:
 		c.increment()
 	case roll < 37:
-		c.create("/queue/n-", wire.FlagPersistentSequential, &call{kind: "sequence", answer: c.onSequenceReply})
+		c.create("/queue/n-", wire.FlagPersistentSequential, &call{kind: "sequence", onReply: c.onSequenceReply})
 	case roll < 41:
 		c.create(fmt.Sprintf("/live/%d-%x", c.n, uint64(c.session)), wire.FlagEphemeral,
-			&call{kind: "ephemeral", answer: c.expect(wire.ErrNodeExists)})
+			&call{kind: "ephemeral", onReply: c.expect(wire.ErrNodeExists)})
 	case roll < 50:
 		c.transfer()
 	case roll < 56:
 		c.useLock()
 	case roll < 57:
 		c.closing = true
-		c.send(&call{kind: "close", answer: c.onCloseReply}, wire.OpCloseSession, nil)
+		c.send(&call{kind: "close", onReply: c.onCloseReply}, wire.OpCloseSession, nil)
 	case roll < 58:
 		c.sendOversizedRequest()
 	case roll < 66:
@@ -198,9 +197,10 @@ func (c *client) createInitialPath() {
 		data = make([]byte, 1000)
 	}
 	c.createWith(path, data, wire.FlagPersistent, &call{kind: "make",
-		answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+		onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 			c.expect(wire.ErrNodeExists)(q, h, r)
-			if c.createdPaths++; c.createdPaths == len(c.paths()) {
+			c.createdPaths++
+			if c.createdPaths == len(c.paths()) {
 				c.begin()
 			}
 		}})
@@ -215,7 +215,7 @@ func (c *client) onSetReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 // readOwn compares the client's own znode with what the client wrote.
 func (c *client) readOwn(watched bool) {
 	path := c.path()
-	c.send(&call{kind: "read", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	c.send(&call{kind: "read", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		c.expect()(q, h, r)
 		var stat wire.Stat
 		got, _ := strconv.Atoi(string(r.Buffer()))
@@ -238,7 +238,7 @@ func (c *client) readOwn(watched bool) {
 // sendOversizedRequest ends a burst of reads and a write with a request that is too long. So the server begins to close the connection while it
 // has output to send, and a write in flight.
 func (c *client) sendOversizedRequest() {
-	if !c.w.faulty || c.w.clientRand.IntN(c.w.params.disconnectEvery) >= 100 { // rarely, if connections are to last
+	if !c.w.faulty || c.w.clientRand.IntN(c.w.params.disconnectEvery) >= 100 { // do this rarely in runs whose connections should last long
 		return
 	}
 	c.readOwn(true)
@@ -250,18 +250,18 @@ func (c *client) sendOversizedRequest() {
 
 func (c *client) setOwn() {
 	c.tried++
-	c.set(c.path(), strconv.Itoa(c.tried), -1, &call{kind: "set", value: c.tried, answer: c.onSetReply})
+	c.set(c.path(), strconv.Itoa(c.tried), -1, &call{kind: "set", value: c.tried, onReply: c.onSetReply})
 }
 
 func (c *client) readLarge() {
 	for range c.w.clientRand.IntN(8) {
-		c.send(&call{kind: "large read", answer: c.expect()}, wire.OpGetData, getBody("/large", false))
+		c.send(&call{kind: "large read", onReply: c.expect()}, wire.OpGetData, getBody("/large", false))
 	}
 }
 
 // increment reads the shared counter and increments it, unless another client changes it first.
 func (c *client) increment() {
-	c.send(&call{kind: "look at counter", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	c.send(&call{kind: "look at counter", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		c.expect()(q, h, r)
 		if c.closing || c.conn == nil {
 			return
@@ -271,7 +271,7 @@ func (c *client) increment() {
 		stat.Decode(r)
 		c.checkSharedWatch(stat.Version)
 		c.casTried++
-		c.set("/shared", "x", stat.Version, &call{kind: "increment", answer: c.onIncrementReply})
+		c.set("/shared", "x", stat.Version, &call{kind: "increment", onReply: c.onIncrementReply})
 	}}, wire.OpGetData, getBody("/shared", false))
 }
 
@@ -297,7 +297,7 @@ func (c *client) onSequenceReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	}
 	c.lastName = name
 	if c.conn != nil && !c.closing && c.w.clientRand.IntN(10) > 0 { // keep the tree small, so that snapshots are quick
-		c.send(&call{kind: "delete", answer: c.expect()}, wire.OpDelete,
+		c.send(&call{kind: "delete", onReply: c.expect()}, wire.OpDelete,
 			(&wire.PathVersionRequest{Path: []byte(name), Version: -1}).Append(nil))
 	}
 }
@@ -310,7 +310,7 @@ func (c *client) onCloseReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 
 // readBank reads both accounts atomically: their sum must always be 0.
 func (c *client) readBank() {
-	c.send(&call{kind: "accounts", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	c.send(&call{kind: "accounts", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		c.expect()(q, h, r)
 		sum := 0
 		for _, v := range c.accounts(r) {
@@ -350,7 +350,7 @@ func (c *client) accounts(r *wire.Reader) (list []account) {
 // transfer moves an amount between the two accounts in one multi, on the condition that no other
 // client has changed either.
 func (c *client) transfer() {
-	c.send(&call{kind: "look at accounts", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	c.send(&call{kind: "look at accounts", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		c.expect()(q, h, r)
 		a := c.accounts(r)
 		if c.closing || c.conn == nil || c.w.failed() {
@@ -363,19 +363,22 @@ func (c *client) transfer() {
 		var body []byte
 		for i, path := range []string{"/bank-a", "/bank-b"} {
 			amount = -amount
-			set := wire.SetDataRequest{Path: []byte(path),
-				Data: strconv.AppendInt(nil, int64(a[i].balance+amount), 10), Version: a[i].version}
+			set := wire.SetDataRequest{
+				Path:    []byte(path),
+				Data:    strconv.AppendInt(nil, int64(a[i].balance+amount), 10),
+				Version: a[i].version,
+			}
 			body = set.Append(wire.AppendMultiOp(body, wire.OpSetData))
 		}
-		c.send(&call{kind: "transfer", answer: c.expect()}, wire.OpMulti, wire.AppendMultiEnd(body))
+		c.send(&call{kind: "transfer", onReply: c.expect()}, wire.OpMulti, wire.AppendMultiEnd(body))
 	}}, wire.OpMultiRead, bankBody())
 }
 
 // syncAndRead checks that a read after a sync sees everything that was acknowledged before.
 func (c *client) syncAndRead() {
 	since := c.w.check.sharedAcked
-	c.send(&call{kind: "sync", answer: c.expect()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
-	c.send(&call{kind: "read after sync", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	c.send(&call{kind: "sync", onReply: c.expect()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
+	c.send(&call{kind: "read after sync", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		c.expect()(q, h, r)
 		var stat wire.Stat
 		r.Buffer()
@@ -400,7 +403,7 @@ func (c *client) useLock() {
 	case c.lock.path == "":
 		c.lock.busy = true
 		c.create("/locks/lock-", wire.FlagEphemeralSequential,
-			&call{kind: "lock", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+			&call{kind: "lock", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 				c.expect()(q, h, r)
 				c.checkWriteOrder(q, h)
 				c.lock = lock{path: string(r.Buffer()), token: zxid.Zxid(h.Zxid)}
@@ -408,17 +411,17 @@ func (c *client) useLock() {
 	case c.lock.held && c.isCutOff(): // it goes on with its work
 	case c.lock.held:
 		c.lock.busy = true
-		if c.isCarried() {
+		if c.hasLedger() {
 			c.sidecar.holdsLock = false
 		}
 		body := (&wire.PathVersionRequest{Path: []byte(c.lock.path), Version: -1}).Append(nil)
-		c.send(&call{kind: "release", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+		c.send(&call{kind: "release", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 			c.expect(wire.ErrNoNode)(q, h, r)
 			c.lock = lock{}
 		}}, wire.OpDelete, body)
 	default:
-		c.send(&call{kind: "sync", answer: c.expect()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
-		c.send(&call{kind: "look at lock", answer: c.checkLockHolder}, wire.OpGetChildren, getBody("/locks", false))
+		c.send(&call{kind: "sync", onReply: c.expect()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
+		c.send(&call{kind: "look at lock", onReply: c.checkLockHolder}, wire.OpGetChildren, getBody("/locks", false))
 	}
 }
 

@@ -11,7 +11,8 @@ type request struct {
 	number uint64
 }
 
-// operatorConnections is above the connection numbers in the simulated operators' requests. Those of clients are random.
+// operatorConnections separates two kinds of requests. Those of simulated operators have connection numbers below it.
+// The connection numbers of clients are random, and so almost always above it.
 const operatorConnections = 1 << 20
 
 // checkOrderedOnce checks a committed record. A request may be in several logs, but only once in the global order, and only after the
@@ -33,9 +34,10 @@ func (ch *checker) checkOrderedOnce(z zxid.Zxid) {
 	}
 }
 
-// checkClosedBeforeExpiry checks a committed record. If it ends a session, its client's server must have closed the connection by now
-// (rule leave-before-expiry). A server whose event loop or connection is stalled cannot, and a client that has stopped
-// is silent. A migration ends sessions, too.
+// checkClosedBeforeExpiry checks a committed record. If it ends a session, its client's server must have closed the
+// connection by now (rule leave-before-expiry). The check skips a server whose event loop or connection is stalled,
+// because it cannot close the connection, and a client that has stopped. It also skips runs with a migration, which
+// ends sessions too.
 func (ch *checker) checkClosedBeforeExpiry(z zxid.Zxid) {
 	session, ok := ch.expiries[z]
 	if !ok || ch.w.migrator != nil {
@@ -46,7 +48,7 @@ func (ch *checker) checkClosedBeforeExpiry(z zxid.Zxid) {
 		if c == nil || c.stopped || !c.hasSession || uint64(c.session) != session {
 			continue
 		}
-		if c.isCarried() {
+		if c.hasLedger() {
 			c.sidecar.checkExpiry()
 		}
 		if s := c.conn.s; !c.sidecar.searches() && !c.conn.ended && !c.conn.isStalled() {

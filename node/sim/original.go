@@ -38,7 +38,12 @@ func newOriginal(r *rand.Rand, clients int) *original {
 		id := originalSession(n)
 		o.sessions = (&wire.MirrorSession{ID: id, TimeoutMs: sessionTimeoutMs, Password: zookeeper.SessionPassword(id)}).
 			Append(o.sessions)
-		o.nodes = (&wire.MirrorNode{Path: []byte(ephemeralOf(n)), ACL: openACL, Kind: wire.NodeEphemeral, Owner: id}).Append(o.nodes)
+		o.nodes = (&wire.MirrorNode{
+			Path:  []byte(ephemeralOf(n)),
+			ACL:   openACL,
+			Kind:  wire.NodeEphemeral,
+			Owner: id,
+		}).Append(o.nodes)
 	}
 	o.nodes = (&wire.MirrorNode{Path: []byte("/original"), ACL: openACL, Czxid: 1, Mzxid: 1, Pzxid: 1}).Append(o.nodes)
 	copyID := o.apply(&wire.MirrorRequest{Step: wire.MirrorBegin})
@@ -47,7 +52,8 @@ func newOriginal(r *rand.Rand, clients int) *original {
 	o.apply(&wire.MirrorRequest{Step: wire.MirrorFollow, Copy: copyID, Zxid: o.copied})
 	o.last = o.copied
 	for i := range 50 + r.IntN(100) {
-		if o.last++; i == 20 { // another leader
+		o.last++
+		if i == 20 { // another leader
 			o.last = int64(zxid.New(originalEpoch+1, 1))
 		}
 		entry := zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Session: originalSession(0), Zxid: o.last}, o.change(i, r))
@@ -57,21 +63,24 @@ func newOriginal(r *rand.Rand, clients int) *original {
 	return o
 }
 
-// originalServer is the number of the ensemble's server, with which ZooKeeper's session ids begin.
+// originalServer is the server number of the original ensemble. ZooKeeper puts it into the top byte of its session ids.
 const originalServer = 1
 
-// originalSession returns the session that a client brings along.
+// originalSession returns the id of the session that client n has on the original ensemble.
 func originalSession(n int) uint64 { return originalServer<<56 | uint64(n+1) }
 
-// ephemeralOf returns an ephemeral znode of that session.
+// ephemeralOf returns the path of the ephemeral znode that client n has on the original ensemble.
 func ephemeralOf(n int) string { return fmt.Sprintf("/moves-%d", n) }
 
-// apply carries out a step of copying on the original's own tree, and returns its zxid.
+// apply applies one step of the copy to the original's own tree, and returns its zxid.
 func (o *original) apply(req *wire.MirrorRequest) int64 {
 	var res tree.Result
 	z := o.tree.LastApplied() + 1
-	o.tree.Apply(z, &tree.Transaction{Op: tree.OpMirror, Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
-		Body: req.Append(nil)}, nil, nil, &res)
+	o.tree.Apply(z, &tree.Transaction{
+		Op:         tree.OpMirror,
+		Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
+		Body:       req.Append(nil),
+	}, nil, nil, &res)
 	invariant.Hold(!res.Failed(), "sim: step %d of the original: %v", req.Step, res.Err)
 	return int64(z)
 }

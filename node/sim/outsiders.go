@@ -10,11 +10,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// outsidersMax limits the outsiders that run at the same time.
+// outsidersMax limits how many outsiders (servers of another cluster) run at the same time.
 const outsidersMax = 4
 
-// startOutsiders starts empty servers of another cluster. Its node table was copied from this cluster's, and some rows were left
-// over. In half of the cases the other rows are unchanged too, but their names lead to other machines there.
+// startOutsiders starts empty servers of another cluster. That cluster's node table was copied from this cluster's, and
+// some rows still name servers of this cluster. In half of the cases the outsiders' own rows are unchanged too, but
+// their host names resolve to the outsiders in that cluster's network.
 func (w *World) startOutsiders(leftOver *server, r *rand.Rand) {
 	sameNames := r.IntN(2) == 0
 	copied, started := w.tableOf(w.servers), []*server(nil)
@@ -52,7 +53,7 @@ func (w *World) stopOutsider(s *server) {
 	w.network.crashed(s)
 }
 
-// outsiderHost begins the host names of outsiders.
+// outsiderHost is the prefix of the host names of outsiders.
 const outsiderHost = "stranger"
 
 // machineAt returns the server that s reaches when it dials an address of the server with this number; nil for none. Outsiders

@@ -12,7 +12,7 @@ type shape int
 const (
 	oneAlone  shape = iota
 	twoHalves       // two random groups
-	hub             // all servers only reach the same one
+	hub             // all servers reach only one central server
 	chain           // each server only reaches its neighbours
 	ring            // a closed chain
 	bridge          // two groups and one server that reaches both
@@ -33,8 +33,13 @@ func (n *network) partition(r *rand.Rand) {
 	default: // both
 	}
 	count := zxid.ServerID(len(n.w.servers))
-	cutter := cutter{shape: shape(r.IntN(shapes)), oneWay: r.IntN(3) == 0, count: count,
-		lone: 1 + zxid.ServerID(r.IntN(int(count))), other: 1 + zxid.ServerID(r.IntN(int(count)))}
+	cutter := cutter{
+		shape:  shape(r.IntN(shapes)),
+		oneWay: r.IntN(3) == 0,
+		count:  count,
+		lone:   1 + zxid.ServerID(r.IntN(int(count))),
+		other:  1 + zxid.ServerID(r.IntN(int(count))),
+	}
 	for range count + 1 {
 		cutter.group = append(cutter.group, r.IntN(2) == 0)
 	}

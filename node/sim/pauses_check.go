@@ -8,7 +8,8 @@ import (
 
 // Connections must pause as the table in package flowcontrol says (rule every-pause-ends).
 
-// pauses counts the steps of connections by the reason of the pause before them, and that of the pause after them.
+// pauses counts the steps of connections. The first index is the reason for the pause before the step, and the second
+// is the reason for the pause after it.
 type pauses [flowcontrol.Reasons][flowcontrol.Reasons]int
 
 // notePause checks how a step of the connection has ended.
@@ -26,8 +27,8 @@ func (sock *socket) notePause(next worker.Next) {
 // pauseUsMax is how long a connection may stay parked while nothing is broken.
 const pauseUsMax = 3_000_000
 
-// checkPausesEnd checks that no connection has missed the end of its pause. Unlike the timer of a client, it also sees those that their
-// clients have left.
+// checkPausesEnd checks that no connection has missed the end of its pause. Unlike a client's timeout, this check also
+// covers connections whose clients have left.
 func (ch *checker) checkPausesEnd() {
 	w := ch.w
 	for _, s := range w.servers {
@@ -43,7 +44,8 @@ func (ch *checker) checkPausesEnd() {
 	}
 }
 
-// checkPausedAreReported checks, after a sweep, that a server has reported the sessions whose requests it keeps waiting.
+// checkPausedAreReported checks, after a server has collected its active sessions, that it has included the sessions
+// whose connections it has paused.
 func (ch *checker) checkPausedAreReported(s *server) {
 	if !s.serving() {
 		return

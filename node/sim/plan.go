@@ -35,7 +35,12 @@ func (w *World) plan() []Fault {
 	gap := []int64{300_000, 1_000_000, 3_000_000}[r.IntN(3)]
 	var out []Fault
 	for at := 500_000 + r.Int64N(2*gap); at < w.params.faultyUs; at += r.Int64N(2 * gap) {
-		out = append(out, Fault{At: at, Kind: kinds[r.IntN(len(kinds))], Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
+		out = append(out, Fault{
+			At:     at,
+			Kind:   kinds[r.IntN(len(kinds))],
+			Server: r.IntN(len(w.servers)),
+			Seed:   r.Uint64(),
+		})
 	}
 	if w.params.editsTables {
 		r := w.randomStream(11)
@@ -58,7 +63,12 @@ func (w *World) plan() []Fault {
 	if r := w.randomStream(52); r.IntN(2) == 0 {
 		kinds := []string{stalledWorker, stalledLoop, heldUpLink}
 		for at := r.Int64N(6_000_000); at < w.params.faultyUs; at += r.Int64N(12_000_000) {
-			out = append(out, Fault{At: at, Kind: kinds[r.IntN(len(kinds))], Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
+			out = append(out, Fault{
+				At:     at,
+				Kind:   kinds[r.IntN(len(kinds))],
+				Server: r.IntN(len(w.servers)),
+				Seed:   r.Uint64(),
+			})
 		}
 	}
 	if r := w.randomStream(61); r.IntN(4) > 0 {

@@ -8,10 +8,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file checks the bully's rule: on idle servers with equal logs and no other fault, the highest number becomes the next
-// leader (rule highest-rank-first).
+// This file checks the rule of the bully election: on idle servers with equal logs and no other fault, the highest
+// number becomes the next leader (rule highest-rank-first).
 
-// departure is a way in which a leader goes.
+// departure is a way in which a leader loses its leadership.
 type departure string
 
 const (
@@ -27,12 +27,12 @@ func (w *World) maybeCheckRanks(r *rand.Rand) {
 	if w.err != nil || w.params.oldServers != 0 || len(w.copies) > 0 || !w.awaitServing(w.servers, r) {
 		return
 	}
-	w.run(2_000_000) // until the penalties of this first election have ended
+	w.run(2_000_000) // until the election penalties from the restart have expired
 	w.requireHighestWins(departures[r.IntN(len(departures))], r)
 }
 
-// requireHighestWins makes the leader go, and checks who leads next. It returns false if the rule did not apply, because
-// the servers were not level, or were no quorum without their leader.
+// requireHighestWins makes the leader depart, and checks which server leads next. It returns false if the rule did not
+// apply, because the servers' logs differed, or because they were no quorum without their leader.
 func (w *World) requireHighestWins(how departure, r *rand.Rand) bool {
 	var leader *server
 	w.atLeader(func(s *server) { leader = s })
@@ -61,7 +61,8 @@ func (w *World) requireHighestWins(how departure, r *rand.Rand) bool {
 	return next != nil
 }
 
-// depart makes a leader go. An operator calls an election at the server asked.
+// depart ends a server's leadership in the given way. For calledElection, the operator sends the request to the server
+// asked.
 func (w *World) depart(leader *server, how departure, asked *server) {
 	w.trace("leader %d goes by %s", leader.id, how)
 	end := func() {
@@ -79,8 +80,8 @@ func (w *World) depart(leader *server, how departure, asked *server) {
 	}
 }
 
-// awaitSuccessor runs until a server leads an epoch after that of level. It returns nil if the former leader has ordered another
-// record first, such as the end of a session, which may have changed the ranks.
+// awaitSuccessor runs until a server leads an epoch later than that of the record level. It returns nil if the former
+// leader has ordered another record first, such as the end of a session, which may have changed the ranks.
 func (w *World) awaitSuccessor(level zxid.Zxid) *server {
 	for end := w.sched.now + recoverySecondsMax*1_000_000; w.err == nil; w.run(100) {
 		for _, s := range w.servers {
@@ -102,8 +103,9 @@ func (w *World) awaitSuccessor(level zxid.Zxid) *server {
 	return nil
 }
 
-// electionDelay returns how long a message to a server_port travels. Such messages usually overtake each other here. On a real
-// connection they cannot, and only the result of an election depends on that.
+// electionDelay returns how long a message to a server_port travels. The simulator normally lets these messages
+// overtake each other, which a real connection does not. Their order affects only who wins an election, so
+// keepsElectionOrder is set only while the winner is checked.
 func (n *network) electionDelay(from, to *server) int64 {
 	delay := n.delay(from, to)
 	if !n.keepsElectionOrder {

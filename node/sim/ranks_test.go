@@ -65,7 +65,7 @@ func TestCalledElectionWaitsForTheLastWrite(t *testing.T) {
 		w.handTo(t, leader)
 		highest, before := w.servers[2], w.leader().core().Last()
 		highest.frozen = true
-		w.clients[0].create("/last", wire.FlagPersistent, &call{kind: "create", answer: w.clients[0].expect()})
+		w.clients[0].create("/last", wire.FlagPersistent, &call{kind: "create", onReply: w.clients[0].expect()})
 		w.await(t, "the commit", func() bool { return w.leader().core().Committed() > before })
 		w.leader().operate(func(r *replica.Replica) { r.CallElection() })
 		w.run(100_000)
@@ -79,7 +79,7 @@ func TestCalledElectionPassesOverAFrozenDisk(t *testing.T) {
 	w.handTo(t, 1)
 	before := w.leader().core().Last()
 	w.servers[2].frozen = true
-	w.clients[0].create("/last", wire.FlagPersistent, &call{kind: "create", answer: w.clients[0].expect()})
+	w.clients[0].create("/last", wire.FlagPersistent, &call{kind: "create", onReply: w.clients[0].expect()})
 	w.await(t, "the commit", func() bool { return w.leader().core().Committed() > before })
 	w.leader().operate(func(r *replica.Replica) { r.CallElection() })
 	took := w.await(t, "server 2 leads", func() bool { return w.leader() == w.servers[1] })

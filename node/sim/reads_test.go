@@ -27,7 +27,7 @@ func (*timedSyncer) begin() {}
 
 func (s *timedSyncer) next() {
 	if len(s.c.calls) == 0 {
-		s.c.send(&call{kind: "sync", answer: s.answered}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
+		s.c.send(&call{kind: "sync", onReply: s.answered}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
 	}
 }
 
@@ -73,7 +73,7 @@ func (w *World) startReaderAndWriter(t *testing.T, readsAt, writesAt *server) (r
 	reader = w.clientOf(readsAt)
 	reader.user = syncingReader{reader}
 	writer = w.startProbe([]*server{writesAt})
-	w.awaitAnswers(t, []*client{reader, writer.c})
+	w.awaitReplies(t, []*client{reader, writer.c})
 	return reader, writer
 }
 
@@ -94,7 +94,7 @@ func TestSyncSeesWhatAnotherPairHasCommitted(t *testing.T) {
 	w.conditions.syncUs = make([]int64, len(w.servers))
 	w.conditions.syncUs[near.id-1] = 600_000
 	reader, _ := w.startReaderAndWriter(t, near, far)
-	w.awaitAnswers(t, []*client{reader})
+	w.awaitReplies(t, []*client{reader})
 }
 
 // Two of five servers are cut off, and the others have a new leader before any timeout tells the old one.
@@ -123,5 +123,5 @@ func TestSyncWaitsInAMinority(t *testing.T) {
 	w.await(t, "the old leader steps down", func() bool { return !old.core().IsLeader() })
 	w.network.dead[electionPort] = false
 	w.heal()
-	w.awaitAnswers(t, []*client{reader})
+	w.awaitReplies(t, []*client{reader})
 }

@@ -47,11 +47,11 @@ func (w *World) finish() {
 		w.requireProgress(healthy)
 	} else {
 		probe := w.startProbe(healthy)
-		w.requireAnswers(healthy, probe)
+		w.requireReplies(healthy, probe)
 		w.requireHiddenRestart(w.randomStream(66))
 		w.requireLeavingInTime(w.randomStream(67))
 		w.requireCleanDrain(w.randomStream(42))
-		w.runTrial(probe, w.randomStream(53))
+		w.runSingleFault(probe, w.randomStream(53))
 	}
 	w.settle(healthy)
 	if w.err == nil {
@@ -68,8 +68,8 @@ func (w *World) finish() {
 	}
 }
 
-// requireAnswers runs a cluster that has recovered. It must commit a write, answer its clients, and keep its leader.
-func (w *World) requireAnswers(healthy []*server, probe *probe) {
+// requireReplies runs a cluster that has recovered. It must commit a write, answer its clients, and keep its leader.
+func (w *World) requireReplies(healthy []*server, probe *probe) {
 	clear(w.slowness)
 	w.run(3_000_000) // let slow operations finish
 	before := len(w.check.deposed)
@@ -96,7 +96,7 @@ func (w *World) awaitServing(healthy []*server, r *rand.Rand) bool {
 			}
 			if second == recoverySecondsMax/3 && s.up && !s.upToDate() &&
 				slices.ContainsFunc(healthy, (*server).upToDate) {
-				// All the members that it knows may have left. Then an operator starts it with
+				// This server may know only members that have since left. In that case an operator starts it with
 				// --join.
 				w.crash(s, r)
 				s.join()

@@ -9,9 +9,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// replaceMachine loses a voter, and replaces it as docs/operate/members.md says: an empty server starts at a new address, and either
-// the row is edited in all node tables, or 'node replace' runs. It must get the vote without a restart of any other server
-// (rule lost-row-needs-no-restart). The members must be those of the table with which they all run.
+// replaceMachine loses a voter, and replaces it as docs/operate/members.md says: an empty server starts at a new
+// address, and either the row is edited in all node tables, or 'node replace' runs. The new server must get the vote
+// without a restart of any other server (rule lost-row-needs-no-restart). replaceMachine requires that all servers run
+// with the same node table, and that the members match it.
 func (w *World) replaceMachine(r *rand.Rand) {
 	if w.err != nil || w.params.rewritesTables || w.params.oldServers != 0 {
 		return
@@ -56,7 +57,7 @@ func (w *World) replaceMachine(r *rand.Rand) {
 	}
 }
 
-// interruptReplacement lets the lost machine run for a while, from any moment of its replacement on.
+// interruptReplacement starts the lost machine at a random moment during its replacement, and lets it run for a while.
 func (w *World) interruptReplacement(t *twins) {
 	w.run(t.r.Int64N(1_000_000))
 	t.former.start()
@@ -66,7 +67,7 @@ func (w *World) interruptReplacement(t *twins) {
 	w.network.crashed(t.former)
 }
 
-// awaitVote runs until the members are those of a table, and count the vote of s.
+// awaitVote runs until the members match the table edited, and the vote of its row belongs to the data directory of s.
 func (w *World) awaitVote(s *server, edited table) bool {
 	for range recoverySecondsMax {
 		if w.err != nil {
@@ -85,8 +86,8 @@ func (w *World) awaitVote(s *server, edited table) bool {
 	return false
 }
 
-// bringBackFormer starts the lost machine again, and restarts its replacement. The former one must stay out, and must not lock the
-// replacement out (rule votes-belong-to-directories).
+// bringBackFormer starts the lost machine again, and restarts its replacement. The former machine must stay out of the
+// cluster, and must not lock the replacement out (rule votes-belong-to-directories).
 func (w *World) bringBackFormer(t *twins) {
 	former, replacement := t.former, t.replacement
 	w.trace("the former server %d returns", former.id)

@@ -27,7 +27,7 @@ func (ch *checker) checkRestart(s *server, st *replica.State, rec *zab.Recovered
 	if z, ok := l.truncationPoint(); ok {
 		required = required.through(z)
 	}
-	superseded := st.Zxid != 0 && !ch.contains(required, found[0]) // by a leader's snapshot, so its last records were never committed
+	superseded := st.Zxid != 0 && !ch.contains(required, found[0]) // a leader's snapshot has replaced the log, whose last records were never committed
 	if want := required.last(); want.zxid > st.Zxid && !found.holds(want) && !superseded {
 		ch.w.fail("server %d lost %s, which was durable; its log ends with %s (durable-before-heard)",
 			s.id, want.zxid, found.last().zxid)

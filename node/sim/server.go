@@ -31,10 +31,10 @@ type server struct {
 	fs  *vfs.Memory
 	run uint64 // changes with every start and stop, and cancels what was scheduled before
 
-	outsider int // from 1 for servers of another cluster; see startOutsiders
+	outsider int // 0 for servers of this cluster; outsiders are numbered from 1, see startOutsiders
 
 	isCopy bool // an outsider that runs from a copy of a server's disk; see startStaging
-	isPod  bool // it sends no node table, and the members do not follow its table
+	isPod  bool // like a Kubernetes pod, it sends no node table, and the members do not follow its table
 
 	// State that outlives the process.
 	clockBase   int64   // ms
@@ -58,8 +58,8 @@ type server struct {
 	syncFailed  bool     // a sync has failed since the start, which the server may report later
 	slowDisk    int64    // maximum duration of a write in µs; 0 for a fast disk
 	frozen      bool     // every write waits, as during a snapshot of the virtual machine
-	diskSteps   []func() // steps that continue when it ends
-	hung        bool     // the same, for good
+	diskSteps   []func() // steps that continue when the disk unfreezes
+	hung        bool     // like frozen, but permanent
 	descriptors int      // with this many client connections, it cannot open files; 0 for no limit
 
 	up          bool
@@ -87,18 +87,48 @@ type server struct {
 // options returns the engine's options, as package node would set them.
 func (s *server) options() engine.Options {
 	random := s.w.randomStream(uint64(s.id)<<16 | s.run)
-	o := engine.Options{Self: s.w.engineMember(zab.Member{ID: s.id, Voter: true, Vote: s.w.vote(s.id), Address: s.row().String()}),
-		Joining: s.joins, TableHash: s.tableHash(), ReadTable: s.readTable, Random: random,
-		Log:        zerolog.New(io.Discard).Level(zerolog.WarnLevel).Hook(zerolog.HookFunc(s.noteWarning)),
-		MinSession: minSessionMs * time.Millisecond, SnapshotRecords: s.w.params.snapshotEvery, SnapshotBytes: 1 << 30,
-		ScrubPause: 2 * time.Second, Fail: s.onFatalError, Observer: s,
-		Replica: replica.Options{ElectionTiming: election.DefaultTiming(), ExpiryGranule: 50, ApplyCostMax: s.w.params.applyCost,
-			Random: random, Reconfig: replica.Reconfig{Enabled: true}, Settings: treeSettings, Reaping: s.w.params.tenants.reaping(),
-			Zab: zab.Options{Self: s.id, Incarnation: zab.Incarnation(s.disk.Identity().Incarnation),
-				Table: s.table, TableHash: s.tableHash(), TableRewritten: s.w.params.rewritesTables,
-				Timing: zab.DefaultTiming(), FoundAlone: 1000,
-				HistoryBytes: 20_000, WindowBytes: s.w.params.windowBytes, WindowRecords: windowRecords,
-				CounterLimit: s.w.params.counterLimit, RenewalAdopts: s.isOldRelease()}}}
+	o := engine.Options{
+		Self: s.w.engineMember(zab.Member{
+			ID:      s.id,
+			Voter:   true,
+			Vote:    s.w.vote(s.id),
+			Address: s.row().String(),
+		}),
+		Joining:         s.joins,
+		TableHash:       s.tableHash(),
+		ReadTable:       s.readTable,
+		Random:          random,
+		Log:             zerolog.New(io.Discard).Level(zerolog.WarnLevel).Hook(zerolog.HookFunc(s.noteWarning)),
+		MinSession:      minSessionMs * time.Millisecond,
+		SnapshotRecords: s.w.params.snapshotEvery,
+		SnapshotBytes:   1 << 30,
+		ScrubPause:      2 * time.Second,
+		Fail:            s.onFatalError,
+		Observer:        s,
+		Replica: replica.Options{
+			ElectionTiming: election.DefaultTiming(),
+			ExpiryGranule:  50,
+			ApplyCostMax:   s.w.params.applyCost,
+			Random:         random,
+			Reconfig:       replica.Reconfig{Enabled: true},
+			Settings:       treeSettings,
+			Reaping:        s.w.params.tenants.reaping(),
+			Zab: zab.Options{
+				Self:           s.id,
+				Incarnation:    zab.Incarnation(s.disk.Identity().Incarnation),
+				Table:          s.table,
+				TableHash:      s.tableHash(),
+				TableRewritten: s.w.params.rewritesTables,
+				Timing:         zab.DefaultTiming(),
+				FoundAlone:     1000,
+				HistoryBytes:   20_000,
+				WindowBytes:    s.w.params.windowBytes,
+				WindowRecords:  windowRecords,
+				CounterLimit:   s.w.params.counterLimit,
+				RenewalAdopts:  s.isOldRelease(),
+			},
+		},
+	}
 	o.LongLogBytes = s.w.params.longLogBytes
 	o.TableDiffers = s.findOwnHost
 	if p := s.w.params.priorities; p != nil {
@@ -116,7 +146,8 @@ func (s *server) options() engine.Options {
 	return o
 }
 
-// tableHash is 0 for a server that has no table, because it joins, is a pod or is standalone.
+// tableHash returns the hash of the server's node table. It is 0 for a server that has no table, because it joins, is a
+// pod or is standalone.
 func (s *server) tableHash() uint64 {
 	if own := s.table.row(s.id); s.joins || s.isPod || own == nil || own.Address == "" {
 		return 0
@@ -132,7 +163,7 @@ func (s *server) join() {
 	if cfg := s.w.newestMembers(); cfg != nil {
 		s.table = slices.Clone(cfg.Members)
 	}
-	if only := &s.table[0]; only.Address == "" { // a standalone server gives its own line
+	if only := &s.table[0]; only.Address == "" { // a standalone server has no address in its configuration, so it reports its own
 		only.Address = s.w.servers[only.ID-1].defaultRow().String()
 	}
 	s.table, s.rewritten = slices.DeleteFunc(s.table, func(m zab.Member) bool { return m.ID == s.id }), nil
@@ -191,19 +222,32 @@ func (s *server) clientOptions() clients.Options {
 		s.w.fail("authentication: %v", err)
 	}
 	boot := s.disk.Boot()
-	return clients.Options{Server: s.id, IDs: clients.LocalIDs(s.id, s.disk.Identity().Incarnation, boot),
+	return clients.Options{
+		Server:   s.id,
+		IDs:      clients.LocalIDs(s.id, s.disk.Identity().Incarnation, boot),
 		Auth:     providers,
 		Settings: treeSettings,
-		Limits: clients.Limits{MinSessionMs: minSessionMs, MaxSessionMs: 60_000, HandshakeTimeout: 2 * time.Second,
-			FrameBytesMax: wire.FrameBytesMax, OutstandingMax: s.w.params.outstanding, RequestsPerClient: s.w.params.requests,
-			Throttle: s.w.params.throttle, ReplayEvents: s.w.params.replays.byDefault, UnreadBytesMax: s.w.params.unreadBytesMax,
-			ResultHistoryBytes: s.resultBytes(), CheapResults: s.id != 2}, // clients move between both kinds of history
+		Limits: clients.Limits{
+			MinSessionMs:       minSessionMs,
+			MaxSessionMs:       60_000,
+			HandshakeTimeout:   2 * time.Second,
+			FrameBytesMax:      wire.FrameBytesMax,
+			OutstandingMax:     s.w.params.outstanding,
+			RequestsPerClient:  s.w.params.requests,
+			Throttle:           s.w.params.throttle,
+			ReplayEvents:       s.w.params.replays.byDefault,
+			UnreadBytesMax:     s.w.params.unreadBytesMax,
+			ResultHistoryBytes: s.resultBytes(),
+			CheapResults:       s.id != 2,
+		}, // clients move between both kinds of history
 		StepBytes:     s.w.params.stepBytes,
 		LongBytes:     s.w.params.longBytes,
 		CostlySteps:   1,
 		Senders:       s.w.params.senders,
 		LocalSessions: clients.LocalSessions{Enabled: s.w.params.localSessions, Upgrade: true},
-		Operators:     auth.Operators{netip.MustParsePrefix(operatorAddress + "/32")}, Log: zerolog.Nop()}
+		Operators:     auth.Operators{netip.MustParsePrefix(operatorAddress + "/32")},
+		Log:           zerolog.Nop(),
+	}
 }
 
 func (s *server) core() *zab.Core { return s.engine.Replica().Core() }
@@ -235,8 +279,16 @@ func (s *server) diskOptions() disk.Options {
 	if s.outsider != 0 {
 		inc = s.outsiderIncarnation()
 	}
-	return disk.Options{FS: vfs.Faulty{Base: s.fs, Hook: s.diskFaultHook}, Dir: "/data", Server: s.id, Incarnation: inc,
-		SegmentBytes: 8 << 10, SnapshotsKept: snapshotsKept, ImageNodes: s.w.params.imageNodes, HistoryBytes: s.historyBytes()}
+	return disk.Options{
+		FS:            vfs.Faulty{Base: s.fs, Hook: s.diskFaultHook},
+		Dir:           "/data",
+		Server:        s.id,
+		Incarnation:   inc,
+		SegmentBytes:  8 << 10,
+		SnapshotsKept: snapshotsKept,
+		ImageNodes:    s.w.params.imageNodes,
+		HistoryBytes:  s.historyBytes(),
+	}
 }
 
 // onStartFailure handles a server that does not start. That is a violation, unless the run has damaged its disk or made it
@@ -272,8 +324,8 @@ func (s *server) onFatalError(err error) {
 		s.copyFailed(err)
 	case s.power.happened: // the end of the current step handles it
 	case errors.As(err, &table):
-		// It founded the cluster alone, the cluster grew, and then it lost its disk. An
-		// operator starts it again with --join.
+		// This server bootstrapped the cluster alone, the cluster grew, and then the server lost its disk. An operator
+		// starts it again with --join.
 		s.w.trace("server %d: %v", s.id, err)
 		s.join()
 		s.w.crash(s, s.w.diskRand)
@@ -349,7 +401,7 @@ func (s *server) operate(f func(*replica.Replica)) {
 	}
 }
 
-// takeAdvice gives the server the oracle's advice instead of an election's result.
+// takeAdvice tells the server to lead, or to follow the server to, in place of an election's result; see mode Oracle.
 func (s *server) takeAdvice(lead bool, to zxid.ServerID) {
 	s.operate(func(r *replica.Replica) {
 		core := r.Core()

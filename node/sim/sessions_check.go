@@ -21,7 +21,8 @@ func (ch *checker) noteSessionReport(m *zab.Message) {
 	}
 }
 
-// sessionBegins notes a new session. A server that has lost its data directory may give a local one the id of one that has ended.
+// sessionBegins notes a new session. A server that has lost its data directory may give a new local session the id of a
+// session that has ended.
 func (ch *checker) sessionBegins(session uint64) {
 	if tree.IsLocalSession(session) {
 		delete(ch.reportedAt, session)
@@ -35,7 +36,8 @@ func (ch *checker) noteSessionActive(session uint64) {
 	}
 }
 
-// checkLeases checks that no lease of a server's connections begins later than the leader last heard of its session.
+// checkLeases checks that a server never counts a connection's lease from a time after the leader last heard of its
+// session. The lease is the time for which the server assumes that the session cannot expire.
 func (ch *checker) checkLeases(s *server) {
 	for _, sock := range s.sockets {
 		c := sock.c
@@ -71,16 +73,15 @@ func (ch *checker) checkAllReported(s *server) {
 	s.answered = s.answered[:0]
 }
 
-// exchange is a request that was answered: when it was sent, and when the answer came.
+// exchange is a request that was answered: when it was sent, and when the reply arrived.
 type exchange struct{ sent, answered int64 }
 
-// noteExchange checks what an answer tells a client about its session.
+// noteExchange checks what a reply tells a client about its session.
 //
-// No answer may come to a request that was sent well after the session had expired. And the answer
-// to a sync must prove what lock holders rely on
-// (design note "The leader confirms that a lock is still held"): that the leader has heard of the
-// requests that were answered a quarter of the timeout before the sync was sent. A later leader
-// gives the session a full timeout anyway.
+// A request that was sent well after the session had expired must get no reply. And the reply to a sync must prove what
+// lock holders rely on (design note "The leader confirms that a lock is still held"): the leader has heard of all
+// requests that were answered at least a quarter of the timeout before the sync was sent. The election of a new leader
+// counts too, because a new leader gives the session a full timeout.
 func (c *client) noteExchange(q *call) {
 	ch, quarter := c.w.check, int64(c.timeoutMs)*1000/4
 	if at, expired := ch.expiredAt[uint64(c.session)]; expired && q.sentAt > at+quarter && !c.conn.excusedByStall(q.sentAt) {

@@ -19,6 +19,6 @@ func TestReturningServerKeepsItsLog(t *testing.T) {
 		w.await(t, "it has caught up", func() bool { return away.serving() && away.state.Applied() >= goal })
 		require.Zero(t, w.check.snapshots, name)
 		require.Zero(t, away.core().Base(), name)
-		w.awaitAnswers(t, w.clients)
+		w.awaitReplies(t, w.clients)
 	}
 }

@@ -8,28 +8,30 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// sidecar relays one connection of a client through a real ledger, as the balancer does with --keep-connections. It runs on the
-// client's machine, so bytes between the two take no time. Meanwhile client.conn is the latest socket that has got the session.
+// sidecar relays one connection of a client through the production conntrack.Ledger, as the balancer does with
+// --keep-connections. When its server fails, it moves the connection to another server. It runs on the client's
+// machine, so bytes between the two take no time. While a client has a sidecar, client.conn is the latest socket that
+// has got the session.
 type sidecar struct {
 	c       *client
 	request wire.ConnectRequest
-	ledger  *conntrack.Ledger // nil until the server has answered, and if that takes no part
-	sock    *socket           // to the server that has the session, or is asked for it; nil between two
+	ledger  *conntrack.Ledger // nil until the server has replied, and if that server does not support moves
+	sock    *socket           // to the server that has the session or is being asked for it; nil between servers
 	search  *search           // nil unless it looks for another server
 	ended   bool
 
-	answer  []byte // the beginning of the answer to a connect request
+	reply   []byte // the beginning of the reply to a connect request
 	waiting []byte // the client's bytes that the ledger has not taken yet
 	movedAt int64  // when a server last accepted a move
 
-	breaksIn int // its connection breaks after so many more bytes of the server
+	breaksIn int // its connection breaks after this many more bytes from the server
 	course
-	carriedHistory
+	sidecarHistory
 }
 
 // search is an attempt to find another server.
 type search struct {
-	tried   []*server // in this round
+	tried   []*server // the servers that were tried in this round
 	refused []*server
 }
 
@@ -65,14 +67,15 @@ func (c *client) offer(request wire.ConnectRequest) {
 func (sc *sidecar) use(sock *socket, hello []byte) {
 	sock.reader = sc
 	sc.sock = sock
-	sc.answer = nil
+	sc.reply = nil
 	sc.c.w.check.sidecarOf[request{sock.s.id, sock.conn.ID()}] = sc
 	sock.write(hello)
 }
 
 func (sc *sidecar) nowMs() int64 { return sc.c.w.sched.now / 1000 }
 
-// hasClient is false once the client has left, even if the sidecar does not know.
+// hasClient reports whether the client still uses this sidecar. It is false once the client has left, even if the
+// sidecar has not noticed.
 func (sc *sidecar) hasClient() bool { return sc.c.sidecar == sc }
 
 // searches reports whether there is a sidecar, and it has no server.
@@ -107,16 +110,16 @@ func (sc *sidecar) onBytes(sock *socket, b []byte) {
 	sc.waitsSinceMs = 0
 	sc.receivedAtMs = sc.nowMs()
 	if sc.ledger == nil || sc.search != nil {
-		sc.answer = append(sc.answer, b...)
-		if len(sc.answer) < wire.FrameHeaderBytes {
+		sc.reply = append(sc.reply, b...)
+		if len(sc.reply) < wire.FrameHeaderBytes {
 			return
 		}
-		n := wire.FrameHeaderBytes + int(binary.BigEndian.Uint32(sc.answer))
-		if len(sc.answer) < n {
+		n := wire.FrameHeaderBytes + int(binary.BigEndian.Uint32(sc.reply))
+		if len(sc.reply) < n {
 			return
 		}
-		frame := sc.answer[:n]
-		b = sc.answer[n:]
+		frame := sc.reply[:n]
+		b = sc.reply[n:]
 		if sc.ledger == nil {
 			sc.open(frame, b)
 		} else {
@@ -126,42 +129,43 @@ func (sc *sidecar) onBytes(sock *socket, b []byte) {
 	if sc.sock != sock || sock.clientGone {
 		return
 	}
-	n, breaks := sc.answerBytesUntilBreak(len(b))
-	sc.relayAnswers(b[:n])
+	n, breaks := sc.replyBytesUntilBreak(len(b))
+	sc.relayReplies(b[:n])
 	if breaks {
 		sc.breakConnection()
 	}
 }
 
-// open handles the answer to the client's connect request. If the server takes no part, the client gets the socket for itself.
+// open handles the reply to the client's connect request. If the server does not support moves, the sidecar steps
+// aside, and the client uses the socket directly.
 func (sc *sidecar) open(frame, rest []byte) {
 	c := sc.c
-	l, answer := conntrack.Open(sc.request, frame, c.ledgerOptions(), sc.nowMs())
+	l, reply := conntrack.Open(sc.request, frame, c.ledgerOptions(), sc.nowMs())
 	if l == nil {
 		sc.sock.reader = c
 		sc.sock = nil
 		c.sidecar = nil
-		c.onBytes(c.conn, append(answer, rest...))
+		c.onBytes(c.conn, append(reply, rest...))
 		return
 	}
 	sc.ledger = l
 	sc.home = sc.sock.s
-	c.onBytes(c.conn, answer)
+	c.onBytes(c.conn, reply)
 	sc.inspect()
 	sc.provoke()
 }
 
-func (sc *sidecar) relayAnswers(b []byte) {
+func (sc *sidecar) relayReplies(b []byte) {
 	for len(b) > 0 && !sc.ended {
 		wasMoving := sc.ledger.Moving()
 		n := copy(sc.ledger.Space(), b)
 		b = b[n:]
-		answers, why := sc.ledger.FromServer(n)
+		replies, why := sc.ledger.FromServer(n)
 		if wasMoving && !sc.ledger.Moving() && why == conntrack.None {
 			sc.checkMove()
 		}
 		if sc.hasClient() {
-			sc.c.onBytes(sc.c.conn, answers)
+			sc.c.onBytes(sc.c.conn, replies)
 		}
 		if why != conntrack.None {
 			sc.giveUp(why)
@@ -255,7 +259,7 @@ func (sc *sidecar) mayAsk(s *server) bool {
 	return sc.c.w.faulty || sc.hasClient() && s.resultBytes() > 0 && s.drainResult == nil && !s.paused()
 }
 
-// greet handles a server's answer to the request to continue the connection.
+// greet handles a server's reply to the request to resume the connection.
 func (sc *sidecar) greet(frame []byte) {
 	c, sock := sc.c, sc.sock
 	if !sc.ledger.Greet(frame) {

@@ -11,16 +11,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A client behind a sidecar checks its replies and events as any other does, and to it all servers are one connection. This file compares
-// that connection with what the servers have done for it (rule moves-are-invisible).
+// A client behind a sidecar checks its replies and events like any other client. It sees one connection, even while its
+// sidecar moves between servers. This file compares that connection with what the servers have done for it
+// (rule moves-are-invisible).
 
-// carriedHistory is what the checker knows about a sidecar's connection.
-type carriedHistory struct {
-	attached   zxid.Zxid // gave it the session first
-	replaced   zxid.Zxid // then gave the session to another connection; 0 if none has
-	regained   zxid.Zxid // gave it back after that; 0 if none has
+// sidecarHistory is what the checker knows about a sidecar's connection.
+type sidecarHistory struct {
+	attached   zxid.Zxid // the record that first gave the session to this connection
+	replaced   zxid.Zxid // the record that then gave the session to another connection; 0 for none
+	regained   zxid.Zxid // the record that gave the session back after that; 0 for none
 	lastWrite  zxid.Zxid
-	unanswered []carriedWrite // the writes that were carried out, in order
+	unanswered []appliedWrite // the applied writes whose replies the client has not got, in order
 
 	holdsLock   bool // the client has seen on this connection that it holds the lock, and has not begun to release it
 	lostLate    bool // see socket.endsLate
@@ -29,15 +30,15 @@ type carriedHistory struct {
 	mustLast    bool // a single fault must not end it
 }
 
-// carriedWrite is a successful write.
-type carriedWrite struct {
+// appliedWrite is a successful write.
+type appliedWrite struct {
 	zxid    zxid.Zxid
 	request []byte
 	reply   []byte
 }
 
-// isCarried reports whether the client's connection has a ledger.
-func (c *client) isCarried() bool { return c.sidecar != nil && c.sidecar.ledger != nil }
+// hasLedger reports whether the client's connection goes through a sidecar that can move it to another server.
+func (c *client) hasLedger() bool { return c.sidecar != nil && c.sidecar.ledger != nil }
 
 // noteAttach notes that a server has applied a transaction that gives a session to a connection.
 func (ch *checker) noteAttach(s *server, session uint64, connection request) {
@@ -60,7 +61,8 @@ func (ch *checker) noteAttach(s *server, session uint64, connection request) {
 	}
 }
 
-// checkMove checks a move that is complete. The client of another connection may rely on this one's writes being dead.
+// checkMove checks a move that is complete. A connection must not resume after another connection has taken its
+// session, because the client relies on the old connection's writes never being applied.
 func (sc *sidecar) checkMove() {
 	sc.c.w.check.moves++
 	if sc.hasClient() && sc.c.tenancy().refused {
@@ -80,7 +82,7 @@ func (ch *checker) noteWrite(s *server, txn *tree.Transaction, res *tree.Result)
 	}
 	sc.lastWrite = z
 	if sc.hasClient() {
-		sc.unanswered = append(sc.unanswered, carriedWrite{z, slices.Clone(txn.Body), res.AppendReply(nil, requestOf(txn))})
+		sc.unanswered = append(sc.unanswered, appliedWrite{z, slices.Clone(txn.Body), res.AppendReply(nil, requestOf(txn))})
 	}
 }
 
@@ -94,8 +96,8 @@ func requestOf(txn *tree.Transaction) wire.OpCode {
 	return wire.OpCode(txn.Op)
 }
 
-// checkReply checks that each write that was carried out gets its own reply, and that no earlier reply shows it. So none is carried out
-// twice, and no read sees a later write.
+// checkReply checks that each applied write gets its own reply, and that no earlier reply reflects that write. So no
+// write is applied twice, and no read sees a write that the client sent later.
 func (sc *sidecar) checkReply(q *call, h wire.ReplyHeader, body []byte) {
 	c, z := sc.c, zxid.Zxid(h.Zxid)
 	if len(sc.unanswered) == 0 || sc.unanswered[0].zxid > z {
@@ -134,14 +136,15 @@ func (sc *sidecar) checkExpiry() {
 	sc.outlives = true
 }
 
-// checkOnlyHolder checks a client that has just seen itself as the holder of the lock. No earlier holder behind a sidecar may still believe that.
+// checkOnlyHolder checks a client that has just seen itself as the holder of the lock. No earlier holder behind a
+// sidecar may still believe that it holds the lock.
 func (c *client) checkOnlyHolder() {
 	for _, o := range c.w.clients {
-		if o.isCarried() && o.sidecar.holdsLock && !o.sidecar.outlives && !o.closing && o.lock.held && o.lock.token < c.lock.token {
+		if o.hasLedger() && o.sidecar.holdsLock && !o.sidecar.outlives && !o.closing && o.lock.held && o.lock.token < c.lock.token {
 			c.w.fail("clients %d and %d both hold the lock (leave-before-expiry)", o.n, c.n)
 		}
 	}
-	if c.isCarried() && !c.lock.busy {
+	if c.hasLedger() && !c.lock.busy {
 		c.sidecar.holdsLock = true
 	}
 }
@@ -164,21 +167,22 @@ func (sc *sidecar) checkGivingUp(why conntrack.Reason) {
 	}
 }
 
-// mayHaveRefusedWrite reports whether a server may have refused an unanswered write without a transaction. That leaves no receipt.
+// mayHaveRefusedWrite reports whether a server may have refused an unanswered write without a transaction. Such a
+// refusal leaves no result in the history from which the sidecar could recover the reply.
 func (c *client) mayHaveRefusedWrite() bool {
 	return c.w.params.throttle.RefuseWait > 0 || c.tenancy().trespasses ||
 		slices.ContainsFunc(c.calls, func(q call) bool { return q.kind == malformedCreate })
 }
 
-// requireHiddenRestart gives one server of a healthy cluster a fault. The clients that have sidecars and long sessions must get all their
-// answers, on the same connections.
+// requireHiddenRestart gives one server of a healthy cluster a fault. The clients that have sidecars and long sessions
+// must get all their replies, on the same connections.
 func (w *World) requireHiddenRestart(r *rand.Rand) {
 	if w.err != nil || w.mode == Liveness || w.params.oldServers != 0 || !w.remembersEnough() {
 		return
 	}
 	patient := slices.DeleteFunc(slices.Concat(w.clients, w.others), func(c *client) bool {
 		renews := slices.ContainsFunc(c.calls, func(q call) bool { return q.kind == renewal })
-		return !c.isCarried() || c.timeoutMs < patientTimeoutMs || c.closing || renews || c.tenancy().mayStay()
+		return !c.hasLedger() || c.timeoutMs < patientTimeoutMs || c.closing || renews || c.tenancy().mayStay()
 	})
 	if len(patient) == 0 {
 		return
@@ -236,8 +240,9 @@ func (w *World) takeAway(s *server, r *rand.Rand) {
 	w.network.crashed(s)
 }
 
-// requireLeavingInTime cuts a client with a sidecar and its server off from a healthy cluster. Amid other faults, the session would hardly
-// ever expire on time, so a sidecar that waits too long would pass.
+// requireLeavingInTime cuts a client with a sidecar and its server off from a healthy cluster. The sidecar must
+// disconnect the client before the session expires. This needs a healthy cluster: during other faults the session would
+// rarely expire on time, so a sidecar that waits too long would go unnoticed.
 func (w *World) requireLeavingInTime(r *rand.Rand) {
 	c := w.clientToCutOff(r)
 	if c == nil || w.err != nil || w.mode == Liveness || !w.quorumWithout(map[*server]bool{c.conn.s: true}) {

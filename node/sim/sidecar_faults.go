@@ -11,7 +11,7 @@ import (
 type sidecars struct {
 	resultBytes    int64
 	forgetful      int // the number of a server that keeps no results; 0 for none
-	breakBytes     int // a connection breaks after at most so many bytes of its server
+	breakBytes     int // a connection breaks after at most this many bytes from its server
 	pipelineWrites bool
 }
 
@@ -20,10 +20,11 @@ const (
 	ampleResultBytes  = 128_000
 	ampleHistoryBytes = 100_000
 
-	// sidecarDriftMax is the error of clocks for which a move leaves room. A slow server disconnects at up to 4/5 + 1/32 of the timeout,
-	// the sidecar hides that for 1/8, and a fast leader must not have expired the session by then.
+	// sidecarDriftMax is the largest clock drift that a sidecar's move tolerates. A server with a slow clock
+	// disconnects after up to 4/5 + 1/32 of the session timeout, and the sidecar hides that for another 1/8. A leader
+	// with a fast clock must not have expired the session by then.
 	sidecarDriftMax = 0.02
-	// patientTimeoutMs is a session timeout for which a move outlasts an election.
+	// patientTimeoutMs is a session timeout that is long enough for a sidecar to keep searching throughout an election.
 	patientTimeoutMs = 18_000
 )
 
@@ -59,7 +60,7 @@ func (s *server) resultBytes() int64 {
 	return s.w.params.sidecars.resultBytes
 }
 
-// startSidecars gives sidecars to most clients, before those connect.
+// startSidecars gives sidecars to most clients, before they connect.
 func (w *World) startSidecars() {
 	for _, c := range slices.Concat(w.clients, w.others) {
 		c.hasSidecar = c.n == 0 || w.sidecarRand.IntN(4) > 0
@@ -69,11 +70,13 @@ func (w *World) startSidecars() {
 
 func (w *World) bytesUntilBreak() int { return 1 + w.sidecarRand.IntN(w.params.sidecars.breakBytes) }
 
-// mayBreak is false for a client that is cut off, because that should stay connected for as long as its server allows.
+// mayBreak reports whether the simulator may break the sidecar's connection now. It spares a client that is cut off,
+// which should stay connected for as long as its server allows.
 func (sc *sidecar) mayBreak() bool { return sc.c.w.faulty && !sc.c.isCutOff() }
 
-// answerBytesUntilBreak decides how many of the server's next bytes arrive, and whether the connection breaks after them.
-func (sc *sidecar) answerBytesUntilBreak(length int) (n int, breaks bool) {
+// replyBytesUntilBreak decides how many of the server's next bytes arrive, and whether the connection breaks after
+// them.
+func (sc *sidecar) replyBytesUntilBreak(length int) (n int, breaks bool) {
 	w := sc.c.w
 	switch {
 	case !sc.mayBreak():
@@ -90,7 +93,7 @@ func (sc *sidecar) answerBytesUntilBreak(length int) (n int, breaks bool) {
 	return n, true
 }
 
-// requestBytesUntilBreak is the same for the bytes to the server.
+// requestBytesUntilBreak is like replyBytesUntilBreak, for the bytes to the server.
 func (sc *sidecar) requestBytesUntilBreak(length int) (n int, breaks bool) {
 	w := sc.c.w
 	if !sc.mayBreak() || w.sidecarRand.IntN(w.params.sidecars.breakBytes/10) > 0 {
@@ -99,7 +102,7 @@ func (sc *sidecar) requestBytesUntilBreak(length int) (n int, breaks bool) {
 	return min(length, w.sidecarRand.IntN(2*length)), true
 }
 
-// breakConnection ends the connection to the server, which may never learn of that. The sidecar does a moment later.
+// breakConnection ends the connection to the server, which may never learn of that. The sidecar notices a moment later.
 func (sc *sidecar) breakConnection() {
 	w, sock := sc.c.w, sc.sock
 	if sock == nil || sock.clientGone {
@@ -113,7 +116,7 @@ func (sc *sidecar) breakConnection() {
 	w.sched.after(w.sidecarRand.Int64N(5_000), func() { sc.onDisconnect(sock) })
 }
 
-// provoke brings about, again and again, what random breaks would hardly ever meet.
+// provoke repeatedly creates situations that random breaks would hardly ever produce.
 func (sc *sidecar) provoke() {
 	c, r := sc.c, sc.c.w.sidecarRand
 	c.w.sched.after(r.Int64N(3_000_000), func() {
@@ -139,11 +142,11 @@ func (sc *sidecar) provoke() {
 
 const malformedCreate = "malformed create"
 
-// breakAfterRefusedWrite loses the replies to two writes. The server refuses the first without a transaction, so only the second has a
-// receipt.
+// breakAfterRefusedWrite loses the replies to two writes. The server refuses the first without a transaction, so only
+// the second leaves a result that another server could return.
 func (sc *sidecar) breakAfterRefusedWrite() {
 	c := sc.c
-	c.create("no-slash", wire.FlagPersistent, &call{kind: malformedCreate, answer: func(q *call, h wire.ReplyHeader, _ *wire.Reader) {
+	c.create("no-slash", wire.FlagPersistent, &call{kind: malformedCreate, onReply: func(q *call, h wire.ReplyHeader, _ *wire.Reader) {
 		if h.Err == wire.OK {
 			c.w.fail("client %d: a %s has succeeded (moves-are-invisible)", c.n, q.kind)
 		}
@@ -152,8 +155,9 @@ func (sc *sidecar) breakAfterRefusedWrite() {
 	sc.breakConnection()
 }
 
-// abandon lets the client give up, with a write that only its sidecar has got. That does not learn of it, and tries to move just when the
-// client connects again through another one.
+// abandon makes the client give up its connection, with a write that has reached only its sidecar. The sidecar does not
+// notice that the client has left. It tries to move the connection just when the client reconnects through another
+// sidecar.
 func (sc *sidecar) abandon() {
 	c, sock := sc.c, sc.sock
 	if sock.clientGone {
@@ -186,7 +190,7 @@ func (w *World) cutOffSidecar(_ *server, r *rand.Rand) {
 func (w *World) clientToCutOff(r *rand.Rand) (c *client) {
 	for _, i := range r.Perm(len(w.clients)) {
 		o := w.clients[i]
-		if o.isCarried() && o.waitsForever && o.timeoutMs < patientTimeoutMs && (c == nil || o.sidecar.holdsLock) {
+		if o.hasLedger() && o.waitsForever && o.timeoutMs < patientTimeoutMs && (c == nil || o.sidecar.holdsLock) {
 			c = o
 		}
 	}

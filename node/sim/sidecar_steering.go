@@ -6,10 +6,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/sidecar/steering"
 )
 
-// course is what a sidecar tells package steering about its connection.
+// course is the state of a sidecar's connection from which package steering decides when and where to move it.
 type course struct {
 	home, lost    *server
-	waitsSinceMs  int64 // 0 if its server owes no answer
+	waitsSinceMs  int64 // since when it has waited for a reply; 0 if its server owes none
 	receivedAtMs  int64
 	calmSinceMs   int64
 	returnDelayMs int64
@@ -54,7 +54,7 @@ func (sc *sidecar) wait() steering.Wait {
 	return w
 }
 
-// inspect looks at the connection again and again.
+// inspect checks periodically whether the sidecar should move its connection.
 func (sc *sidecar) inspect() {
 	sc.c.w.sched.after(inspectIntervalUs, func() {
 		if sc.ended {
@@ -68,15 +68,15 @@ func (sc *sidecar) inspect() {
 		case sc.wait().NeedsSurvey():
 			sc.survey()
 			return
-		case sc.sock.s != sc.home && sc.c.w.faulty: // a trial must know which clients its server has
+		case sc.sock.s != sc.home && sc.c.w.faulty: // only during faults: the final checks must know which clients a server has
 			sc.considerReturn()
 		}
 		sc.inspect()
 	})
 }
 
-// answerOf returns how a server reacts to a probe now.
-func (sc *sidecar) answerOf(s *server) steering.Answer {
+// probeResult returns how a server reacts to a probe now.
+func (sc *sidecar) probeResult(s *server) steering.Answer {
 	switch {
 	case !s.up || s.paused() || sc.c.isCutOff():
 		return steering.Silent
@@ -88,12 +88,12 @@ func (sc *sidecar) answerOf(s *server) steering.Answer {
 
 func (sc *sidecar) survey() {
 	sock := sc.sock
-	own, best := sc.answerOf(sock.s), steering.Silent
+	own, best := sc.probeResult(sock.s), steering.Silent
 	for _, s := range sc.c.w.servers {
-		best = max(best, sc.answerOf(s))
+		best = max(best, sc.probeResult(s))
 	}
 	sc.c.w.sched.after(sc.wait().SurveyMs()*1000, func() {
-		if sc.sock == sock && sc.wait().Leaves(max(own, sc.answerOf(sock.s)), best) {
+		if sc.sock == sock && sc.wait().Leaves(max(own, sc.probeResult(sock.s)), best) {
 			sc.leave()
 		}
 		sc.inspect()
@@ -104,8 +104,13 @@ func (sc *sidecar) considerReturn() {
 	if !sc.home.up {
 		sc.calmSinceMs = sc.nowMs()
 	}
-	a := steering.Absence{TimeoutMs: int64(sc.c.timeoutMs), CalmMs: sc.nowMs() - sc.calmSinceMs, DelayMs: sc.returnDelayMs, Surplus: 1}
-	if a.Returns(sc.answerOf(sc.sock.s), sc.answerOf(sc.home)) && sc.ledger.AtRest(sc.nowMs()) {
+	a := steering.Absence{
+		TimeoutMs: int64(sc.c.timeoutMs),
+		CalmMs:    sc.nowMs() - sc.calmSinceMs,
+		DelayMs:   sc.returnDelayMs,
+		Surplus:   1,
+	}
+	if a.Returns(sc.probeResult(sc.sock.s), sc.probeResult(sc.home)) && sc.ledger.AtRest(sc.nowMs()) {
 		sc.leave()
 	}
 }

@@ -24,7 +24,7 @@ type socket struct {
 	// From client to server.
 	toServer    []byte // arrived but not read yet
 	awaitsInput bool   // the server waits for input
-	forwards    bool   // the server tries to pass the client on
+	forwards    bool   // the server tries to forward the client to another cluster
 	lastIn      int64  // when the last piece arrives, to keep the order
 	hungUp      bool   // the client has closed its side
 	duringDrain bool   // the client connected while the server drained
@@ -45,7 +45,7 @@ type socket struct {
 
 	// Reasons why the server may be late, or may close the connection:
 	stallEnds      int64 // when the last stall of its worker for this connection ends; 0 if there was none
-	repliesDelayed bool  // the network has held up its answers
+	repliesDelayed bool  // the network has delayed its replies
 	leaseEnded     bool  // it closed the connection when the lease allowed that
 	endedStalled   bool  // it was stalled until the connection ended
 }
@@ -60,7 +60,14 @@ var errHungUp = errors.New("the client hung up")
 
 // dial connects a client to a server. It returns nil if the server refuses.
 func (c *client) dial(s *server) *socket {
-	sock := &socket{c: c, reader: c, s: s, r: c.w.clientRand, receiveSpace: c.readingSpeed().bufferBytes, duringDrain: s.drainResult != nil}
+	sock := &socket{
+		c:            c,
+		reader:       c,
+		s:            s,
+		r:            c.w.clientRand,
+		receiveSpace: c.readingSpeed().bufferBytes,
+		duringDrain:  s.drainResult != nil,
+	}
 	sock.conn = s.clients.Open(sock, auth.Connection{Address: c.address}, c.address+":1")
 	if sock.conn == nil {
 		return nil
@@ -217,7 +224,8 @@ func (sock *socket) shut() {
 	sock.end()
 }
 
-// Forward finds no server that answers, because the other cluster has ended.
+// Forward simulates forwarding the client to the cluster that is in charge. That always fails, because the other
+// cluster has ended.
 func (sock *socket) Forward([]byte, []string) {
 	sock.forwards = true
 	sock.s.later(20_000, sock.task.wake)

@@ -2,12 +2,13 @@ package sim
 
 import "math/rand/v2"
 
-// A pause stops a whole process, but a goroutine can also stall while the others run: it waits for a lock, a disk or a page.
+// A pause stops a whole process, but a goroutine can also stall while the others run: it waits for a lock, a disk or a
+// page fault.
 
 // stalls are the workers of one server that are stalled.
 type stalls struct {
 	until map[string]int64 // by the name of the worker
-	steps []func()         // that continue when a stall ends
+	steps []func()         // the steps that continue when a stall ends
 }
 
 // stallable are the names of all workers.

@@ -70,8 +70,14 @@ func (w *World) engineMember(m zab.Member) engine.Member {
 	if err != nil {
 		at = *w.servers[m.ID-1].defaultRow()
 	}
-	return engine.Member{ID: m.ID, Voter: m.Voter, Vote: m.Vote, ServerAddress: at.ElectionAddress(),
-		LeaderAddress: at.QuorumAddress(), Row: m.Address}
+	return engine.Member{
+		ID:            m.ID,
+		Voter:         m.Voter,
+		Vote:          m.Vote,
+		ServerAddress: at.ElectionAddress(),
+		LeaderAddress: at.QuorumAddress(),
+		Row:           m.Address,
+	}
 }
 
 // newestMembers returns the newest configuration that any server knows to be committed; nil for none.
@@ -110,8 +116,8 @@ func (w *World) editedTable(cfg *zab.Configuration, r *rand.Rand) (t table) {
 	return t
 }
 
-// editTables does what people do who know ZooKeeper: they edit the servers in the node table, copy it to all servers,
-// and restart these one by one. Some servers are forgotten, and some get a table with a mistake.
+// editTables does what operators who are used to ZooKeeper do: they edit the node table, copy it to all servers, and
+// restart the servers one by one. They forget some servers, and give some a table with a mistake.
 func (w *World) editTables(_ *server, r *rand.Rand) {
 	cfg := w.newestMembers()
 	if cfg == nil || w.network.twins != nil || slices.ContainsFunc(w.servers, func(o *server) bool { return o.damaged }) {
@@ -141,9 +147,9 @@ func (w *World) editTables(_ *server, r *rand.Rand) {
 
 // restartWith restarts a server with another table.
 func (w *World) restartWith(s *server, t table, r *rand.Rand) {
-	founded := func(m zab.Member) bool { o := w.servers[m.ID-1]; return m.Voter && o.up && !o.core().Blank() }
-	if s.damaged || s.gone || !slices.ContainsFunc(t, founded) {
-		return // voters without data would found another cluster
+	hasData := func(m zab.Member) bool { o := w.servers[m.ID-1]; return m.Voter && o.up && !o.core().Blank() }
+	if s.damaged || s.gone || !slices.ContainsFunc(t, hasData) {
+		return // voters without data would bootstrap another cluster
 	}
 	w.trace("server %d is restarted with the table %x of %d servers", s.id, t.hash(), len(t))
 	s.table, s.rewritten, s.joins = t, nil, false
@@ -216,8 +222,9 @@ func sameMembers(a, b []zab.Member) bool {
 	})
 }
 
-// checkMemberChange checks a configuration that a leader has just ordered. Only operators change members, and tables with
-// which a quorum was started (rules quorum-of-tables, tables-ask-once).
+// checkMemberChange checks a configuration that a leader has just ordered. The members may change only at an operator's
+// request, or to match a node table with which a quorum of servers was started (rules quorum-of-tables,
+// tables-ask-once).
 func (ch *checker) checkMemberChange(s *server, r record.Record) {
 	next, err := zab.DecodeConfiguration(r.Body())
 	inForce := s.core().InForce()

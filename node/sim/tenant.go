@@ -10,29 +10,29 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// tenant is a user of a shared cluster, with other logins on each connection. The name of a znode says who may use it, so the tenant knows
-// every verdict without asking the code under test.
+// tenant is a user of a shared cluster, with different logins on each connection. The name of a znode says who may use
+// it, so the tenant knows whether each request should be allowed, without asking the code under test.
 type tenant struct {
 	c       *client
-	team    string // whose password its sidecar has
+	team    string // the team whose password its sidecar has
 	created int    // how many of its fixtures exist
 	tenancy
 }
 
-// tenancy is what is true of one connection of a tenant.
+// tenancy is the state of one connection of a tenant.
 type tenancy struct {
 	logsIn     bool     // its logins are under way
-	users      []string // as which servers have confirmed logins
+	users      []string // the users whose logins servers have confirmed
 	trespasses bool     // it may log in as another team, and use the areas of others
 	refused    bool     // an access rule has refused it
 
-	versions map[string]int32 // of watched znodes: what it has read, plus the events since
+	versions map[string]int32 // by watched znode: the version that it has read, plus the number of events since
 }
 
 // mayStay reports whether a sidecar may be unable to move the connection.
 func (t tenancy) mayStay() bool { return t.logsIn || t.trespasses }
 
-// tenancy is empty for other users.
+// tenancy returns the state of the connection if the client's user is a tenant, and otherwise the zero value.
 func (c *client) tenancy() tenancy {
 	if t, isTenant := c.user.(*tenant); isTenant {
 		return t.tenancy
@@ -41,12 +41,12 @@ func (c *client) tenancy() tenancy {
 }
 
 const (
-	areas   = "/area-"  // and a team, which an access rule admits
-	vaults  = "/vault/" // and a user, whom an ACL admits
+	areas   = "/area-"  // followed by a team; an access rule admits only that team
+	vaults  = "/vault/" // followed by a user; an ACL admits only that user
 	limited = "/limited"
 
 	quotaBytes = 10
-	loggingIn  = "login" // the kind of such calls
+	loggingIn  = "login" // the call.kind of login requests
 )
 
 func (t *tenant) oneIn(n int) bool { return t.c.w.clientRand.IntN(n) == 0 }
@@ -93,7 +93,7 @@ func (t *tenant) begin() {
 
 // ask sends a request that must succeed.
 func (t *tenant) ask(kind string, op wire.OpCode, body []byte, then func(*wire.Reader)) {
-	t.c.send(&call{kind: kind, answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	t.c.send(&call{kind: kind, onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		t.c.expect()(q, h, r)
 		then(r)
 	}}, op, body)
@@ -121,7 +121,7 @@ func (t *tenant) sendToken(user string, login sasl.ClientConversation, token []b
 // prepare creates the fixtures that may be missing, and then sets the watches.
 func (t *tenant) prepare() {
 	if fixtures := t.fixtures(); t.created < len(fixtures) {
-		t.c.send(&call{kind: "make", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+		t.c.send(&call{kind: "make", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 			t.c.expect(wire.ErrNodeExists)(q, h, r)
 			t.created++
 			t.prepare()
@@ -146,7 +146,7 @@ func (t *tenant) areasInUse() (paths []string) {
 // mayUse reports whether the ACLs and the rules admit this connection to an area or a vault.
 func (t *tenant) mayUse(path string) bool {
 	if team, isArea := strings.CutPrefix(path, areas); isArea {
-		return t.c.w.params.tenants.trial || slices.Contains(t.users, team)
+		return t.c.w.params.tenants.dryRun || slices.Contains(t.users, team)
 	}
 	return slices.Contains(t.users, strings.TrimPrefix(path, vaults))
 }

@@ -13,7 +13,7 @@ func (t *tenant) requests() []func() {
 }
 
 func (t *tenant) next() {
-	if !t.logsIn && t.oneIn(3) { // the other clients should keep most of a run
+	if !t.logsIn && t.oneIn(3) { // leave most of a run's requests to the other clients
 		requests := t.requests()
 		requests[t.c.w.clientRand.IntN(len(requests))]()
 	}
@@ -23,9 +23,10 @@ func (t *tenant) randomPath() string {
 	return t.oneOf(append(t.areasInUse(), vaults+t.oneOf(teams), vaults+t.oneOf(digestUsers)))
 }
 
-// use sends a request for an area or a vault, which must succeed exactly if the connection may use that.
+// use sends a request for path, which is a team's area or a user's vault. The request must succeed if and only if
+// mayUse allows it.
 func (t *tenant) use(path string, op wire.OpCode, body []byte, onSuccess func(*wire.Reader)) {
-	t.c.send(&call{kind: op.String(), answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	t.c.send(&call{kind: op.String(), onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		isArea := strings.HasPrefix(path, areas)
 		switch {
 		case h.Err == wire.ErrNoNode && isArea && path != areas+t.team: // the other team has not created it yet
@@ -90,7 +91,7 @@ func (t *tenant) meetQuota() {
 	if t.oneIn(2) {
 		length, want = quotaBytes+1, wire.ErrQuotaExceeded
 	}
-	t.c.set(limited, strings.Repeat("x", length), -1, &call{kind: "set at a quota", answer: func(_ *call, h wire.ReplyHeader, _ *wire.Reader) {
+	t.c.set(limited, strings.Repeat("x", length), -1, &call{kind: "set at a quota", onReply: func(_ *call, h wire.ReplyHeader, _ *wire.Reader) {
 		if h.Err != want {
 			t.c.w.fail("client %d writes %d bytes at a quota of %d, and gets %v", t.c.n, length, quotaBytes, h.Err)
 		}
@@ -102,13 +103,18 @@ func (t *tenant) useContainer() {
 	path := fmt.Sprintf("/container-%d-%d", t.c.n, t.c.xid)
 	container := wire.CreateRequest{Path: []byte(path), ACL: openACL, Flags: wire.FlagContainer}
 	child := wire.CreateRequest{Path: []byte(path + "/child"), ACL: openACL}
-	t.c.send(&call{kind: "container", answer: t.c.expect()}, wire.OpCreateContainer, container.Append(nil))
+	t.c.send(&call{kind: "container", onReply: t.c.expect()}, wire.OpCreateContainer, container.Append(nil))
 	t.ask("child", wire.OpCreate2, child.Append(nil), func(*wire.Reader) {
-		t.c.send(&call{kind: "delete", answer: t.c.expect()}, wire.OpDelete, (&wire.PathVersionRequest{Path: child.Path}).Append(nil))
+		t.c.send(&call{kind: "delete", onReply: t.c.expect()}, wire.OpDelete, (&wire.PathVersionRequest{Path: child.Path}).Append(nil))
 	})
 }
 
 func (t *tenant) createWithTTL() {
-	create := wire.CreateRequest{Path: fmt.Appendf(nil, "/brief-%d-%d", t.c.n, t.c.xid), ACL: openACL, Flags: wire.FlagTTL, TTLMs: 200}
-	t.c.send(&call{kind: "create with a TTL", answer: t.c.expect()}, wire.OpCreateTTL, create.AppendTTL(nil))
+	create := wire.CreateRequest{
+		Path:  fmt.Appendf(nil, "/brief-%d-%d", t.c.n, t.c.xid),
+		ACL:   openACL,
+		Flags: wire.FlagTTL,
+		TTLMs: 200,
+	}
+	t.c.send(&call{kind: "create with a TTL", onReply: t.c.expect()}, wire.OpCreateTTL, create.AppendTTL(nil))
 }

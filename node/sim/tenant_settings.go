@@ -19,7 +19,7 @@ const treeSettings = tree.SettingExtendedTypes | tree.SettingSASL | tree.Setting
 // tenants are the settings of a run for clients that log in. The zero value is a run without them.
 type tenants struct {
 	present bool
-	trial   bool // the access rules refuse nothing
+	dryRun  bool // the access rules are in dry-run mode (trial = true), so they refuse nothing
 }
 
 var (
@@ -47,7 +47,7 @@ func aclOf(user string) wire.ACLs {
 func (w *World) chooseTenants() {
 	p, r := &w.params, w.randomStream(96)
 	if !p.migrates && w.mode != Lasting && p.throttle.RefuseWait == 0 && r.IntN(3) == 0 {
-		p.tenants = tenants{present: true, trial: r.IntN(4) == 0}
+		p.tenants = tenants{present: true, dryRun: r.IntN(4) == 0}
 	}
 }
 
@@ -69,7 +69,7 @@ func (t tenants) authOptions() auth.Options {
 	for _, team := range teams {
 		passwords[team] = credentialsOf(team).Password
 		owner := access.Member{Identity: access.Identity{Scheme: "sasl", ID: team}}
-		rules = append(rules, access.Rule{Path: areas + team, Write: []access.Member{owner}, Trial: t.trial})
+		rules = append(rules, access.Rule{Path: areas + team, Write: []access.Member{owner}, Trial: t.dryRun})
 	}
 	everyone, _ := access.ParseMember("ip:" + clientAddress) // it is valid
 	rules = append(rules, access.Rule{Path: "/zookeeper/quota", Write: []access.Member{everyone}})

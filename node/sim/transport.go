@@ -20,7 +20,7 @@ type transport struct {
 	peers     []peer.Peer
 	connected map[zxid.ServerID]greetedPeer // the servers that are connected to this one's server_port
 	dials     map[zxid.ServerID]bool
-	tries     map[zxid.ServerID]int // failed connections, which choose the next of a server's addresses
+	tries     map[zxid.ServerID]int // the number of failed connections, which selects the next of a server's addresses
 }
 
 var errBroken = errors.New("the connection broke")
@@ -62,7 +62,7 @@ func (t *transport) route(id zxid.ServerID) (string, *server) {
 	return address, t.s.machineAt(id, address)
 }
 
-// tryNext gives up an address, unless that has happened already.
+// tryNext switches to a server's next address after a failure, unless it has already switched.
 func (t *transport) tryNext(id zxid.ServerID, failed string) {
 	if t.tries == nil {
 		t.tries = make(map[zxid.ServerID]int)
@@ -99,34 +99,42 @@ func hello(o *server, how connectionKind) peer.Hello {
 	if o.tableHash() != 0 {
 		tableText = o.table.text()
 	}
-	return peer.Hello{VotesAsOf: votesAsOf, Cluster: o.disk.Identity().ClusterID, Server: o.id, Incarnation: zab.Incarnation(o.identity()),
-		TableHash: o.tableHash(),
-		TableText: tableText,
-		Progress:  o.engine.Progress(),
-		Boot:      roster.RunNumber(o.disk.Boot(), uint64(o.outsider)),
-		Row:       o.row().Line(), Dialled: how == dialled, Follows: how == onLeaderPort, Proof: string(o.proof())}
+	return peer.Hello{
+		VotesAsOf:   votesAsOf,
+		Cluster:     o.disk.Identity().ClusterID,
+		Server:      o.id,
+		Incarnation: zab.Incarnation(o.identity()),
+		TableHash:   o.tableHash(),
+		TableText:   tableText,
+		Progress:    o.engine.Progress(),
+		Boot:        roster.RunNumber(o.disk.Boot(), uint64(o.outsider)),
+		Row:         o.row().Line(),
+		Dialled:     how == dialled,
+		Follows:     how == onLeaderPort,
+		Proof:       string(o.proof()),
+	}
 }
 
 // handshake lets two engines accept or refuse each other, as package peer does. address is that of a server_port, or empty.
 func (t *transport) handshake(caller *server, how connectionKind, present zab.Incarnation, address string) bool {
-	call, answer := hello(caller, how), hello(t.s, dialled)
-	call.Present, answer.ServerAddress = present, address
-	answer.Present = caller.transport.connected[t.s.id].incarnation
-	if answer.Refused = t.greet(caller, &call); answer.Refused != nil {
-		caller.engine.PeerHello(answer)
+	call, reply := hello(caller, how), hello(t.s, dialled)
+	call.Present, reply.ServerAddress = present, address
+	reply.Present = caller.transport.connected[t.s.id].incarnation
+	if reply.Refused = t.greet(caller, &call); reply.Refused != nil {
+		caller.engine.PeerHello(reply)
 		return false
 	}
-	if call.ReachedAt != "" && answer.TableText != "" {
-		answer.TableText = t.s.table.withHost(caller.id, call.ReachedAt).text()
+	if call.ReachedAt != "" && reply.TableText != "" {
+		reply.TableText = t.s.table.withHost(caller.id, call.ReachedAt).text()
 	}
-	return caller.transport.greet(t.s, &answer) == nil
+	return caller.transport.greet(t.s, &reply) == nil
 }
 
 func (t *transport) greet(o *server, h *peer.Hello) error {
 	_, h.Refused = t.s.engine.Greet(h)
 	if _, unsure := errors.AsType[*peer.UnsureError](h.Refused); unsure {
 		if _, reached := t.route(o.id); reached != nil {
-			reached.transport.forget(t.s) // this server must repeat its handshake with that one
+			reached.transport.forget(t.s) // this server must repeat its handshake with the machine that it dials
 		}
 	}
 	t.s.engine.PeerHello(*h)
@@ -151,14 +159,14 @@ func (t *transport) acceptsFrom(from *server, address string) bool {
 		t.connected = make(map[zxid.ServerID]greetedPeer)
 	}
 	t.connected[from.id] = now
-	if dials, reached := t.route(from.id); reached != nil && reached != from { // it sends to the machine from which it receives
+	if dials, reached := t.route(from.id); reached != nil && reached != from { // from now on, send to the machine from which this server receives
 		reached.transport.forget(t.s)
 		t.tryNext(from.id, dials)
 	}
 	return true
 }
 
-// forget ends the connection from a machine to this one's server_port. t is nil if this one has never started.
+// forget ends the connection from a machine to this server's server_port. t is nil if this server has never started.
 func (t *transport) forget(from *server) {
 	if t != nil && t.connected[from.id].machine == from {
 		delete(t.connected, from.id)
@@ -256,7 +264,7 @@ func (t *transport) Dial(to zxid.ServerID) {
 		case target.paused() || !target.transport.handshake(s, onLeaderPort, n.accepted(s, target), ""):
 			s.engine.DialFailed(to, false)
 		default:
-			t.dials[to] = true // until the answer to its hello arrives
+			t.dials[to] = true // until the reply to its hello arrives
 			s.later(2*n.w.conditions.oneWayUs[direction{s.id, to}], func() { delete(t.dials, to) })
 			n.connect(s, target)
 		}
@@ -310,8 +318,8 @@ func (s *server) takeSnapshot(id zab.LinkID, z zxid.Zxid, b []byte) error {
 	return sink.Finish()
 }
 
-// accepted returns the data directory with the number of a that is connected to b's leader_port, or else to its server_port; zero
-// for none.
+// accepted returns the incarnation of the data directory that b has accepted under the server number of a. A connection
+// to b's leader_port takes precedence over one to its server_port. It returns zero for none.
 func (n *network) accepted(a, b *server) zab.Incarnation {
 	inc := b.transport.connected[a.id].incarnation
 	for _, id := range n.order {
@@ -326,12 +334,19 @@ func (n *network) accepted(a, b *server) zab.Incarnation {
 func (n *network) connect(a, b *server) {
 	n.w.check.checkFollow(a, b)
 	n.nextLink++
-	l := &simLink{id: n.nextLink, a: a, b: b, aRun: a.run, bRun: b.run, aIncarnation: zab.Incarnation(a.identity()),
-		bIncarnation: zab.Incarnation(b.identity())}
+	l := &simLink{
+		id:           n.nextLink,
+		a:            a,
+		b:            b,
+		aRun:         a.run,
+		bRun:         b.run,
+		aIncarnation: zab.Incarnation(a.identity()),
+		bIncarnation: zab.Incarnation(b.identity()),
+	}
 	n.links[l.id] = l
 	n.order = append(n.order, l.id)
 	n.open(l, a)
-	l.lastToA = n.w.sched.now + 2*n.w.conditions.oneWayUs[direction{a.id, b.id}] - 1 // the answer to a's hello
+	l.lastToA = n.w.sched.now + 2*n.w.conditions.oneWayUs[direction{a.id, b.id}] - 1 // the reply to a's hello
 	n.open(l, b)
 }
 

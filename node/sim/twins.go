@@ -30,14 +30,24 @@ type view struct {
 
 // newMachine gives the number of s to a machine with an empty data directory, which is not started yet. s keeps its own directory.
 func (w *World) newMachine(s *server, r *rand.Rand) *twins {
-	fresh := &server{w: w, id: s.id, fs: vfs.NewMemory(), secrets: r, clockRate: s.clockRate, incarnation: s.incarnation + 1,
-		run: s.run + 1000, table: s.table, joins: s.joins}
+	fresh := &server{
+		w:           w,
+		id:          s.id,
+		fs:          vfs.NewMemory(),
+		secrets:     r,
+		clockRate:   s.clockRate,
+		incarnation: s.incarnation + 1,
+		run:         s.run + 1000,
+		table:       s.table,
+		joins:       s.joins,
+	}
 	w.servers[s.id-1] = fresh
 	w.network.twins = &twins{former: s, replacement: fresh, r: r}
 	return w.network.twins
 }
 
-// replaceRunning starts an empty server at the address of a voter that still runs. For a while, that address leads to the two in turns.
+// replaceRunning starts an empty server at the address of a voter that still runs. For a while, that address leads to
+// the old and the new machine alternately.
 func (w *World) replaceRunning(s *server, r *rand.Rand) {
 	if !s.up || s.damaged || !s.core().Eligible() || !w.canLoseDirectory(s) {
 		return
@@ -107,7 +117,8 @@ func (t *twins) maybeReroute(s *server, e *zab.Event) {
 	})
 }
 
-// reroute lets the address lead to the chosen twin for these servers. If that is elected, they follow it at once.
+// reroute lets the address lead to the chosen twin for these servers. If elected is set, that twin tries to lead, and
+// they follow it at once.
 func (t *twins) reroute(chosen *server, callers []*server, elected bool) {
 	w := chosen.w
 	elected = elected && chosen.up && chosen.core().Eligible()

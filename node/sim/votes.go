@@ -15,8 +15,8 @@ func (w *World) vote(id zxid.ServerID) quorum.Vote {
 	return quorum.Vote{Weight: uint16(1 + r.IntN(3)), Group: uint16(1 + (id-1)%3)}
 }
 
-// isQuorum counts a configuration's votes without package quorum, which it checks: more than half of
-// the votes in more than half of the groups.
+// isQuorum reports whether the voters for which has returns true are a quorum: more than half of the votes in more than
+// half of the groups. It does not use package quorum, which is under test.
 func isQuorum(cfg *zab.Configuration, has func(*zab.Member) bool) bool {
 	surplus := map[uint16]int{} // votes for minus votes against
 	for i := range cfg.Members {

@@ -8,15 +8,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Clients keep their watches for as long as their sessions last, and renew them on each new connection. Like the Java client, they
-// ask for the changes since the zxid of their last reply. So no reply may carry a zxid at or above a change whose event the client
-// lacks (rule events-before-zxids).
+// Clients keep their watches for as long as their sessions last, and renew them on each new connection. Like the Java
+// client, they ask for the changes since the zxid of their last reply. So a client must get the event for a change
+// before any reply with that change's zxid or a later one (rule events-before-zxids).
 
 // watch is a one-shot watch on the data or the children of a znode.
 type watch struct {
 	path     string
 	children bool
-	since    zxid.Zxid // of the reply to the read that set it
+	since    zxid.Zxid // the zxid of the reply to the read that set the watch
 }
 
 // watchTarget is what a watch observes.
@@ -77,7 +77,7 @@ func (c *client) watchOthers() {
 		if w.children {
 			op = wire.OpGetChildren
 		}
-		c.send(&call{kind: "watch", answer: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
+		c.send(&call{kind: "watch", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 			c.expect()(q, h, r)
 			w.since = zxid.Zxid(h.Zxid)
 			c.watch(w)
@@ -98,11 +98,11 @@ func (c *client) renewWatches() {
 		} else {
 			packet.Data = wire.NewStrings(w.path)
 		}
-		c.send(&call{kind: renewal, answer: c.expect()}, wire.OpSetWatches, packet.Append(nil))
+		c.send(&call{kind: renewal, onReply: c.expect()}, wire.OpSetWatches, packet.Append(nil))
 	}
 	if c.counterWatch.set {
 		packet := wire.SetWatches{RelativeZxid: seen, Persistent: wire.NewStrings("/shared")}
-		c.send(&call{kind: renewal, answer: c.expect()}, wire.OpSetWatches2, packet.AppendPersistent(nil))
+		c.send(&call{kind: renewal, onReply: c.expect()}, wire.OpSetWatches2, packet.AppendPersistent(nil))
 	}
 }
 

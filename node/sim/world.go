@@ -23,7 +23,7 @@ type World struct {
 	servers       []*server
 	clients       []*client
 	others        []*client // clients with other users, which do not use clientModel
-	sessionHolder *client   // the one of those that only holds a short session; may be nil
+	sessionHolder *client   // the client in others that only holds a short session; may be nil
 	tables        []table   // the node tables that operators have written
 	migrator      *migrator // nil unless the run begins with a migration
 	check         *checker
@@ -35,9 +35,9 @@ type World struct {
 	lines         []string
 	hash          uint64
 
-	outsiders        []*server // of another cluster
+	outsiders        []*server // servers of another cluster
 	outsidersStarted int
-	copies           []*server // of the servers' disks
+	copies           []*server // machines that run from copies of the servers' disks
 
 	conditions conditions
 	proofs     map[proofKey][]byte
@@ -45,15 +45,15 @@ type World struct {
 	// One random stream for each purpose, so that a change in one does not shift the others.
 	netRand, diskRand, operatorRand, clientRand, stepRand, sidecarRand *rand.Rand
 
-	reconfiguresUntil int64  // a request for other members may be on its way to the logs until then
+	reconfiguresUntil int64  // until then, a request to change the members may still be on its way to the logs
 	lostAddress       string // the server_port of a machine that was replaced, where nothing answers any more
 
 	faulty            bool  // faults may happen now
 	faultFree         bool  // everything has healed, so no request may fail any more
-	faultFreeSince    int64 // a request that was held through earlier faults gets its time from then on
+	faultFreeSince    int64 // when faultFree was set; timeouts of earlier requests count from then
 	mustStayConnected bool  // requests may wait, but no server may close a connection
-	clientsIdle       bool  // the clients that check their answers send only pings
-	healedAt          int64 // when the faults, or the last trial, ended; 0 before that
+	clientsIdle       bool  // the clients that check their replies send only pings
+	healedAt          int64 // when the faults, or the last single-fault test, ended; 0 before that
 	events            int
 	crashed           int
 	faults            map[string]int
@@ -87,9 +87,15 @@ type Result struct {
 // randomStream returns the random generator with this number for the run's seed.
 func (w *World) randomStream(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(w.seed, stream)) }
 
-// newWorld returns a cluster that does not exist yet.
+// newWorld returns a World with its parameters. build creates its servers and clients.
 func newWorld(seed uint64, o Options) *World {
-	w := &World{seed: seed, mode: o.Mode, faults: make(map[string]int), proofs: make(map[proofKey][]byte), changes: changes{}}
+	w := &World{
+		seed:    seed,
+		mode:    o.Mode,
+		faults:  make(map[string]int),
+		proofs:  make(map[proofKey][]byte),
+		changes: changes{},
+	}
 	if w.mode == "" {
 		w.mode = Safety
 	}
@@ -129,12 +135,26 @@ func Run(seed uint64, o Options) Result {
 	w.startMode()
 	w.run(w.params.faultyUs)
 	w.finish()
-	res := Result{Seed: seed, Mode: w.mode, Err: w.err, Trace: w.lines, TraceHash: w.hash, Plan: w.planned,
-		Seconds: float64(w.sched.now) / 1e6,
-		Events:  w.events, Writes: w.check.answers, Established: w.check.established, Crashes: w.crashed,
-		Installed: w.check.snapshots,
-		Clients:   len(w.clients), Faults: w.faults, Reach: w.check.reach, pauses: w.pauses, moves: w.check.moves,
-		keeperRounds: w.format.rounds}
+	res := Result{
+		Seed:         seed,
+		Mode:         w.mode,
+		Err:          w.err,
+		Trace:        w.lines,
+		TraceHash:    w.hash,
+		Plan:         w.planned,
+		Seconds:      float64(w.sched.now) / 1e6,
+		Events:       w.events,
+		Writes:       w.check.replies,
+		Established:  w.check.established,
+		Crashes:      w.crashed,
+		Installed:    w.check.snapshots,
+		Clients:      len(w.clients),
+		Faults:       w.faults,
+		Reach:        w.check.reach,
+		pauses:       w.pauses,
+		moves:        w.check.moves,
+		keeperRounds: w.format.rounds,
+	}
 	if w.err != nil {
 		res.FailedAt = res.Seconds
 	}
@@ -146,21 +166,29 @@ func (w *World) build() {
 	w.network, w.check = newNetwork(w), newChecker(w)
 	clocks := w.randomStream(7)
 	for i := range w.params.servers + w.params.spares {
-		s := &server{w: w, id: zxid.ServerID(i + 1), fs: vfs.NewMemory(), secrets: w.randomStream(uint64(100 + i)),
-			clockBase: clocks.Int64N(1_000_000), clockRate: 1 + w.params.driftMax*(2*clocks.Float64()-1)}
+		s := &server{
+			w:         w,
+			id:        zxid.ServerID(i + 1),
+			fs:        vfs.NewMemory(),
+			secrets:   w.randomStream(uint64(100 + i)),
+			clockBase: clocks.Int64N(1_000_000),
+			clockRate: 1 + w.params.driftMax*(2*clocks.Float64()-1),
+		}
 		w.servers = append(w.servers, s)
 		w.slowness = append(w.slowness, 0)
 	}
 	if w.mode == Lasting {
 		w.chooseConditions(w.randomStream(14))
 	}
-	founders := w.tableOf(w.servers[:w.params.servers])
-	if w.params.editsTables && len(founders) == 1 {
-		founders[0].Address = "" // a standalone server
+	initial := w.tableOf(w.servers[:w.params.servers])
+	if w.params.editsTables && len(initial) == 1 {
+		initial[0].Address = "" // a standalone server
 	}
 	for i, s := range w.servers {
-		if s.table, s.joins = founders, i >= w.params.servers; s.joins {
-			s.table = w.tableOf(w.servers[:w.params.servers]) // with the addresses at which it reaches them
+		s.table = initial
+		s.joins = i >= w.params.servers
+		if s.joins {
+			s.table = w.tableOf(w.servers[:w.params.servers]) // the table has the addresses at which it reaches the first servers
 		}
 		s.start()
 	}

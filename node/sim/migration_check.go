@@ -4,12 +4,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// inactivePeriod is a time in which another cluster is in charge of the tree: the original that it is copied from, or one
-// that is about to take over.
+// inactivePeriod is a period in which another cluster is in charge of the tree: either the original from which this
+// cluster copies it, or a cluster that is about to take over.
 type inactivePeriod struct {
 	from, to zxid.Zxid // the first and the last record that is known to be in it
 	copying  bool
-	ended    int64 // when the first server knew its end; 0 before that
+	ended    int64 // when the first server learned that the period had ended; 0 before that
 }
 
 // trackInCharge follows whether the cluster is in charge of its tree, according to the server with the newest state.
@@ -49,7 +49,7 @@ func (ch *checker) checkWasInCharge(c *client, z zxid.Zxid) {
 }
 
 // checkExpiry checks that clients' sessions do not expire while another cluster is in charge, nor within their timeout
-// after that: the clients could not connect.
+// after that, because the clients could not connect in that time.
 func (ch *checker) checkExpiry(s *server, session uint64) {
 	n := len(ch.inactivePeriods)
 	if n == 0 || ch.inactivePeriods[n-1].copying && session>>56 != originalServer {

@@ -9,17 +9,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// During random faults, hardly anything can be required of a server's answers. So at the end of a run, the healed cluster
-// must pass one trial, in which a single thing goes wrong and everything else must work (docs/develop/guarantees.md).
+// During random faults, hardly anything can be required of a server's replies. So at the end of a run, the healed
+// cluster must pass one single-fault test, in which one thing goes wrong and everything else must work
+// (docs/develop/guarantees.md).
 
-// runTrial chooses a trial and runs it.
-func (w *World) runTrial(p *probe, r *rand.Rand) {
+// runSingleFault chooses a single-fault test and runs it.
+func (w *World) runSingleFault(p *probe, r *rand.Rand) {
 	if w.err != nil || w.mode == Liveness || w.params.oldServers != 0 {
 		return
 	}
 	w.run(500_000) // clients return to a server that was stopped
-	trials := []func(*server, *probe, *rand.Rand){w.loseLeader, w.loseLeader, w.stallFollowersDisks, w.flood, w.nearlyTimeOut}
-	w.atLeader(func(leader *server) { trials[r.IntN(len(trials))](leader, p, r) })
+	tests := []func(*server, *probe, *rand.Rand){w.loseLeader, w.loseLeader, w.stallFollowersDisks, w.flood, w.nearlyTimeOut}
+	w.atLeader(func(leader *server) { tests[r.IntN(len(tests))](leader, p, r) })
 	w.faultFree, w.mustStayConnected, w.clientsIdle = false, false, false
 	w.heal()
 	w.healedAt = w.sched.now
@@ -64,7 +65,7 @@ func (w *World) loseLeader(leader *server, p *probe, r *rand.Rand) {
 	}
 	w.faultFree, w.faultFreeSince = true, w.sched.now
 	end := w.sched.now + lostUs
-	w.run(100_000) // for the answers that were on their way
+	w.run(100_000) // for the replies that were on their way
 	w.awaitWrite(p, failoverUsMax)
 	w.run(end - w.sched.now)
 	leader.broken = false
@@ -87,7 +88,8 @@ func (w *World) stallFollowersDisks(leader *server, _ *probe, _ *rand.Rand) {
 	w.run(3_500_000)
 }
 
-// flood keeps so many writes in flight that no server is ever done with applying them. Syncs must be answered all the same.
+// flood keeps so many writes in flight that no server is ever done with applying them. Syncs must be answered
+// nevertheless.
 func (w *World) flood(_ *server, p *probe, _ *rand.Rand) {
 	w.trace("a client floods the servers")
 	w.clientsIdle = true
@@ -104,8 +106,8 @@ func (w *World) flood(_ *server, p *probe, _ *rand.Rand) {
 	w.params.applyUs = usual
 }
 
-// nearlyTimeOut has clients stay silent for nearly their whole timeouts, which are not multiples of the period of the reports. Their sessions
-// must last.
+// nearlyTimeOut makes clients stay silent for nearly their whole session timeouts. The timeouts are deliberately not
+// multiples of the interval at which servers report active sessions. The sessions must not expire.
 func (w *World) nearlyTimeOut(_ *server, _ *probe, r *rand.Rand) {
 	w.trace("clients doze")
 	w.faultFree, w.faultFreeSince = true, w.sched.now
@@ -152,7 +154,7 @@ func (lateUser) next() {}
 type probe struct {
 	c        *client
 	inFlight int // how many writes it keeps in flight; with more than one, it sends the next as soon as one is answered
-	writes   int // that were answered
+	writes   int // the number of writes that were answered
 }
 
 func (w *World) startProbe(healthy []*server) *probe {
@@ -166,7 +168,7 @@ func (p *probe) begin() {}
 
 func (p *probe) next() {
 	for c := p.c; c.hasSession && len(c.calls) < p.inFlight; {
-		c.create("/probe", wire.FlagPersistent, &call{kind: "probe", answer: p.written})
+		c.create("/probe", wire.FlagPersistent, &call{kind: "probe", onReply: p.written})
 	}
 }
 
@@ -179,7 +181,7 @@ func (p *probe) written(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	}
 }
 
-// awaitWrite runs until the probe has one more answer.
+// awaitWrite runs until the probe has got the reply to one more write, and fails the run after us microseconds.
 func (w *World) awaitWrite(p *probe, us int64) {
 	before, end := p.writes, w.sched.now+us+p.c.pauseUsMax()
 	for w.err == nil && p.writes == before {
@@ -197,6 +199,6 @@ func (syncer) begin() {}
 
 func (s syncer) next() {
 	if len(s.c.calls) == 0 {
-		s.c.send(&call{kind: "sync", answer: s.c.expect()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
+		s.c.send(&call{kind: "sync", onReply: s.c.expect()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
 	}
 }

@@ -100,9 +100,9 @@ func (r *Replica) takeOver(successor zxid.ServerID) {
 }
 
 // SetRoom tells the replica whether the disk has free space for another log segment. Without that space, the server
-// gives up leadership and does not stand for election, unless too few other servers have space (rules
-// foresee-a-full-disk, only-the-fit-stand). It can still write to the segment that it has reserved. While the disk
-// stays full, repeat SetRoom(false) from time to time, because other servers may have gained space.
+// gives up leadership and does not stand for election, unless too few other servers have space
+// (rules foresee-a-full-disk, only-the-fit-stand). It can still write to the segment that it has reserved. While the
+// disk stays full, repeat SetRoom(false) from time to time, because other servers may have gained space.
 func (r *Replica) SetRoom(hasSpace bool) {
 	r.diskFull = !hasSpace
 	if r.diskFull && r.core.IsLeader() && r.election.RoomElsewhere() {

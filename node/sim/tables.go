@@ -223,8 +223,8 @@ func sameMembers(a, b []zab.Member) bool {
 }
 
 // checkMemberChange checks a configuration that a leader has just ordered. The members may change only at an operator's
-// request, or to match a node table with which a quorum of servers was started (rules quorum-of-tables,
-// tables-ask-once).
+// request, or to match a node table with which a quorum of servers was started
+// (rules quorum-of-tables, tables-ask-once).
 func (ch *checker) checkMemberChange(s *server, r record.Record) {
 	next, err := zab.DecodeConfiguration(r.Body())
 	inForce := s.core().InForce()

@@ -81,7 +81,8 @@ func readEnvironment(environment []string, read func(string) ([]byte, error)) (*
 		if !isFile || file == "" || !strings.HasPrefix(name, "ZOO_") {
 			continue
 		}
-		if strings.HasSuffix(base, "STORE") || slices.Contains(jvmOnlyVariables, name) { // for these, the file's name itself is the value
+		// For these variables, the file's name itself is the value.
+		if strings.HasSuffix(base, "STORE") || slices.Contains(jvmOnlyVariables, name) {
 			continue
 		}
 		text, err := read(file)

@@ -195,7 +195,8 @@ func (p *jaasParser) is(token string) bool { return !p.quoted && p.token == toke
 
 // expect reads the next token and reports a problem if it is a different one.
 func (p *jaasParser) expect(token string) {
-	if p.next(); !p.is(token) && len(p.problems) == 0 {
+	p.next()
+	if !p.is(token) && len(p.problems) == 0 {
 		p.reportToken(fmt.Sprintf("%q is missing here", token))
 	}
 }

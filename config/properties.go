@@ -31,7 +31,8 @@ func parseProperties(text []byte) []property {
 		for isContinued(line) {
 			b.WriteString(line[:len(line)-1])
 			line = ""
-			if i++; i < len(lines) {
+			i++
+			if i < len(lines) {
 				line = strings.TrimLeft(lines[i], blanks)
 			}
 		}

@@ -22,7 +22,8 @@ func (c *Config) Validate(t *Table) Problems {
 		p.add("", 0, "data", "the data directory is missing", "set data")
 	}
 	if strings.HasPrefix(c.Data, "~") || strings.HasPrefix(c.Data, "$") {
-		if _, err := os.Stat(c.Data); errors.Is(err, fs.ErrNotExist) { // if it exists, an earlier version created it, so keep using it
+		// If the directory exists, an earlier version created it, so keep using it.
+		if _, err := os.Stat(c.Data); errors.Is(err, fs.ErrNotExist) {
 			p.add("", 0, "data = "+c.Data, "only a shell replaces ~ and variables", "write the whole path")
 		}
 	}

@@ -50,7 +50,8 @@ func (z *zooCfg) server(p property, number string) {
 		z.warn(p, "only the first address is used; ignored: "+more, "")
 	}
 	r := RowOf(&s)
-	if r.Line = p.line; !r.isUnspecified() { // common in containers, where every server writes 0.0.0.0 for itself
+	r.Line = p.line
+	if !r.isUnspecified() { // common in containers, where every server writes 0.0.0.0 for itself
 		r.Host = parseHost(p.file, p.line, s.Host, &z.problems)
 	}
 	if before := z.row(r.ID); before != nil && r.ID == wire.NumberOfZero {

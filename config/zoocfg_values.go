@@ -162,7 +162,8 @@ func (z *zooCfg) apply() {
 		switch {
 		case v.parsed == nil:
 		case effect.sets != "":
-			if z.assign(settings[effect.sets], v); v.key.readFrom == nowhere {
+			z.assign(settings[effect.sets], v)
+			if v.key.readFrom == nowhere {
 				z.warn(v.property, effect.difference, effect.fix)
 			}
 		case effect.unsupported != "" && !isDefault:

@@ -137,7 +137,8 @@ func (c *ZooClient) readLogin(settings javaProperties) error {
 
 func (c *ZooClient) readTLS(settings javaProperties) error {
 	isTrue := func(key string) bool { return strings.EqualFold(strings.TrimSpace(settings[key].value), "true") }
-	if c.Secure = isTrue("zookeeper.client.secure"); !c.Secure {
+	c.Secure = isTrue("zookeeper.client.secure")
+	if !c.Secure {
 		return nil
 	}
 	ssl := func(key string) string { return settings["zookeeper.ssl."+key].value }

@@ -227,7 +227,8 @@ const wordTimeout = time.Second
 
 // ignoresWords reports whether a port accepts a connection, but does not answer a four-letter word in time.
 func (c *Cluster) ignoresWords(ctx context.Context, server string) bool {
-	_, err := remote.Asker{Dial: c.Dialer, Timeout: wordTimeout}.Word(ctx, server, "ruok") // a server that does not allow the word still replies
+	// A server that does not allow the word still replies.
+	_, err := remote.Asker{Dial: c.Dialer, Timeout: wordTimeout}.Word(ctx, server, "ruok")
 	return Mute(err) && ctx.Err() == nil
 }
 

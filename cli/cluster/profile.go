@@ -91,7 +91,8 @@ func loadFile(file string) (map[string]profile, error) {
 		return nil, fmt.Errorf("%s:%d: tables or lists are nested too deeply; see 'zabkeeper help clusters'", file, line)
 	}
 	metadata, err := toml.Decode(string(text), &profiles)
-	if parseErr, is := errors.AsType[toml.ParseError](err); is && hasLogin(string(text), parseErr.Position.Line) { // the parser's error may quote the password
+	// The parser's error may quote the password.
+	if parseErr, is := errors.AsType[toml.ParseError](err); is && hasLogin(string(text), parseErr.Position.Line) {
 		return nil, fmt.Errorf(`%s:%d: this line is not valid TOML; write auth = "SCHEME:CREDENTIALS"`, file, parseErr.Position.Line)
 	}
 	if err != nil {

@@ -126,7 +126,8 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 	case unsupported && r.Op == top.OpTrace: // the one server that accepts this user may be too old
 		return "", console.Failed(errors.New(unreachable.describe("trace through")))
 	case refusing != "":
-		if check.Quiet = r.Quiet; !r.Quiet {
+		check.Quiet = r.Quiet
+		if !r.Quiet {
 			_, _ = c.askTop(ctx, refusing, check, AskTime) // ask again without Quiet, so that the server logs the refusal
 		}
 		err := NotOperator(errors.New(reasons[refusing]))

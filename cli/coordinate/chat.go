@@ -56,7 +56,8 @@ command line, 3 if no server could be reached.`,
 				if err != nil {
 					return nil, err
 				}
-				if _, _, err := zk.Exists(ctx, "/"); errors.Is(err, client.ErrAuthRequired) { // otherwise package room would retry forever
+				// Fail now if the cluster requires a login, because package room would retry forever.
+				if _, _, err := zk.Exists(ctx, "/"); errors.Is(err, client.ErrAuthRequired) {
 					cluster.Close(zk)
 					return nil, console.Failed(err)
 				}

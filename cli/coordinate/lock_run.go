@@ -143,7 +143,8 @@ func (l *lockedCommand) end(j *job.Job, held *recipes.Held, timeout time.Duratio
 		}
 	}
 	for killed := time.Now(); j.Running(); time.Sleep(pollInterval) {
-		if j.Signal(syscall.SIGKILL); time.Since(killed) > timeout {
+		j.Signal(syscall.SIGKILL)
+		if time.Since(killed) > timeout {
 			reporter.Wait()
 			l.notify("KILL has not ended all of the command within %v; a part may belong to another user, or wait for a device", timeout)
 			return false

@@ -106,7 +106,8 @@ func importZooKeeper(ctx context.Context, env *cluster.Environment, from zooKeep
 	}
 	stopProgress := console.ShowProgress(out, func() string { return console.Copied(copier.Progress().Counts()) })
 	err = copier.Load(dir, &found)
-	if stopProgress(); err != nil {
+	stopProgress()
+	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
 	_, _ = fmt.Fprintf(out, "%s and %s, up to transaction 0x%x\nThe cluster now serves clients, and they keep their sessions.\n",

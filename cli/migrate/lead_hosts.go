@@ -62,7 +62,8 @@ func (l *ensembleOnly) Accept() (net.Conn, error) {
 		if l.isAllowed(from) {
 			return nc, nil
 		}
-		if _ = nc.Close(); time.Since(l.lastWarning) > time.Minute {
+		_ = nc.Close()
+		if time.Since(l.lastWarning) > time.Minute {
 			l.lastWarning = time.Now()
 			l.log("%s was refused, because it is not the address of a server in the ensemble's file; if it is one, add --accept %[1]s", from)
 		}

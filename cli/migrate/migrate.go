@@ -72,7 +72,8 @@ line, with its path, data, version, time and session.`,
 				return nil
 			}
 			copier := migration.NewCopier(ctx, cluster.DialOperator(to))
-			if copier.Readable = !hide; hide {
+			copier.Readable = !hide
+			if hide {
 				copier.Forward, _, _ = client.ParseConnectString(args[0]) // findOld has checked it
 			}
 			defer copier.Close()
@@ -157,7 +158,7 @@ has not ended the ensemble.`,
 				return err
 			}
 			if dryRun {
-				return rehearse(ctx, env, observer)
+				return dryRunMigration(ctx, env, observer)
 			}
 			copier := migration.NewCopier(context.WithoutCancel(ctx), cluster.DialOperator(to))
 			defer copier.Close()
@@ -221,9 +222,8 @@ func checkMigration(ctx context.Context, env *cluster.Environment, from, to *clu
 	return nil
 }
 
-// rehearse is the dry run of a migration. It reads a complete copy of the ensemble, and prints what the migration would
-// do.
-func rehearse(ctx context.Context, env *cluster.Environment, observer *learner.Learner) error {
+// dryRunMigration reads a complete copy of the ensemble, and prints what the migration would do.
+func dryRunMigration(ctx context.Context, env *cluster.Environment, observer *learner.Learner) error {
 	var rehearsal migration.Rehearsal
 	began := time.Now()
 	endProgress := console.ShowProgress(env.Stderr, func() string { return "reading: " + console.Copied(rehearsal.Progress().Counts()) })
@@ -258,7 +258,7 @@ func finishMigration(ctx context.Context, env *cluster.Environment, data string,
 	defer copier.Close()
 	copier.Warn = func(text string) { _, _ = fmt.Fprintln(env.Stderr, "warning:", text) }
 	if dryRun {
-		return console.Failed(rehearseFinish(env, copier, dir))
+		return console.Failed(dryRunFinish(env, copier, dir))
 	}
 	found, err := copier.Finish(dir)
 	if err != nil {
@@ -268,8 +268,8 @@ func finishMigration(ctx context.Context, env *cluster.Environment, data string,
 	return nil
 }
 
-// rehearseFinish is the dry run of --finish. It prints the transaction up to which dir would complete the copy.
-func rehearseFinish(env *cluster.Environment, copier *migration.Copier, dir *files.Directory) error {
+// dryRunFinish is the dry run of --finish. It prints the transaction up to which dir would complete the copy.
+func dryRunFinish(env *cluster.Environment, copier *migration.Copier, dir *files.Directory) error {
 	status, err := copier.Status()
 	if err != nil {
 		return err

@@ -56,7 +56,8 @@ func (a *archiver) checkFreshness(ctx context.Context) error {
 	if time.Since(f.lastLeaderCheck) < leaderCheckEvery {
 		return nil
 	}
-	if f.lastLeaderCheck = time.Now(); !a.follower.Stranded(ctx, a.follower.Addresses(a.source.Servers)) {
+	f.lastLeaderCheck = time.Now()
+	if !a.follower.Stranded(ctx, a.follower.Addresses(a.source.Servers)) {
 		f.leaderlessChecks = 0
 	} else if f.leaderlessChecks++; f.leaderlessChecks == leaderlessChecksMax {
 		return errors.New("the servers have a leader, but the follower cannot follow it: they may be a new cluster, or have moved")

@@ -72,7 +72,8 @@ func (h *historyReader) entry(r record.Record, res *tree.Result) *historyEntry {
 		e.Op = "unreadable"
 		return e
 	}
-	if e.session = t.Session; t.Op == tree.OpCreateSession && t.Session == 0 {
+	e.session = t.Session
+	if t.Op == tree.OpCreateSession && t.Session == 0 {
 		e.session = uint64(r.Zxid)
 	}
 	e.Op, e.Session, e.Server, e.TimeMs = t.Op.String(), fmt.Sprintf("0x%x", e.session), uint32(t.Origin), t.TimeMs
@@ -91,7 +92,8 @@ func (h *historyReader) nameClient(e *historyEntry, t *tree.Transaction) {
 	c := t.Identities.Client()
 	switch {
 	case t.Op == tree.OpCloseSession:
-		if e.Reason = t.Ending(); e.Reason == tree.Ended {
+		e.Reason = t.Ending()
+		if e.Reason == tree.Ended {
 			e.Operator, c = strings.TrimSpace(c.Address+" "+strings.Join(c.Identities, ",")), tree.Client{}
 		}
 		if last := h.clients[e.session]; c.Address == "" || c.Address == last.Address && len(c.Identities) == 0 {

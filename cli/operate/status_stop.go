@@ -25,10 +25,10 @@ import (
 const rollCallTimeout = 2 * time.Second
 
 const (
-	// trialsTimeout is how much longer the command waits while the voters test their connections to each other. If
+	// linkTestsTimeout is how much longer the command waits while the voters test their connections to each other. If
 	// packets are dropped, the voters give up after about eight seconds.
-	trialsTimeout = 20 * time.Second
-	trialsEvery   = 250 * time.Millisecond
+	linkTestsTimeout   = 20 * time.Second
+	linkTestsPollEvery = 250 * time.Millisecond
 )
 
 // stopCheck implements status --may-stop.
@@ -145,22 +145,22 @@ func (check *stopCheck) ask(ctx context.Context) (*wire.StopVerdict, error) {
 		return nil, check.cannotTell(err)
 	}
 	if verdict := self.Margin.Of(check.number(ctx, self.Cluster)); verdict != nil {
-		return check.awaitTrials(ctx, leader, verdict)
+		return check.awaitLinkTests(ctx, leader, verdict)
 	}
 	return nil, fmt.Errorf("this cluster has no server %s; 'zabkeeper node list' shows its servers", check.server)
 }
 
-// awaitTrials returns the leader's verdict on stopping the leader itself. While a yes is pending, because the voters
+// awaitLinkTests returns the leader's verdict on stopping the leader itself. While a yes is pending, because the voters
 // are still testing their connections to each other, it polls. It polls with the four-letter word self, because the
 // word roll would start new tests.
-func (check *stopCheck) awaitTrials(ctx context.Context, leader *diagnosis.Server, verdict *wire.StopVerdict) (*wire.StopVerdict, error) {
+func (check *stopCheck) awaitLinkTests(ctx context.Context, leader *diagnosis.Server, verdict *wire.StopVerdict) (*wire.StopVerdict, error) {
 	if !verdict.MayStop || !verdict.Pending {
 		return verdict, nil
 	}
 	_, _ = fmt.Fprintln(check.env.Stderr, "Waiting for the other voters, which are still trying to connect to each other.")
-	ctx, cancel := context.WithTimeout(ctx, trialsTimeout)
+	ctx, cancel := context.WithTimeout(ctx, linkTestsTimeout)
 	defer cancel()
-	for verdict.MayStop && verdict.Pending && wait.For(trialsEvery, ctx.Done()) {
+	for verdict.MayStop && verdict.Pending && wait.For(linkTestsPollEvery, ctx.Done()) {
 		self, err := check.asker(check.timeout).Self(context.WithoutCancel(ctx), leader.Address)
 		if err != nil {
 			return nil, check.cannotTell(err)

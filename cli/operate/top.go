@@ -51,7 +51,8 @@ func (t *topCommand) addFlags(c *cobra.Command) {
 
 // find checks the request, and returns the cluster that args or the flags name.
 func (t *topCommand) find(args []string) (*cluster.Cluster, error) {
-	if t.request.TimeoutMs = t.timeout.Milliseconds(); t.request.TimeoutMs == 0 {
+	t.request.TimeoutMs = t.timeout.Milliseconds()
+	if t.request.TimeoutMs == 0 {
 		t.request.TimeoutMs = -1 // 0 would be the default
 	}
 	if err := t.request.Check(); err != nil {

@@ -85,7 +85,8 @@ func checkServer(ctx context.Context, f Flags, textOnly, clientsKnowAll bool, st
 		if f.Launch, found.warnings, err = checkedLaunch(ctx, f.ZooCfg, stderr); err != nil {
 			return found, err
 		}
-		if found.zooKeeper = jvm.FindZooKeeper(f.ZooCfg); found.zooKeeper != nil {
+		found.zooKeeper = jvm.FindZooKeeper(f.ZooCfg)
+		if found.zooKeeper != nil {
 			checked := startup{zoocfg: f.ZooCfg, launch: f.Launch}
 			found.warnings = append(found.warnings, compareWithRunning(checked, found.zooKeeper)...)
 		}

@@ -65,7 +65,7 @@ func (c *aclChange) run(ctx context.Context) (client.Stat, error) {
 }
 
 // changeNode lists the children first, because the new ACL may forbid that. It lists them again if
-// they have changed meanwhile, or if only the new ACL may allow it.
+// they have changed in the meantime, or if only the new ACL may allow it.
 func (c *aclChange) changeNode(ctx context.Context, path string) (o aclOutcome, _ error) {
 	zk := c.sh.client
 	var listed client.Stat

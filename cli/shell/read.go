@@ -148,7 +148,8 @@ func runStat(ctx context.Context, sh *shell, in *input) (result, error) {
 		err = client.ErrNoNode
 	}
 	text, value := statText(stat), statValueOf(stat)
-	if value.Owner = sh.ownerOf(ctx, stat.EphemeralOwner); value.Owner != nil {
+	value.Owner = sh.ownerOf(ctx, stat.EphemeralOwner)
+	if value.Owner != nil {
 		text += "owner = " + cluster.OwnerText(value.Owner) + "\n"
 	}
 	return result{text, value}, err

@@ -122,7 +122,8 @@ func (p *prompt) read() (string, error) {
 			p.discarded = false
 			return "", nil
 		}
-		if typed += line; !unfinished(typed) {
+		typed += line
+		if !unfinished(typed) {
 			return typed, nil
 		}
 		typed += "\n"

@@ -42,7 +42,8 @@ type change struct {
 	Overwritten bool   `json:"overwritten,omitempty"` // the data is that of a later change, which follows
 	Missed      int32  `json:"missed,omitempty"`      // changes before this one that were not seen
 
-	// read is the znode as it was read after the change, which is newer with Overwritten. It is nil if the znode was gone.
+	// read is the znode as it was read after the change. If Overwritten is set, it shows a later state. It is nil if
+	// the znode no longer existed.
 	read *value
 }
 
@@ -50,7 +51,7 @@ type change struct {
 type nodeState struct {
 	czxid, mzxid int64
 	version      int32
-	listed       bool // catchUp found it, so events about the same state may still arrive
+	listed       bool // resync found it, so events about the same state may still arrive
 }
 
 // watcher shows the changes of a node, or of everything below it.
@@ -94,7 +95,8 @@ func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
 	return result{}, err
 }
 
-// reconnect replaces an expired session, and repeats its logins. If one fails, it leaves no session without that login behind.
+// reconnect replaces an expired session, and repeats its logins. If a login fails, it closes the new session, so that
+// no command runs without that login.
 func (sh *shell) reconnect(ctx context.Context, logins []login) error {
 	sh.disconnect()
 	sh.cluster.Patient = true // retry even if all servers refuse connections
@@ -132,7 +134,7 @@ func (w *watcher) session(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := w.catchUp(ctx); err != nil {
+	if err := w.resync(ctx); err != nil {
 		return err
 	}
 	for w.quiet = false; ; {
@@ -164,8 +166,8 @@ func (sh *shell) retryForever(ctx context.Context, do func() error) error {
 // eventsAtOnce is how many waiting events the watcher looks at before it reads their nodes.
 const eventsAtOnce = 1024
 
-// withWaiting returns an event, and those that wait after it. They end with the first resync,
-// because the reads for the others are older than what catchUp finds.
+// withWaiting returns the event first, followed by the events that are already queued. The batch ends at the first
+// EventResync, because the data read ahead for later events would be older than what resync finds.
 func withWaiting(first client.Event, events <-chan client.Event) []client.Event {
 	batch := []client.Event{first}
 	for len(events) > 0 && len(batch) < eventsAtOnce && batch[len(batch)-1].Type != client.EventResync {
@@ -186,14 +188,14 @@ func (w *watcher) showEvents(ctx context.Context, batch []client.Event) error {
 	return nil
 }
 
-// event shows one change, unless catchUp has shown it.
+// event shows one change, unless resync has shown it.
 func (w *watcher) event(ctx context.Context, e client.Event, values *readAhead) error {
 	previous, known := w.nodes[e.Path]
 	switch e.Type {
 	case client.EventEnded:
 		return client.ErrSessionExpired
 	case client.EventResync:
-		return w.catchUp(ctx)
+		return w.resync(ctx)
 	case client.EventDeleted:
 		unseen := !known && !w.isHidden(e.Path)
 		if unseen || e.Zxid > 0 && (previous.czxid > e.Zxid || previous.czxid == e.Zxid && previous.listed) {
@@ -210,7 +212,7 @@ func (w *watcher) event(ctx context.Context, e client.Event, values *readAhead) 
 		}
 		// Servers send no events for an unreadable node, so its creation may have been missed.
 		stillExists := now.err == nil && (e.Zxid <= 0 || now.stat.Czxid <= e.Zxid)
-		if !known && !created && !stillExists && !w.isHidden(e.Path) { // deleted before catchUp could read it
+		if !known && !created && !stillExists && !w.isHidden(e.Path) { // deleted before resync could read it
 			return nil
 		}
 		return w.showWrite(e, now)

@@ -19,7 +19,8 @@ type value struct {
 // change would cost a round trip, and a distant watcher would fall behind.
 type readAhead struct {
 	sh *shell
-	// planned are the paths that the watcher has not asked for yet, in order. values has the first ones.
+	// planned are the paths that the watcher has not asked for yet, in order. values has the results for the first of
+	// them.
 	planned []string
 	values  map[string]value
 	// deleted nodes need no read, because a later event of the same batch says that they are gone.

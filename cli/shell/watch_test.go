@@ -135,7 +135,7 @@ func TestWatchLosesAndRepeatsNothing(t *testing.T) {
 		replay(t, shown, nodes, lastZxids, "/w")
 		for round := range 12 {
 			w.steps(8)
-			if round%3 > 0 { // changes without events, then changes that catchUp and events both see
+			if round%3 > 0 { // changes without events, then changes that resync and events both see
 				network.setCut(true)
 				w.steps(8)
 				if round == 7 {
@@ -162,7 +162,7 @@ func TestWatchLosesAndRepeatsNothing(t *testing.T) {
 }
 
 // TestWatchShowsEveryDeletion: while the connection is lost, a node is deleted. It is created again
-// before catchUp lists it, and deleted before catchUp can read it.
+// before resync lists it, and deleted before resync can read it.
 func TestWatchShowsEveryDeletion(t *testing.T) {
 	before := client.DefaultDialer
 	defer func() { client.DefaultDialer = before }()

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	zab "github.com/zabkeeper/zabkeeper/client"
+	goclient "github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -18,17 +18,17 @@ func TestAuditLog(t *testing.T) {
 	t.Parallel()
 	server := New(t, Zabkeeper, Configuration{Lines: "audit.enable=true\n"})
 	ctx := t.Context()
-	session := processes.Connect(t, zab.Options{Servers: []string{server.Address}})
+	session := processes.Connect(t, goclient.Options{Servers: []string{server.Address}})
 	require.NoError(t, session.AddAuth(ctx, "digest", []byte("bob:secret")))
-	_, _ = session.Create(ctx, "/p", nil, zab.CreateOptions{})
-	_, _ = session.Create(ctx, "/p", nil, zab.CreateOptions{}) // exists
-	_, _ = session.Create(ctx, "/e-", nil, zab.CreateOptions{Mode: zab.ModeEphemeralSequential})
-	_, _ = session.SetACL(ctx, "/p", zab.OpenACL(), zab.AnyVersion)
-	var ops zab.Ops
-	ops.Set("/p", []byte("line\nsession=0x0"), zab.AnyVersion)
-	ops.Delete("/p", zab.AnyVersion)
+	_, _ = session.Create(ctx, "/p", nil, goclient.CreateOptions{})
+	_, _ = session.Create(ctx, "/p", nil, goclient.CreateOptions{}) // exists
+	_, _ = session.Create(ctx, "/e-", nil, goclient.CreateOptions{Mode: goclient.ModeEphemeralSequential})
+	_, _ = session.SetACL(ctx, "/p", goclient.OpenACL(), goclient.AnyVersion)
+	var ops goclient.Ops
+	ops.Set("/p", []byte("line\nsession=0x0"), goclient.AnyVersion)
+	ops.Delete("/p", goclient.AnyVersion)
 	_, _ = session.Multi(ctx, &ops)
-	_ = session.Delete(ctx, "/p\tresult=success", zab.AnyVersion)
+	_ = session.Delete(ctx, "/p\tresult=success", goclient.AnyVersion)
 	_ = session.Close(ctx)
 
 	const bob = "session=S user=127.0.0.1,bob ip=127.0.0.1 operation="

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	zab "github.com/zabkeeper/zabkeeper/client"
+	goclient "github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -22,11 +22,11 @@ func TestLibrary(t *testing.T) {
 	for _, kind := range []string{ZooKeeper, Zabkeeper} {
 		t.Run(kind, func(t *testing.T) {
 			server := New(t, kind, Configuration{})
-			c := processes.Connect(t, zab.Options{Servers: []string{server.Address}, StepwiseParents: true})
+			c := processes.Connect(t, goclient.Options{Servers: []string{server.Address}, StepwiseParents: true})
 			t.Run("parents", func(t *testing.T) { createParents(t, c) })
 			t.Run("put", func(t *testing.T) { putConcurrently(t, c) })
 			t.Run("chroot", func(t *testing.T) {
-				below := processes.Connect(t, zab.Options{Servers: []string{server.Address + "/prod/app"}})
+				below := processes.Connect(t, goclient.Options{Servers: []string{server.Address + "/prod/app"}})
 				require.ErrorContains(t, below.EnsurePath(t.Context(), "/a/b"), "chroot /prod/app")
 			})
 			t.Run("killed server", func(t *testing.T) { readThroughAKill(t, server) })
@@ -34,32 +34,32 @@ func TestLibrary(t *testing.T) {
 	}
 }
 
-func createParents(t *testing.T, c *zab.Client) {
-	o := zab.CreateOptions{Mode: zab.ModeEphemeralSequential, Parents: true}
+func createParents(t *testing.T, c *goclient.Client) {
+	o := goclient.CreateOptions{Mode: goclient.ModeEphemeralSequential, Parents: true}
 	path, stat, err := c.Create2(t.Context(), "/services/web/", []byte("x"), o)
 	require.NoError(t, err)
 	require.Equal(t, "/services/web/0000000000", path)
 	require.Equal(t, c.SessionID(), stat.EphemeralOwner)
 
-	_, err = c.Create(t.Context(), "/services/web", nil, zab.CreateOptions{Parents: true})
-	require.ErrorIs(t, err, zab.ErrNodeExists)
-	_, err = c.Create(t.Context(), path+"/a/b", nil, zab.CreateOptions{Parents: true})
-	require.ErrorIs(t, err, zab.ErrNoChildrenForEphemerals)
+	_, err = c.Create(t.Context(), "/services/web", nil, goclient.CreateOptions{Parents: true})
+	require.ErrorIs(t, err, goclient.ErrNodeExists)
+	_, err = c.Create(t.Context(), path+"/a/b", nil, goclient.CreateOptions{Parents: true})
+	require.ErrorIs(t, err, goclient.ErrNoChildrenForEphemerals)
 }
 
 // putConcurrently checks that one writer creates the znode, and that each of the others replaces it once.
-func putConcurrently(t *testing.T, c *zab.Client) {
+func putConcurrently(t *testing.T, c *goclient.Client) {
 	const path = "/settings/mail/host"
-	_, err := c.Put(t.Context(), path, nil, zab.CreateOptions{})
-	require.ErrorIs(t, err, zab.ErrNoNode)
-	_, err = c.Put(t.Context(), "/n-", nil, zab.CreateOptions{Mode: zab.ModePersistentSequential})
-	require.ErrorIs(t, err, zab.ErrBadArguments)
+	_, err := c.Put(t.Context(), path, nil, goclient.CreateOptions{})
+	require.ErrorIs(t, err, goclient.ErrNoNode)
+	_, err = c.Put(t.Context(), "/n-", nil, goclient.CreateOptions{Mode: goclient.ModePersistentSequential})
+	require.ErrorIs(t, err, goclient.ErrBadArguments)
 
 	versions := make([]int32, 4)
 	var writers sync.WaitGroup
 	for i := range versions {
 		writers.Go(func() {
-			stat, err := c.Put(t.Context(), path, []byte{byte(i)}, zab.CreateOptions{Parents: true})
+			stat, err := c.Put(t.Context(), path, []byte{byte(i)}, goclient.CreateOptions{Parents: true})
 			assert.NoError(t, err)
 			versions[i] = stat.Version
 		})
@@ -73,18 +73,18 @@ func putConcurrently(t *testing.T, c *zab.Client) {
 
 // readThroughAKill kills and restarts the server while a read is on its way, without and with RetryReads.
 func readThroughAKill(t *testing.T, server *Server) {
-	for retry, want := range map[bool]error{false: zab.ErrConnectionLoss, true: nil} {
+	for retry, want := range map[bool]error{false: goclient.ErrConnectionLoss, true: nil} {
 		path := fmt.Sprint("/retry-", retry)
 		restart := sync.OnceFunc(func() {
 			server.Kill()
 			assert.NoError(t, server.Start())
 		})
-		c := processes.Connect(t, zab.Options{
+		c := processes.Connect(t, goclient.Options{
 			Servers:        []string{server.Address},
 			SessionTimeout: 30 * time.Second,
 			RetryReads:     retry,
 			Dialer: func(ctx context.Context, network, address string) (net.Conn, error) {
-				conn, err := zab.DefaultDialer(ctx, network, address)
+				conn, err := goclient.DefaultDialer(ctx, network, address)
 				return tripwire{conn, path, restart}, err
 			},
 		})

@@ -46,7 +46,8 @@ func New(t testing.TB, root, name, hosts string) *Container {
 	}
 	require.NoError(t, os.Mkdir(filepath.Join(root, "tmp"), 0o777))
 	t.Cleanup(func() {
-		if c.Kill(); t.Failed() && c.Process != nil {
+		c.Kill()
+		if t.Failed() && c.Process != nil {
 			t.Logf("%s:\n%s", name, c.LogTail())
 		}
 	})

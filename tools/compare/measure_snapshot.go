@@ -142,7 +142,8 @@ func (c *clients) atFixedRate(ctx context.Context, stop <-chan struct{}) (writes
 			took := time.Since(due)
 			mu.Lock()
 			defer mu.Unlock()
-			if writes = append(writes, timedWrite{due, took}); err != nil {
+			writes = append(writes, timedWrite{due, took})
+			if err != nil {
 				lastErr = err
 			}
 		})

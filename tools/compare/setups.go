@@ -34,8 +34,8 @@ var (
 	encrypted = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings, tls: true}}
 	// forLargeValues keeps large values away from the ensembles whose memory is measured.
 	forLargeValues = &setup{warmWith: append([]string{"--workload", "set"}, largeValues...)}
-	// crowded likewise keeps crowds of clients away from those ensembles. small is a single server with as little
-	// memory as a small container has.
+	// crowded also keeps crowds of clients away from those ensembles. small is a single server with as little memory
+	// as a small container has.
 	crowded = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings}}
 	small   = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings, size: 1, memoryMiB: 512}}
 	// movable and slowDisks are for measures that change the distance and the delay of syncs.

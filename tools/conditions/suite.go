@@ -97,7 +97,8 @@ func (s *suite) try(mutant int, budget time.Duration) outcome {
 		if !slices.Contains(t.reached, number) {
 			continue
 		}
-		if budget -= t.cpu; budget < 0 {
+		budget -= t.cpu
+		if budget < 0 {
 			return undecided
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second+5*t.elapsed)

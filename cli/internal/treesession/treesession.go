@@ -16,8 +16,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// answerTime is how long a session waits for a reply. It is long enough for a single server to restart.
-const answerTime = time.Minute
+// replyTimeout is how long a session waits for a reply. It is long enough for a single server to restart.
+const replyTimeout = time.Minute
 
 // Dial is Connect for the cluster that args or the flags name.
 func Dial(ctx context.Context, env *cluster.Environment, args []string) (*client.Client, error) {
@@ -32,7 +32,7 @@ func Dial(ctx context.Context, env *cluster.Environment, args []string) (*client
 func Connect(ctx context.Context, c *cluster.Cluster, w io.Writer) (*client.Client, error) {
 	return c.Connect(ctx, client.Options{
 		RetryReads:    true,
-		AnswerTimeout: answerTime,
+		AnswerTimeout: replyTimeout,
 		OnState:       cluster.ReportOutages(w),
 	})
 }
@@ -40,7 +40,7 @@ func Connect(ctx context.Context, c *cluster.Cluster, w io.Writer) (*client.Clie
 // Explain puts a timeout into plain words.
 func Explain(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("no server has answered within %v; run the command again when one does", answerTime)
+		return fmt.Errorf("no server has answered within %v; run the command again when one does", replyTimeout)
 	}
 	return err
 }

@@ -146,7 +146,8 @@ func (c *connection) pipeline(n int, op wire.OpCode, request func(i int) rawclie
 		if h.Xid < 0 {
 			continue
 		}
-		if c.xid++; h.Xid != c.xid {
+		c.xid++
+		if h.Xid != c.xid {
 			return fmt.Errorf("%w: %s answered request %d, not %d", rawclient.ErrProtocol, c.address, h.Xid, c.xid)
 		}
 		if err := onReply(done, h.Err, body); err != nil {

@@ -13,9 +13,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// nodesPerDirectory is the number of nodes below one parent. It keeps lists of children as short as in sensible
+// nodesPerParent is the number of nodes below one parent. It keeps lists of children as short as in sensible
 // applications.
-const nodesPerDirectory = 1000
+const nodesPerParent = 1000
 
 // cleanTimeout is how long the cleanup looks for a server.
 const cleanTimeout = 30 * time.Second
@@ -59,27 +59,27 @@ func prepare(ctx context.Context, o *Options) (data *dataset, err error) {
 func (g *dataset) fill(c *connection) error {
 	switch o := g.o; o.Workload {
 	case Set, Get, Mixed, Latency:
-		dirs := (o.Nodes + nodesPerDirectory - 1) / nodesPerDirectory
-		if err := g.createAll(c, dirs, nil, g.directory); err != nil {
+		parents := (o.Nodes + nodesPerParent - 1) / nodesPerParent
+		if err := g.createAll(c, parents, nil, g.parentPath); err != nil {
 			return err
 		}
 		g.paths = make([][]byte, o.Nodes)
 		for i := range g.paths {
-			g.paths[i] = fmt.Appendf(nil, "%s/n%07d", g.directory(i/nodesPerDirectory), i)
+			g.paths[i] = fmt.Appendf(nil, "%s/n%07d", g.parentPath(i/nodesPerParent), i)
 		}
 		return g.createAll(c, o.Nodes, g.newValues(), func(i int) string { return string(g.paths[i]) })
 	case List:
 		return g.createAll(c, o.Nodes, nil, func(i int) string { return fmt.Sprintf("%s/child-%06d", g.root, i) })
 	case Create, Failover:
-		return g.createAll(c, o.Connections, nil, g.directory)
+		return g.createAll(c, o.Connections, nil, g.parentPath)
 	default: // the run's node is enough
 		return nil
 	}
 }
 
-// directory returns the path of parent node i below the run's node. Each parent has up to nodesPerDirectory children,
+// parentPath returns the path of parent node i below the run's node. Each parent has up to nodesPerParent children,
 // or else the nodes of one connection.
-func (g *dataset) directory(i int) string { return fmt.Sprintf("%s/d%05d", g.root, i) }
+func (g *dataset) parentPath(i int) string { return fmt.Sprintf("%s/d%05d", g.root, i) }
 
 func (g *dataset) createAll(c *connection, n int, data *values, path func(i int) string) error {
 	return c.pipeline(n, wire.OpCreate, func(i int) rawclient.Record {

@@ -25,8 +25,8 @@ func runFill(ctx context.Context, data *dataset, res *Result) error {
 	var all sync.WaitGroup
 	for i, c := range conns {
 		all.Go(func() {
-			for dir := i; dir*nodesPerDirectory < o.Nodes && ctx.Err() == nil; dir += len(conns) {
-				n, err := data.fillDirectory(c, dir)
+			for parent := i; parent*nodesPerParent < o.Nodes && ctx.Err() == nil; parent += len(conns) {
+				n, err := data.fillParent(c, parent)
 				if err != nil {
 					failed <- err
 					return
@@ -46,15 +46,15 @@ func runFill(ctx context.Context, data *dataset, res *Result) error {
 	return <-failed
 }
 
-// fillDirectory creates the parent node with this index and its children, and returns the number of children.
-func (g *dataset) fillDirectory(c *connection, dir int) (int, error) {
-	first := dir * nodesPerDirectory
-	n := min(nodesPerDirectory, g.o.Nodes-first)
-	_, err := c.call(wire.OpCreate, &wire.CreateRequest{Path: []byte(g.directory(dir)), ACL: openACL})
+// fillParent creates the parent node with this index and its children, and returns the number of children.
+func (g *dataset) fillParent(c *connection, parent int) (int, error) {
+	first := parent * nodesPerParent
+	n := min(nodesPerParent, g.o.Nodes-first)
+	_, err := c.call(wire.OpCreate, &wire.CreateRequest{Path: []byte(g.parentPath(parent)), ACL: openACL})
 	if err != nil {
-		return 0, fmt.Errorf("create %s: %w", g.directory(dir), err)
+		return 0, fmt.Errorf("create %s: %w", g.parentPath(parent), err)
 	}
 	return n, g.createAll(c, n, g.newValues(), func(k int) string {
-		return fmt.Sprintf("%s/n%07d", g.directory(dir), first+k)
+		return fmt.Sprintf("%s/n%07d", g.parentPath(parent), first+k)
 	})
 }

@@ -31,7 +31,7 @@ func newGenerator(data *dataset, i int) *generator {
 		n.writeIndex = n.first
 	}
 	if o.Workload == Create {
-		n.lastCreated = append([]byte(data.directory(i)), "/0000000000"...)
+		n.lastCreated = append([]byte(data.parentPath(i)), "/0000000000"...)
 	}
 	return n
 }
@@ -55,7 +55,8 @@ func (n *generator) append(dst []byte, xid int32) (out []byte, read bool) {
 
 func (n *generator) set(dst []byte, xid int32) []byte {
 	request := wire.SetDataRequest{Path: n.data.paths[n.writeIndex], Data: n.values.next(), Version: -1}
-	if n.writeIndex += n.step; n.writeIndex >= len(n.data.paths) {
+	n.writeIndex += n.step
+	if n.writeIndex >= len(n.data.paths) {
 		n.writeIndex = n.first
 	}
 	return request.Append(wire.RequestHeader{Xid: xid, Op: wire.OpSetData}.Append(dst))
@@ -80,7 +81,8 @@ func (n *generator) create(dst []byte, xid int32) []byte {
 // increment adds 1 to a number in decimal digits.
 func increment(digits []byte) {
 	for i := len(digits) - 1; i >= 0; i-- {
-		if digits[i]++; digits[i] <= '9' {
+		digits[i]++
+		if digits[i] <= '9' {
 			return
 		}
 		digits[i] = '0'

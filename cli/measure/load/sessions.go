@@ -70,7 +70,8 @@ func (s *idleSessions) openEach(ctx context.Context, o *Options, all *sync.WaitG
 		t := now()
 		mu.Lock()
 		onOpened(t - start)
-		if opened++; opened%1000 == 0 {
+		opened++
+		if opened%1000 == 0 {
 			o.report("opening sessions", float64(opened)/float64(o.Connections), int64(opened),
 				float64(opened)/(float64(t-begin)/1e9))
 		}
@@ -91,7 +92,8 @@ func (s *idleSessions) listen(i int) {
 			s.refused.Store(true)
 		}
 		if err != nil {
-			if s.open[i].Swap(false); !s.finished.Load() {
+			s.open[i].Swap(false)
+			if !s.finished.Load() {
 				s.lost.Add(1)
 			}
 			return

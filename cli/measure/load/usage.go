@@ -75,7 +75,8 @@ func (u *usage) addTo(res *Result, measured time.Duration) {
 	if n > 0 {
 		res.ClientCPU = round(float64(u.clientCPU.Microseconds())/n, 2)
 	}
-	if res.Use = u.result; u.result != nil && n > 0 {
+	res.Use = u.result
+	if u.result != nil && n > 0 {
 		res.Use.CPUPerOperation = round(u.result.CPUSeconds*1e6/n, 2)
 		res.Use.DiskBytesPerOperation = round(float64(u.result.DiskBytes)/n, 1)
 	}

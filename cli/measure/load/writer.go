@@ -24,7 +24,7 @@ type writer struct {
 
 // path returns the path of the writer's node n.
 func (w *writer) path(n uint32) []byte {
-	return fmt.Appendf(nil, "%s/%010d", w.data.directory(w.index), n)
+	return fmt.Appendf(nil, "%s/%010d", w.data.parentPath(w.index), n)
 }
 
 // write creates node n. After any error except a refusal it drops the connection.

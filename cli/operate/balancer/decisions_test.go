@@ -52,7 +52,7 @@ func TestServerGoesDown(t *testing.T) {
 		probes int
 	}{
 		{"timeout", errTimeout, 2},
-		{"no answer", errNoAnswer, 2},
+		{"no answer", errNoReply, 2},
 		{"refused", syscall.ECONNREFUSED, 1},
 		{"without a leader", errNotServing, 1},
 		{"wrong number", errWrongNumber, 1},
@@ -147,7 +147,7 @@ func TestDrainClosesIdleConnectionsFirst(t *testing.T) {
 func TestDrainWaitsForAMoveToGetItsSession(t *testing.T) {
 	b := newIdleBalancer(Server{ID: 1})
 	moving, _ := addConnection(t, b.backends[0])
-	moving.carried = true
+	moving.movable = true
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	require.ErrorIs(t, b.Drain(ended, 1), context.Canceled)

@@ -77,7 +77,7 @@ func (o *Options) Discover(ctx context.Context, addresses []string) error {
 
 // namesCluster reports whether this reply lists the members well enough to start with. given is the number of addresses
 // that the user has named.
-func (a *selfAnswer) namesCluster(given int) bool {
+func (a *selfReply) namesCluster(given int) bool {
 	if len(a.status.Members) == 0 && given > 1 { // it has no node table, so the others are not its members
 		return false
 	}
@@ -88,7 +88,7 @@ func hasAddress(s Server) bool { return s.Address != "" }
 
 // addressOf returns the address to use for a server that has replied at one of the given addresses. That is its
 // advertised address if it works from here, and otherwise the given one.
-func (o *Options) addressOf(ctx context.Context, self selfAnswer) string {
+func (o *Options) addressOf(ctx context.Context, self selfReply) string {
 	if len(self.status.Members) == 0 { // it advertises none
 		return self.status.Address
 	}
@@ -97,7 +97,7 @@ func (o *Options) addressOf(ctx context.Context, self selfAnswer) string {
 }
 
 // isStandalone reports whether a server that names no members is the only one. self is empty for a ZooKeeper.
-func (o *Options) isStandalone(ctx context.Context, address string, self selfAnswer) bool {
+func (o *Options) isStandalone(ctx context.Context, address string, self selfReply) bool {
 	if self.standalone {
 		return true
 	}
@@ -105,8 +105,8 @@ func (o *Options) isStandalone(ctx context.Context, address string, self selfAns
 	return err == nil && parseServer(answer).role == "standalone"
 }
 
-// selfAnswer is what a server says about itself and its cluster.
-type selfAnswer struct {
+// selfReply is what a server says about itself and its cluster.
+type selfReply struct {
 	number       uint32
 	version      uint64
 	members      []Server // an address may be empty
@@ -115,17 +115,17 @@ type selfAnswer struct {
 	standalone   bool
 }
 
-func (o *Options) askSelf(ctx context.Context, address string, timeout time.Duration) (selfAnswer, error) {
+func (o *Options) askSelf(ctx context.Context, address string, timeout time.Duration) (selfReply, error) {
 	text, err := o.sendWord(ctx, address, "self", timeout)
 	if err != nil {
-		return selfAnswer{}, err
+		return selfReply{}, err
 	}
 	answer := remote.Self{Address: address}
 	if err := json.Unmarshal([]byte(text), &answer.ServerStatus); err != nil {
-		return selfAnswer{}, err
+		return selfReply{}, err
 	}
 	version, _ := strconv.ParseUint(answer.Config, 16, 64) // 0 if there is no configuration yet
-	return selfAnswer{
+	return selfReply{
 		number:       answer.Number,
 		version:      version,
 		members:      serversOf(answer.Ensemble()),

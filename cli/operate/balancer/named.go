@@ -112,7 +112,8 @@ func (b *Balancer) planRevisit() (addresses []string, replaced bool) {
 		return nil, false
 	}
 	addresses = slices.DeleteFunc(slices.Clone(b.named.given), func(address string) bool {
-		return slices.ContainsFunc(b.backends, func(s *backend) bool { return s.address == address && !s.refused }) // the regular probes already cover it
+		// Drop an address that the regular probes already cover.
+		return slices.ContainsFunc(b.backends, func(s *backend) bool { return s.address == address && !s.refused })
 	})
 	for m := range b.named.detours {
 		// The advertised address may work by now. Skip localhost, though: a server there could be a copy of the cluster
@@ -140,7 +141,7 @@ func (b *Balancer) takenAddresses() (addresses []string) {
 }
 
 // servesCluster reports whether a server serves clients, and names its members.
-func (a *selfAnswer) servesCluster() bool { return a.status.Serving && len(a.members) > 0 }
+func (a *selfReply) servesCluster() bool { return a.status.Serving && len(a.members) > 0 }
 
 // isOutnumbered reports whether no server of the known cluster serves clients, and more of its servers have been
 // replaced than are still running. The caller holds b.mu.
@@ -166,7 +167,7 @@ func (b *Balancer) misses(number uint32) bool {
 }
 
 // revisit handles one server's reply to revisitLoop. address is the best address for that server.
-func (b *Balancer) revisit(self selfAnswer, address string, replaced bool) {
+func (b *Balancer) revisit(self selfReply, address string, replaced bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.named.confirm(self.status.Address, self.status.Cluster)

@@ -18,7 +18,7 @@ func TestOnlyAddressesThatHaveServedLeadToANewCluster(t *testing.T) {
 		changed:  make(chan struct{}),
 		backends: []*backend{served, advertised},
 	}
-	var own, other selfAnswer
+	var own, other selfReply
 	own.status.Cluster = "staging"
 	other.status.Cluster = "other"
 	require.NoError(t, b.checkCluster(served, own))
@@ -36,11 +36,11 @@ func TestOnlyAddressesThatHaveServedLeadToANewCluster(t *testing.T) {
 
 func TestRevivedClusterDoesNotDisplaceAConfirmedSuccessor(t *testing.T) {
 	b := &Balancer{named: namedCluster{id: "restored", leftID: "lost", given: []string{"given:1"}}}
-	var restored selfAnswer
+	var restored selfReply
 	restored.status.Cluster = "restored"
 	require.NoError(t, b.checkCluster(&backend{address: "given:1"}, restored))
 
-	revived := selfAnswer{members: []Server{{ID: 1, Address: "given:1"}}}
+	revived := selfReply{members: []Server{{ID: 1, Address: "given:1"}}}
 	revived.status.Cluster = "lost"
 	revived.status.Address = "given:1"
 	revived.status.Serving = true
@@ -80,7 +80,7 @@ func TestOtherClusterStaysRefusedIfItsAnswerIsLost(t *testing.T) {
 
 func TestServersWithWrongNumbersDoNotChangeTheCluster(t *testing.T) {
 	b := newIdleBalancer(Server{ID: 1}, Server{ID: 2}, Server{ID: 3})
-	own, other := selfAnswer{number: 1}, selfAnswer{number: 7}
+	own, other := selfReply{number: 1}, selfReply{number: 7}
 	own.status.Cluster = "own"
 	other.status.Cluster = "other"
 	require.NoError(t, b.checkCluster(b.backends[0], own))
@@ -113,7 +113,7 @@ func TestHealthyServerIsAskedForItsClusterButNeedNotAnswer(t *testing.T) {
 
 func TestTieKeepsTheClusterInUse(t *testing.T) {
 	b := newIdleBalancer(Server{ID: 1}, Server{ID: 2})
-	own, other := selfAnswer{number: 1}, selfAnswer{number: 2}
+	own, other := selfReply{number: 1}, selfReply{number: 2}
 	own.status.Cluster = "own"
 	other.status.Cluster = "other"
 	require.NoError(t, b.checkCluster(b.backends[0], own))

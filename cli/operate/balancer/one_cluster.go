@@ -18,7 +18,7 @@ func (b *Balancer) isForeign(s *backend) bool { return s.cluster != "" && s.clus
 
 // checkCluster notes the cluster of a server. If that is not the one in use, it closes the server's connections, and
 // returns an error.
-func (b *Balancer) checkCluster(s *backend, self selfAnswer) error {
+func (b *Balancer) checkCluster(s *backend, self selfReply) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s.cluster = self.status.Cluster

@@ -84,7 +84,7 @@ func (b *Balancer) probeUnhealthy() {
 // reacted reports whether the result of a four-letter word shows that the server's process is running. A hang-up
 // counts, because a server hangs up if it has too many connections.
 func reacted(err error) bool {
-	return err == nil || errors.Is(err, errNoAnswer) || errors.Is(err, io.EOF) || errno.Is(err, syscall.ECONNRESET)
+	return err == nil || errors.Is(err, errNoReply) || errors.Is(err, io.EOF) || errno.Is(err, syscall.ECONNRESET)
 }
 
 // noteReaction records that the server is alive, if the result of a four-letter word shows that.

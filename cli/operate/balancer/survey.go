@@ -55,7 +55,7 @@ func (b *Balancer) planSurvey() (limit time.Duration, needed bool) {
 	var slowest time.Duration
 	for _, s := range b.backends {
 		if s.healthy {
-			slowest = max(slowest, s.answerTime)
+			slowest = max(slowest, s.replyTime)
 		}
 		for r := range s.conns {
 			w := r.wait(now)
@@ -87,7 +87,7 @@ func (b *Balancer) survey(limit time.Duration) answers {
 				s.probeSoon()
 			}
 			if h.err == nil {
-				s.answerTime = h.took
+				s.replyTime = h.took
 			}
 		})
 	}
@@ -119,7 +119,7 @@ func (b *Balancer) leaveSilentServers(got answers) {
 		for r := range s.conns {
 			w := r.wait(now)
 			w.Plain = !b.o.KeepConnections
-			if r.carried && !movesPossible {
+			if r.movable && !movesPossible {
 				w.MayMove = false
 			}
 			if w.Leaves(own, best) {
@@ -135,7 +135,7 @@ func (b *Balancer) leaveSilentServers(got answers) {
 
 // dueToReturn returns the connections that should go back to their first servers now. A connection that was considered
 // but not chosen starts its delay again.
-func (b *Balancer) dueToReturn(got answers) (due []*carrier) {
+func (b *Balancer) dueToReturn(got answers) (due []*mover) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := time.Now()
@@ -150,7 +150,7 @@ func (b *Balancer) dueToReturn(got answers) (due []*carrier) {
 			home := r.away.home
 			a.Surplus += gain[s] - gain[home]
 			if a.Returns(own, got[home]) {
-				due = append(due, r.carrier)
+				due = append(due, r.mover)
 				gain[s]--
 				gain[home]++
 			}
@@ -169,7 +169,7 @@ func (r *relay) wait(now time.Time) steering.Wait {
 	}
 	w.SilentMs = elapsedMs(since, now)
 	w.QuietMs = elapsedMs(readsSince, now)
-	w.MayMove = r.session == 0 || r.carrier != nil && r.carrier.mayMove()
+	w.MayMove = r.session == 0 || r.mover != nil && r.mover.mayMove()
 	return w
 }
 

@@ -17,10 +17,10 @@ import (
 // stays healthy.
 func TestTimeoutAdaptsToTheServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var answerTime time.Duration
+		var replyTime time.Duration
 		dial := func(context.Context, string, string) (net.Conn, error) {
 			clientEnd, serverEnd := net.Pipe()
-			_ = serverEnd.SetReadDeadline(time.Now().Add(answerTime))
+			_ = serverEnd.SetReadDeadline(time.Now().Add(replyTime))
 			go func() {
 				defer func() { _ = serverEnd.Close() }()
 				word, _ := io.ReadAll(serverEnd) // until the deadline
@@ -34,7 +34,7 @@ func TestTimeoutAdaptsToTheServer(t *testing.T) {
 		s := b.backends[0]
 		probe := func(answers time.Duration, times int) (took time.Duration) {
 			began := time.Now()
-			for answerTime = answers; times > 0; times-- {
+			for replyTime = answers; times > 0; times-- {
 				b.update(s, b.probe(s))
 			}
 			return time.Since(began)

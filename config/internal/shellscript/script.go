@@ -197,7 +197,8 @@ func (r *run) source(file string, at Place) status {
 func (r *run) list(all []*syntax.Stmt) status {
 	s := succeeded
 	for _, stmt := range all {
-		if r.steps++; r.steps > stepsMax {
+		r.steps++
+		if r.steps > stepsMax {
 			r.fail(r.locate(stmt), "the scripts have too many commands")
 		}
 		if r.err != nil || r.returned {

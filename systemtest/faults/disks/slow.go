@@ -31,7 +31,8 @@ func NewSlow() (*Slow, error) {
 	go func() {
 		runtime.LockOSThread() // for ever, so that the thread ends with this goroutine
 		err := slowDisk.installFilter()
-		if installed <- err; err == nil {
+		installed <- err
+		if err == nil {
 			for start := range slowDisk.starts {
 				start()
 			}

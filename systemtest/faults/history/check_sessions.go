@@ -6,7 +6,7 @@ import "time"
 // the client learns that the session has ended.
 func checkSessions(r *record) error {
 	ended := map[int64]*operation{} // by session: when the client learned of the end
-	alive := map[int64]*operation{} // by session: the last request that succeeded, in the order of invocation
+	alive := map[int64]*operation{} // by session: the last request that succeeded
 	created, deleted := map[string]*operation{}, map[string]time.Duration{}
 	for _, op := range r.all {
 		switch {

@@ -38,7 +38,8 @@ func (h *History) readFinal(client, position int, address string) ([]*operation,
 				continue
 			}
 			try := *o
-			if session.do(&try); try.outcome != outcomeUnknown {
+			session.do(&try)
+			if try.outcome != outcomeUnknown {
 				return &try, nil
 			}
 		}

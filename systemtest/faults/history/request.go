@@ -90,7 +90,8 @@ func nodeOf(stat *wire.Stat) node {
 }
 
 func decodeAnswer(op *operation, code wire.ErrorCode, body []byte) error {
-	if op.setOutcome(code); code != wire.OK {
+	op.setOutcome(code)
+	if code != wire.OK {
 		return nil
 	}
 	r := wire.NewReader(body)
@@ -151,12 +152,14 @@ func decodeMulti(op *operation, body []byte) error {
 		return fmt.Errorf("%w: a multi with two operations has %d results", rawclient.ErrProtocol, len(results))
 	}
 	if op.kind == kindPair {
-		if op.got, op.got2 = results[0], results[1]; refusal != wire.OK && refusal != wire.ErrNoNode {
+		op.got, op.got2 = results[0], results[1]
+		if refusal != wire.OK && refusal != wire.ErrNoNode {
 			op.setOutcome(refusal)
 		}
 		return nil
 	}
-	if op.setOutcome(refusal); !op.ok() {
+	op.setOutcome(refusal)
+	if !op.ok() {
 		return nil
 	}
 	switch op.kind {

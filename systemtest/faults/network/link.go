@@ -25,8 +25,8 @@ type wire struct {
 	lastArrival time.Time // when the last frame arrives
 }
 
-// carry returns the time at which a frame that is sent now arrives, or false if the frame is lost.
-func (w *wire) carry(link Link, now time.Time, bytes int) (due time.Time, arrives bool) {
+// transmit returns the time at which a frame that is sent now arrives, or false if the frame is lost.
+func (w *wire) transmit(link Link, now time.Time, bytes int) (due time.Time, arrives bool) {
 	if w.random.Float64()*100 < link.LossPercent {
 		return due, false
 	}

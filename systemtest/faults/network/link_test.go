@@ -26,7 +26,7 @@ func TestLinks(t *testing.T) {
 		arrived, latest, previous := 0, time.Duration(0), time.Time{}
 		for i := range frames {
 			now := time.Unix(1, 0).Add(time.Duration(i) * time.Millisecond)
-			if due, arrives := w.carry(c.link, now, frameBytes); arrives {
+			if due, arrives := w.transmit(c.link, now, frameBytes); arrives {
 				if due.Before(previous) {
 					t.Fatalf("%+v: frame %d overtakes another one", c.link, i)
 				}

@@ -87,7 +87,8 @@ func Open(n int) (*Namespaces, error) {
 	}
 	s := &Namespaces{servers: n}
 	s.fail = func(err error) { s.err = cmp.Or(s.err, err) }
-	if s.create(true); s.err != nil {
+	s.create(true)
+	if s.err != nil {
 		s.Close()
 		return nil, s.err
 	}

@@ -114,7 +114,7 @@ func (f *frameSwitch) read(id int, m *tapMember) {
 		if l := f.links[id][to].Load(); l != nil {
 			link = *l
 		}
-		due, arrives := wires[to].carry(link, time.Now(), n)
+		due, arrives := wires[to].transmit(link, time.Now(), n)
 		if !arrives {
 			continue
 		}

@@ -10,9 +10,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
-// catchUp reads all nodes and shows how they differ from what has been shown. A node that the client
+// resync reads all nodes and shows how they differ from what has been shown. A node that the client
 // may not read keeps its last state.
-func (w *watcher) catchUp(ctx context.Context) error {
+func (w *watcher) resync(ctx context.Context) error {
 	var found []*node
 	err := w.sh.retryForever(ctx, func() (err error) {
 		found, err = w.list(ctx)

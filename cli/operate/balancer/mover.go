@@ -24,12 +24,12 @@ const (
 	recallTime = 500 * time.Millisecond
 )
 
-// carrier relays the bytes of one client whose connection can move from server to server (Options.KeepConnections). The
+// mover relays the bytes of one client whose connection can move from server to server (Options.KeepConnections). The
 // bytes pass through a conntrack.Ledger, which records what is needed to resume the connection on another server.
-type carrier struct {
+type mover struct {
 	b      *Balancer
 	client net.Conn
-	home   *backend // the client's first server; only the goroutine of carry uses it
+	home   *backend // the client's first server; only the goroutine of serveMovable uses it
 
 	sending sync.Mutex // held while the ledger's unsent bytes are in use; taken before mu
 
@@ -44,16 +44,17 @@ type carrier struct {
 	returning     bool      // the connection has left its server in order to return to home
 }
 
-// carry serves a client whose session is open, and moves it between servers as needed, until its connection ends.
-func (b *Balancer) carry(r *relay, s *backend, l *conntrack.Ledger) {
-	c := &carrier{b: b, client: r.client, home: s, ledger: l, relay: r}
+// serveMovable serves a client whose session is open, and moves it between servers as needed, until its
+// connection ends.
+func (b *Balancer) serveMovable(r *relay, s *backend, l *conntrack.Ledger) {
+	c := &mover{b: b, client: r.client, home: s, ledger: l, relay: r}
 	c.progress.L = &c.mu
 	b.goroutines.Go(c.relayRequests)
 	defer c.end()
 	var previous *backend
 	for {
 		returned := c.settle(r, s)
-		why, err := c.relayAnswers(r, s)
+		why, err := c.relayReplies(r, s)
 		b.release(r, s)
 		// The first server has restarted with other passwords. The return was voluntary, so do not disconnect the
 		// client: make the previous server its home, and move again.
@@ -76,7 +77,7 @@ func (b *Balancer) carry(r *relay, s *backend, l *conntrack.Ledger) {
 
 // settle records that the connection has arrived at server s. It reports whether the move was an attempt to return to
 // the first server.
-func (c *carrier) settle(r *relay, s *backend) (returned bool) {
+func (c *mover) settle(r *relay, s *backend) (returned bool) {
 	c.b.mu.Lock()
 	defer c.b.mu.Unlock()
 	c.mu.Lock()
@@ -87,21 +88,21 @@ func (c *carrier) settle(r *relay, s *backend) (returned bool) {
 	}
 	c.returning = false
 	c.recalledUntil = time.Time{}
-	r.carrier = c
+	r.mover = c
 	if s != c.home {
 		r.away = away{home: c.home, since: time.Now(), delayMs: steering.ReturnDelayMs(c.b.random)}
 	}
 	return returned
 }
 
-func (c *carrier) mayMove() bool {
+func (c *mover) mayMove() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.ledger.MayMove(c.b.nowMs())
 }
 
 // recall makes the connection return to its first server, provided that it becomes idle within recallTime.
-func (c *carrier) recall() {
+func (c *mover) recall() {
 	c.mu.Lock()
 	c.recalledUntil = time.Now().Add(recallTime)
 	clientReads := c.delivery == 0
@@ -112,7 +113,7 @@ func (c *carrier) recall() {
 }
 
 // returnIfAtRest closes the connection to the server if a return is due and the connection is idle. That starts a move.
-func (c *carrier) returnIfAtRest() {
+func (c *mover) returnIfAtRest() {
 	c.b.mu.Lock()
 	defer c.b.mu.Unlock()
 	c.mu.Lock()
@@ -126,7 +127,7 @@ func (c *carrier) returnIfAtRest() {
 	}
 }
 
-func (c *carrier) end() {
+func (c *mover) end() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ended = true
@@ -136,7 +137,7 @@ func (c *carrier) end() {
 
 // relayRequests forwards the client's requests until the client hangs up. After that, the client still gets its
 // outstanding replies, but the connection no longer moves.
-func (c *carrier) relayRequests() {
+func (c *mover) relayRequests() {
 	buf := make([]byte, requestBufferBytes)
 	var rest []byte
 	var err error
@@ -161,7 +162,7 @@ func (c *carrier) relayRequests() {
 
 // forward passes requests on to the server. It returns any incomplete request at the end that is still too short for
 // the ledger to parse.
-func (c *carrier) forward(requests []byte) (rest []byte) {
+func (c *mover) forward(requests []byte) (rest []byte) {
 	for len(requests) > 0 {
 		now := time.Now()
 		c.sending.Lock()
@@ -175,7 +176,7 @@ func (c *carrier) forward(requests []byte) (rest []byte) {
 		}
 		if waits && n == 0 {
 			c.sending.Unlock()
-			c.awaitAnswers()
+			c.awaitReplies()
 			c.mu.Unlock()
 			continue
 		}
@@ -190,8 +191,8 @@ func (c *carrier) forward(requests []byte) (rest []byte) {
 	return requests
 }
 
-// awaitAnswers waits until the ledger may take more requests. mu is held.
-func (c *carrier) awaitAnswers() {
+// awaitReplies waits until the ledger may take more requests. mu is held.
+func (c *mover) awaitReplies() {
 	delivery := c.delivery
 	timer := time.AfterFunc(stallTime, func() {
 		c.mu.Lock()
@@ -207,7 +208,7 @@ func (c *carrier) awaitAnswers() {
 
 // sendAgain sends the bytes that the ledger still has for the server, as it does after a move. It needs its own
 // goroutine, because the server may stop reading until its replies have been read.
-func (c *carrier) sendAgain() {
+func (c *mover) sendAgain() {
 	c.sending.Lock()
 	defer c.sending.Unlock()
 	c.mu.Lock()
@@ -225,9 +226,9 @@ func (r *relay) send(b []byte, now time.Time) {
 	}
 }
 
-// relayAnswers forwards the server's replies until the connection to the server ends. It returns a reason or an error
+// relayReplies forwards the server's replies until the connection to the server ends. It returns a reason or an error
 // if the client's connection must end, too.
-func (c *carrier) relayAnswers(r *relay, s *backend) (conntrack.Reason, error) {
+func (c *mover) relayReplies(r *relay, s *backend) (conntrack.Reason, error) {
 	_ = c.client.SetWriteDeadline(time.Time{}) // clear the deadline that relay.close set for the previous server
 	reported := conntrack.None
 	fromServer := socket.NewReceiver(r.server)
@@ -247,7 +248,7 @@ func (c *carrier) relayAnswers(r *relay, s *backend) (conntrack.Reason, error) {
 
 		c.mu.Lock()
 		wasMoving := c.ledger.Moving()
-		answers, why := c.ledger.FromServer(n)
+		replies, why := c.ledger.FromServer(n)
 		c.delivery = delivery
 		moved := wasMoving && !c.ledger.Moving() && why == conntrack.None
 		mustSend := moved || c.ledger.HasOwnRequests()
@@ -268,11 +269,11 @@ func (c *carrier) relayAnswers(r *relay, s *backend) (conntrack.Reason, error) {
 			c.b.mu.Unlock()
 		}
 		// Only a short batch allows a return, because the move begins only after the client has read these replies.
-		if recalled && len(answers) <= requestBufferBytes {
+		if recalled && len(replies) <= requestBufferBytes {
 			c.returnIfAtRest()
 		}
-		if len(answers) > 0 {
-			if _, err := c.client.Write(answers); err != nil {
+		if len(replies) > 0 {
+			if _, err := c.client.Write(replies); err != nil {
 				return conntrack.None, err
 			}
 		}

@@ -251,7 +251,7 @@ func TestNewRulesDisconnectRefusedClients(t *testing.T) {
 	watcher.expect(wire.OpAddWatch, recursiveWatch("/t/a"), wire.OK)
 	srv.loggedInAs("b", "pw").expect(wire.OpSetData, set("/t/b"), wire.OK)
 	internal := srv.connected()
-	internal.conn.who.From().Internal = true
+	internal.conn.client.From().Internal = true
 	internal.expect(wire.OpSetData, set("/t/a"), wire.OK)
 
 	same := *srv.policy.Load()
@@ -293,7 +293,7 @@ func TestLongMessagesHideNamesInsideRules(t *testing.T) {
 	srv := newSharedServer(t)
 	srv.setRules(ruleFor("/t/a", "a"))
 	page := srv.dial()
-	page.conn.who.From().Internal = true
+	page.conn.client.From().Internal = true
 	srv.service.log.RefuseLong("reply", clientlog.LongReply, "", clientlog.Details{Path: "/t/a/hidden"})
 	if got := page.conn.PathOf(&srv.service.LongMessages(time.Minute)[0]); got != "/t/a/…" {
 		t.Errorf("got %s", got)
@@ -332,6 +332,6 @@ func TestRulesKnowTheNameForAnySASLUser(t *testing.T) {
 	srv := newSharedServer(t)
 	srv.setRules(ruleFor("/t/a", "anyone"))
 	client := srv.connected()
-	require.True(t, client.conn.who.Certify([]tree.Identity{{Scheme: tree.SchemeAnyUser, ID: "anyone"}}, nil))
+	require.True(t, client.conn.client.Certify([]tree.Identity{{Scheme: tree.SchemeAnyUser, ID: "anyone"}}, nil))
 	client.expect(wire.OpGetData, get("/t/a"), wire.OK)
 }

@@ -125,7 +125,7 @@ func (c *Conn) sessionMustWait() bool {
 func (c *Conn) frameMustWait() flowcontrol.Reason {
 	if !c.frame.Begun() {
 		b := c.s.frames.Unauthenticated
-		if c.terms.established && c.who.LoggedIn() {
+		if c.terms.established && c.client.LoggedIn() {
 			b = c.s.frames.Admitted
 		}
 		if reason := c.flow.BlocksLongFrame(c.observeBacklog(), b.HalfFull() || b.Contended()); reason != flowcontrol.None {

@@ -50,7 +50,7 @@ func (c *Conn) replyLength(r *pipeline.Request) int {
 	if !isRead || r.Code != wire.OK {
 		return wire.ReplyHeaderBytes
 	}
-	length := wire.ReplyHeaderBytes + c.s.state.Current().Tree.ReplyLength(q.op, q.body, c.who.Reader(), pipeline.BetweenBytesMax)
+	length := wire.ReplyHeaderBytes + c.s.state.Current().Tree.ReplyLength(q.op, q.body, c.client.Reader(), pipeline.BetweenBytesMax)
 	return length + c.possibleGrowth(q.op)/growthDiscount
 }
 

@@ -21,17 +21,17 @@ func (c *Conn) closeGracefully() {
 // closeWhenSent closes the connection as soon as all output is sent. If the client is behind a sidecar, the sidecar is
 // told not to resume the connection on another server, so that the client notices the end. mu is held.
 func (c *Conn) closeWhenSent() {
-	if c.carried != nil && c.stage != closed {
-		if told := c.carried.Stay(); told {
+	if c.sidecar != nil && c.stage != closed {
+		if told := c.sidecar.Stay(); told {
 			c.sendSoon()
 		}
 	}
-	c.handOver()
+	c.closeResumable()
 }
 
 // closeResumable is like closeWhenSent, but lets a sidecar resume the connection on another server. Use it if the
 // reason for closing concerns only this server. mu is held.
-func (c *Conn) handOver() {
+func (c *Conn) closeResumable() {
 	c.stage = max(c.stage, flushing)
 	if c.out.Len() == 0 && !c.sending {
 		c.closeSendingSide()

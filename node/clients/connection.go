@@ -92,10 +92,10 @@ type Conn struct {
 	stage stage
 
 	// Who is connected:
-	who     identity.Client
+	client  identity.Client
 	dialect dialect.Client
 	terms   sessionTerms
-	carried *sidecar.Conn // nil unless a sidecar has offered to move the connection between servers
+	sidecar *sidecar.Conn // nil unless a sidecar has offered to move the connection between servers
 
 	// Its requests:
 	frame      input.LongFrame
@@ -173,7 +173,7 @@ func (s *stepState) replyTime(host worker.Host) time.Duration {
 func (c *Conn) Buffer() []byte {
 	s := c.s
 	requestsMayWait := s.frames.Admitted.Contended() || s.writes.OverLimit()
-	mayWait := requestsMayWait || s.unread.Budget().Contended() && s.crowded()
+	mayWait := requestsMayWait || s.unread.Budget().Contended() && s.hasManyConns()
 	return c.in.Space(mayWait)
 }
 
@@ -192,7 +192,7 @@ func (c *Conn) ReleaseBuffer() bool {
 func (c *Conn) Received(n int, err error) {
 	c.in.Received(n, err)
 	if n > 0 {
-		c.in.Stamp(c.s.host.Now())
+		c.in.NoteArrival(c.s.host.Now())
 	}
 	if c.tls.Bytes() > 0 {
 		c.tls.NoteRecord(&c.s.tlsBuffers, c.longestRecord(n))
@@ -269,7 +269,7 @@ func (c *Conn) greet() worker.State {
 		return c.awaitInput()
 	}
 	if string(b[:4]) == wire.Routed {
-		c.who.From().Routed = true
+		c.client.From().Routed = true
 		c.in.Skip(4)
 		return worker.Again
 	}
@@ -287,13 +287,13 @@ func (c *Conn) greet() worker.State {
 // answerWord answers a four-letter word, including any arguments after it.
 func (c *Conn) answerWord() worker.State {
 	b := c.in.Bytes()
-	answer, missing := c.s.opt.Word(c, string(b[:4]), b[4:])
+	reply, missing := c.s.opt.Word(c, string(b[:4]), b[4:])
 	if missing > 0 {
 		c.in.Expect(len(b) + missing)
 		return c.awaitInput()
 	}
 	c.mu.Lock()
-	c.out.Write([]byte(answer))
+	c.out.Write([]byte(reply))
 	c.stage = max(c.stage, flushing)
 	c.mu.Unlock()
 	return c.endInput()

@@ -24,7 +24,7 @@ const (
 // returned function disconnects them, one group in each call.
 func (s *Service) TurnAway() (disconnectGroup func() (remaining, inDoubt int)) {
 	s.serving.Advance(serving.Refusing) // first, so that the list has every connection that gets a session
-	all := s.directory.All()
+	all := s.conns.All()
 	d := &drainingClients{staying: all, groupSize: max(groupMin, len(all)/groupsMax+1)}
 	return d.disconnectGroup
 }
@@ -62,7 +62,7 @@ func (c *Conn) stepDrain() (done bool) {
 	if !c.isClient.Load() || c.isForwarded.Load() {
 		return true // it has no session on this server
 	}
-	if c.s.directory.Find(c.id) == nil {
+	if c.s.conns.Find(c.id) == nil {
 		return true // it has ended
 	}
 	c.mu.Lock()
@@ -76,12 +76,12 @@ func (c *Conn) stepDrain() (done bool) {
 	if c.queue.Len() == 0 && !awaitsSession {
 		// Tell the sidecar the current zxid. The other servers may have started after the connection's last reply, and
 		// could not resume it from that far back.
-		if c.carried != nil && c.stage < flushing {
-			if told := c.carried.TellPosition(c.s.state.Applied()); told {
+		if c.sidecar != nil && c.stage < flushing {
+			if told := c.sidecar.TellPosition(c.s.state.Applied()); told {
 				c.sendSoon()
 			}
 		}
-		c.handOver()
+		c.closeResumable()
 	}
 	return false
 }

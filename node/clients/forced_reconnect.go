@@ -29,12 +29,12 @@ func (s *Service) reconnectRefusedClients() {
 		s.reconnects.Add(highest)
 		return
 	}
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		c.mu.Lock()
 		switch {
 		case c.stage >= flushing:
 		case c.reconnect.IsDue(&parts):
-			c.who.Refuse(clientlog.MemoryFreeAgain, clientlog.Details{})
+			c.client.Refuse(clientlog.MemoryFreeAgain, clientlog.Details{})
 			c.closeWhenSent()
 		default:
 			s.reconnects.Add(c.reconnect)
@@ -53,12 +53,12 @@ func (s *Service) applyReloadedPolicy() {
 	}
 	s.policy = current
 	s.log.ForgetNotices()
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		c.mu.Lock()
 		if c.stage < flushing {
-			c.who.ReportPassword()
-			if c.who.RefusedByOtherRules(current.Rules) {
-				c.who.Refuse(clientlog.RulesChanged, clientlog.Details{})
+			c.client.ReportPassword()
+			if c.client.RefusedByOtherRules(current.Rules) {
+				c.client.Refuse(clientlog.RulesChanged, clientlog.Details{})
 				c.closeWhenSent()
 			}
 		}

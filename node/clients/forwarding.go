@@ -23,7 +23,7 @@ func (c *Conn) forward() worker.State {
 		return c.rejectConnection()
 	}
 	if c.s.AccessRules() != nil {
-		c.who.Refuse(clientlog.Forwarded, clientlog.Details{})
+		c.client.Refuse(clientlog.Forwarded, clientlog.Details{})
 	}
 	c.isForwarded.Store(true)
 	c.phase = forwarded

@@ -28,7 +28,7 @@ func (c *Conn) connect() worker.State {
 		return c.rejectConnection()
 	}
 	mode := c.s.state.Mode()
-	switch c.s.door.Decide(&req, &c.who, mode) {
+	switch c.s.admitter.Decide(&req, &c.client, mode) {
 	case handshake.TurnAway:
 		return c.rejectConnection()
 	case handshake.AwaitLeader:
@@ -39,14 +39,14 @@ func (c *Conn) connect() worker.State {
 	}
 	c.noteOffer(r.Rest())
 	c.in.Skip(c.in.Need())
-	c.who.Introduce(req.Operator, mode)
+	c.client.Introduce(req.Operator, mode)
 	c.deadline.Store(0)
 	c.attempt.Begin(&req, min(max(req.TimeoutMs, c.s.opt.MinSessionMs), c.s.opt.MaxSessionMs), mode, c.s.host.Now())
 	c.phase = attaching
 	return worker.Again
 }
 
-// rejectConnection closes the connection without an answer, which makes a client try its next server.
+// rejectConnection closes the connection without a reply, which makes a client try its next server.
 func (c *Conn) rejectConnection() worker.State {
 	c.closeGracefully()
 	return c.endInput()
@@ -82,8 +82,8 @@ func (c *Conn) attach() worker.State {
 		return worker.Parked
 	}
 	if !c.attempt.Submitted() {
-		// A client that has hung up may be using its session elsewhere by now (rule no-attach-for-a-client-that-left). A server
-		// that was frozen finds such requests when it wakes up.
+		// A client that has hung up may be using its session elsewhere by now (rule no-attach-for-a-client-that-left).
+		// A server whose process was frozen finds such stale connect requests when it continues.
 		if c.attempt.Wanted().ID != 0 && c.delivery.HungUp() {
 			c.abort()
 			return c.endInput()
@@ -108,12 +108,14 @@ func (c *Conn) attach() worker.State {
 	return worker.Again
 }
 
-// requestSession asks the table of local sessions, and then the cluster.
+// requestSession looks for the client's session among the local sessions, or creates it there. If the session is a
+// global one, it submits the transaction that creates or attaches it.
 func (c *Conn) requestSession() {
 	s := c.s
-	wanted := localsession.Request{Session: c.attempt.Wanted(), Mode: c.attempt.Mode(), NewIsLocal: s.door.NewSessionsAreLocal(c.attempt.Mode())}
-	if c.carried != nil && s.opt.ResultHistoryBytes > 0 && s.opt.LocalSessions.Upgrade && wanted.Mode != state.ReadOnly {
-		wanted.NewIsLocal = false // only a global session can move, and any client could get one by an ephemeral znode
+	wanted := localsession.Request{Session: c.attempt.Wanted(), Mode: c.attempt.Mode(), NewIsLocal: s.admitter.NewSessionsAreLocal(c.attempt.Mode())}
+	mayMove := c.sidecar != nil && s.opt.ResultHistoryBytes > 0
+	if mayMove && s.opt.LocalSessions.Upgrade && wanted.Mode != state.ReadOnly {
+		wanted.NewIsLocal = false // a sidecar can move only global sessions; any client could get one by creating an ephemeral znode
 	}
 	outcome, session := s.locals.Attach(c, wanted, c.socket.Wake)
 	c.mu.Lock()
@@ -131,14 +133,15 @@ func (c *Conn) requestSession() {
 		txn := c.attempt.Submit(c.id, s.host)
 		txn.Origin = s.opt.Server
 		txn.Request = tree.RequestNumber(c.id, c.queue.NextSequence())
-		txn.Identities = c.who.Reader().Identities
+		txn.Identities = c.client.Reader().Identities
 		s.loop.Submit(tree.AppendFramed(nil, &txn))
 		s.loop.Wake(false) // many clients may connect at once; let the loop order them together
 	case localsession.Wait:
 	}
 }
 
-// onStaleAttach handles an attach that the leader has refused, because another one was ordered first. mu is held.
+// onStaleAttach handles the leader's refusal to attach the session to this connection, because it has ordered another
+// connection's attach first. mu is held.
 func (c *Conn) onStaleAttach() {
 	if repeat := c.attempt.NoteOvertaken(c.s.host.Now()); repeat {
 		c.wake(flowcontrol.SessionDecided)
@@ -147,7 +150,8 @@ func (c *Conn) onStaleAttach() {
 	}
 }
 
-// onSessionResult handles the result of requestSession or of an upgrade. The state is locked, and mu is held.
+// onSessionResult handles the result of the transaction from requestSession, or of the upgrade of a local session to a
+// global one. The state is locked, and mu is held.
 func (c *Conn) onSessionResult(res *tree.Result) {
 	switch {
 	case c.stage >= flushing:
@@ -155,7 +159,7 @@ func (c *Conn) onSessionResult(res *tree.Result) {
 		if res.Failed() {
 			c.closeWhenSent() // the write that needed the upgrade fails, too
 		}
-	case res.Failed(), c.carried != nil && !c.carried.MayAccept(res.Session.ID):
+	case res.Failed(), c.sidecar != nil && !c.sidecar.MayAccept(res.Session.ID):
 		c.answerConnect(&tree.Session{})
 	case c.lease.NearlyExpired(c.s.host.Now()): // the transaction took so long that the session may be about to expire
 		c.abortUnconfirmed()
@@ -164,11 +168,12 @@ func (c *Conn) onSessionResult(res *tree.Result) {
 	}
 }
 
-// answerConnect sends the client its session. An empty one means that the session has expired, and closes the connection. mu is held.
+// answerConnect replies to the connect request with the session s. An empty s tells the client that its session has
+// expired, and closes the connection. mu is held.
 func (c *Conn) answerConnect(s *tree.Session) {
-	frame := c.attempt.Answer(s, s.ID != 0 && c.who.ReadOnly())
-	if c.carried != nil && s.ID != 0 && !c.terms.local {
-		frame = c.carried.Accept(frame)
+	frame := c.attempt.Reply(s, s.ID != 0 && c.client.ReadOnly())
+	if c.sidecar != nil && s.ID != 0 && !c.terms.local {
+		frame = c.sidecar.Accept(frame)
 	}
 	c.out.Write(frame)
 	c.stats.Connect(len(frame), c.s.host.Now())
@@ -177,7 +182,7 @@ func (c *Conn) answerConnect(s *tree.Session) {
 		return
 	}
 	c.session.Store(s.ID)
-	c.who.Reader().Session = s.ID
+	c.client.Reader().Session = s.ID
 	c.terms.timeoutMs = s.TimeoutMs
 	c.terms.password = s.Password
 	c.terms.established = true

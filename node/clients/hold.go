@@ -15,7 +15,7 @@ func (s *Service) Hold() {
 	if s.serving.State() != serving.ReadWrite && !s.holding() {
 		return // only the clients of a server in ReadWrite mode can continue with a new leader
 	}
-	s.door.ExpectLeader() // first, so that a client that connects in between waits, too
+	s.admitter.ExpectLeader() // first, so that a client that connects in between waits, too
 	s.serving.Become(serving.Holding)
 	s.forgetReports()
 }
@@ -25,7 +25,7 @@ func (s *Service) endHold() {
 	s.EndLeases(0)
 	s.releasedAt.Store(int64(s.host.Now()))
 	s.serving.Become(serving.ReadWrite)
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		c.awaitsLeader.Store(false)
 		c.notify(flowcontrol.LeaderFound)
 	}
@@ -36,7 +36,7 @@ func (s *Service) endHold() {
 // quorum.
 func (s *Service) LimitHold(isolated time.Duration, alone bool) {
 	now := s.host.Now()
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		c.limitHold(now, isolated, alone)
 	}
 }
@@ -68,7 +68,7 @@ func (c *Conn) limitHold(now, isolated time.Duration, alone bool) {
 // Awaited implements replica.Waiters.
 func (s *Service) Awaited(txn *tree.Transaction) bool {
 	awaited := false
-	if c := s.directory.Find(tree.RequestConnection(txn.Request)); c != nil {
+	if c := s.conns.Find(tree.RequestConnection(txn.Request)); c != nil {
 		awaited = c.confirmAwaited(txn)
 	}
 	if !awaited {
@@ -94,7 +94,7 @@ func (s *Service) Abandon(txn *tree.Transaction) {
 	if txn.Settings&tree.SettingLocalSession != 0 {
 		s.locals.Remove(txn.Session)
 	}
-	c := s.directory.Find(tree.RequestConnection(txn.Request))
+	c := s.conns.Find(tree.RequestConnection(txn.Request))
 	if c == nil {
 		return
 	}
@@ -102,6 +102,6 @@ func (s *Service) Abandon(txn *tree.Transaction) {
 	defer c.mu.Unlock()
 	if c.stage < flushing {
 		s.Counters.HoldClosed.Add(1)
-		c.handOver()
+		c.closeResumable()
 	}
 }

@@ -35,9 +35,9 @@ func (c *Conn) Info() Info {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.stats.Latest()
-	tls := c.who.From().TLS
+	tls := c.client.From().TLS
 	return Info{
-		Remote:       c.who.Remote(),
+		Remote:       c.client.Remote(),
 		Session:      c.session.Load(),
 		TimeoutMs:    c.terms.timeoutMs,
 		OpenedMs:     c.openedMs,
@@ -59,7 +59,7 @@ func (c *Conn) Info() Info {
 func (c *Conn) Client() tree.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return tree.ClientOf(c.who.List())
+	return tree.ClientOf(c.client.List())
 }
 
 // Session returns the client's session id, and its address with the port. The id is 0 if the client has no session, or
@@ -70,7 +70,7 @@ func (c *Conn) Session() (id uint64, remote string) {
 	if c.stage < flushing {
 		id = c.session.Load()
 	}
-	return id, c.who.Remote()
+	return id, c.client.Remote()
 }
 
 // Grown returns the bytes that the connection's writes have added to the tree.
@@ -80,14 +80,14 @@ func (c *Conn) Grown() int64 { return c.treeGrowth.Load() }
 func (c *Conn) Watcher() tree.WatcherID { return tree.WatcherID(c.id) }
 
 // Connections returns the connections in order of creation.
-func (s *Service) Connections() []*Conn { return s.directory.All() }
+func (s *Service) Connections() []*Conn { return s.conns.All() }
 
 // Count returns the number of connections.
-func (s *Service) Count() int { return s.directory.Count() }
+func (s *Service) Count() int { return s.conns.Count() }
 
 // SessionOf returns the session of the connection with this number, or 0.
 func (s *Service) SessionOf(id tree.WatcherID) uint64 {
-	if c := s.directory.Find(uint64(id)); c != nil {
+	if c := s.conns.Find(uint64(id)); c != nil {
 		return c.session.Load()
 	}
 	return 0
@@ -100,4 +100,4 @@ func (s *Service) LocalSessions() []tree.Session { return s.locals.List() }
 func (s *Service) LocalSessionCount() int { return s.locals.Count() }
 
 // TokenDeficit returns the state of the limit on new connections.
-func (s *Service) TokenDeficit() TokenDeficit { return s.door.TokenDeficit() }
+func (s *Service) TokenDeficit() TokenDeficit { return s.admitter.TokenDeficit() }

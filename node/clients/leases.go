@@ -32,7 +32,7 @@ func (c *Conn) hasLeasedSession() bool { return c.lease.Exists() && c.session.Lo
 // active, so that they are reported again. The reports may have been lost with the link to the leader, so the grant of
 // a later read index must not confirm them.
 func (s *Service) forgetReports() {
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		s.renewLease(c)
 		if had := c.lease.ClearReports(); had && c.lease.Exists() {
 			c.active.Store(true)
@@ -56,7 +56,7 @@ func (s *Service) EndLeases(interval time.Duration) {
 	if !s.holding() && !s.reports.Overdue(now, interval) {
 		return
 	}
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		s.renewLease(c)
 		if c.hasLeasedSession() && c.lease.NearlyExpired(now) {
 			s.endLease(c)
@@ -76,7 +76,7 @@ func (c *Conn) abortUnconfirmed() {
 		return
 	}
 	c.abortLocked()
-	c.who.Refuse(clientlog.LeaseEnded, clientlog.Details{})
+	c.client.Refuse(clientlog.LeaseEnded, clientlog.Details{})
 }
 
 // renewLoopToken renews the token that tells connections that the event loop is running. If the token had expired, the
@@ -88,7 +88,7 @@ func (s *Service) renewLoopToken(now, period time.Duration) {
 	}
 	var conns []*Conn
 	if s.loopToken.Expired(now) {
-		conns = s.directory.All()
+		conns = s.conns.All()
 	}
 	for _, c := range conns {
 		s.renewLease(c)

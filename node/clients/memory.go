@@ -27,7 +27,7 @@ func (s *Service) Memory() [usage.Parts]Usage {
 }
 
 func (s *Service) memoryWithoutTLS() [usage.Parts]Usage {
-	sessions := int64(s.directory.Count())*ConnectionBytes + int64(s.locals.Count())*tree.SessionBytes
+	sessions := int64(s.conns.Count())*ConnectionBytes + int64(s.locals.Count())*tree.SessionBytes
 	s.state.RLock()
 	defer s.state.RUnlock()
 	s.state.Watches.Lock()
@@ -65,7 +65,7 @@ func (s *Service) Largest(u Usage) Holders {
 // largestInTree names the largest subtree. It also names the client that has added the most bytes, if these are more
 // than 1 % of the tree.
 func (s *Service) largestInTree(treeBytes int64) (h Holders) {
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		grown := c.treeGrowth.Load()
 		if grown > max(h.ClientBytes, treeBytes/100) {
 			h = holder(c, grown)
@@ -90,10 +90,10 @@ func (s *Service) largestWatcher() Holders {
 // largestAddress names the address whose connections and recent sessions use the most memory.
 func (s *Service) largestAddress() (h Holders) {
 	bytes := map[string]int64{}
-	for _, c := range s.directory.All() {
-		bytes[c.who.Address()] += c.Bytes()
+	for _, c := range s.conns.All() {
+		bytes[c.client.Address()] += c.Bytes()
 	}
-	for address, sessions := range s.door.SessionRequests() {
+	for address, sessions := range s.admitter.SessionRequests() {
 		bytes[address] += int64(sessions) * tree.SessionBytes
 	}
 	for _, address := range slices.Sorted(maps.Keys(bytes)) {
@@ -105,7 +105,7 @@ func (s *Service) largestAddress() (h Holders) {
 }
 
 func holder(c *Conn, bytes int64) Holders {
-	return Holders{Client: c.who.Remote(), Session: c.session.Load(), ClientBytes: bytes}
+	return Holders{Client: c.client.Remote(), Session: c.session.Load(), ClientBytes: bytes}
 }
 
 type watcher struct {
@@ -115,7 +115,7 @@ type watcher struct {
 
 // watchers returns the connections that have watches, sorted by the memory of their watches, largest first.
 func (s *Service) watchers() (list []watcher) {
-	for conns := range slices.Chunk(s.directory.All(), 1000) {
+	for conns := range slices.Chunk(s.conns.All(), 1000) {
 		s.state.RLock()
 		s.state.Watches.Lock()
 		for _, c := range conns {

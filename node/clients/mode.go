@@ -24,13 +24,13 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 		s.Counters.HoldClosed.Add(sessions)
 	default:
 		if next == serving.Closed && !gracefully {
-			s.door.ExpectLeader()
+			s.admitter.ExpectLeader()
 		}
 		s.disconnectAll(gracefully)
 	}
 	s.replyCache.Clear() // the state may have been replaced
 	s.serving.Become(next)
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		c.retryConnect()
 		if next == serving.ReadWrite && c.awaitsOtherCluster() {
 			c.socket.Recall() // a server of the other cluster may have accepted the connection, but never answer
@@ -43,7 +43,7 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 	s.serving.Become(serving.Closed)
 	s.locals.RemoveAll()
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		c.lease.ClearReports() // they may be lost with the link, and a later grant must not confirm them
 		c.mu.Lock()
 		if c.terms.established && c.stage < flushing {
@@ -52,7 +52,7 @@ func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 		switch {
 		case c.isForwarded.Load(): // it ends with the other cluster
 		case gracefully:
-			c.handOver()
+			c.closeResumable()
 		case c.isClient.Load(): // a four-letter word may ask why the service ended, so let it finish
 			c.abortLocked()
 		}
@@ -65,7 +65,7 @@ func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 func (s *Service) Close() {
 	s.serving.Advance(serving.Stopped) // first, so that no connection is added after the list is made
 	s.locals.RemoveAll()
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		c.abort()
 	}
 	s.senders.close()

@@ -23,7 +23,7 @@ func (s *Service) Shed(percentage int) int {
 	all = all[:(len(all)*percentage+99)/100]
 	for _, c := range all {
 		c.mu.Lock()
-		c.handOver()
+		c.closeResumable()
 		c.mu.Unlock()
 	}
 	return len(all)

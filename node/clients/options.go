@@ -78,7 +78,7 @@ type Options struct {
 	Operators  auth.Operators
 	// Word answers a four-letter word and the bytes after it, or returns how many more bytes it needs. It may
 	// wait. If it is nil, four-letter words are not supported.
-	Word func(c *Conn, word string, rest []byte) (answer string, more int)
+	Word func(c *Conn, word string, rest []byte) (reply string, more int)
 	// Audit is called for every change by a client and must not wait; nil for none.
 	Audit func(*Audited)
 	Log   zerolog.Logger

@@ -37,13 +37,13 @@ func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, turns *budget.
 		c.finishReply(r, q.reply.End())
 		return true
 	}
-	c.who.Guard()
-	trial, known := short, c.longReplyBytes
+	c.client.Guard()
+	bytesMax, known := short, c.longReplyBytes
 	c.longReplyBytes = 0
 	if allowed > short {
-		trial = c.trialInTurn(q.op, known, allowed)
+		bytesMax = c.firstAttemptBytes(q.op, known, allowed)
 	}
-	if needs := c.tryRead(&q, trial); needs > 0 {
+	if needs := c.tryRead(&q, bytesMax); needs > 0 {
 		needs = max(needs, known)
 		claim, ready := c.readLong(&q, needs, allowed)
 		if !ready {
@@ -53,7 +53,7 @@ func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, turns *budget.
 			return false
 		}
 	}
-	c.who.ReportRead(q.op)
+	c.client.ReportRead(q.op)
 	size, answered := c.finishRead(r, &q)
 	if !answered {
 		return false
@@ -67,7 +67,7 @@ func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, turns *budget.
 
 // firstAttemptBytes returns the size limit for the first attempt at a read that may have a long reply. It chooses the
 // limit so that no work is done twice: a reply that may be in the cache is not encoded.
-func (c *Conn) trialInTurn(op wire.OpCode, knownBytes, allowed int) int {
+func (c *Conn) firstAttemptBytes(op wire.OpCode, knownBytes, allowed int) int {
 	if !replycache.Shareable(op) {
 		return allowed
 	}
@@ -106,7 +106,7 @@ func (c *Conn) allowance(turns *budget.Turns) int {
 			return bytes
 		}
 	}
-	if c.out.ReplyBytes() >= limits.freeReplies && (c.s.crowded() || memory.HalfFull()) {
+	if c.out.ReplyBytes() >= limits.freeReplies && (c.s.hasManyConns() || memory.HalfFull()) {
 		return 0
 	}
 	return limits.longReply
@@ -141,7 +141,7 @@ func (c *Conn) unreadBytes() int { return c.out.ReplyBytes() + c.delivery.InSock
 // tryRead appends the body of the reply, and returns 0. If the body would exceed bytesMax, it returns the length that
 // the body needs instead.
 func (c *Conn) tryRead(q *query, bytesMax int) int {
-	b, needs := c.s.state.Current().Tree.TryRead(q.op, q.body, c.who.Reader(), q.reply.Buffer(), bytesMax, &q.result)
+	b, needs := c.s.state.Current().Tree.TryRead(q.op, q.body, c.client.Reader(), q.reply.Buffer(), bytesMax, &q.result)
 	q.reply.Set(b)
 	c.cost += q.result.Cost
 	return needs
@@ -161,7 +161,7 @@ func (c *Conn) readLong(q *query, needs, allowed int) (claim int, ready bool) {
 		needs = c.tryRead(q, allowed)
 	}
 	if needs > 0 {
-		return min(needs, c.who.Reader().BytesMax()), false
+		return min(needs, c.client.Reader().BytesMax()), false
 	}
 	if key != nil && q.result.Err == wire.OK {
 		c.s.replyCache.Note(key, q.reply.Body())
@@ -176,7 +176,7 @@ func (c *Conn) cacheKey(q *query) *replycache.Read {
 		return nil
 	}
 	key := &replycache.Read{Op: q.op, Path: string(q.result.Path)}
-	if _, exists := c.s.state.Current().Tree.Read(wire.OpExists, q.body, c.who.Reader(), key.Stat[:0]); exists.Err != wire.OK {
+	if _, exists := c.s.state.Current().Tree.Read(wire.OpExists, q.body, c.client.Reader(), key.Stat[:0]); exists.Err != wire.OK {
 		return nil
 	}
 	return key

@@ -56,7 +56,7 @@ func TestRefusalsAreLogged(t *testing.T) {
 	for range 4 {
 		srv.dial()
 	}
-	if srv.service.Open(&peer{srv: srv}, *srv.clients[0].conn.who.From(), "10.0.0.1:6") != nil {
+	if srv.service.Open(&peer{srv: srv}, *srv.clients[0].conn.client.From(), "10.0.0.1:6") != nil {
 		t.Error("a fifth client of an address was accepted")
 	}
 	logged("10.0.0.1:6", "max_client_connections", "connection_rejected")

@@ -45,10 +45,10 @@ func TestARefusedMultiHasAResultForEachStep(t *testing.T) {
 		{"version", byLeader(tree.RefusedWrap), wire.ErrMarshalling, atLimit},
 		{"too long", byLeader(tree.RefusedTooLong), wire.ErrMarshalling, atLimit},
 		{"ClickHouse", func(client *peer) {
-			client.conn.who.Reader().Keeper = true
+			client.conn.client.Reader().Keeper = true
 			byLeader(tree.RefusedGrowth)(client)
 		}, wire.OK, atLimit},
-		{"read-only", func(client *peer) { client.conn.who.Introduce(false, state.ReadOnly) }, wire.ErrNotReadOnly, []wire.ErrorCode{wire.ErrNotReadOnly, later, later}},
+		{"read-only", func(client *peer) { client.conn.client.Introduce(false, state.ReadOnly) }, wire.ErrNotReadOnly, []wire.ErrorCode{wire.ErrNotReadOnly, later, later}},
 		{"throttled", func(client *peer) {
 			client.srv.service.opt.Throttle.RefuseWait = time.Millisecond
 			for len(client.in) > 0 { // until the server has read it
@@ -79,7 +79,7 @@ func TestARefusedMultiHasAResultForEachStep(t *testing.T) {
 func TestARefusedEmptyMultiHasAnEnd(t *testing.T) {
 	client := newServer(t).connected()
 	client.write(1, wire.OpMulti, wire.AppendMultiEnd(nil))
-	client.conn.who.Introduce(false, state.ReadOnly)
+	client.conn.client.Introduce(false, state.ReadOnly)
 	client.srv.settle()
 
 	r := wire.NewReader(client.out[wire.FrameHeaderBytes:])

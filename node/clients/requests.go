@@ -67,7 +67,7 @@ func (c *Conn) serve() worker.State {
 func (c *Conn) receive() worker.State {
 	if size := c.in.Need() - wire.FrameHeaderBytes; c.s.large.IsLarge(size) {
 		c.mu.Lock()
-		fits := c.s.large.Reserve(&c.large, size, &c.who)
+		fits := c.s.large.Reserve(&c.large, size, &c.client)
 		c.mu.Unlock()
 		if !fits {
 			c.closeGracefully()
@@ -134,7 +134,7 @@ func (c *Conn) requests() worker.State {
 		if len(payload) < wire.RequestHeaderBytes {
 			return c.endRequests()
 		}
-		reserved := c.s.large.Reserve(&c.large, len(payload), &c.who)
+		reserved := c.s.large.Reserve(&c.large, len(payload), &c.client)
 		if !reserved {
 			return c.endRequests()
 		}
@@ -171,9 +171,9 @@ func (c *Conn) request(payload []byte) (handled bool) {
 	op := pipeline.OpOf(payload)
 	body := payload[wire.RequestHeaderBytes:]
 	r := pipeline.Request{Xid: pipeline.XidOf(payload), Op: op, At: c.in.At()}
-	r.Code = c.who.Check(op)
+	r.Code = c.client.Check(op)
 	if r.Code == wire.OK && c.s.opt.Throttle.RefuseWait > 0 && c.waitedTooLong(op) {
-		c.who.Refuse(clientlog.WaitedTooLong, clientlog.Details{})
+		c.client.Refuse(clientlog.WaitedTooLong, clientlog.Details{})
 		r.Code = wire.ErrThrottledOp
 	}
 	if r.Code != wire.OK {
@@ -224,10 +224,10 @@ func (c *Conn) connectionRequest(r *pipeline.Request, body []byte) {
 	case wire.OpPing:
 		r.Xid = wire.XidPing
 	case wire.OpAuth:
-		r.Code, answered = c.who.Authenticate(body)
+		r.Code, answered = c.client.Authenticate(body)
 	case wire.OpSASL:
 		var token []byte
-		token, r.Code, answered = c.who.SASL(body)
+		token, r.Code, answered = c.client.SASL(body)
 		r.Body = (&wire.SASLToken{Token: token}).Append(nil)
 	case wire.OpSetReplyLimit:
 		r.Body = body

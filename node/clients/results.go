@@ -69,9 +69,9 @@ func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tre
 // noteResult audits and counts the result of a client's write. If the write has failed, it may replace the error by one
 // that the client's library can handle. c.mu is held.
 func (s *Service) noteResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
-	audited := txn.Format3 && c.who.ReportLateRefusal(txn, res)
+	audited := txn.Format3 && c.client.ReportLateRefusal(txn, res)
 	if s.audit != nil && !audited {
-		s.audit.Write(c.who.Actor(), txn, res)
+		s.audit.Write(c.client.Actor(), txn, res)
 	}
 	if res.Failed() {
 		t := s.state.Current().Tree
@@ -85,7 +85,7 @@ func (s *Service) noteResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
 		c.treeGrowth.Add(res.Grown)
 	}
 	if res.OverQuota != "" {
-		c.who.Refuse(clientlog.SoftQuotaExceeded, clientlog.Details{Path: res.OverQuota})
+		c.client.Refuse(clientlog.SoftQuotaExceeded, clientlog.Details{Path: res.OverQuota})
 	}
 }
 
@@ -114,7 +114,7 @@ const eventCost = 2
 func (s *Service) WatchEvent(w tree.WatcherID, ev *tree.Event) {
 	s.events.CountEvent(ev)
 	s.batch.spent += eventCost
-	if c := s.directory.Find(uint64(w)); c != nil {
+	if c := s.conns.Find(uint64(w)); c != nil {
 		c.mu.Lock()
 		eventsTo{c}.WatchEvent(w, ev)
 		s.markDirty(c)
@@ -125,7 +125,7 @@ func (s *Service) WatchEvent(w tree.WatcherID, ev *tree.Event) {
 // WatchEvents implements tree.BatchSink.
 func (s *Service) WatchEvents(w tree.WatcherID, batch *tree.Events) {
 	s.batch.spent += s.events.CountBatch(batch.Batch) + eventCost
-	c := s.directory.Find(uint64(w))
+	c := s.conns.Find(uint64(w))
 	if c == nil {
 		return
 	}
@@ -142,9 +142,9 @@ func (s *Service) WatchEvents(w tree.WatcherID, batch *tree.Events) {
 func (s *Service) SessionMoved(session uint64, owner zxid.ServerID, req uint64) {
 	var c *Conn
 	if owner == s.opt.Server {
-		c = s.directory.Find(tree.RequestConnection(req))
+		c = s.conns.Find(tree.RequestConnection(req))
 	}
-	old := s.directory.Attach(session, c)
+	old := s.conns.Attach(session, c)
 	if old != nil && old != c {
 		s.closeOnFlush(old)
 	}
@@ -152,7 +152,7 @@ func (s *Service) SessionMoved(session uint64, owner zxid.ServerID, req uint64) 
 
 // SessionClosed implements replica.Sink.
 func (s *Service) SessionClosed(res *tree.Result) {
-	c := s.directory.Attach(res.Session.ID, nil)
+	c := s.conns.Attach(res.Session.ID, nil)
 	if s.audit != nil && res.Session.Owner == s.opt.Server {
 		s.auditEnd(c, res)
 	}
@@ -166,7 +166,7 @@ func (s *Service) auditEnd(c *Conn, res *tree.Result) {
 	var who audittrail.Actor
 	if c != nil {
 		c.mu.Lock()
-		who = c.who.Actor()
+		who = c.client.Actor()
 		c.mu.Unlock()
 	}
 	who.Session = res.Session.ID
@@ -180,7 +180,7 @@ func (s *Service) findForReply(id uint64) *Conn {
 	if n := len(s.batch.dirty); n > 0 && s.batch.dirty[n-1].id == id {
 		return s.batch.dirty[n-1]
 	}
-	return s.directory.Find(id)
+	return s.conns.Find(id)
 }
 
 // Spent implements replica.Sink.
@@ -227,7 +227,7 @@ func (s *Service) Flush(busy bool) {
 			c.send()
 		}
 	default:
-		s.senders.answers.Add(s.batch.dirty...)
+		s.senders.replies.Add(s.batch.dirty...)
 	}
 	clear(s.batch.dirty)
 	s.batch.dirty = s.batch.dirty[:0]

@@ -15,7 +15,7 @@ const outBytesMax = 64 << 20
 // work has its own senders, so that the reply to a write never waits behind long replies or replayed events. They
 // cannot reorder a connection's output: Conn.out fixes the order, and only one goroutine at a time sends from it.
 type senders struct {
-	answers *sender.Group[*Conn]  // sends the event loop's replies, and answers the requests that were queued behind them
+	replies *sender.Group[*Conn]  // sends the event loop's replies, and answers the requests that were queued behind them
 	turns   *sender.Sender[*Conn] // answers queued reads once package budget has granted them a turn
 	events  *sender.Group[*Conn]  // encodes long series of events, a buffer at a time
 }
@@ -23,14 +23,14 @@ type senders struct {
 func startSenders(host worker.Host, count int) senders {
 	number := func(c *Conn) uint64 { return c.id }
 	return senders{
-		answers: sender.StartGroup(host, count, number, (*Conn).answerDeferred),
+		replies: sender.StartGroup(host, count, number, (*Conn).answerDeferred),
 		turns:   sender.Start(host, (*Conn).answerDeferred),
 		events:  sender.StartGroup(host, count, number, (*Conn).send),
 	}
 }
 
 func (s *senders) close() {
-	s.answers.Close()
+	s.replies.Close()
 	s.turns.Close()
 	s.events.Close()
 }
@@ -72,7 +72,7 @@ func (c *Conn) checkOutput() {
 func (c *Conn) checkLargeOutput() {
 	c.out.Count()
 	if c.out.Len() > outBytesMax && c.stage != closed {
-		c.who.Refuse(clientlog.EventsUnread, clientlog.Details{Size: int64(c.out.Len()), Limit: outBytesMax})
+		c.client.Refuse(clientlog.EventsUnread, clientlog.Details{Size: int64(c.out.Len()), Limit: outBytesMax})
 		c.abortLocked()
 	}
 }
@@ -140,8 +140,8 @@ func (c *Conn) sendNext() (accepted bool) {
 	if len(b) == 0 {
 		return c.out.Accepted(0)
 	}
-	if c.carried != nil {
-		b = c.carried.Bind(b)
+	if c.sidecar != nil {
+		b = c.sidecar.Bind(b)
 	}
 	c.out.Count()
 	c.mu.Unlock()
@@ -165,6 +165,6 @@ func (c *Conn) onRepliesSent() {
 	c.noteProgress()
 	c.shrinkReplyClaim()
 	if c.flow.Deferred() && !c.queueTurns.Waiting() {
-		c.s.senders.answers.Add(c)
+		c.s.senders.replies.Add(c)
 	}
 }

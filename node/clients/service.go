@@ -60,11 +60,11 @@ type Service struct {
 	host       worker.Host
 
 	// Who is connected:
-	directory *conntable.Directory[*Conn]
-	locals    *localsession.Table[*Conn]
-	door      *handshake.Door
-	gate      *identity.Gate
-	dialects  dialect.Settings
+	conns      *conntable.Table[*Conn]
+	locals     *localsession.Table[*Conn]
+	admitter   *handshake.Admitter
+	authorizer *identity.Authorizer
+	dialects   dialect.Settings
 
 	// What may make a request wait; see backpressure.go:
 	loopToken lease.LoopToken
@@ -121,15 +121,15 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 	s.sampler.Rotate(host.Now())
 	s.batch.writtenBytes = counters.NewWriteTally(&s.Counters.Namespaces)
 
-	s.directory = conntable.New[*Conn](host, s.serving, o.ClientsPerHost, o.ClientsMax)
+	s.conns = conntable.New[*Conn](host, s.serving, o.ClientsPerHost, o.ClientsMax)
 	s.locals = localsession.New(o.IDs, shared, host, (*Conn).closeGracefully)
-	s.door = handshake.NewDoor(handshake.Options{
+	s.admitter = handshake.NewAdmitter(handshake.Options{
 		Throttle:         o.ConnectionThrottle,
 		LocalSessions:    o.LocalSessions.Enabled,
 		SessionsBytesMax: o.SessionsBytesMax,
 		SessionsBytes:    func() int64 { return s.Memory()[PartSessions].Bytes },
 	}, shared, host, s.log)
-	s.gate = identity.NewGate(o.Auth, o.Operators, o.Settings, shared, s.log, s.audit)
+	s.authorizer = identity.NewAuthorizer(o.Auth, o.Operators, o.Settings, shared, s.log, s.audit)
 	s.dialects = dialect.Settings{
 		FrameBytesMax: o.FrameBytesMax,
 		ReplyBytesMax: o.ReplyBytesMax,
@@ -167,28 +167,28 @@ func (s *Service) initLimits() {
 // Open returns a new connection, or nil if a limit is reached. The caller steps it until it is done.
 func (s *Service) Open(socket Socket, from auth.Connection, remote string) *Conn {
 	c := &Conn{s: s, socket: socket, openedMs: s.host.WallMs()}
-	if err := c.who.Init(s.gate, from, remote, tree.Reader{Settings: s.opt.Settings, ReadBytesMax: s.opt.ReadBytesMax}); err != nil {
+	if err := c.client.Init(s.authorizer, from, remote, tree.Reader{Settings: s.opt.Settings, ReadBytesMax: s.opt.ReadBytesMax}); err != nil {
 		return nil
 	}
-	c.dialect = dialect.New(&s.dialects, &c.who)
-	c.pace = slowdown.NewPace(&s.slowdowns, &c.who, s.host.Now)
+	c.dialect = dialect.New(&s.dialects, &c.client)
+	c.pace = slowdown.NewPace(&s.slowdowns, &c.client, s.host.Now)
 	c.window = window.New(s.state.Baseline(), s.thresholds.narrowestWindow)
 	c.stepTurns = budget.NewTurns(socket.Wake)
 	c.queueTurns = budget.NewTurns(func() { s.senders.turns.Add(c) })
 	c.out.Init(s.unread)
 	inspector, _ := socket.(delivery.Inspector)
 	c.delivery.Init(&c.out, inspector)
-	c.feed = events.NewFeed(s.events, &c.out, &c.who, &c.stats)
+	c.feed = events.NewFeed(s.events, &c.out, &c.client, &c.stats)
 	c.deadline.Store(int64(s.host.Now() + s.opt.HandshakeTimeout))
 
 	if int64(s.host.Now()) < s.refuseUntil.Load() {
 		s.log.Count(clientlog.TooManyConnections)
 		return nil
 	}
-	limit := s.directory.Add(c, from.Address, func(id uint64) {
+	limit := s.conns.Add(c, from.Address, func(id uint64) {
 		c.id = id
-		c.watcher = watches.NewWatcher(s.watchLimit, tree.WatcherID(id), &c.who)
-		c.stats = stats.NewConn(id, &c.who, &s.Counters, &s.sampler)
+		c.watcher = watches.NewWatcher(s.watchLimit, tree.WatcherID(id), &c.client)
+		c.stats = stats.NewConn(id, &c.client, &s.Counters, &s.sampler)
 	})
 	switch {
 	case limit == nil:
@@ -197,7 +197,7 @@ func (s *Service) Open(socket Socket, from auth.Connection, remote string) *Conn
 	case limit.Setting == "":
 		s.log.Count(clientlog.TooManyConnections)
 	default:
-		c.who.Refuse(clientlog.TooManyConnections, clientlog.Details{Limit: int64(limit.Connections), Setting: limit.Setting})
+		c.client.Refuse(clientlog.TooManyConnections, clientlog.Details{Limit: int64(limit.Connections), Setting: limit.Setting})
 	}
 	return nil
 }
@@ -205,7 +205,7 @@ func (s *Service) Open(socket Socket, from auth.Connection, remote string) *Conn
 // logClient logs an event of a client if debug logging is on.
 func (s *Service) logClient(c *Conn, what string) {
 	if entry := s.opt.Log.Debug(); entry.Enabled() {
-		entry.Str("client", c.who.Remote()).Str("session", fmt.Sprintf("0x%x", c.session.Load())).Msg(what)
+		entry.Str("client", c.client.Remote()).Str("session", fmt.Sprintf("0x%x", c.session.Load())).Msg(what)
 	}
 }
 
@@ -218,7 +218,7 @@ func (s *Service) removeConnection(c *Conn) {
 	}
 	s.traffic.Lock()
 	defer s.traffic.Unlock()
-	s.directory.Remove(c.id, c.session.Load(), c.active.Load())
+	s.conns.Remove(c.id, c.session.Load(), c.active.Load())
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s.traffic.Take(&c.stats)

@@ -17,7 +17,7 @@ const refuseAfterShedding = time.Second
 // the server needs some for itself. It returns how many it closed.
 func (s *Service) Relieve() int {
 	s.refuseUntil.Store(int64(s.host.Now() + refuseAfterShedding))
-	list := s.directory.NewestOfLargestHosts()
+	list := s.conns.NewestOfLargestHosts()
 	for _, c := range list {
 		c.abort()
 	}
@@ -63,7 +63,7 @@ func (s *Service) shedWatches() {
 		bytes -= w.bytes
 		w.mu.Lock()
 		if w.stage != closed {
-			w.who.Refuse(clientlog.MostWatches, clientlog.Details{Size: w.bytes, Limit: s.opt.WatchesBytesMax})
+			w.client.Refuse(clientlog.MostWatches, clientlog.Details{Size: w.bytes, Limit: s.opt.WatchesBytesMax})
 			w.abortLocked()
 		}
 		w.mu.Unlock()
@@ -84,7 +84,7 @@ func (s *Service) shedTLSBuffers() {
 	if excess <= 0 {
 		return
 	}
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		if excess <= 0 {
 			return
 		}
@@ -93,8 +93,8 @@ func (s *Service) shedTLSBuffers() {
 		}
 		c.mu.Lock()
 		if c.stage < flushing && c.queue.Len() == 0 && !c.flow.Paused().Rule().Alive {
-			c.who.Refuse(clientlog.TLSBuffersFreed, clientlog.Details{Limit: limit})
-			c.handOver()
+			c.client.Refuse(clientlog.TLSBuffersFreed, clientlog.Details{Limit: limit})
+			c.closeResumable()
 		}
 		if c.stage >= flushing {
 			excess -= usage.TLSRecordBytes

@@ -14,9 +14,9 @@ import (
 func (c *Conn) noteOffer(rest []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.carried = sidecar.New(rest, sidecar.Parts{
+	c.sidecar = sidecar.New(rest, sidecar.Parts{
 		State:   c.s.state,
-		Who:     &c.who,
+		Who:     &c.client,
 		Out:     &c.out,
 		Feed:    &c.feed,
 		Watcher: &c.watcher,
@@ -27,14 +27,14 @@ func (c *Conn) noteOffer(rest []byte) {
 // refuseContinuation refuses a sidecar's connect request if this server cannot resume the connection, and reports
 // whether it did.
 func (c *Conn) refuseContinuation() bool {
-	if c.carried == nil {
+	if c.sidecar == nil {
 		return false
 	}
 	c.s.state.RLock()
 	defer c.s.state.RUnlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.carried.MayAttach(c.attempt.Wanted()) {
+	if c.sidecar.MayAttach(c.attempt.Wanted()) {
 		return false
 	}
 	c.answerConnect(&tree.Session{})
@@ -44,10 +44,10 @@ func (c *Conn) refuseContinuation() bool {
 // refreshPosition periodically tells the sidecar of an idle connection the zxid from which another server could resume
 // it. Only the event loop calls it. mu is held.
 func (c *Conn) refreshPosition(now time.Duration) {
-	if c.carried == nil || c.stage >= flushing {
+	if c.sidecar == nil || c.stage >= flushing {
 		return
 	}
-	if told := c.carried.Refresh(now); told {
+	if told := c.sidecar.Refresh(now); told {
 		c.sendSoon()
 	}
 }
@@ -56,7 +56,7 @@ func (c *Conn) refreshPosition(now time.Duration) {
 func (c *Conn) sendSoon() {
 	if !c.scheduled {
 		c.scheduled = true
-		c.s.senders.answers.Add(c)
+		c.s.senders.replies.Add(c)
 	}
 }
 

@@ -41,7 +41,7 @@ func (srv *server) carry(session wire.ConnectResponse, from resume.Place) (*peer
 	return p, session, place
 }
 
-func (p *peer) catchUp(from resume.Place) []string {
+func (p *peer) resumeWatches(from resume.Place) []string {
 	p.write(wire.XidSetWatches, wire.OpSetWatches2, renewalOfRoot(from.Position))
 	p.srv.settle()
 	return p.replies()
@@ -56,7 +56,7 @@ func TestContinuedConnectionGetsEventsAndReceiptsInOrder(t *testing.T) {
 	srv.settle()
 
 	next, _, _ := srv.carry(session, from)
-	require.Equal(t, []string{"event", "-20:0", "-20:-110", "event", "-20:0", "-8:0"}, next.catchUp(from))
+	require.Equal(t, []string{"event", "-20:0", "-20:-110", "event", "-20:0", "-8:0"}, next.resumeWatches(from))
 }
 
 func TestSessionIsNotTakenFromAThirdConnection(t *testing.T) {
@@ -166,7 +166,7 @@ func TestSessionsPasswordAloneGetsNoResult(t *testing.T) {
 	old.expect(wire.OpCreate, create("/a", 0), wire.OK)
 
 	next, _, _ := srv.carry(session, from)
-	require.Equal(t, []string{"-22:0"}, next.catchUp(from))
+	require.Equal(t, []string{"-22:0"}, next.resumeWatches(from))
 }
 
 func TestNoticePrecedesTheStateThatItNames(t *testing.T) {
@@ -244,9 +244,9 @@ func TestAnotherAddressGetsResultsUnlessItHasFewerRights(t *testing.T) {
 		srv.settle()
 		next.readPlace()
 		if test.moves {
-			require.Contains(t, next.catchUp(from), "-20:0", name)
+			require.Contains(t, next.resumeWatches(from), "-20:0", name)
 		} else {
-			require.Equal(t, []string{"-22:0"}, next.catchUp(from), name)
+			require.Equal(t, []string{"-22:0"}, next.resumeWatches(from), name)
 		}
 	}
 }

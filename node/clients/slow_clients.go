@@ -16,10 +16,10 @@ func (s *Service) closeStalledSenders(now time.Duration) {
 	if !s.frames.Admitted.Contended() && !s.frames.Unauthenticated.Contended() {
 		return
 	}
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		c.mu.Lock()
 		if bytes := c.frame.Blocks(now - stalledAfter); bytes > 0 && c.stage != closed {
-			c.who.Refuse(clientlog.StalledSender, clientlog.Details{Size: int64(bytes)})
+			c.client.Refuse(clientlog.StalledSender, clientlog.Details{Size: int64(bytes)})
 			c.abortLocked()
 		}
 		c.mu.Unlock()
@@ -34,12 +34,12 @@ func (s *Service) relieveReplies(now time.Duration) {
 	if !memory.Contended() {
 		return
 	}
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		c.mu.Lock()
 		c.shrinkReplyClaim()
 		holdsReplies := c.out.Memory() > 0 && c.out.ReplyBytes() > 0
 		if holdsReplies && memory.Exhausted() && c.out.Stalled(c.delivery.InSocket(), now) >= stalledAfter {
-			c.who.Refuse(clientlog.StalledReader, clientlog.Details{Size: c.out.Memory()})
+			c.client.Refuse(clientlog.StalledReader, clientlog.Details{Size: c.out.Memory()})
 			c.abortLocked()
 		}
 		c.mu.Unlock()
@@ -52,13 +52,13 @@ func (s *Service) shedOutput() {
 	if !s.unread.Overflows() {
 		return
 	}
-	list := slices.DeleteFunc(s.directory.All(), func(c *Conn) bool { return c.out.Memory() == 0 })
+	list := slices.DeleteFunc(s.conns.All(), func(c *Conn) bool { return c.out.Memory() == 0 })
 	slices.SortStableFunc(list, func(a, b *Conn) int { return cmp.Compare(b.out.Memory(), a.out.Memory()) })
 	for _, c := range list {
 		if !s.unread.Overflows() {
 			return
 		}
-		c.who.Refuse(clientlog.MostUnread, clientlog.Details{Size: c.out.Memory(), Limit: s.opt.UnreadBytesMax})
+		c.client.Refuse(clientlog.MostUnread, clientlog.Details{Size: c.out.Memory(), Limit: s.opt.UnreadBytesMax})
 		c.abort()
 	}
 }

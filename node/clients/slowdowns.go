@@ -31,7 +31,7 @@ func (s *Service) endSlowdowns(now time.Duration) {
 
 // wakeSlowed makes waiting connections look at the slowdowns again.
 func (s *Service) wakeSlowed() {
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		c.notify(flowcontrol.SlowdownChanged)
 	}
 }

@@ -38,11 +38,11 @@ func (s *Service) Sweep(every time.Duration) (activeSessions []uint64) {
 // reports to the leader. It also asks for a read index, whose grant will confirm that the leader got this report; see
 // package lease.
 func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) {
-	expectsLeader := s.door.ExpectsLeader()
+	expectsLeader := s.admitter.ExpectsLeader()
 	holding := s.holding()
 	open := s.serving.State().Open()
 	anyLease := false
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		if !expectsLeader {
 			c.retryConnect() // if there is still no leader, that turns the client away
 		}
@@ -87,7 +87,7 @@ func (s *Service) sweepDeparted(now time.Duration) (activeSessions []uint64) {
 	if s.holding() {
 		return nil
 	}
-	for _, id := range s.directory.TakeDeparted() {
+	for _, id := range s.conns.TakeDeparted() {
 		if local := s.locals.Touch(id, now); !local {
 			activeSessions = append(activeSessions, id)
 		}
@@ -120,7 +120,7 @@ func (c *Conn) takeActivity(now time.Duration) bool {
 	c.refreshPosition(now)
 	repliesWait := c.out.ReplyBytes() > 0 && c.out.Len() >= c.s.opt.StepBytes
 	// A sidecar holds back a write until the earlier reads are answered, and the client's pings wait behind that write.
-	pingsMayWait := c.carried != nil && c.queue.Len() > 0
+	pingsMayWait := c.sidecar != nil && c.queue.Len() > 0
 	return active || c.flow.Alive(c.stage >= flushing, repliesWait || pingsMayWait) && !c.delivery.HungUp()
 }
 

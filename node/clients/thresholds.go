@@ -12,7 +12,7 @@ type thresholds struct {
 	// bytes a connection may encode in one turn while others wait.
 	longReply       int
 	freeReplies     int // bytes of short replies in a row that never need a turn
-	crowd           int // number of connections above which short replies beyond freeReplies need a turn
+	manyConns       int // number of connections above which short replies beyond freeReplies need a turn
 	manyWatches     int // bytes of a request, or of a connection's watches, above which changing them needs a turn
 	replayStep      int // bytes of missed events that are encoded at a time
 	narrowestWindow int // bytes of writes that a connection may always have in flight
@@ -22,15 +22,15 @@ func scaleThresholds(longBytes int) thresholds {
 	return thresholds{
 		longReply:       longBytes,      // 32 KiB
 		freeReplies:     longBytes / 8,  // 4 KiB
-		crowd:           longBytes / 64, // 512
+		manyConns:       longBytes / 64, // 512
 		manyWatches:     longBytes / 16, // 2 KiB
 		replayStep:      longBytes,
 		narrowestWindow: longBytes,
 	}
 }
 
-// crowded reports whether the server has so many connections that their pipelines could keep the event loop from running.
-func (s *Service) crowded() bool { return s.directory.Count() > s.thresholds.crowd }
+// hasManyConns reports whether the server has so many connections that their pipelines could keep the event loop from running.
+func (s *Service) hasManyConns() bool { return s.conns.Count() > s.thresholds.manyConns }
 
 // replyTurns returns how many connections may work on long replies at a time. With very many connections, it leaves one
 // CPU free, even if there are only two. The links to other servers run only after all connections that were woken
@@ -40,7 +40,7 @@ func (s *Service) replyTurns() int {
 	switch turns := s.opt.CostlySteps; {
 	case turns == 0:
 		return math.MaxInt
-	case s.crowded():
+	case s.hasManyConns():
 		return max(turns-1, 1)
 	default:
 		return turns

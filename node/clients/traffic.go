@@ -40,7 +40,7 @@ func (s *Service) UpdateCounters() { s.eachLocked(func(c *Conn) { c.stats.Report
 
 // eachLocked calls do for each connection, with its lock held.
 func (s *Service) eachLocked(do func(*Conn)) {
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		c.mu.Lock()
 		do(c)
 		c.mu.Unlock()

@@ -20,11 +20,11 @@ func (c *Conn) watchRequest(r *pipeline.Request, header wire.ReplyHeader) (answe
 		c.closeWhenSent()
 		return false
 	}
-	if renews && c.carried != nil {
-		if c.carried.Behind() {
-			return c.catchUp(r, header)
+	if renews && c.sidecar != nil {
+		if c.sidecar.Resuming() {
+			return c.resumeWatches(r, header)
 		}
-		c.carried.TellPosition(zxid.Zxid(header.Zxid)) // the reply may have an older zxid than the watches
+		c.sidecar.TellPosition(zxid.Zxid(header.Zxid)) // the reply may have an older zxid than the watches
 	}
 	var scratch [64]byte
 	body, code := c.watcher.Request(r.Op, r.Body, eventsTo{c}, scratch[:0])
@@ -46,8 +46,8 @@ func (c *Conn) watchRequest(r *pipeline.Request, header wire.ReplyHeader) (answe
 
 // resumeWatches answers the setWatches with which a sidecar resumes a connection from another server. If the connection
 // cannot be resumed, it closes it instead.
-func (c *Conn) catchUp(r *pipeline.Request, header wire.ReplyHeader) (answered bool) {
-	if complete := c.carried.CatchUp(r.Body); !complete {
+func (c *Conn) resumeWatches(r *pipeline.Request, header wire.ReplyHeader) (answered bool) {
+	if complete := c.sidecar.Resume(r.Body); !complete {
 		c.closeWhenSent()
 		return false
 	}
@@ -67,9 +67,9 @@ func (c *Conn) replay(r *pipeline.Request, dst []byte) []byte {
 	if !asks {
 		return dst
 	}
-	began, exists := c.s.locals.Beginning(c.who.Session())
+	began, exists := c.s.locals.Beginning(c.client.Session())
 	if !exists {
-		began, exists = c.s.state.Current().Tree.SessionBeginning(c.who.Session())
+		began, exists = c.s.state.Current().Tree.SessionBeginning(c.client.Session())
 	}
 	if !exists {
 		return dst
@@ -124,7 +124,7 @@ func (s *Service) HistoryBytes() int64 {
 // replayed to slow clients. It counts them as unread output. The event loop calls it.
 func (s *Service) countDroppedEvents() {
 	s.events.ForgetDropped()
-	for _, c := range s.directory.All() {
+	for _, c := range s.conns.All() {
 		if !c.out.HasSources() {
 			continue
 		}

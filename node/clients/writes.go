@@ -48,13 +48,13 @@ func (c *Conn) write(r *pipeline.Request, body []byte) {
 	case wire.OpMulti:
 		r.Multi, r.Code = c.checkMulti(body)
 	default:
-		r.Code = tree.CheckForm(r.Op, body, c.who.Reader().Identities, c.s.opt.Settings)
+		r.Code = tree.CheckForm(r.Op, body, c.client.Reader().Identities, c.s.opt.Settings)
 		if c.needsLaterFormat(r.Op) {
 			r.Code = wire.ErrUnimplemented
 		}
 	}
 	if r.Code == wire.OK {
-		r.Forbidden = c.who.CheckWrite(r.Op, body)
+		r.Forbidden = c.client.CheckWrite(r.Op, body)
 	}
 	if r.Forbidden.Enforced() {
 		r.Code = wire.ErrNoAuth
@@ -100,7 +100,7 @@ func (c *Conn) encode(r *pipeline.Request, body []byte) {
 	}
 	op, _ := tree.OpFor(r.Op)
 	txn := tree.Transaction{Op: op, Origin: c.s.opt.Server, Request: tree.RequestNumber(c.id, r.Sequence), Body: body}
-	c.who.Sign(&txn)
+	c.client.Sign(&txn)
 	if r.Multi.Format3 || r.Op.IsKeeperWrite() {
 		txn = c.inFormat3(txn)
 	}
@@ -122,14 +122,14 @@ func (c *Conn) encode(r *pipeline.Request, body []byte) {
 // value, because a pointer would make every transaction escape to the heap.
 func (c *Conn) inFormat3(txn tree.Transaction) tree.Transaction {
 	txn.Format3 = true
-	txn.Restrict(c.who.Guard())
+	txn.Restrict(c.client.Guard())
 	return txn
 }
 
 // upgrade turns the session into a global one, with a transaction before the one that needs it. Later
 // requests of the client belong to the global session. mu is held.
 func (c *Conn) upgrade() {
-	id := c.who.Session()
+	id := c.client.Session()
 	c.s.locals.Upgrade(id)
 	c.lease.Begin(c.s.host.Now(), c.terms.timeoutMs)
 	txn := tree.Transaction{
@@ -137,7 +137,7 @@ func (c *Conn) upgrade() {
 		Origin:     c.s.opt.Server,
 		Request:    tree.RequestNumber(c.id, 0),
 		Session:    id,
-		Identities: c.who.Reader().Identities,
+		Identities: c.client.Reader().Identities,
 		Body:       tree.AppendSessionBody(nil, c.terms.timeoutMs, c.terms.password, c.id),
 	}
 	c.pending.add(&txn)
@@ -208,10 +208,10 @@ func (c *Conn) checkReconfig(body []byte) wire.ErrorCode {
 	if c.s.opt.Reconfig {
 		return wire.OK
 	}
-	if !c.who.IsCommand() {
+	if !c.client.IsCommand() {
 		return wire.ErrReconfigDisabled
 	}
-	if err := c.who.Require(auth.Manage); err != nil {
+	if err := c.client.Require(auth.Manage); err != nil {
 		return wire.ErrReconfigDisabled
 	}
 	return wire.OK
@@ -219,11 +219,11 @@ func (c *Conn) checkReconfig(body []byte) wire.ErrorCode {
 
 // checkMirror allows operators to copy another cluster into this one.
 func (c *Conn) checkMirror(body []byte) wire.ErrorCode {
-	if err := c.who.Require(auth.Manage); err != nil {
+	if err := c.client.Require(auth.Manage); err != nil {
 		return wire.ErrNoAuth
 	}
 	c.dialect.AllowCopies()
-	return tree.CheckForm(wire.OpMirror, body, c.who.Reader().Identities, c.s.opt.Settings)
+	return tree.CheckForm(wire.OpMirror, body, c.client.Reader().Identities, c.s.opt.Settings)
 }
 
 // countQueue must be called when the queue has changed. mu is held.

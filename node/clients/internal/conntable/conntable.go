@@ -14,8 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
-// Directory holds connections of type C, which is a pointer.
-type Directory[C comparable] struct {
+// Table holds connections of type C, which is a pointer.
+type Table[C comparable] struct {
 	serving              *serving.Machine
 	perHostMax, totalMax int
 	size                 atomic.Int64 // of byID
@@ -37,7 +37,7 @@ type entry[C any] struct {
 	index int // in order
 }
 
-// departedMax bounds Directory.departed. If a session does not fit, its last activity is not reported, and its timeout
+// departedMax bounds Table.departed. If a session does not fit, its last activity is not reported, and its timeout
 // counts from the previous report.
 const departedMax = 100_000
 
@@ -45,10 +45,10 @@ const departedMax = 100_000
 //
 // Connection numbers begin at a random one of 2^47 values. So a transaction that an earlier run of this server has
 // submitted is not mistaken for the request of a new connection.
-func New[C comparable](host worker.Host, machine *serving.Machine, perHostMax, totalMax int) *Directory[C] {
+func New[C comparable](host worker.Host, machine *serving.Machine, perHostMax, totalMax int) *Table[C] {
 	var b [8]byte
 	host.Random(b[:])
-	return &Directory[C]{
+	return &Table[C]{
 		serving:    machine,
 		perHostMax: perHostMax,
 		totalMax:   totalMax,
@@ -67,72 +67,72 @@ type Limit struct {
 
 // Add adds a connection from the address host, and returns nil. Before the connection becomes visible, Add passes its
 // new number to prepare. If a limit is reached, Add returns that limit instead.
-func (d *Directory[C]) Add(c C, host string, prepare func(id uint64)) *Limit {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (t *Table[C]) Add(c C, host string, prepare func(id uint64)) *Limit {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	switch {
-	case d.serving.Shutdown() == serving.Stopped:
+	case t.serving.Shutdown() == serving.Stopped:
 		return &Limit{}
-	case d.perHostMax > 0 && d.byHost[host] >= d.perHostMax:
-		return &Limit{d.perHostMax, "max_client_connections"}
-	case d.totalMax > 0 && len(d.byID) >= d.totalMax:
-		return &Limit{d.totalMax, "max_connections, LimitNOFILE"}
+	case t.perHostMax > 0 && t.byHost[host] >= t.perHostMax:
+		return &Limit{t.perHostMax, "max_client_connections"}
+	case t.totalMax > 0 && len(t.byID) >= t.totalMax:
+		return &Limit{t.totalMax, "max_connections, LimitNOFILE"}
 	}
-	d.next++
-	prepare(d.next)
-	e := &entry[C]{conn: c, host: host, index: len(d.order)}
-	d.byID[d.next] = e
-	d.size.Store(int64(len(d.byID)))
-	d.order = append(d.order, e)
-	d.byHost[host]++
+	t.next++
+	prepare(t.next)
+	e := &entry[C]{conn: c, host: host, index: len(t.order)}
+	t.byID[t.next] = e
+	t.size.Store(int64(len(t.byID)))
+	t.order = append(t.order, e)
+	t.byHost[host]++
 	return nil
 }
 
 // Remove removes a connection. session is 0 if it had none. active is set if its last request has not been reported as
 // activity of the session yet.
-func (d *Directory[C]) Remove(id, session uint64, active bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	e := d.byID[id]
-	delete(d.byID, id)
-	d.size.Store(int64(len(d.byID)))
-	d.order[e.index] = nil
-	if len(d.order) > 64 && len(d.order) > 2*len(d.byID) {
-		d.compact()
+func (t *Table[C]) Remove(id, session uint64, active bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e := t.byID[id]
+	delete(t.byID, id)
+	t.size.Store(int64(len(t.byID)))
+	t.order[e.index] = nil
+	if len(t.order) > 64 && len(t.order) > 2*len(t.byID) {
+		t.compact()
 	}
-	if d.bySession[session] == e.conn {
-		delete(d.bySession, session)
+	if t.bySession[session] == e.conn {
+		delete(t.bySession, session)
 	}
-	if session != 0 && active && len(d.departed) < departedMax {
-		d.departed = append(d.departed, session)
+	if session != 0 && active && len(t.departed) < departedMax {
+		t.departed = append(t.departed, session)
 	}
-	d.byHost[e.host]--
-	if d.byHost[e.host] <= 0 {
-		delete(d.byHost, e.host)
+	t.byHost[e.host]--
+	if t.byHost[e.host] <= 0 {
+		delete(t.byHost, e.host)
 	}
 }
 
-func (d *Directory[C]) compact() {
-	d.order = slices.Clone(slices.DeleteFunc(d.order, func(e *entry[C]) bool { return e == nil }))
-	for i, e := range d.order {
+func (t *Table[C]) compact() {
+	t.order = slices.Clone(slices.DeleteFunc(t.order, func(e *entry[C]) bool { return e == nil }))
+	for i, e := range t.order {
 		e.index = i
 	}
 }
 
 // TakeDeparted returns the sessions whose connections have ended with unreported activity, and forgets them.
-func (d *Directory[C]) TakeDeparted() []uint64 {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	sessions := d.departed
-	d.departed = nil
+func (t *Table[C]) TakeDeparted() []uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	sessions := t.departed
+	t.departed = nil
 	return sessions
 }
 
 // Find returns the connection with this number, or nil.
-func (d *Directory[C]) Find(id uint64) (c C) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if e := d.byID[id]; e != nil {
+func (t *Table[C]) Find(id uint64) (c C) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if e := t.byID[id]; e != nil {
 		return e.conn
 	}
 	return c
@@ -140,25 +140,25 @@ func (d *Directory[C]) Find(id uint64) (c C) {
 
 // Attach records that a session now belongs to c, and returns the session's previous connection. c is nil if the
 // session is no longer on this server.
-func (d *Directory[C]) Attach(session uint64, c C) (old C) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	old = d.bySession[session]
+func (t *Table[C]) Attach(session uint64, c C) (old C) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	old = t.bySession[session]
 	var none C
 	if c == none {
-		delete(d.bySession, session)
+		delete(t.bySession, session)
 	} else {
-		d.bySession[session] = c
+		t.bySession[session] = c
 	}
 	return old
 }
 
 // All returns the connections.
-func (d *Directory[C]) All() []C {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	list := make([]C, 0, len(d.byID))
-	for _, e := range d.order {
+func (t *Table[C]) All() []C {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	list := make([]C, 0, len(t.byID))
+	for _, e := range t.order {
 		if e != nil {
 			list = append(list, e.conn)
 		}
@@ -167,22 +167,22 @@ func (d *Directory[C]) All() []C {
 }
 
 // Count returns the number of connections. It takes no lock.
-func (d *Directory[C]) Count() int { return int(d.size.Load()) }
+func (t *Table[C]) Count() int { return int(t.size.Load()) }
 
 // NewestOfLargestHosts returns the newest connections of the addresses that have the most, up to a tenth of all.
-func (d *Directory[C]) NewestOfLargestHosts() []C {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (t *Table[C]) NewestOfLargestHosts() []C {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	largestCount := 0
-	for _, n := range d.byHost {
+	for _, n := range t.byHost {
 		largestCount = max(largestCount, n)
 	}
-	list := make([]C, 0, (len(d.byID)+9)/10)
-	for _, e := range slices.Backward(d.order) {
+	list := make([]C, 0, (len(t.byID)+9)/10)
+	for _, e := range slices.Backward(t.order) {
 		if len(list) == cap(list) {
 			break
 		}
-		if e != nil && d.byHost[e.host] > largestCount/2 {
+		if e != nil && t.byHost[e.host] > largestCount/2 {
 			list = append(list, e.conn)
 		}
 	}

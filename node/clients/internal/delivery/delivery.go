@@ -77,7 +77,7 @@ func (t *Tracker) InSocket() int {
 func (t *Tracker) allArrived() bool { return t.out.Len()+t.InSocket() == 0 }
 
 // NoteReply records that the output has the reply to a write. received is when the write arrived.
-func (t *Tracker) NoteAnswer(received time.Duration) {
+func (t *Tracker) NoteReply(received time.Duration) {
 	t.answered = true
 	t.inTransit = true
 	t.checkAt = received + checkEvery
@@ -109,8 +109,8 @@ func (t *Tracker) NoteClose(now time.Duration) {
 
 // NoteAbort must be called before the output is dropped. writes is the number of the connection's writes in flight.
 func (t *Tracker) NoteAbort(writes int, serverStops bool) {
-	losesAnswers := serverStops && t.inTransit && !t.HungUp() && !t.allArrived()
-	if writes > 0 || losesAnswers {
+	losesReplies := serverStops && t.inTransit && !t.HungUp() && !t.allArrived()
+	if writes > 0 || losesReplies {
 		t.lost = true
 	}
 	t.closedAt = 0

@@ -20,7 +20,7 @@ func (s *socket) Undelivered() int { return s.undelivered }
 func answered(s *socket) *Tracker {
 	t := new(Tracker)
 	t.Init(new(output.Output), s)
-	t.NoteAnswer(0)
+	t.NoteReply(0)
 	return t
 }
 

@@ -11,7 +11,7 @@ import (
 
 // ErrNoReply is a result that makes the server close the connection instead of replying. After a lost connection,
 // client libraries retry and their recipes start again, whereas they treat every error code as final.
-const ErrNoAnswer = wire.ErrConnectionLoss
+const ErrNoReply = wire.ErrConnectionLoss
 
 // MemoryLimitCode returns the error for a request that a memory limit refuses.
 func (c *Client) MemoryLimitCode() wire.ErrorCode {
@@ -65,7 +65,7 @@ func (c *Client) explainLeader(why tree.Refusal, res *tree.Result) {
 	case tree.RefusedReserve:
 		c.who.Refuse(clientlog.ReserveUsedUp, clientlog.Details{})
 		if c.SurvivesReconnect() {
-			res.Err = ErrNoAnswer
+			res.Err = ErrNoReply
 		}
 	case tree.RefusedWrap:
 		c.who.Refuse(clientlog.VersionWraps, clientlog.Details{})

@@ -30,7 +30,7 @@ type Attempt struct {
 	waitsUntil atomic.Int64
 }
 
-// Begin notes a request that the Door has accepted in this mode. timeoutMs is within the server's limits.
+// Begin notes a request that the Admitter has accepted in this mode. timeoutMs is within the server's limits.
 func (a *Attempt) Begin(req *wire.ConnectRequest, timeoutMs int32, mode state.Mode, now time.Duration) {
 	a.wanted = tree.Session{ID: uint64(req.SessionID), TimeoutMs: timeoutMs}
 	if len(req.Password) == wire.PasswordBytes {
@@ -95,13 +95,13 @@ func (a *Attempt) Repeat() bool {
 
 // Reply returns the frame that answers the connect request with the session s. An empty s tells the client that its
 // session has expired.
-func (a *Attempt) Answer(s *tree.Session, readOnly bool) []byte {
-	answer := wire.ConnectResponse{
+func (a *Attempt) Reply(s *tree.Session, readOnly bool) []byte {
+	reply := wire.ConnectResponse{
 		TimeoutMs:   s.TimeoutMs,
 		SessionID:   int64(s.ID),
 		Password:    s.Password,
 		ReadOnly:    readOnly,
 		HasReadOnly: a.hasReadOnly,
 	}
-	return wire.EndFrame(answer.Append(wire.BeginFrame(nil)), 0)
+	return wire.EndFrame(reply.Append(wire.BeginFrame(nil)), 0)
 }

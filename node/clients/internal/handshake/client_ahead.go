@@ -19,13 +19,13 @@ type missingZxid struct {
 }
 
 // isAhead reports whether a client has seen a transaction that this server has not applied, so that it must be refused.
-func (d *Door) isAhead(seen zxid.Zxid, who *identity.Client) bool {
-	applied := d.state.Applied()
+func (a *Admitter) isAhead(seen zxid.Zxid, who *identity.Client) bool {
+	applied := a.state.Applied()
 	if seen <= applied {
 		return false
 	}
-	if d.mayOnlyLag(seen, applied) {
-		d.log.Count(clientlog.ClientAhead)
+	if a.mayOnlyLag(seen, applied) {
+		a.log.Count(clientlog.ClientAhead)
 		return true
 	}
 	cause := fmt.Errorf("the client has seen %s, and this server %s; unless this server only lags, the cluster has lost data: "+
@@ -36,15 +36,15 @@ func (d *Door) isAhead(seen zxid.Zxid, who *identity.Client) bool {
 
 // mayOnlyLag reports whether the usual lag can explain that a client is ahead. Every follower of a healthy cluster is a
 // few transactions behind at times, so the server warns only if it has not caught up within catchUpTime.
-func (d *Door) mayOnlyLag(seen, applied zxid.Zxid) bool {
+func (a *Admitter) mayOnlyLag(seen, applied zxid.Zxid) bool {
 	if seen.Epoch() != applied.Epoch() {
 		return false
 	}
-	now := d.host.Now()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if applied >= d.missingZxid.seen {
-		d.missingZxid = missingZxid{seen, now}
+	now := a.host.Now()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if applied >= a.missingZxid.seen {
+		a.missingZxid = missingZxid{seen, now}
 	}
-	return now-d.missingZxid.at < catchUpTime
+	return now-a.missingZxid.at < catchUpTime
 }

@@ -14,16 +14,16 @@ import (
 // admitsSession reports whether the memory limit for sessions lets the client have the session that it asks for. An
 // existing session is never refused. Beyond the limit, there is a reserve for addresses that ask for few sessions, and
 // a further reserve for operators.
-func (d *Door) admitsSession(req *wire.ConnectRequest, who *identity.Client) bool {
-	limit := d.opt.SessionsBytesMax
+func (a *Admitter) admitsSession(req *wire.ConnectRequest, who *identity.Client) bool {
+	limit := a.opt.SessionsBytesMax
 	if req.SessionID != 0 || limit == 0 {
 		return true
 	}
-	bytes := d.opt.SessionsBytes()
+	bytes := a.opt.SessionsBytes()
 	if bytes <= limit/2 {
 		return true
 	}
-	askedForFew := d.sessionRequests.add(who.Address(), d.host.Now())
+	askedForFew := a.sessionRequests.add(who.Address(), a.host.Now())
 	if bytes <= limit {
 		return true
 	}
@@ -74,8 +74,8 @@ func (n *sessionRequests) add(address string, now time.Duration) (few bool) {
 
 // SessionRequests returns how many new sessions each address has asked for lately. Requests count only while the
 // sessions use more than half of their memory limit.
-func (d *Door) SessionRequests() map[string]int {
-	n := &d.sessionRequests
+func (a *Admitter) SessionRequests() map[string]int {
+	n := &a.sessionRequests
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return maps.Clone(n.counts)

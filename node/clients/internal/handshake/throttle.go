@@ -125,11 +125,11 @@ func (b *tokenBucket) deficit() TokenDeficit {
 }
 
 // TokenDeficit returns the state of the limit on new connections.
-func (d *Door) TokenDeficit() TokenDeficit { return d.bucket.deficit() }
+func (a *Admitter) TokenDeficit() TokenDeficit { return a.bucket.deficit() }
 
 // takeTokens takes the tokens for this kind of session from the bucket. If there are too few, it logs that and returns false.
-func (d *Door) takeTokens(who *identity.Client, renewed, local bool) bool {
-	taken := d.bucket.take(d.bucket.weight(renewed, local), d.host.Now(), d.randomForBucket())
+func (a *Admitter) takeTokens(who *identity.Client, renewed, local bool) bool {
+	taken := a.bucket.take(a.bucket.weight(renewed, local), a.host.Now(), a.randomForBucket())
 	if !taken {
 		who.Refuse(clientlog.ConnectionThrottled, clientlog.Details{})
 	}
@@ -137,11 +137,11 @@ func (d *Door) takeTokens(who *identity.Client, renewed, local bool) bool {
 }
 
 // randomForBucket returns a random number below 1.
-func (d *Door) randomForBucket() float64 {
-	if d.bucket.opt.Tokens <= 0 {
+func (a *Admitter) randomForBucket() float64 {
+	if a.bucket.opt.Tokens <= 0 {
 		return 0
 	}
 	var b [8]byte
-	d.host.Random(b[:])
+	a.host.Random(b[:])
 	return float64(binary.LittleEndian.Uint64(b[:])>>11) / (1 << 53)
 }

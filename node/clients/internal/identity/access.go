@@ -20,12 +20,12 @@ type accessState struct {
 }
 
 // Rules returns the access rules in force; nil for none.
-func (c *Client) Rules() *access.Rules { return c.gate.Rules() }
+func (c *Client) Rules() *access.Rules { return c.authorizer.Rules() }
 
 // Guard returns the guard that applies the current rules to the client, after clearing any refusal that the guard still
 // holds. It returns nil if no rule applies to the client.
 func (c *Client) Guard() *access.Guard {
-	if rules := c.gate.Rules(); rules != c.access.rules {
+	if rules := c.authorizer.Rules(); rules != c.access.rules {
 		c.access.rules = rules
 		c.reader.Guard = c.newGuard(rules)
 	}
@@ -58,7 +58,7 @@ func (c *Client) reportRefusal(operation string, r access.Refusal) (logged bool)
 	if !r.Trial {
 		c.access.refusedBy = cmp.Or(c.access.refusedBy, c.access.rules)
 	}
-	return c.gate.reportRefusal(r, c.names(), clientlog.Request{Client: c.remote, Operation: operation, Path: r.Path})
+	return c.authorizer.reportRefusal(r, c.names(), clientlog.Request{Client: c.remote, Operation: operation, Path: r.Path})
 }
 
 // names returns the client's identities for the log.
@@ -122,7 +122,7 @@ func (c *Client) RefusedByOtherRules(current *access.Rules) bool {
 }
 
 func (c *Client) auditRefusal(operation string, r access.Refusal) {
-	if c.gate.audit != nil {
-		c.gate.audit.Refusal(c.Actor(), operation, r)
+	if c.authorizer.audit != nil {
+		c.authorizer.audit.Refusal(c.Actor(), operation, r)
 	}
 }

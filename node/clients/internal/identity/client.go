@@ -14,9 +14,9 @@ import (
 
 // Client is the party at the other end of a connection.
 type Client struct {
-	gate   *Gate
-	from   auth.Connection
-	remote string // with the port
+	authorizer *Authorizer
+	from       auth.Connection
+	remote     string // with the port
 
 	list     []tree.Identity
 	reader   tree.Reader
@@ -30,8 +30,8 @@ type Client struct {
 }
 
 // Init prepares a new client, whose only identity is its address. reader has the server's settings.
-func (c *Client) Init(g *Gate, from auth.Connection, remote string, reader tree.Reader) error {
-	*c = Client{gate: g, from: from, remote: remote, reader: reader}
+func (c *Client) Init(a *Authorizer, from auth.Connection, remote string, reader tree.Reader) error {
+	*c = Client{authorizer: a, from: from, remote: remote, reader: reader}
 	return c.add([]tree.Identity{{Scheme: "ip", ID: from.Address}})
 }
 
@@ -68,14 +68,16 @@ func (c *Client) Introduce(command bool, mode state.Mode) {
 func (c *Client) ReadOnly() bool { return c.readOnly }
 
 // Refuse counts and logs a refusal of the client.
-func (c *Client) Refuse(r *clientlog.Refusal, d clientlog.Details) { c.gate.log.Refuse(r, c.remote, d) }
+func (c *Client) Refuse(r *clientlog.Refusal, d clientlog.Details) {
+	c.authorizer.log.Refuse(r, c.remote, d)
+}
 
 // May reports whether the client's address and logins give it the right that need names.
-func (c *Client) May(need auth.Need) bool { return c.gate.admit(need, &c.from, c.list) == nil }
+func (c *Client) May(need auth.Need) bool { return c.authorizer.admit(need, &c.from, c.list) == nil }
 
 // Require is May, but logs and returns the refusal.
 func (c *Client) Require(need auth.Need) *auth.RefusalError {
-	return c.gate.logRefusal(c.gate.admit(need, &c.from, c.list), c.remote)
+	return c.authorizer.logRefusal(c.authorizer.admit(need, &c.from, c.list), c.remote)
 }
 
 // LoggedIn reports whether the client has all logins that the server demands.

@@ -15,49 +15,49 @@ import (
 // Govern returns an error unless a client with these credentials may use the admin commands for the whole server. The
 // client must be an operator, or else own the root znode and have the permissions in everywhere on all znodes. If
 // access rules are enforced, it must be an operator.
-func (g *Gate) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
-	ids, err := g.providers.Identify(scheme, credentials, from)
+func (a *Authorizer) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
+	ids, err := a.providers.Identify(scheme, credentials, from)
 	if err != nil {
-		g.logFailedLogin(remote, err)
+		a.logFailedLogin(remote, err)
 		return err
 	}
-	if refusal := g.admitToCommands(from, ids); refusal != nil {
-		return g.logRefusal(refusal, remote)
+	if refusal := a.admitToCommands(from, ids); refusal != nil {
+		return a.logRefusal(refusal, remote)
 	}
 	switch {
-	case g.admit(auth.Manage, from, ids) == nil:
+	case a.admit(auth.Manage, from, ids) == nil:
 		return nil
-	case g.Rules().Enforced(): // the ACLs no longer say who may see everything
-		return g.logRefusal(errOnlyOperators, remote)
-	case !g.ownsTree(ids, everywhere):
-		return g.logRefusal(auth.ErrNotOwner, remote)
+	case a.Rules().Enforced(): // the ACLs no longer say who may see everything
+		return a.logRefusal(errOnlyOperators, remote)
+	case !a.ownsTree(ids, everywhere):
+		return a.logRefusal(auth.ErrNotOwner, remote)
 	}
 	return nil
 }
 
-func (g *Gate) admitToCommands(from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
+func (a *Authorizer) admitToCommands(from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
 	if auth.IsSuper(ids) { // a request has only one login, so it cannot also have a SASL login
-		return g.admit(auth.Connect, from, ids)
+		return a.admit(auth.Connect, from, ids)
 	}
-	return g.admit(auth.UseTree, from, ids)
+	return a.admit(auth.UseTree, from, ids)
 }
 
 // AdmitCommand returns an error if the access rules keep a client with these credentials from an admin command that concerns all
 // znodes.
-func (g *Gate) AdmitCommand(name, scheme string, credentials []byte, from *auth.Connection, remote string) error {
-	verdict, hasRules := g.Rules().WholeTree()
+func (a *Authorizer) AdmitCommand(name, scheme string, credentials []byte, from *auth.Connection, remote string) error {
+	verdict, hasRules := a.Rules().WholeTree()
 	if !hasRules {
 		return nil
 	}
-	ids, err := g.providers.Identify(scheme, credentials, from)
-	switch refusal := g.admitToCommands(from, ids); {
+	ids, err := a.providers.Identify(scheme, credentials, from)
+	switch refusal := a.admitToCommands(from, ids); {
 	case err != nil:
 		if scheme != "" {
-			g.logFailedLogin(remote, err)
+			a.logFailedLogin(remote, err)
 		}
 	case refusal != nil:
 		err = refusal
-	case g.admit(auth.Manage, from, ids) != nil:
+	case a.admit(auth.Manage, from, ids) != nil:
 		err = errOnlyOperators
 	default:
 		return nil
@@ -65,13 +65,13 @@ func (g *Gate) AdmitCommand(name, scheme string, credentials []byte, from *auth.
 	if scheme != "ip" {
 		ids = append([]tree.Identity{{Scheme: "ip", ID: from.Address}}, ids...)
 	}
-	return g.refuseWholeTree(verdict, err, publicNames(ids), clientlog.Request{Client: remote, Operation: name})
+	return a.refuseWholeTree(verdict, err, publicNames(ids), clientlog.Request{Client: remote, Operation: name})
 }
 
 // refuseWholeTree counts and logs the refusal of a command that concerns all znodes. It returns cause, or nil if the
 // rules are in dry-run mode (trial = true).
-func (g *Gate) refuseWholeTree(verdict access.Refusal, cause error, who string, first clientlog.Request) error {
-	g.reportRefusal(verdict, who, first)
+func (a *Authorizer) refuseWholeTree(verdict access.Refusal, cause error, who string, first clientlog.Request) error {
+	a.reportRefusal(verdict, who, first)
 	if verdict.Trial {
 		return nil
 	}
@@ -79,15 +79,15 @@ func (g *Gate) refuseWholeTree(verdict access.Refusal, cause error, who string, 
 }
 
 // ownsTree reports whether these identities own the root znode, and have these permissions on all znodes.
-func (g *Gate) ownsTree(ids []tree.Identity, everywhere wire.Perms) bool {
-	g.state.RLock()
-	defer g.state.RUnlock()
-	t := g.state.Current().Tree
-	anyone := &tree.Reader{Settings: g.settings}
+func (a *Authorizer) ownsTree(ids []tree.Identity, everywhere wire.Perms) bool {
+	a.state.RLock()
+	defer a.state.RUnlock()
+	t := a.state.Current().Tree
+	anyone := &tree.Reader{Settings: a.settings}
 	if t.Governs(anyone) {
 		return false // an open root has no owner
 	}
-	who := &tree.Reader{Identities: tree.NewIdentities(ids), Settings: g.settings}
+	who := &tree.Reader{Identities: tree.NewIdentities(ids), Settings: a.settings}
 	return t.Governs(who) && t.AllowsEverywhere(who, everywhere)
 }
 
@@ -96,24 +96,24 @@ var errOnlyOperators = &auth.RefusalError{
 	Setting: "super_digest",
 }
 
-func (g *Gate) logFailedLogin(remote string, err error) {
-	g.log.Refuse(clientlog.AdminLoginFailed, remote, clientlog.Details{Cause: fmt.Errorf("%.100s", err.Error())})
+func (a *Authorizer) logFailedLogin(remote string, err error) {
+	a.log.Refuse(clientlog.AdminLoginFailed, remote, clientlog.Details{Cause: fmt.Errorf("%.100s", err.Error())})
 }
 
-// AdmitWord is Gate.AdmitCommand for a four-letter word.
+// AdmitWord is Authorizer.AdmitCommand for a four-letter word.
 func (c *Client) AdmitWord(word string) error {
-	verdict, hasRules := c.gate.Rules().WholeTree()
-	refusal := c.gate.admit(auth.Manage, &c.from, c.list)
+	verdict, hasRules := c.authorizer.Rules().WholeTree()
+	refusal := c.authorizer.admit(auth.Manage, &c.from, c.list)
 	if !hasRules || refusal == nil {
 		return nil
 	}
 	first := clientlog.Request{Client: c.remote, Operation: word}
-	return c.gate.refuseWholeTree(verdict, errors.New(explain(refusal, &c.from)), c.names(), first)
+	return c.authorizer.refuseWholeTree(verdict, errors.New(explain(refusal, &c.from)), c.names(), first)
 }
 
 // Viewer decides which parts of a path a client may see in the reply to a four-letter word. Such a client has no login.
 type Viewer struct {
-	gate                *Gate
+	authorizer          *Authorizer
 	isOperator, mayRead bool
 	reader              tree.Reader
 }
@@ -121,9 +121,9 @@ type Viewer struct {
 // Viewer returns the client's Viewer, which can be used without the connection's lock.
 func (c *Client) Viewer() Viewer {
 	return Viewer{
-		gate:       c.gate,
+		authorizer: c.authorizer,
 		isOperator: c.May(auth.Manage),
-		mayRead:    c.May(auth.UseTree) && c.gate.state.Mode() == state.ReadWrite,
+		mayRead:    c.May(auth.UseTree) && c.authorizer.state.Mode() == state.ReadWrite,
 		reader:     tree.Reader{Identities: c.reader.Identities, Settings: c.reader.Settings},
 	}
 }
@@ -132,10 +132,10 @@ func (c *Client) Viewer() Viewer {
 // list every name. Names that the access rules hide from anonymous clients are cut off even for operators, because the
 // web page sends its words as an operator. Show locks the state.
 func (v Viewer) Show(path string) string {
-	anonymous := v.gate.Rules().Guard(nil)
-	v.gate.state.RLock()
-	defer v.gate.state.RUnlock()
-	t := v.gate.state.Current().Tree
+	anonymous := v.authorizer.Rules().Guard(nil)
+	v.authorizer.state.RLock()
+	defer v.authorizer.state.RUnlock()
+	t := v.authorizer.state.Current().Tree
 	for end := range len(path) {
 		if path[end] != '/' {
 			continue

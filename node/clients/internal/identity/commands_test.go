@@ -25,9 +25,9 @@ func TestGovernIgnoresOwnersUnderRulesInForce(t *testing.T) {
 		providers, err := auth.New(auth.Options{Policy: current})
 		require.NoError(t, err)
 		log := clientlog.New(new(zerolog.Nop()), new(counters.Counters), func() time.Duration { return 0 })
-		gate := NewGate(providers, nil, 0, state.New(replica.NewState()), log, nil)
+		authorizer := NewAuthorizer(providers, nil, 0, state.New(replica.NewState()), log, nil)
 
-		err = gate.Govern("digest", []byte("app:secret"), &auth.Connection{Address: "10.0.0.1"}, "10.0.0.1:5", wire.PermRead)
+		err = authorizer.Govern("digest", []byte("app:secret"), &auth.Connection{Address: "10.0.0.1"}, "10.0.0.1:5", wire.PermRead)
 		require.ErrorIs(t, err, want)
 	}
 }

@@ -31,7 +31,7 @@ func (c *Client) add(ids []tree.Identity) error {
 	c.list = all
 	c.reader.Identities = encoded
 	c.forgetGuard()
-	c.admitted = c.gate.providers.Admits(all)
+	c.admitted = c.authorizer.providers.Admits(all)
 	return nil
 }
 
@@ -45,7 +45,7 @@ func (c *Client) Authenticate(body []byte) (code wire.ErrorCode, answered bool) 
 	}
 	ids, err := c.identify(string(p.Scheme), p.Auth)
 	if string(p.Scheme) == "ensemble" {
-		c.gate.countEnsemble(p.Auth, err)
+		c.authorizer.countEnsemble(p.Auth, err)
 	}
 	if err == nil {
 		err = c.add(ids)
@@ -63,7 +63,7 @@ func (c *Client) identify(scheme string, credentials []byte) ([]tree.Identity, e
 	if scheme == wire.SchemeOperator && c.command && c.May(auth.Manage) {
 		return []tree.Identity{tree.Super}, nil
 	}
-	return c.gate.providers.Identify(scheme, credentials, &c.from)
+	return c.authorizer.providers.Identify(scheme, credentials, &c.from)
 }
 
 // SASL handles a sasl request. Like ZooKeeper, it does not answer a request without a token.
@@ -74,7 +74,7 @@ func (c *Client) SASL(body []byte) (token []byte, code wire.ErrorCode, answered 
 	if !r.OK() || p.Token == nil {
 		return nil, wire.ErrMarshalling, false
 	}
-	token, ids, err := c.gate.providers.RespondFrom(&c.sasl, p.Token, &c.from)
+	token, ids, err := c.authorizer.providers.RespondFrom(&c.sasl, p.Token, &c.from)
 	if err == nil {
 		err = c.add(ids)
 	}
@@ -84,7 +84,7 @@ func (c *Client) SASL(body []byte) (token []byte, code wire.ErrorCode, answered 
 			c.ReportPassword()
 		}
 		return token, wire.OK, true
-	case c.gate.providers.Requires("sasl"):
+	case c.authorizer.providers.Requires("sasl"):
 		code = wire.ErrSessionClosedRequireSASLAuth
 	default:
 		code = wire.ErrAuthFailed
@@ -94,12 +94,12 @@ func (c *Client) SASL(body []byte) (token []byte, code wire.ErrorCode, answered 
 }
 
 // countEnsemble counts an auth request with the scheme "ensemble", by whether the client has named this cluster.
-func (g *Gate) countEnsemble(name []byte, err error) {
-	switch n := &g.log.Counters().Ensemble; {
+func (a *Authorizer) countEnsemble(name []byte, err error) {
+	switch n := &a.log.Counters().Ensemble; {
 	case errors.Is(err, auth.ErrElsewhere):
 		n.Wrong.Add(1)
 	case err != nil: // the scheme is off
-	case len(name) == 0 || g.providers.AnyEnsemble():
+	case len(name) == 0 || a.providers.AnyEnsemble():
 		n.Any.Add(1)
 	default:
 		n.Right.Add(1)
@@ -112,7 +112,9 @@ func (c *Client) loginFailed(scheme string, err error) {
 
 // Certificate checks the client certificate in From().TLS, and returns its identities. The check may take long, so the
 // caller need not hold the lock. Pass the results to Certify.
-func (c *Client) Certificate() ([]tree.Identity, error) { return c.gate.providers.Secured(&c.from) }
+func (c *Client) Certificate() ([]tree.Identity, error) {
+	return c.authorizer.providers.Secured(&c.from)
+}
 
 // Certify adds the identities from a certificate, and reports whether the client may stay.
 func (c *Client) Certify(ids []tree.Identity, err error) bool {
@@ -129,7 +131,7 @@ func (c *Client) Certify(ids []tree.Identity, err error) bool {
 // cluster. It logs a refusal, unless probing is set.
 func (c *Client) Operate(scheme string, credentials []byte, probing bool) error {
 	if scheme != "" {
-		ids, err := c.gate.providers.Identify(scheme, credentials, &c.from)
+		ids, err := c.authorizer.providers.Identify(scheme, credentials, &c.from)
 		if err == nil {
 			err = c.add(ids)
 		}
@@ -138,19 +140,19 @@ func (c *Client) Operate(scheme string, credentials []byte, probing bool) error 
 			return fmt.Errorf("the login with the scheme %.20q failed", scheme)
 		}
 	}
-	refusal := c.gate.admit(auth.Manage, &c.from, c.list)
+	refusal := c.authorizer.admit(auth.Manage, &c.from, c.list)
 	if refusal == nil {
 		return nil
 	}
 	if !probing {
-		_ = c.gate.logRefusal(refusal, c.remote)
+		_ = c.authorizer.logRefusal(refusal, c.remote)
 	}
 	return refusal
 }
 
 // ReportPassword logs a client that has logged in with another password than its user's current one.
 func (c *Client) ReportPassword() {
-	outdated, accepted := c.gate.providers.Policy().Passwords.Outdated(c.sasl.Conversation())
+	outdated, accepted := c.authorizer.providers.Policy().Passwords.Outdated(c.sasl.Conversation())
 	if !outdated {
 		return
 	}
@@ -158,5 +160,5 @@ func (c *Client) ReportPassword() {
 	if !accepted {
 		message = "a client is connected with a password that is no longer valid, so it cannot log in again"
 	}
-	c.gate.log.Notify(clientlog.Notice{Message: message, Who: c.names()}, clientlog.Request{Client: c.remote})
+	c.authorizer.log.Notify(clientlog.Notice{Message: message, Who: c.names()}, clientlog.Request{Client: c.remote})
 }

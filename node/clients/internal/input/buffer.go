@@ -44,8 +44,8 @@ func (in *Buffer) Err() error { return in.err }
 // At returns when the latest bytes arrived.
 func (in *Buffer) At() time.Duration { return in.at }
 
-// Stamp records that bytes have arrived at this time.
-func (in *Buffer) Stamp(now time.Duration) { in.at = now }
+// NoteArrival records that bytes have arrived at this time.
+func (in *Buffer) NoteArrival(now time.Duration) { in.at = now }
 
 // Need returns the length of the first frame, as far as it is known.
 func (in *Buffer) Need() int { return in.need }

@@ -1,14 +1,15 @@
-// Package sidecar is a server's side of package resume. It lets a balancer take a connection away, and continues one that the
-// balancer brings.
+// Package sidecar is a server's side of package resume, the protocol with which a sidecar (a local load balancer) moves
+// a client's connection to another server without the client noticing. It lets a sidecar move a connection away, and
+// resumes one that a sidecar brings here.
 //
 // Contract.
 //
-//   - A connection is continued exactly, or not at all. No third connection may have had its session in between, because that one's
-//     client may rely on the earlier writes being dead.
-//   - A session's password is no login. A connection gets the result of a write only if it has all identities of the writer.
-//     Its address may differ where no right depends on that.
-//   - The caller guards a Conn with the lock of its output, and sends what the methods add to that. Unless a method says otherwise, the
-//     caller has also locked the state.
+//   - A connection is resumed exactly, or not at all. No third connection may have had the session in between, because
+//     the client of that third connection may rely on the earlier writes never being applied.
+//   - Knowing a session's password does not count as a login. A connection gets the result of a write only if it has
+//     all identities of the writer. Its address may differ if no permission depends on the difference.
+//   - The caller guards a Conn with the same lock as the connection's output, and sends what the methods add to the
+//     output. Unless a method says otherwise, the caller has also locked the state.
 package sidecar
 
 import (
@@ -39,19 +40,20 @@ type Parts struct {
 	Owed    *usage.Reconnect
 }
 
-// Conn is a connection that a balancer has offered to carry.
+// Conn is a connection that a sidecar has offered to move between servers. Its position is the zxid up to which the
+// client has all its events and the replies to its writes.
 type Conn struct {
 	parts    Parts
-	from     resume.Place // where the client is; empty for a new one, and once it has caught up
-	accepted bool         // the balancer knows that this server takes part
-	stays    bool         // it was told not to move the connection
-	bound    bool         // it was told so ahead of the output; see Bind
+	from     resume.Place // where to resume; empty for a new connection, and once it is resumed
+	accepted bool         // the sidecar knows that this server supports the protocol
+	stays    bool         // the sidecar was told not to move the connection; see Stay
+	bound    bool         // it was told so ahead of other output; see Bind
 
-	told   zxid.Zxid // the latest position that the balancer was told
+	told   zxid.Zxid // the latest position that the sidecar was told
 	toldAt time.Duration
 }
 
-// New returns the Conn for the bytes after a connect request; nil if they offer nothing. It needs no lock.
+// New returns a Conn if the bytes after a connect request have a sidecar's offer, and otherwise nil. It needs no lock.
 func New(rest []byte, parts Parts) *Conn {
 	from, offered := resume.Decode(rest)
 	if !offered {
@@ -60,12 +62,14 @@ func New(rest []byte, parts Parts) *Conn {
 	return &Conn{parts: parts, from: from}
 }
 
-// Behind reports whether the connection continues another one, and has not caught up yet.
-func (c *Conn) Behind() bool { return c.from != resume.Place{} }
+// Resuming reports whether the connection continues one from another server, and has yet to get what its client has
+// missed.
+func (c *Conn) Resuming() bool { return c.from != resume.Place{} }
 
-// MayAttach reports whether it is worth taking the session from its connection.
+// MayAttach reports whether to take the session away from its present connection. That is pointless if this server
+// could not resume the connection afterwards.
 func (c *Conn) MayAttach(wanted tree.Session) bool {
-	if !c.Behind() {
+	if !c.Resuming() {
 		return true
 	}
 	current := c.parts.State.Current()
@@ -77,11 +81,11 @@ func (c *Conn) MayAttach(wanted tree.Session) bool {
 	return complete
 }
 
-// MayAccept repeats the check of MayAttach once this connection has the session, because another one may have got it in between.
-// That cannot wait for CatchUp: a balancer that loses this server before then continues from the place that Accept has given it, and
-// the next server would not see the other connection.
+// MayAccept repeats the check of MayAttach once this connection has the session, because another connection may have
+// got the session in between. The check cannot wait until Resume. A sidecar that loses this server before then
+// continues from the place that Accept has given it, and the next server would not notice the other connection.
 func (c *Conn) MayAccept(session uint64) bool {
-	if !c.Behind() {
+	if !c.Resuming() {
 		return true
 	}
 	_, complete := c.receiptsAfterAttach(session)
@@ -94,8 +98,8 @@ func (c *Conn) receiptsAfterAttach(session uint64) (receipts []resulthistory.Rec
 	return c.receipts(session, before)
 }
 
-// receipts returns the receipts that the client lacks, if the connection can be continued. previous is the transaction that gave the
-// session to the last connection before this one.
+// receipts returns the receipts, or replies to earlier writes, that the client lacks, if the connection can be resumed.
+// previous is the transaction that gave the session to the last connection before this one.
 func (c *Conn) receipts(session uint64, previous zxid.Zxid) (receipts []resulthistory.Receipt, complete bool) {
 	position := zxid.Zxid(c.from.Position)
 	if previous > zxid.Zxid(c.from.Attached) || !c.parts.Feed.CanContinue(session, position) {
@@ -104,7 +108,8 @@ func (c *Conn) receipts(session uint64, previous zxid.Zxid) (receipts []resulthi
 	return c.parts.State.Current().Results.Receipts(session, position)
 }
 
-// Accept extends the frame that gives the client a global session, if this server takes part.
+// Accept appends this server's resume.Terms to the frame that gives the client a global session, if this server keeps
+// the results that are needed to resume connections.
 func (c *Conn) Accept(frame []byte) []byte {
 	current := c.parts.State.Current()
 	if current.Results == nil {
@@ -115,8 +120,9 @@ func (c *Conn) Accept(frame []byte) []byte {
 	return wire.EndFrame(resume.Terms{Place: here, NamesState: true, Heartbeats: true}.Append(frame), 0)
 }
 
-// CatchUp sets the watches in the body of a setWatches2, and sends what the client lacks. It reports whether it could.
-func (c *Conn) CatchUp(body []byte) (complete bool) {
+// Resume sets the watches in the body of a setWatches2, and sends the events and replies that the client lacks. It
+// reports whether it could.
+func (c *Conn) Resume(body []byte) (complete bool) {
 	var req wire.SetWatches
 	r := wire.NewReader(body)
 	req.DecodePersistent(&r)
@@ -136,8 +142,8 @@ func (c *Conn) CatchUp(body []byte) (complete bool) {
 	return true
 }
 
-// hasRightsOf reports whether the client's address gives it every right that another one has. Servers see a balancer under different
-// addresses if it has several networks, or is behind NAT.
+// hasRightsOf reports whether the client's address gives it every right that the other address gives. Servers see a
+// sidecar under different addresses if it has several networks, or is behind NAT.
 func (c *Conn) hasRightsOf(address netip.Addr) bool {
 	own, err := netip.ParseAddr(c.parts.Who.Address())
 	t := c.parts.State.Current().Tree
@@ -165,14 +171,17 @@ func (c *Conn) exceedsReplyLimit(receipts [][]byte) bool {
 	return false
 }
 
-// The position of a quiet connection must stay within what other servers remember, although they may be busy, or have just started.
-// The notices are also heartbeats. They leave with the sweeps, at most a second apart, and a balancer misses them after 3 s.
+// The server regularly tells the sidecar the position of an idle connection. That position must stay within the history
+// that other servers remember, although they may be busy, or have just started. These notices also serve as heartbeats.
+// They are sent by clients.Service.Sweep, which runs at least once a second, and a sidecar takes 3 s without one for a
+// failure.
 const (
 	positionLagMax = 10_000 // transactions
 	positionAgeMax = 1750 * time.Millisecond
 )
 
-// Refresh tells the balancer the position if that is due. The event loop calls it between two batches, and needs no lock on the state.
+// Refresh tells the sidecar the position if that is due. The event loop calls it between two batches, and needs no lock
+// on the state.
 func (c *Conn) Refresh(now time.Duration) (told bool) {
 	if now-c.toldAt < positionAgeMax && c.parts.State.Applied() < c.told+positionLagMax {
 		return false
@@ -181,13 +190,14 @@ func (c *Conn) Refresh(now time.Duration) (told bool) {
 	return c.tell(c.parts.State.Applied())
 }
 
-// TellPosition tells the balancer that the output has all that the client gets for the transactions up to z.
+// TellPosition tells the sidecar that the output so far has everything that the client gets for the transactions up to
+// z.
 func (c *Conn) TellPosition(z zxid.Zxid) (told bool) {
 	return z > c.told && c.tell(z)
 }
 
 func (c *Conn) tell(z zxid.Zxid) (told bool) {
-	if !c.accepted || c.Behind() {
+	if !c.accepted || c.Resuming() {
 		return false
 	}
 	c.told = z
@@ -195,8 +205,9 @@ func (c *Conn) tell(z zxid.Zxid) (told bool) {
 	return true
 }
 
-// Stay tells the balancer that the end of the connection is meant for the client. It must follow every write that was carried out, but
-// gets no reply, because later events would move the position past it. It needs no lock on the state.
+// Stay tells the sidecar to pass the end of the connection on to the client, instead of resuming it elsewhere. Call it
+// after every write that was applied but gets no reply, because later events would move the position past that write.
+// It needs no lock on the state.
 func (c *Conn) Stay() (told bool) {
 	if !c.accepted || c.stays {
 		return false
@@ -206,8 +217,10 @@ func (c *Conn) Stay() (told bool) {
 	return true
 }
 
-// Bind takes the bytes that the socket is about to get, and returns what it gets instead. If the connection has state that only this server
-// knows, they begin with the notice to stay, which therefore precedes whatever has caused that state. It needs no lock on the state.
+// Bind ties the connection to this server if it has state that only this server knows. It takes the bytes that the
+// socket is about to get, and returns the bytes to send instead. If there is such state, these begin with a notice that
+// the connection must stay. So the notice always precedes the reply or event that has caused the state. Bind needs no
+// lock on the replicated state.
 func (c *Conn) Bind(next []byte) []byte {
 	if !c.accepted || c.bound {
 		return next
@@ -218,7 +231,8 @@ func (c *Conn) Bind(next []byte) []byte {
 	return next
 }
 
-// ownState looks for state that neither another server nor the balancer could restore. Whoever adds such state must list it here.
+// ownState looks for state that neither another server nor the sidecar could restore. If you add such state to a
+// connection, list it here.
 func (c *Conn) ownState() (cause resume.Cause, found bool) {
 	switch {
 	case c.parts.Who.RefusedByRules():

@@ -64,9 +64,9 @@ func (c *Conn) AddTo(sum *Traffic) { sum.add(&c.latest.Traffic) }
 func (c *Conn) Word() { c.latest.Traffic.Received++ }
 
 // Connect counts a connect request, and its reply of this length.
-func (c *Conn) Connect(answerBytes int, now time.Duration) {
+func (c *Conn) Connect(replyBytes int, now time.Duration) {
 	c.latest.Traffic.Received++
-	c.latest.Traffic.addReply(answerBytes, int64(now))
+	c.latest.Traffic.addReply(replyBytes, int64(now))
 }
 
 // Request counts a request with a complete header.

@@ -18,10 +18,10 @@ import (
 
 // Server is what the parts of a connection share, on a server with an empty tree.
 type Server struct {
-	State *state.Shared
-	Log   *clientlog.Log
-	gate  *identity.Gate
-	t     testing.TB
+	State      *state.Shared
+	Log        *clientlog.Log
+	authorizer *identity.Authorizer
+	t          testing.TB
 }
 
 // NewServer returns a server with these ways to log in.
@@ -34,14 +34,14 @@ func NewServer(t testing.TB, o auth.Options) *Server {
 	first.Watches = tree.NewWatchRegistry()
 	s := &Server{State: state.New(first), t: t}
 	s.Log = clientlog.New(new(zerolog.Nop()), new(counters.Counters), func() time.Duration { return 0 })
-	s.gate = identity.NewGate(providers, nil, 0, s.State, s.Log, nil)
+	s.authorizer = identity.NewAuthorizer(providers, nil, 0, s.State, s.Log, nil)
 	return s
 }
 
 // Client returns a new client at 10.0.0.1.
 func (s *Server) Client() *identity.Client {
 	who := new(identity.Client)
-	if err := who.Init(s.gate, auth.Connection{Address: "10.0.0.1"}, "10.0.0.1:5", tree.Reader{}); err != nil {
+	if err := who.Init(s.authorizer, auth.Connection{Address: "10.0.0.1"}, "10.0.0.1:5", tree.Reader{}); err != nil {
 		s.t.Fatal(err)
 	}
 	return who

@@ -23,7 +23,7 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 		c.closeWhenSent() // queue and log disagree; the client must reconnect and check
 		return
 	}
-	if res.Err == dialect.ErrNoAnswer {
+	if res.Err == dialect.ErrNoReply {
 		c.closeWhenSent() // the write stays in the queue, so later ones are not answered either
 		return
 	}
@@ -34,13 +34,13 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 	c.window.Complete(int(r.BodyBytes), c.s.batch.time(c.s.host), z)
 	code := res.Err
 	if r.Forbidden != nil { // an access rule in dry-run mode has objected to the write
-		c.who.Resolve(r.Forbidden, code == wire.ErrNodeExists)
+		c.client.Resolve(r.Forbidden, code == wire.ErrNodeExists)
 	}
 	if code == wire.ErrSessionMoved || code == wire.ErrSessionExpired {
 		c.closeWhenSent()
 		return
 	}
-	c.delivery.NoteAnswer(r.At)
+	c.delivery.NoteReply(r.At)
 	c.out.ExpectWrites(1 + c.queue.Writes())
 	reply := c.out.Begin(wire.ReplyHeader{Xid: r.Xid, Zxid: int64(z), Err: code})
 	if code == wire.OK {
@@ -113,7 +113,7 @@ func (c *Conn) advance() {
 // locked, and mu is held.
 func (c *Conn) execute(r *pipeline.Request, turns *budget.Turns) (answered bool) {
 	if f := r.Forbidden; f != nil {
-		exists := c.who.Resolve(f, f.MayExist() && c.s.exists(pipeline.PathOf(r.Op, r.Body)))
+		exists := c.client.Resolve(f, f.MayExist() && c.s.exists(pipeline.PathOf(r.Op, r.Body)))
 		if exists {
 			r.Code = wire.ErrNodeExists
 		}
@@ -125,7 +125,7 @@ func (c *Conn) execute(r *pipeline.Request, turns *budget.Turns) (answered bool)
 	if unknownOp {
 		header.Zxid = -1
 	}
-	if pipeline.IsLogin(r.Op) || finalAnswer(r.Code) {
+	if pipeline.IsLogin(r.Op) || closesConnection(r.Code) {
 		header.Zxid = 0
 	}
 	switch {
@@ -138,10 +138,10 @@ func (c *Conn) execute(r *pipeline.Request, turns *budget.Turns) (answered bool)
 	c.appendBody(r, reply)
 	c.finishReply(r, reply.End())
 	switch {
-	case finalAnswer(r.Code) || unknownOp:
+	case closesConnection(r.Code) || unknownOp:
 		c.closeWhenSent()
 	case r.Op == wire.OpCloseSession && r.Code == wire.OK:
-		c.s.locals.Remove(c.who.Session())
+		c.s.locals.Remove(c.client.Session())
 		c.closeWhenSent()
 	}
 	return true
@@ -150,14 +150,14 @@ func (c *Conn) execute(r *pipeline.Request, turns *budget.Turns) (answered bool)
 // appendBody completes the reply to a request that does not read the state.
 func (c *Conn) appendBody(r *pipeline.Request, reply output.Reply) {
 	switch {
-	case r.Op == wire.OpSASL && (r.Code == wire.OK || finalAnswer(r.Code)):
+	case r.Op == wire.OpSASL && (r.Code == wire.OK || closesConnection(r.Code)):
 		reply.Set(append(reply.Buffer(), r.Body...))
 	case r.Code != wire.OK:
 		c.dialect.CompleteRefusal(r, reply, r.Code)
 	case r.Op == wire.OpSync:
 		appendSync(r.Body, reply)
 	case r.Op == wire.OpWhoAmI:
-		reply.Set((&wire.WhoAmIResponse{Clients: c.who.Users()}).Append(reply.Buffer()))
+		reply.Set((&wire.WhoAmIResponse{Clients: c.client.Users()}).Append(reply.Buffer()))
 	case r.Op == wire.OpSetReplyLimit:
 		c.dialect.SetReplyLimit(r.Body, reply)
 	}
@@ -192,8 +192,8 @@ func (c *Conn) countReply(r *pipeline.Request, z zxid.Zxid, bytes int, now time.
 	return c.stats.Reply(r, z, bytes, now)
 }
 
-// finalAnswer reports whether the connection is closed after a reply with this code.
-func finalAnswer(code wire.ErrorCode) bool {
+// closesConnection reports whether the connection is closed after a reply with this code.
+func closesConnection(code wire.ErrorCode) bool {
 	return code == wire.ErrAuthFailed || code == wire.ErrSessionClosedRequireSASLAuth
 }
 

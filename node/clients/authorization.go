@@ -13,12 +13,12 @@ import (
 // Package identity decides who may do what. These methods let the rest of the server ask it.
 
 // AccessRules returns the rules in force; nil for none.
-func (s *Service) AccessRules() *access.Rules { return s.gate.Rules() }
+func (s *Service) AccessRules() *access.Rules { return s.authorizer.Rules() }
 
 // Admit returns nil if a client without a login has the right that need names. Otherwise it logs and returns the
 // refusal.
 func (s *Service) Admit(need auth.Need, from *auth.Connection, remote string) *auth.RefusalError {
-	return s.gate.Admit(need, from, remote)
+	return s.authorizer.Admit(need, from, remote)
 }
 
 // Govern returns an error unless a client with these credentials, as in an auth request, may use the admin commands
@@ -31,20 +31,20 @@ func (s *Service) Admit(need auth.Need, from *auth.Connection, remote string) *a
 // If access rules are enforced, only operators are admitted. For rules in dry-run mode (trial = true), AdmitCommand
 // logs the clients that would be refused.
 func (s *Service) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
-	return s.gate.Govern(scheme, credentials, from, remote, everywhere)
+	return s.authorizer.Govern(scheme, credentials, from, remote, everywhere)
 }
 
 // AdmitCommand returns an error if the access rules keep a client with these credentials from an admin command that concerns all
 // znodes.
 func (s *Service) AdmitCommand(name, scheme string, credentials []byte, from *auth.Connection, remote string) error {
-	return s.gate.AdmitCommand(name, scheme, credentials, from, remote)
+	return s.authorizer.AdmitCommand(name, scheme, credentials, from, remote)
 }
 
 // AdmitWord is AdmitCommand for a four-letter word.
 func (s *Service) AdmitWord(word string, c *Conn) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.who.AdmitWord(word)
+	return c.client.AdmitWord(word)
 }
 
 // HandshakeFailed reports a client whose TLS handshake failed.
@@ -57,19 +57,19 @@ func (s *Service) HandshakeFailed(client string, err error) {
 func (c *Conn) Secure(state *tls.ConnectionState) bool {
 	c.tls.Set(&c.s.tlsBuffers, usage.TLSIdleBytes)
 	c.mu.Lock()
-	c.who.From().TLS = state
+	c.client.From().TLS = state
 	c.mu.Unlock()
-	ids, err := c.who.Certificate()
+	ids, err := c.client.Certificate()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.who.Certify(ids, err)
+	return c.client.Certify(ids, err)
 }
 
 // MayNotOperate returns why the client may not manage the cluster, or "" if it may.
 func (c *Conn) MayNotOperate() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.who.MayNotOperate()
+	return c.client.MayNotOperate()
 }
 
 // MayCauseWrite reports whether a client without a session may use the tree, or is an operator. It logs no refusal,
@@ -77,7 +77,7 @@ func (c *Conn) MayNotOperate() string {
 func (c *Conn) MayCauseWrite() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.who.May(auth.UseTree) || c.who.May(auth.Manage)
+	return c.client.May(auth.UseTree) || c.client.May(auth.Manage)
 }
 
 // Operator logs in a client without a session, unless scheme is empty, and returns an error unless the client may
@@ -86,7 +86,7 @@ func (c *Conn) MayCauseWrite() bool {
 func (c *Conn) Operator(scheme string, credentials []byte, probing bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	err := c.who.Operate(scheme, credentials, probing)
+	err := c.client.Operate(scheme, credentials, probing)
 	if err == nil {
 		c.deadline.Store(0) // the command has its own limits
 	}
@@ -97,7 +97,7 @@ func (c *Conn) Operator(scheme string, credentials []byte, probing bool) error {
 // not see are left out. The caller holds no lock.
 func (c *Conn) PathOf(m *LongMessage) string {
 	c.mu.Lock()
-	viewer := c.who.Viewer()
+	viewer := c.client.Viewer()
 	c.mu.Unlock()
 	return viewer.Show(clientlog.PathOf(m))
 }

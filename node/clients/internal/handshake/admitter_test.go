@@ -21,7 +21,7 @@ func (host) Random(b []byte)    { clear(b) }
 
 func TestVerdicts(t *testing.T) {
 	s := identitytest.NewServer(t, auth.Options{})
-	door := NewDoor(Options{}, s.State, host{}, s.Log)
+	admitter := NewAdmitter(Options{}, s.State, host{}, s.Log)
 	for _, test := range []struct {
 		req  wire.ConnectRequest
 		mode state.Mode
@@ -34,10 +34,10 @@ func TestVerdicts(t *testing.T) {
 		{wire.ConnectRequest{ReadOnly: true}, state.ReadOnly, Accept},
 		{wire.ConnectRequest{}, state.Hidden, Forward},
 	} {
-		require.Equal(t, test.want, door.Decide(&test.req, s.Client(), test.mode), "%+v", test)
+		require.Equal(t, test.want, admitter.Decide(&test.req, s.Client(), test.mode), "%+v", test)
 	}
 	// Otherwise an interrupted copy could not continue with local sessions.
-	require.True(t, door.beganHere(tree.LocalSessionBit|5))
+	require.True(t, admitter.beganHere(tree.LocalSessionBit|5))
 }
 
 func TestOvertakenAttachIsRepeatedOnlyWhileItsClientWaits(t *testing.T) {

@@ -30,7 +30,7 @@ type Options struct {
 }
 
 // Admitter decides which connect requests a server accepts.
-type Door struct {
+type Admitter struct {
 	opt   Options
 	state *state.Shared
 	host  worker.Host
@@ -48,11 +48,11 @@ type Door struct {
 }
 
 // NewAdmitter returns the Admitter of a server that has just started.
-func NewDoor(o Options, shared *state.Shared, host worker.Host, log *clientlog.Log) *Door {
-	d := &Door{opt: o, state: shared, host: host, log: log}
-	d.bucket.init(o.Throttle, host.Now())
-	d.ExpectLeader()
-	return d
+func NewAdmitter(o Options, shared *state.Shared, host worker.Host, log *clientlog.Log) *Admitter {
+	a := &Admitter{opt: o, state: shared, host: host, log: log}
+	a.bucket.init(o.Throttle, host.Now())
+	a.ExpectLeader()
+	return a
 }
 
 // leaderWaitMax is how long new clients may wait after this server has started or lost its leader. An election usually
@@ -61,14 +61,14 @@ const leaderWaitMax = time.Second
 
 // ExpectLeader lets new clients wait for a leader during the next leaderWaitMax. That is faster than turning them away,
 // because many clients pause for up to a second before they connect again.
-func (d *Door) ExpectLeader() { d.leaderUntil.Store(int64(d.host.Now() + leaderWaitMax)) }
+func (a *Admitter) ExpectLeader() { a.leaderUntil.Store(int64(a.host.Now() + leaderWaitMax)) }
 
 // ExpectsLeader reports whether new clients may still wait for a leader.
-func (d *Door) ExpectsLeader() bool { return int64(d.host.Now()) < d.leaderUntil.Load() }
+func (a *Admitter) ExpectsLeader() bool { return int64(a.host.Now()) < a.leaderUntil.Load() }
 
 // NewSessionsAreLocal reports whether a client that asks for a new session in this mode gets a local one.
-func (d *Door) NewSessionsAreLocal(mode state.Mode) bool {
-	return mode == state.ReadOnly || d.opt.LocalSessions
+func (a *Admitter) NewSessionsAreLocal(mode state.Mode) bool {
+	return mode == state.ReadOnly || a.opt.LocalSessions
 }
 
 // Verdict says what happens to a connect request.
@@ -83,27 +83,27 @@ const (
 )
 
 // Decide judges a connect request while the server is in this mode. It counts and logs refusals.
-func (d *Door) Decide(req *wire.ConnectRequest, who *identity.Client, mode state.Mode) Verdict {
-	if mode == state.Closed && d.ExpectsLeader() {
+func (a *Admitter) Decide(req *wire.ConnectRequest, who *identity.Client, mode state.Mode) Verdict {
+	if mode == state.Closed && a.ExpectsLeader() {
 		return AwaitLeader
 	}
-	if !d.modeAdmits(req, who, mode) {
+	if !a.modeAdmits(req, who, mode) {
 		if mode == state.Hidden {
 			return Forward
 		}
 		return TurnAway
 	}
-	if d.isAhead(zxid.Zxid(req.LastZxidSeen), who) {
+	if a.isAhead(zxid.Zxid(req.LastZxidSeen), who) {
 		return TurnAway
 	}
-	if !d.admitsSession(req, who) {
+	if !a.admitsSession(req, who) {
 		return TurnAway
 	}
-	if d.state.Serving().Stopping() {
+	if a.state.Serving().Stopping() {
 		return TurnAway
 	}
 	// The throttle comes last, so that only a client that gets its session uses up tokens.
-	gotTokens := d.takeTokens(who, req.SessionID != 0, d.NewSessionsAreLocal(mode))
+	gotTokens := a.takeTokens(who, req.SessionID != 0, a.NewSessionsAreLocal(mode))
 	if !gotTokens {
 		return TurnAway
 	}
@@ -111,22 +111,22 @@ func (d *Door) Decide(req *wire.ConnectRequest, who *identity.Client, mode state
 }
 
 // modeAdmits reports whether a server in this mode serves the client that sent req.
-func (d *Door) modeAdmits(req *wire.ConnectRequest, who *identity.Client, mode state.Mode) bool {
+func (a *Admitter) modeAdmits(req *wire.ConnectRequest, who *identity.Client, mode state.Mode) bool {
 	switch mode {
 	case state.ReadWrite:
 		return true
 	case state.ReadOnly:
 		return req.ReadOnly
 	case state.Hidden, state.Mirrored:
-		return d.seesMirror(req, who, mode)
+		return a.seesMirror(req, who, mode)
 	default:
 		return false
 	}
 }
 
 // seesMirror reports whether a client may connect while the tree is a copy of another cluster's.
-func (d *Door) seesMirror(req *wire.ConnectRequest, who *identity.Client, mode state.Mode) bool {
-	if !d.beganHere(uint64(req.SessionID)) {
+func (a *Admitter) seesMirror(req *wire.ConnectRequest, who *identity.Client, mode state.Mode) bool {
+	if !a.beganHere(uint64(req.SessionID)) {
 		return false // sessions of that cluster must stay there
 	}
 	if mode == state.Mirrored {
@@ -145,11 +145,11 @@ func (d *Door) seesMirror(req *wire.ConnectRequest, who *identity.Client, mode s
 // beganHere reports whether a session began in this cluster, and not in the one that it copies. The first byte of
 // zabkeeper's session ids is 0, except for local sessions. In ZooKeeper it is the number of a server, which can be 0
 // too, so the tree is also asked.
-func (d *Door) beganHere(session uint64) bool {
+func (a *Admitter) beganHere(session uint64) bool {
 	if !tree.IsLocalSession(session) && session>>56 != 0 {
 		return false
 	}
-	d.state.RLock()
-	defer d.state.RUnlock()
-	return !d.state.Current().Tree.FromOriginal(session)
+	a.state.RLock()
+	defer a.state.RUnlock()
+	return !a.state.Current().Tree.FromOriginal(session)
 }

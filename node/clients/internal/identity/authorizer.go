@@ -11,7 +11,7 @@ import (
 
 // Authorizer decides what the clients of a server may do. It has what they share: the login providers, the operators
 // and the access rules.
-type Gate struct {
+type Authorizer struct {
 	providers *auth.Providers
 	operators auth.Operators
 	settings  tree.Settings
@@ -21,36 +21,36 @@ type Gate struct {
 }
 
 // NewAuthorizer returns the Authorizer of a server.
-func NewGate(providers *auth.Providers, operators auth.Operators, settings tree.Settings, shared *state.Shared, log *clientlog.Log,
+func NewAuthorizer(providers *auth.Providers, operators auth.Operators, settings tree.Settings, shared *state.Shared, log *clientlog.Log,
 	audit *audittrail.Trail,
-) *Gate {
-	return &Gate{providers, operators, settings, shared, log, audit}
+) *Authorizer {
+	return &Authorizer{providers, operators, settings, shared, log, audit}
 }
 
 // Rules returns the access rules in force; nil for none.
-func (g *Gate) Rules() *access.Rules { return g.providers.Policy().Rules }
+func (a *Authorizer) Rules() *access.Rules { return a.providers.Policy().Rules }
 
-func (g *Gate) admit(need auth.Need, from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
-	gate := auth.Gate{Logins: g.providers, Operators: g.operators}
+func (a *Authorizer) admit(need auth.Need, from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
+	gate := auth.Gate{Logins: a.providers, Operators: a.operators}
 	return gate.Admit(need, from, ids)
 }
 
 // Admit returns nil if a client without a login has the right that need names. Otherwise it logs and returns the
 // refusal.
-func (g *Gate) Admit(need auth.Need, from *auth.Connection, remote string) *auth.RefusalError {
-	return g.logRefusal(g.admit(need, from, nil), remote)
+func (a *Authorizer) Admit(need auth.Need, from *auth.Connection, remote string) *auth.RefusalError {
+	return a.logRefusal(a.admit(need, from, nil), remote)
 }
 
 // logRefusal logs and returns r, which may be nil.
-func (g *Gate) logRefusal(r *auth.RefusalError, remote string) *auth.RefusalError {
+func (a *Authorizer) logRefusal(r *auth.RefusalError, remote string) *auth.RefusalError {
 	if r != nil {
-		g.log.Refuse(clientlog.NotAdmitted, remote, clientlog.Details{Subject: r.Cause, Setting: r.Setting})
+		a.log.Refuse(clientlog.NotAdmitted, remote, clientlog.Details{Subject: r.Cause, Setting: r.Setting})
 	}
 	return r
 }
 
 // reportRefusal counts a refusal of the client with these identities, and reports whether it is logged.
-func (g *Gate) reportRefusal(r access.Refusal, who string, first clientlog.Request) (logged bool) {
+func (a *Authorizer) reportRefusal(r access.Refusal, who string, first clientlog.Request) (logged bool) {
 	n := clientlog.Notice{Message: "an access rule has refused a client", Who: who, Rule: r.Rule, Needs: "read"}
 	switch {
 	case r.Rule == "":
@@ -61,9 +61,9 @@ func (g *Gate) reportRefusal(r access.Refusal, who string, first clientlog.Reque
 	}
 	if r.Trial {
 		n.Message = "an access rule on trial would have refused a client"
-		g.log.Counters().AccessTrials.Add(1)
+		a.log.Counters().AccessTrials.Add(1)
 	} else {
-		g.log.Counters().AccessRefused.Add(1)
+		a.log.Counters().AccessRefused.Add(1)
 	}
-	return g.log.Notify(n, first)
+	return a.log.Notify(n, first)
 }

@@ -59,11 +59,11 @@ type addresses struct {
 	// announced is the line that the server gives for itself. It is good for dialling, but proves nothing.
 	announced parsedLine
 	// replies says which data directory has answered at which address, the oldest first.
-	answers []answer
+	replies []reply
 }
 
 // reply records the data directory that last answered at an address.
-type answer struct {
+type reply struct {
 	address     string
 	incarnation zab.Incarnation
 }
@@ -107,7 +107,7 @@ func (a *addresses) verified(inc zab.Incarnation) bool {
 		return true
 	}
 	return slices.ContainsFunc(expected, func(address string) bool {
-		return slices.Contains(a.answers, answer{address, inc})
+		return slices.Contains(a.replies, reply{address, inc})
 	})
 }
 
@@ -117,7 +117,7 @@ func (a *addresses) atAddress(m *zab.Member, inc zab.Incarnation) bool {
 	if address == "" {
 		return a.verified(inc)
 	}
-	return slices.Contains(a.answers, answer{address, inc})
+	return slices.Contains(a.replies, reply{address, inc})
 }
 
 // boundDirectory returns the data directory whose votes count for a server; zero if there is none.
@@ -143,7 +143,7 @@ func (a *addresses) preferredDirectory() zab.Incarnation {
 
 // directoryAt returns the data directory that has last answered at an address; zero for none.
 func (a *addresses) directoryAt(address string) zab.Incarnation {
-	for _, known := range a.answers {
+	for _, known := range a.replies {
 		if known.address == address {
 			return known.incarnation
 		}
@@ -155,14 +155,14 @@ func (a *addresses) directoryAt(address string) zab.Incarnation {
 // "" otherwise. The current host is the one at which the data directory has answered. It comes from the edited file of
 // the node table, or from the configuration, as after 'node replace'.
 func (a *addresses) reachedAt(inc zab.Incarnation) string {
-	if n := len(a.answers); n > 0 && a.answers[n-1] == (answer{a.edited.dialable, inc}) {
+	if n := len(a.replies); n > 0 && a.replies[n-1] == (reply{a.edited.dialable, inc}) {
 		return a.edited.server.Host
 	}
-	if !a.listedWasInForce || slices.Contains(a.answers, answer{a.listed.dialable, inc}) {
+	if !a.listedWasInForce || slices.Contains(a.replies, reply{a.listed.dialable, inc}) {
 		return ""
 	}
 	for i := range a.configured {
-		if member := &a.configured[i]; slices.Contains(a.answers, answer{member.dialable, inc}) {
+		if member := &a.configured[i]; slices.Contains(a.replies, reply{member.dialable, inc}) {
 			return member.server.Host
 		}
 	}
@@ -180,9 +180,9 @@ func (a *addresses) noteReply(address string, inc zab.Incarnation) (isNew bool) 
 	if address == "" || inc == (zab.Incarnation{}) {
 		return false
 	}
-	isNew = !slices.Contains(a.answers, answer{address, inc})
-	others := slices.DeleteFunc(slices.Clone(a.answers), func(known answer) bool { return known.address == address })
-	a.answers = appendLimited(others, answer{address, inc}, repliesMax)
+	isNew = !slices.Contains(a.replies, reply{address, inc})
+	others := slices.DeleteFunc(slices.Clone(a.replies), func(known reply) bool { return known.address == address })
+	a.replies = appendLimited(others, reply{address, inc}, repliesMax)
 	return isNew
 }
 

@@ -179,8 +179,8 @@ func (r *Roster) checkAddress(c *caller) error {
 	}
 	// Servers that bootstrap a cluster accept each other's election connections at once. By the time that one of them
 	// follows, they have dialled each other, and the address can be checked.
-	founding := len(r.inForce) == 0 && !c.Follows
-	if c.empty() && !founding && !c.addresses.verified(c.Incarnation) {
+	bootstrapping := len(r.inForce) == 0 && !c.Follows
+	if c.empty() && !bootstrapping && !c.addresses.verified(c.Incarnation) {
 		return c.wrongAddress()
 	}
 	// Two addresses can lead to one server, and the transport stays with the first that works. If that is not the
@@ -264,8 +264,8 @@ func (r *Roster) compareTables(h *Hello) error {
 	if misconfigured, ok := errors.AsType[*MisconfiguredError](differences); ok {
 		return misconfigured
 	}
-	founding := r.cluster == noCluster && h.empty()
-	if differences != nil && founding {
+	bootstrapping := r.cluster == noCluster && h.empty()
+	if differences != nil && bootstrapping {
 		return &MisconfiguredError{differences}
 	}
 	return nil

@@ -13,7 +13,7 @@ type phase uint8
 
 const (
 	probing     phase = iota // looking for a leader, or waiting until it may campaign
-	campaigning              // a candidate: it has asked for support, and waits for the answers
+	campaigning              // a candidate: it has asked for support, and waits for the replies
 	standingBy               // expecting another candidate to win
 )
 
@@ -84,9 +84,9 @@ func (c *Core) advance() {
 	}
 }
 
-// establishedLeader returns the peer that reports to be an established leader, and its epoch; 0 if there is
-// none. Of several, it returns the one with the highest epoch (rules ask-before-standing, leader-stays).
-// What a heartbeat says about a third server does not count, because it may be outdated.
+// establishedLeader returns the peer that reports itself as an established leader, and its epoch; 0 if there is none.
+// If several do, it returns the one with the highest epoch (rules ask-before-standing, leader-stays). What a heartbeat
+// says about a third server does not count, because it may be outdated.
 func (c *Core) establishedLeader() (zxid.ServerID, zxid.Epoch) {
 	var best zxid.ServerID
 	var epoch zxid.Epoch
@@ -113,10 +113,11 @@ func (c *Core) establishedLeader() (zxid.ServerID, zxid.Epoch) {
 	return best, epoch
 }
 
-// mayBeOutdated reports whether a claim that epoch has a leader may be older than the reason for which this server has left that
-// epoch. The end of a leader shows on leader_port, and claims arrive on server_port, so either can come first. A server that
-// followed such a claim would miss the election, or would suspend the former leader as unreachable (rule heartbeats-may-be-late).
-// The doubt is brief, because a server also leaves leaders that still work.
+// mayBeOutdated reports whether a claim that epoch has a leader may predate the event that made this server leave that
+// epoch. This server learns of a leader's end on leader_port, while claims arrive on server_port, so either can come
+// first. A server that believed a stale claim would miss the election, or would suspend the former leader as
+// unreachable (rule heartbeats-may-be-late). Claims are distrusted only briefly, because a server also leaves leaders
+// that still work.
 func (c *Core) mayBeOutdated(epoch zxid.Epoch, arrivedAt clock.Millis) bool {
 	if c.leftEpoch == 0 || epoch != c.leftEpoch {
 		return false
@@ -188,15 +189,16 @@ func (c *Core) leaderless(id zxid.ServerID) bool {
 	return c.up(id) && !c.peers[id].heartbeat.Live
 }
 
-// allEmpty reports whether every other voter is connected and has an empty log. Only then may a server with an
-// empty log stand (rule found-together).
+// allEmpty reports whether every other voter is connected and has an empty log. Only then may a server with an empty
+// log stand for election (rule found-together).
 func (c *Core) allEmpty() bool {
-	missing, history := c.absentFounders()
+	missing, history := c.absentVoters()
 	return len(missing) == 0 && !history
 }
 
-// absentFounders returns the voters that are not connected, and reports whether a connected one has a history.
-func (c *Core) absentFounders() (missing []zxid.ServerID, history bool) {
+// absentVoters returns the voters that are not connected, and reports whether any connected voter has a history. A
+// bootstrap needs all voters, and none of them may have a history.
+func (c *Core) absentVoters() (missing []zxid.ServerID, history bool) {
 	for _, set := range c.local.Electorates {
 		for _, v := range set {
 			if v.ID == c.opt.Self || slices.Contains(missing, v.ID) {
@@ -228,8 +230,8 @@ func (c *Core) higherCandidate() zxid.ServerID {
 	return 0
 }
 
-// stepElection answers a candidate. Unlike in the plain bully algorithm, a veto does not begin a round of its own: this
-// server stands when advance allows it.
+// stepElection replies to a candidate. Unlike in the plain bully algorithm, a server that vetoes does not begin its own
+// round at once. It stands for election only when advance allows it.
 func (c *Core) stepElection(m *Message) {
 	if c.hasLiveLeader() {
 		// The candidate's rank does not matter (rule leader-stays).
@@ -245,7 +247,7 @@ func (c *Core) stepElection(m *Message) {
 	if c.vetoes(m.Rank()) {
 		c.send(m.From, Message{Kind: HigherID, Round: m.Round})
 		if c.expected == m.From {
-			c.becomeProbing(0) // this server's rank has risen in the meantime; otherwise each would wait for the other
+			c.becomeProbing(0) // its rank has risen since it stood by; otherwise each would wait for the other
 		}
 		return
 	}
@@ -293,7 +295,7 @@ func (c *Core) stepLowerID(m *Message) {
 	}
 }
 
-// stepLeaderIs follows the leader that a voter has named in its answer.
+// stepLeaderIs follows the leader that a voter has named in its reply.
 func (c *Core) stepLeaderIs(m *Message) {
 	if !m.Established {
 		return // that leader may still fail
@@ -328,7 +330,8 @@ func (c *Core) stepWithdraw() {
 
 // maybeEndRound ends this candidate's round if a higher rank can win, if it has won, or if it has run out of time.
 func (c *Core) maybeEndRound() {
-	// A server that still had its leader when it answered could not object. Its heartbeat does so now (rule highest-rank-first).
+	// A server that still had its leader when it replied could not veto. If its heartbeat now shows that it can win,
+	// treat that as a veto (rule highest-rank-first).
 	if id := c.higherCandidate(); id != 0 && !c.supports(id) {
 		c.becomeStandingBy(id)
 		return
@@ -406,8 +409,8 @@ func (c *Core) maybeEndStandby() {
 	c.becomeProbing(c.jitter(0, c.opt.Timing.Heartbeat))
 }
 
-// maybeConcede makes a winner that is not established yet follow another winner. Otherwise it would wait for
-// promises until its time runs out, and so would its clients.
+// maybeConcede makes a winner that is not established yet follow another winner. Otherwise it would wait for promises
+// until its deadline, and its clients would wait with it.
 func (c *Core) maybeConcede() {
 	if id, epoch := c.establishedLeader(); id != 0 && c.supersededBy(epoch) {
 		reason := fmt.Sprintf("server %d was established in epoch %d first", id, epoch)
@@ -420,7 +423,7 @@ func (c *Core) maybeConcede() {
 	}
 }
 
-// supersededBy reports whether this winner has lost to a leader that reports to be established in epoch.
+// supersededBy reports whether this winner has lost to a leader that reports itself as established in epoch.
 func (c *Core) supersededBy(epoch zxid.Epoch) bool {
 	if epoch <= c.local.LeaderEpoch {
 		return false

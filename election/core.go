@@ -22,7 +22,7 @@ type Options struct {
 type Timing struct {
 	Heartbeat   clock.Millis // between heartbeats to every other server
 	LinkTimeout clock.Millis // a link is down after this long without a heartbeat
-	Settle      clock.Millis // how long a candidate with a quorum waits for the other answers
+	Settle      clock.Millis // how long a candidate with a quorum waits for the other replies
 	Standby     clock.Millis // a server that vetoed must win within this time, or the veto counts as unused
 	PenaltyMin  clock.Millis // first wait after failing to get established as leader
 	PenaltyMax  clock.Millis // longest such wait
@@ -91,7 +91,7 @@ type Outbound struct {
 	M  Message
 }
 
-// Ready lists what the caller must carry out. It is valid until the next call.
+// Ready lists what the caller must do. It is valid until the next call.
 type Ready struct {
 	Send       []Outbound
 	Suggestion *Suggestion
@@ -110,7 +110,7 @@ type Core struct {
 
 	candidacy
 
-	// round counts how often this server has campaigned. Answers repeat it, so that a late answer to an earlier round
+	// round counts how often this server has campaigned. Replies repeat it, so that a late reply to an earlier round
 	// does not count.
 	round uint64
 
@@ -123,8 +123,8 @@ type Core struct {
 	penalties    int
 	penaltyUntil clock.Millis
 
-	// handedOver is the latest epoch whose leader has named a successor; 0 for none. Heartbeats of that leader
-	// may still be in flight and say that it leads. Without this field, its successor would follow it.
+	// handedOver is the latest epoch whose leader has transferred leadership; 0 for none. Heartbeats of that leader may
+	// still be in flight and say that it leads. Without this field, its successor would follow it.
 	handedOver zxid.Epoch
 
 	// leftEpoch is the epoch that this server last led or followed, and leftAt is when that ended; see mayBeOutdated.
@@ -173,8 +173,8 @@ func (c *Core) SetLocal(l Local) {
 	}
 }
 
-// Retire makes a server that is about to stop behave like one with a full disk: it campaigns only if the others are
-// no quorum.
+// Retire makes a server that is about to stop behave like one with a full disk: it campaigns only if the other servers
+// that can lead are not a quorum.
 func (c *Core) Retire() {
 	c.retired = true
 	c.SetLocal(c.local)

@@ -3,10 +3,10 @@
 // a wrong winner, or two winners at once, only cost time, because package zab lets a server lead only
 // after a quorum has durably promised its epoch.
 //
-// The package is pure. A caller owns one Core per server and feeds it time (Tick), messages from
-// server_port (Step), refused connections (Refused) and the server's own state (SetLocal). After
-// each call it carries out Ready: messages to send, and at most one Suggestion, to lead or to
-// follow. The same inputs give the same outputs; the only randomness is the generator in Options.
+// The package is pure. A caller owns one Core per server and feeds it time (Tick), messages from server_port (Step),
+// refused connections (Refused) and the server's own state (SetLocal). After each call it acts on Ready: messages to
+// send, and at most one Suggestion, to lead or to follow. The same inputs give the same outputs; the only randomness is
+// the generator in Options.
 //
 // Beside these five methods, a caller needs LeaderEstablished, LeaderFailed and FollowFailed, with which
 // it reports how a suggestion has turned out. The Example runs an election alone, and examples/broadcast
@@ -42,10 +42,10 @@
 //
 // # When the winner cannot lead
 //
-// A plain bully election would elect the same broken server for ever. So the caller reports how each
-// suggestion turned out, and the election backs off (penalties.go): a winner that failed to lead does
-// not stand for a while, and a peer is ignored for a while if its leader_port does not answer, or if it
-// vetoes others and then does not win. If two servers win at once, one gives up (maybeConcede).
+// A plain bully election would elect the same broken server for ever. So the caller reports how each suggestion turned
+// out, and the election backs off (penalties.go): a winner that failed to lead does not stand for election for a while.
+// A peer is ignored for a while if its leader_port does not answer, or if it vetoes others and then does not win. If
+// two servers win at once, one gives up (maybeConcede).
 //
 // The rules are in docs/internals/rules.md, each with its reason and its guard;
 // comments cite them as (rule leader-stays).

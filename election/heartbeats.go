@@ -19,8 +19,8 @@ type peer struct {
 	lastMessageAt clock.Millis // when its last message of any kind arrived
 	roundTrip     clock.Millis
 
-	// A link may work in one direction only. inbound says that the peer's heartbeats arrive here, and outbound
-	// that its latest one lists this server among those that it hears.
+	// A link may work in only one direction. inbound says that the peer's heartbeats arrive here. outbound says that
+	// the peer's latest heartbeat lists this server among the servers that it hears.
 	inbound  bool
 	outbound bool
 
@@ -29,9 +29,10 @@ type peer struct {
 	wentDown       bool
 	goodHeartbeats int
 
-	// Until suspendedUntil, this server ignores the peer's vetoes and its claims to lead, so that a lower rank
-	// can win (rule unused-veto-lapses). Unused vetoes cause a suspension, and so does a failure to follow the
-	// peer. Each kind of suspension doubles with its counter.
+	// Until suspendedUntil, this server ignores the peer's vetoes and its claims to lead, so that a lower rank can win
+	// (rule unused-veto-lapses). A peer is suspended after unused vetoes, in which it vetoed a candidate and then did
+	// not win, or after this server has failed to follow it. Each kind of suspension doubles in length with its counter
+	// below.
 	suspendedUntil clock.Millis
 	unusedVetoes   int // since the last suspension
 	suspensions    int // for unused vetoes, since this server last followed the peer successfully

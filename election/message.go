@@ -77,7 +77,7 @@ type Message struct {
 	// Last is the zxid of the sender's last durable record. Together with From it is the sender's
 	// rank. Every message has it.
 	Last  zxid.Zxid
-	Round uint64 // Election and its answers: the candidate's round
+	Round uint64 // Election and its replies: the candidate's round
 
 	Role        Role
 	Leader      zxid.ServerID // Heartbeat, LeaderIs: the sender's leader, 0 for none
@@ -88,7 +88,7 @@ type Message struct {
 	Connected   bool            // Heartbeat: the sender hears a quorum
 	Blank       bool            // Heartbeat: the sender's log is empty and it belongs to no cluster
 	Heard       []zxid.ServerID // Heartbeat: the servers whose heartbeats the sender receives
-	Priority    uint8           // Heartbeat: the caller moves leadership to the voter with the highest priority
+	Priority    uint8           // Heartbeat: the caller transfers leadership to the voter with the highest one
 
 	// Heartbeat: timestamps in nanoseconds, with which the caller measures round trips. The election ignores them.
 	Sent, Echo int64

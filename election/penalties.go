@@ -10,7 +10,7 @@ import (
 const (
 	// doublingsMax bounds how often a wait doubles, so that it cannot overflow.
 	doublingsMax = 10
-	// unusedVetoesMax is the number of unused vetoes at which a peer is suspended. One may be bad luck.
+	// unusedVetoesMax is how often a peer may veto and then fail to win before it is suspended. Once may be bad luck.
 	unusedVetoesMax = 2
 )
 

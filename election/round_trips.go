@@ -11,8 +11,9 @@ import (
 // Knows reports whether id is one of the peers. The election ignores the messages of other servers.
 func (c *Core) Knows(id zxid.ServerID) bool { return c.peers[id] != nil }
 
-// forgetFormerPeers drops the servers that are no longer in Local.Peers, once they are silent. A removed member is
-// missing there for a moment, until the caller lists it again as a server without a vote, and its link must stay up.
+// forgetFormerPeers drops the servers that are no longer in Local.Peers, but only once they are silent. A removed
+// member is missing from Local.Peers for a moment, until the caller lists it again as a server without a vote, and its
+// link must stay up in that time.
 func (c *Core) forgetFormerPeers() {
 	if len(c.peers) <= len(c.local.Peers) {
 		return
@@ -23,8 +24,8 @@ func (c *Core) forgetFormerPeers() {
 	})
 }
 
-// SetRoundTrip reports the measured round trip to a server. Every wait for its answer grows with it
-// (rule timeouts-follow-round-trips).
+// SetRoundTrip reports the measured round trip to a server. Every wait for that server's replies grows with the round
+// trip (rule timeouts-follow-round-trips).
 func (c *Core) SetRoundTrip(id zxid.ServerID, roundTrip clock.Millis) {
 	if p := c.peers[id]; p != nil {
 		p.roundTrip = roundTrip
@@ -49,8 +50,8 @@ func (c *Core) longestRoundTrip() (longest clock.Millis) {
 	return longest
 }
 
-// roundLength returns how long a candidate waits for a quorum of answers. Round trips are not known for servers of
-// earlier releases, so it also doubles after each failure (rule retries-wait-longer).
+// roundLength returns how long a candidate waits for a quorum of replies. The wait doubles after each failed round,
+// because the round trips to servers of earlier releases are not known (rule retries-wait-longer).
 func (c *Core) roundLength() clock.Millis {
 	timing := &c.opt.Timing
 	first := 2*timing.Settle + timing.Heartbeat + 2*c.longestRoundTrip()

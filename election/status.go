@@ -27,13 +27,13 @@ func (c *Core) Electing() bool {
 	return true
 }
 
-// Missing returns the voters that must still connect before a new cluster can be founded. It is
-// empty if any server has a history.
+// Missing returns the voters that must still connect before a new cluster can be bootstrapped. It is empty if any
+// server has a history.
 func (c *Core) Missing() []zxid.ServerID {
 	if !c.local.Blank || c.local.Role != Looking {
 		return nil
 	}
-	missing, history := c.absentFounders()
+	missing, history := c.absentVoters()
 	if history {
 		return nil
 	}
@@ -54,9 +54,9 @@ func (c *Core) Unheard() (silent []zxid.ServerID) {
 	return silent
 }
 
-// RoomElsewhere reports whether the other servers that can lead and have disk space for their logs are a quorum. If they
-// are not, every commit needs a full disk anyway, so a server with a full disk may as well lead
-// (rule foresee-a-full-disk).
+// RoomElsewhere reports whether enough other servers have free disk space: the other servers that can lead and can
+// still write their logs are a quorum. If they are not, every commit needs a server with a full disk anyway, so such a
+// server may as well lead (rule foresee-a-full-disk).
 func (c *Core) RoomElsewhere() bool {
 	return c.quorum(func(id zxid.ServerID) bool {
 		p := c.peers[id]

@@ -48,7 +48,7 @@ func CheckAccess(guard *access.Guard, code wire.OpCode, body []byte) *Forbidden 
 	return new(forbidden)
 }
 
-// stepSet has a bit for each of the first steps of a transaction.
+// stepSet has one bit for each of the first 64 steps of a transaction.
 type stepSet uint64
 
 const (

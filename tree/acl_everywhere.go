@@ -6,8 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// AllowsEverywhere reports whether a client has all of these permissions on every znode outside /zookeeper. It looks at each
-// distinct access list once, and stops at the first that refuses.
+// AllowsEverywhere reports whether a client has all of these permissions on every znode outside /zookeeper. It looks at
+// each distinct ACL once, and stops at the first that refuses.
 func (t *Tree) AllowsEverywhere(who *Reader, want wire.Perms) bool {
 	exempt := map[uint32]int{}
 	for todo := []*znode{t.nodes.find("/zookeeper")}; len(todo) > 0 && todo[0] != nil; todo = todo[1:] {

@@ -71,7 +71,8 @@ func (t *Tree) appendListed(dst []byte, n *znode, filter wire.ListFilter, q *que
 		if !t.childReadable(q, child) {
 			return dst[:start], nil, wire.ErrNoAuth
 		}
-		if ephemeral := child.kind == kindEphemeral; ephemeral && filter == wire.ListPersistent || !ephemeral && filter == wire.ListEphemeral {
+		ephemeral := child.kind == kindEphemeral
+		if ephemeral && filter == wire.ListPersistent || !ephemeral && filter == wire.ListEphemeral {
 			continue
 		}
 		dst, listed = wire.AppendString(dst, child.name()), append(listed, child)

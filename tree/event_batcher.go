@@ -37,8 +37,14 @@ type batcher struct {
 
 // fireBatch has the same effect as fire.
 func (r *WatchRegistry) fireBatch(z zxid.Zxid, settings Settings, steps []pendingEvent, sink BatchSink) {
-	b := batcher{registry: r, zxid: z, batch: &EventBatch{settings: settings}, at: make(map[*pathWatches]*watcherGroup),
-		below: make(map[*pathWatches]*watcherGroup), subscribers: make(map[WatcherID]*subscriber)}
+	b := batcher{
+		registry:    r,
+		zxid:        z,
+		batch:       &EventBatch{settings: settings},
+		at:          make(map[*pathWatches]*watcherGroup),
+		below:       make(map[*pathWatches]*watcherGroup),
+		subscribers: make(map[WatcherID]*subscriber),
+	}
 	for i := range steps {
 		s := &steps[i]
 		b.addRecursiveWatchers(s.path)

@@ -147,7 +147,7 @@ func (h *eventHistory) add(c *change, kind wire.EventType, path []byte, own, par
 	chunk := &h.open
 	chunk.paths = append(chunk.paths, path...)
 
-	// The event is filled in place, because copying a struct right after writing its small fields stalls the processor.
+	// The event is filled in place, because copying a struct right after writing its small fields stalls the CPU.
 	chunk.events = append(chunk.events, pastEvent{})
 	e := chunk.last()
 	e.zxid = c.zxid

@@ -101,7 +101,7 @@ func (t *Tree) preserveSessionInImage(s *session) {
 	if img == nil || s.ID <= img.session {
 		return
 	}
-	if _, skipSessions := img.skipSessions[s.ID]; !skipSessions {
+	if _, skip := img.skipSessions[s.ID]; !skip {
 		img.skipSessions[s.ID] = struct{}{}
 		img.pending = img.emitSession(img.pending, s)
 	}
@@ -169,7 +169,7 @@ func (img *Image) nextSessions(dst []byte, limit int) ([]byte, int) {
 		}
 		limit--
 		img.session = s.ID
-		if _, skipSessions := img.skipSessions[s.ID]; !skipSessions {
+		if _, skip := img.skipSessions[s.ID]; !skip {
 			dst = img.emitSession(dst, s)
 		}
 	}

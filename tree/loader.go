@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Loader builds a tree from the content of a ZooKeeper's files. It implements zookeeper.Receiver. Unlike a copy of another
-// cluster (OpMirror), the tree belongs to the same cluster as before, so it keeps the access list of /zookeeper/config.
+// Loader builds a tree from the content of a ZooKeeper's files. It implements zookeeper.Receiver. Unlike a copy of
+// another cluster (OpMirror), the tree belongs to the same cluster as before, so it keeps the ACL of /zookeeper/config.
 type Loader struct{ tree *Tree }
 
 // NewLoader returns a Loader with an empty tree.

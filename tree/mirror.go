@@ -76,7 +76,10 @@ func checkMirror(body []byte) wire.ErrorCode {
 	if req.Decode(&r); !r.OK() {
 		return wire.ErrMarshalling
 	}
-	if validEntries := mirrorSteps[req.Step].validEntries; validEntries == nil && len(req.Entries) > 0 || validEntries != nil && !validEntries(req.Entries) {
+	validEntries := mirrorSteps[req.Step].validEntries
+	unexpected := validEntries == nil && len(req.Entries) > 0
+	invalid := validEntries != nil && !validEntries(req.Entries)
+	if unexpected || invalid {
 		return wire.ErrMarshalling
 	}
 	return wire.OK
@@ -112,7 +115,11 @@ func (t *Tree) mirrorStep(c *change, body []byte, res *Result) wire.ErrorCode {
 	if code != wire.OK {
 		return code
 	}
-	res.Mirror = wire.MirrorResponse{Phase: m.phase, Zxid: int64(m.zxid), Nodes: int64(t.nodes.len() - t.nodes.find(pathConfig).childCount())}
+	res.Mirror = wire.MirrorResponse{
+		Phase: m.phase,
+		Zxid:  int64(m.zxid),
+		Nodes: int64(t.nodes.len() - t.nodes.find(pathConfig).childCount()),
+	}
 	switch {
 	case req.Step == wire.MirrorBegin:
 		res.Mirror.LeaseMs = t.LongestLease()
@@ -125,7 +132,7 @@ func (t *Tree) mirrorStep(c *change, body []byte, res *Result) wire.ErrorCode {
 	return wire.OK
 }
 
-// beginCopy marks the tree as an unfinished copy of another cluster, which clients cannot see.
+// beginCopy marks the tree as an unfinished copy of another cluster. Clients cannot see it.
 func (t *Tree) beginCopy(c *change, req *wire.MirrorRequest) wire.ErrorCode {
 	m := &t.mirror
 	if m.phase == wire.MirrorNone && t.lastLeaf() != nil && !req.Replace {
@@ -135,7 +142,8 @@ func (t *Tree) beginCopy(c *change, req *wire.MirrorRequest) wire.ErrorCode {
 	return wire.OK
 }
 
-// followOriginal declares the copy complete up to a transaction of the original.
+// followOriginal declares the copy complete up to a transaction of the original, the cluster that is being copied. From
+// then on, the copy applies the original's transactions.
 func (t *Tree) followOriginal(_ *change, req *wire.MirrorRequest) wire.ErrorCode {
 	t.mirror.phase, t.mirror.zxid, t.mirror.Readable = wire.MirrorFollowing, zxid.Zxid(req.Zxid), req.Readable
 	return wire.OK

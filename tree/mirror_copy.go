@@ -74,7 +74,7 @@ const forwardBytesMax = 4 << 10
 
 func fitsForwardLimit(servers []byte) bool { return len(servers) <= forwardBytesMax }
 
-// copySessions adds sessions of the original.
+// copySessions adds sessions of the original, the cluster that is being copied.
 func (t *Tree) copySessions(_ *change, req *wire.MirrorRequest) wire.ErrorCode {
 	valid := true // checkMirror has checked the entries
 	for s := range entries[wire.MirrorSession](req.Entries, &valid) {
@@ -180,7 +180,10 @@ func (t *Tree) restoreNode(source *wire.MirrorNode) wire.ErrorCode {
 	r := revision{zxid.Zxid(source.Mzxid), source.Mtime, source.Version}
 	if source.Pzxid != source.Czxid || source.Created != 0 || source.Aversion != 0 || source.Owner != 0 || !isNew {
 		extra := n.ensureExtra()
-		extra.pzxid, extra.created, extra.aversion, extra.owner = zxid.Zxid(source.Pzxid), source.Created, source.Aversion, source.Owner
+		extra.pzxid = zxid.Zxid(source.Pzxid)
+		extra.created = source.Created
+		extra.aversion = source.Aversion
+		extra.owner = source.Owner
 	}
 	n.acl = t.acls.intern(storedACL(source.ACL)).id
 	if !isNew {

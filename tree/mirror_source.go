@@ -15,11 +15,21 @@ func (t *Tree) MirrorNodes(yield func(*wire.MirrorNode) bool) {
 	}
 }
 
-// mirrorNode returns a znode without its access list.
+// mirrorNode returns a znode without its ACL.
 func mirrorNode(n *znode, path []byte) wire.MirrorNode {
 	r := n.revision()
-	return wire.MirrorNode{Path: path, Data: n.data(), Czxid: int64(n.czxid),
-		Mzxid: int64(r.mzxid), Pzxid: int64(n.pzxid()),
-		Ctime: n.ctime, Mtime: r.mtime, Version: r.version, Aversion: n.aversion(), Created: n.created(),
-		Kind: wire.NodeKind(n.kind), Owner: n.owner()}
+	return wire.MirrorNode{
+		Path:     path,
+		Data:     n.data(),
+		Czxid:    int64(n.czxid),
+		Mzxid:    int64(r.mzxid),
+		Pzxid:    int64(n.pzxid()),
+		Ctime:    n.ctime,
+		Mtime:    r.mtime,
+		Version:  r.version,
+		Aversion: n.aversion(),
+		Created:  n.created(),
+		Kind:     wire.NodeKind(n.kind),
+		Owner:    n.owner(),
+	}
 }

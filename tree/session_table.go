@@ -74,11 +74,11 @@ func (t *Tree) ephemeralsOf(s *session) []*znode {
 	for _, id := range slices.Sorted(maps.Keys(s.ephemerals.nodes)) {
 		nodes = append(nodes, t.nodes.at(id))
 	}
-	slices.SortFunc(nodes, func(a, decoded *znode) int {
-		if a.czxid != decoded.czxid {
-			return cmp.Compare(a.czxid, decoded.czxid)
+	slices.SortFunc(nodes, func(a, b *znode) int {
+		if a.czxid != b.czxid {
+			return cmp.Compare(a.czxid, b.czxid)
 		}
-		return comparePaths(a, decoded)
+		return comparePaths(a, b)
 	})
 	return nodes
 }
@@ -207,7 +207,13 @@ func (t *Tree) createSession(c *change, body []byte, res *Result) wire.ErrorCode
 	if !ok || id == 0 || t.sessions[id] != nil {
 		return wire.ErrMarshalling
 	}
-	s := &session{Session: Session{ID: id, TimeoutMs: decoded.timeoutMs, Owner: c.origin, Nonce: decoded.nonce, Password: decoded.password}}
+	s := &session{Session: Session{
+		ID:        id,
+		TimeoutMs: decoded.timeoutMs,
+		Owner:     c.origin,
+		Nonce:     decoded.nonce,
+		Password:  decoded.password,
+	}}
 	s.began = c.zxid
 	t.addSession(s)
 	res.Session = s.Session

@@ -55,12 +55,12 @@ const (
 	SettingX509                               // x509 is a known ACL scheme
 )
 
-// SettingLocalSession is set by the origin if the client's session was local when the client sent
+// SettingLocalSession is set by the origin, the client's server, if the client's session was local when the client sent
 // the request. StampTransaction preserves it.
 const SettingLocalSession Settings = 1 << 6
 
-// SettingOperator is set by the origin in a transaction on its way to the leader: the client runs
-// on the server's own host and may change the membership.
+// SettingOperator is set by the origin in a transaction on its way to the leader: the client has admin rights, so it
+// may change the membership.
 const SettingOperator Settings = 1 << 7
 
 // TimeMsMax is the latest time that a transaction can have.

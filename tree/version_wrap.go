@@ -66,5 +66,9 @@ func skipVersion(n *znode) []byte {
 	if set.Version++; set.Version == -1 {
 		body = set.Append(wire.AppendMultiOp(body, wire.OpSetData))
 	}
-	return AppendTransaction(nil, &Transaction{Op: OpMulti, Identities: NewIdentities([]Identity{Super}), Body: wire.AppendMultiEnd(body)})
+	return AppendTransaction(nil, &Transaction{
+		Op:         OpMulti,
+		Identities: NewIdentities([]Identity{Super}),
+		Body:       wire.AppendMultiEnd(body),
+	})
 }

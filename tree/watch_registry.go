@@ -259,8 +259,8 @@ type WatchRegistry struct {
 	largest     WatcherID // the connection with the most watch memory; see Admits
 }
 
-// recursivePaths counts the recursive watches by a hash of their path. An event scans its parent's path once
-// to find the ancestors that may be watched. The result is cached for further events with the same parent.
+// recursivePaths counts the recursive watches by a hash of their path. For an event, the registry scans the parent's
+// path once to find the ancestors that may be watched. The result is cached for further events with the same parent.
 type recursivePaths struct {
 	seed     maphash.Seed
 	count    map[uint64]int

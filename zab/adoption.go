@@ -8,9 +8,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Phase Pull, between discovery and synchronization: a leader copies the log of a follower, the donor, because it is
-// more recent than its own. In the Zab paper every follower sends its history with its promise instead. The copy
-// uses the messages and the cursor of synchronization, in the opposite direction.
+// Phase Pull, between discovery and synchronization: a leader copies the log of a follower, the donor, because that log
+// is more recent than the leader's own. In the Zab paper every follower sends its history with its promise instead. The
+// copy uses the messages and the cursor of synchronization, in the opposite direction.
 
 // pull is one attempt of a leader to copy a follower's history. It is zero outside phase Pull.
 type pull struct {
@@ -23,8 +23,8 @@ type pull struct {
 func (c *Core) pullFrom(l *link) {
 	c.enter(Pull)
 	c.noteDeviation(deviation.Pull)
-	c.lead.pull = pull{donor: l.id, donorLast: l.answer.Zxid}
-	c.event(Event{Kind: HistoryAdopted, Server: l.peer, Zxid: l.answer.Zxid})
+	c.lead.pull = pull{donor: l.id, donorLast: l.reply.Zxid}
+	c.event(Event{Kind: HistoryAdopted, Server: l.peer, Zxid: l.reply.Zxid})
 	c.send(l.id, Message{
 		Kind:       HistoryPull,
 		Epoch:      c.epoch,
@@ -76,8 +76,9 @@ func (c *Core) onDonorProposal(l *link, m *Message) {
 	c.commitAdopted(min(m.Commit, c.last))
 }
 
-// commitAdopted takes over the donor's commit point z, because only delivered records can leave memory. A proposal has just
-// shown that this log is a prefix of the donor's, so its records up to z are the committed ones.
+// commitAdopted adopts the donor's commit point z during the pull. Otherwise memory would keep growing, because only
+// delivered records can leave it. This is safe because a proposal has just shown that this log is a prefix of the
+// donor's, so its records up to z are the committed ones.
 func (c *Core) commitAdopted(z zxid.Zxid) {
 	if _, held := c.tail.at(z); held && z > c.committed {
 		c.setCommitted(z)
@@ -101,7 +102,7 @@ func (c *Core) maybeFinishPull() {
 	}
 	c.lead.pull = pull{}
 	if !c.Blank() {
-		c.lead.foundingConfig = nil // another server has founded the cluster
+		c.lead.bootstrapConfig = nil // another server has bootstrapped the cluster
 	}
 	c.enter(Discovery)
 	c.maybeEstablish()

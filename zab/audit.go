@@ -9,9 +9,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Audit returns an error if a field of one of the cores does not mean what its comment says, within that
-// core or in what it says about another one (rule fields-mean-what-they-say). It is for tests that run
-// whole clusters in one process, and may be called between any two calls of the cores. It changes nothing.
+// Audit checks that the fields of each core mean what their comments say, both within that core and in what it believes
+// about the other cores (rule fields-mean-what-they-say). It returns an error for the first violation. It is for tests
+// that run whole clusters in one process, and may be called between any two calls of the cores. It changes nothing.
 //
 // The cores are those of the running servers of one cluster. Leave out a server whose disk has lost what it
 // had reported as durable, unless it has a new incarnation.
@@ -76,7 +76,7 @@ func (c *Core) auditLeadership() error {
 		return errors.New("a pull is left over")
 	case lead.donor != 0 && lead.link(lead.donor) == nil:
 		return errors.New("it waits for a donor whose link has ended")
-	case established && lead.foundingConfig != nil: // only the bootstrap of a new cluster sets it
+	case established && lead.bootstrapConfig != nil: // only the bootstrap of a new cluster sets it
 		return errors.New("a foundation is left over")
 	case established && c.last.Epoch() != c.epoch:
 		return fmt.Errorf("it is established in epoch %d, but its log ends at %s", c.epoch, c.last)
@@ -107,7 +107,7 @@ func (c *Core) auditLink(l *link) error {
 	switch {
 	case l.stage >= offered && !c.lead.promised:
 		return errors.New("an epoch is offered before the leader's own promise is durable")
-	case l.stage >= promised && (l.answer.Epoch != c.epoch || l.answer.Seq != l.offer):
+	case l.stage >= promised && (l.reply.Epoch != c.epoch || l.reply.Seq != l.offer):
 		return errors.New("the answer is not to the latest offer")
 	case l.hasCursor() && c.phase < Synchronization:
 		return errors.New("a cursor is open before the leader is established")
@@ -167,7 +167,7 @@ func (c *Core) auditFollower(l *link, follower *Core) error {
 		return fmt.Errorf("it has an answer for epoch %d, but only epoch %d is accepted", c.epoch, follower.accepted)
 	case follower.accepted > c.epoch:
 		return nil // a later leader may have changed that log
-	case l.answer.Vote && follower.promisedTo != c.opt.Self:
+	case l.reply.Vote && follower.promisedTo != c.opt.Self:
 		return fmt.Errorf("it has a vote for epoch %d, which is promised to server %d", c.epoch, follower.promisedTo)
 	case !follower.hasOnDisk(l.matched):
 		return fmt.Errorf("%s is matched, but not on that server's disk", l.matched)
@@ -178,7 +178,7 @@ func (c *Core) auditFollower(l *link, follower *Core) error {
 // auditLeader checks what a follower believes about the server at the other end of l.
 func (c *Core) auditLeader(l *link, leader *Core) error {
 	if leader.role != Leading || leader.epoch != c.epoch {
-		return nil // the beliefs are about an epoch that it has given up
+		return nil // the follower's state is about an epoch that the leader has given up
 	}
 	if c.follow.aligned && !leader.has(c.last) { // aligned: this log is a prefix of the leader's
 		return fmt.Errorf("it is aligned, but its leader lacks %s", c.last)

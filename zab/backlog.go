@@ -12,9 +12,10 @@ type backlog struct {
 // backlogWindows is the size of a full backlog, in follower windows.
 const backlogWindows = 4
 
-// SetBacklog reports the last record that the caller has applied, and the size of the delivered ones that wait.
-// While too many wait, a leader proposes nothing, and no server acknowledges records, so that it gets at most one
-// more window (rule bounded-backlog). A caller that applies at once need not call it.
+// SetBacklog reports the last record that the caller has applied, and the bytes of the delivered records that it has
+// not applied yet. While that backlog is too large, a leader proposes nothing, and a follower acknowledges nothing, so
+// that it receives at most one more window of records (rule bounded-backlog). A caller that applies records at once
+// need not call it.
 func (c *Core) SetBacklog(applied zxid.Zxid, bytes int) {
 	wasFull := c.backlogFull()
 	c.backlog = backlog{applied: applied, bytes: bytes}

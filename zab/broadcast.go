@@ -11,7 +11,8 @@ import (
 )
 
 // Phase 3, broadcast: the leader proposes, the followers acknowledge, and the leader commits what a quorum has on disk.
-// The steps of both sides appear in the order in which they happen. cursor.go sends the proposals and the commits.
+// In this file, the steps of both sides appear in the order in which they happen. cursor.go sends the proposals and the
+// commits.
 
 // Serving reports whether this server may serve clients: it is a leader whose epoch record is
 // committed, or a follower that is up to date.
@@ -31,7 +32,7 @@ func (c *Core) CanPropose() bool {
 }
 
 // Congested reports whether this server's own disk lags by a full follower window, or its backlog is full. The
-// followers can commit without it, so a leader that kept proposing would use ever more memory.
+// followers can commit without the leader's disk, so a leader that kept proposing would use ever more memory.
 func (c *Core) Congested() bool { return c.unsynced >= c.opt.WindowBytes || c.backlogFull() }
 
 // Propose orders one transaction and returns its zxid; fill appends its bytes.
@@ -110,8 +111,8 @@ func (c *Core) acknowledge() {
 	c.send(l.id, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
 }
 
-// onAcknowledge notes that a follower has the leader's log up to z on its disk. It need not compare epochs: a link keeps
-// the order of messages, and has no cursor between the offer of an epoch and the answer.
+// onAcknowledge notes that a follower has the leader's log up to z on its disk. It need not compare epochs: a link
+// keeps the order of messages, and has no cursor between the offer of an epoch and the reply.
 func (c *Core) onAcknowledge(l *link, z zxid.Zxid) {
 	if !l.hasCursor() || z > l.sent {
 		return // for an older cursor, or invalid

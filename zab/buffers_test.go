@@ -70,7 +70,7 @@ func TestLeaderForgetsGuestsThatHaveLeft(t *testing.T) {
 	if !s.Serving() {
 		t.Fatal("the leader has stepped down")
 	}
-	if len(s.lead.lastAnswerAt) > 50 || len(s.lead.reads) > 0 {
-		t.Errorf("the leader remembers %d data directories and %d rounds of reads", len(s.lead.lastAnswerAt), len(s.lead.reads))
+	if len(s.lead.lastReplyAt) > 50 || len(s.lead.reads) > 0 {
+		t.Errorf("the leader remembers %d data directories and %d rounds of reads", len(s.lead.lastReplyAt), len(s.lead.reads))
 	}
 }

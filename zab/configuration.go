@@ -18,9 +18,9 @@ type Incarnation [16]byte
 type Member struct {
 	ID    zxid.ServerID
 	Voter bool
-	Vote  quorum.Vote // what a voter's acknowledgement counts
-	// Incarnation is the data directory whose votes count (rule votes-belong-to-directories). A
-	// server that returns with another one has forgotten its promises.
+	Vote  quorum.Vote // the weight and group of a voter
+	// Incarnation is the data directory whose votes count (rule votes-belong-to-directories). A server that returns
+	// with another data directory has forgotten its promises.
 	Incarnation Incarnation
 	// Address is the server's row of the node table, opaque to this package.
 	Address string
@@ -58,16 +58,17 @@ type Configuration struct {
 	// answers it; zero if no client asked.
 	Origin  zxid.ServerID
 	Request uint64
-	// Table is the hash of the node table that the members were last brought in line with (rule tables-ask-once);
-	// noTable if there was none, RestoredTable after a restore, and 0 if an earlier version wrote this configuration.
+	// Table is the hash of the node table that the members were last changed to match (rule tables-ask-once). It is
+	// noTable if there was no table, RestoredTable after a restore, and 0 if an earlier version wrote this
+	// configuration.
 	Table uint64
 }
 
-// noTable is Configuration.Table of a cluster that was founded without a table.
+// noTable is Configuration.Table of a cluster that was bootstrapped without a table.
 const noTable = 1<<64 - 1
 
-// RestoredTable is Configuration.Table of a cluster that a restore has written into a single data directory. To earlier versions it
-// is the hash of some other table.
+// RestoredTable is Configuration.Table of a cluster that a restore has written into a single data directory. Earlier
+// versions take it for the hash of an ordinary table that differs from theirs.
 const RestoredTable = 1<<64 - 2
 
 // AwaitsVoters reports whether the cluster was restored, and has yet to get the other voters of its node table. Until then it must

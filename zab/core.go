@@ -67,8 +67,9 @@ type Core struct {
 	accepted   zxid.Epoch
 	promisedTo zxid.ServerID
 
-	// promisedDirectory is the data directory of that leader, because two machines can run with one number. The disk
-	// does not store it, so after a restart this server gives no further vote in the accepted epoch.
+	// promisedDirectory is the data directory of that leader. It is needed because two machines can run with the same
+	// server number. The disk does not store it, so after a restart this server gives no further vote in the accepted
+	// epoch.
 	promisedDirectory Incarnation
 
 	// Positions in the log: base <= delivered <= committed <= last, and durable <= last. durable may be on either
@@ -93,7 +94,7 @@ type Core struct {
 	members membership // the configurations in the log, and the newest committed one
 	backlog backlog    // what is delivered, but not applied yet
 
-	// A new record waits in appended until the next Ready, which makes one persist operation of all that wait.
+	// A new record waits in appended until the next Ready, which turns all waiting records into one persist operation.
 	// The operation then stays in persist until the caller reports Persisted. unsynced is the size in bytes of the
 	// records in both places.
 	appended []record.Record
@@ -112,7 +113,8 @@ type Core struct {
 	spareAppended []record.Record // empty; the next value of appended
 	decoded       []record.Record // the records of the proposal that is being appended
 
-	// The state of the current role. The other one is zero, and both are while the server is Looking.
+	// The state of the current role. The field of the other role is zero, and both are zero while the server is
+	// Looking.
 	lead   leadership
 	follow followership
 
@@ -127,8 +129,8 @@ type Core struct {
 	// succeeded. Each of them doubles the time that the next attempt gets.
 	leadTimeouts int
 
-	// For following the node table (table.go).
-	nextYieldAt    clock.Millis // earliest time of the next yield to another node table
+	// These fields serve to make the members match the node table (table.go).
+	nextYieldAt    clock.Millis // earliest time to transfer leadership for a node table again
 	membersAtStart []Member     // the members when this server was started; nil while it does not know them
 }
 
@@ -158,7 +160,8 @@ func New(o Options, rec Recovered) *Core {
 	c.tail.reset(rec.Applied)
 	if rec.Committed != nil {
 		c.members.learn(configAt{rec.CommittedAt, rec.Committed})
-		if rec.Committed.Table == o.TableHash { // it may have missed later changes of the members and of its file
+		if rec.Committed.Table == o.TableHash {
+			// The table was written for these members; the server and its file may have missed later changes.
 			c.membersAtStart = rec.Committed.Members
 		}
 	}

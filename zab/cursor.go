@@ -100,7 +100,7 @@ func (c *Core) sendToFollowers() {
 	}
 }
 
-// maybeSendCommit sends the commit point, unless a proposal has carried it.
+// maybeSendCommit sends the commit point, unless a proposal has included it.
 func (c *Core) maybeSendCommit(l *link) {
 	if l.stage < streaming || l.sent == 0 {
 		return // the follower has no record of this log to commit
@@ -112,8 +112,8 @@ func (c *Core) maybeSendCommit(l *link) {
 }
 
 // cursorEnd returns the last record that may be sent on l now. Observers get committed records only
-// (rule observers-see-committed), and a leader that adopts a history gets it up to the agreed record. A
-// voter that is being removed gets everything, because its removal needs a majority of the old voters too.
+// (rule observers-see-committed), and a donor sends its history to the leader only up to the agreed record. A voter
+// that is being removed gets everything, because its removal needs a majority of the old voters too.
 func (c *Core) cursorEnd(l *link) zxid.Zxid {
 	if l.limit != 0 {
 		return l.limit
@@ -169,8 +169,8 @@ func (c *Core) LogRead(id LinkID, after zxid.Zxid, raw []byte) {
 		c.closeLink(id)
 		return
 	}
-	// Reads do not wait for writes. So the disk may still have had records that a truncation has removed from this log, and their
-	// zxids can be below the commit point (rule disk-reads-may-be-stale).
+	// Disk reads do not wait for pending writes. So the result may include records that a truncation has already
+	// removed from this log, and their zxids can even be below the commit point (rule disk-reads-may-be-stale).
 	end := c.cursorEnd(l)
 	unwanted := func(r record.Record) bool { return r.Zxid > end || !c.has(r.Zxid) }
 	if first := slices.IndexFunc(records, unwanted); first >= 0 {

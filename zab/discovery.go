@@ -38,16 +38,16 @@ func (c *Core) onFollowerInfo(l *link, m *Message) {
 	}
 }
 
-// maybeChooseEpoch chooses an epoch above all that a quorum has accepted (rule choose-unused-epoch), once a quorum
-// has introduced itself. The leader is the first to promise it.
+// maybeChooseEpoch chooses an epoch above all that a quorum has accepted (rule choose-unused-epoch), once a quorum has
+// introduced itself. The leader promises the epoch to itself first.
 func (c *Core) maybeChooseEpoch() {
 	if c.phase != Discovery || c.epoch != 0 {
 		return
 	}
-	c.lead.foundingConfig = nil
+	c.lead.bootstrapConfig = nil
 	if c.Blank() {
-		c.maybeFound()
-		if c.lead.foundingConfig == nil {
+		c.maybeBootstrap()
+		if c.lead.bootstrapConfig == nil {
 			return
 		}
 	}
@@ -68,21 +68,21 @@ func (c *Core) maybeChooseEpoch() {
 	c.event(Event{Kind: EpochChosen, Epoch: c.epoch})
 }
 
-// highestAccepted returns the highest epoch that this server or a connected one has accepted.
-// Claims that are not plausible were refused before.
+// highestAccepted returns the highest epoch that this server or a connected one has accepted. stepLeader has already
+// refused implausible claims.
 func (c *Core) highestAccepted() zxid.Epoch {
 	e := max(c.accepted, c.last.Epoch(), c.lead.renewAbove)
 	for _, l := range c.lead.links {
-		e = max(e, l.accepted) // during a renewal this is still the previous answer
+		e = max(e, l.accepted) // during a renewal, this may still be from the previous reply
 	}
 	return e
 }
 
-// The next epoch is above what the other servers claim to have accepted, and there are only 2^31
-// epochs. So a claim is plausible only up to a limit above this server's own accepted epoch. For a
-// voter the limit is 1/2048 of the epochs left: more than any series of failed elections uses, and
-// never all of them. For other servers it is nonVoterAheadMax, so that a server that was removed
-// while it tried to lead can follow again.
+// The next epoch is above what the other servers claim to have accepted, and there are only 2^31 epochs. So a claim is
+// plausible only up to a limit above this server's own accepted epoch. For a voter, the limit is 1/2048 of the
+// remaining epochs. That is more than any series of failed elections uses, and one false claim cannot use up all
+// epochs. For other servers it is nonVoterAheadMax, so that a server that was removed while it tried to lead can follow
+// again.
 const (
 	voterAheadDivisor = 2048
 	nonVoterAheadMax  = 1 << 10
@@ -113,8 +113,8 @@ func (c *Core) onOwnPromise() {
 	c.maybeEstablish() // the leader may be a quorum by itself
 }
 
-// offerEpoch asks l's server for its promise and its history. The leader sends it no records before
-// the answer, so the answer describes its log as it is when synchronization begins.
+// offerEpoch asks l's server to promise the epoch and to describe its history. The leader sends that server no records
+// until the reply arrives, so the reply still describes its log when synchronization begins.
 func (c *Core) offerEpoch(l *link) {
 	c.lead.offers++
 	l.exchange = exchange{stage: offered, offer: c.lead.offers}
@@ -124,8 +124,9 @@ func (c *Core) offerEpoch(l *link) {
 // onNewEpoch makes this follower promise an epoch, to one leader only (rule one-promise-per-epoch). It answers when
 // the promise and every earlier record are on disk (rule durable-before-heard).
 //
-// If it may have promised the same epoch to another data directory, it answers without a vote, and follows all the same.
-// The leader decides whether a vote counts, since it knows whose data directory the configuration names.
+// If the follower may have promised the same epoch to another data directory, it replies without a vote, but still
+// follows this leader. The leader decides whether a vote counts, because it knows which data directories the
+// configuration names.
 func (c *Core) onNewEpoch(l *link, m *Message) {
 	if m.Epoch < c.accepted {
 		c.send(l.id, Message{Kind: NackEpoch, Accepted: c.accepted})
@@ -144,10 +145,10 @@ func (c *Core) onNewEpoch(l *link, m *Message) {
 		c.addPersist(PersistOp{Kind: PersistBarrier, Epoch: m.Epoch, Link: l.id})
 	}
 	c.follow.vote = c.promisedTo == l.peer && c.promisedDirectory == l.incarnation
-	c.follow.answerAfter = c.persist.next
+	c.follow.replyAfter = c.persist.next
 }
 
-// answerEpoch sends this follower's vote, and describes its log and the members that it knows.
+// answerEpoch sends AckEpoch, with this follower's vote, a description of its log, and the members that it knows.
 func (c *Core) answerEpoch(l *link) {
 	m := Message{
 		Kind:       AckEpoch,
@@ -166,8 +167,8 @@ func (c *Core) answerEpoch(l *link) {
 	c.send(l.id, m)
 }
 
-// onAckEpoch accepts one answer to the latest offer. An answer to an earlier offer, or a second answer to
-// this one, describes a log that has changed since; synchronizing from it could remove committed records.
+// onAckEpoch accepts one reply to the latest offer. A reply to an earlier offer, or a second reply to this one,
+// describes a log that has changed since; synchronizing from it could remove committed records.
 func (c *Core) onAckEpoch(l *link, m *Message) {
 	if !c.inEpoch(m) {
 		return
@@ -176,11 +177,12 @@ func (c *Core) onAckEpoch(l *link, m *Message) {
 		return
 	}
 	l.stage = promised
-	l.answer = *m
+	l.reply = *m
 	if !m.Vote {
 		c.noteDeviation(deviation.NoVote)
 	}
-	// Only a server's first answer is progress, or one that keeps reconnecting would extend the deadline for ever.
+	// Only a server's first reply counts as progress. Otherwise a server that keeps reconnecting would extend the
+	// deadline for ever.
 	if c.phase != Broadcast && !slices.Contains(c.lead.answered, l.peer) {
 		c.lead.answered = append(c.lead.answered, l.peer)
 		c.extendDeadline()
@@ -192,8 +194,8 @@ func (c *Core) onAckEpoch(l *link, m *Message) {
 	c.maybeEstablish()
 }
 
-// maybeEstablish ends discovery once a quorum has promised the epoch (rule quorum-of-promises), and the leader has
-// the most recent log of them all (rule adopt-longer-history).
+// maybeEstablish ends discovery once a quorum has promised the epoch (rule quorum-of-promises), and the leader has the
+// most recent log in that quorum (rule adopt-longer-history).
 func (c *Core) maybeEstablish() {
 	if c.phase != Discovery {
 		return
@@ -201,7 +203,7 @@ func (c *Core) maybeEstablish() {
 	if c.epoch == 0 || !c.lead.promised {
 		return
 	}
-	outdated := c.learnFromAnswers()
+	outdated := c.learnFromReplies()
 	if outdated {
 		c.restartDiscovery()
 		return
@@ -211,7 +213,8 @@ func (c *Core) maybeEstablish() {
 	}
 	donor := c.mostRecentLog()
 	if donor != nil && c.lead.renewing && !c.opt.RenewalAdopts {
-		// Writes that wait here may have been sent to the other leader, too (rule renewal-adopts-nothing).
+		// Another server has led, and the writes that wait on this one may have been sent to it too
+		// (rule renewal-adopts-nothing).
 		c.becomeLooking("another server has led in the meantime")
 		return
 	}
@@ -222,8 +225,8 @@ func (c *Core) maybeEstablish() {
 	c.establish()
 }
 
-// epochIsTaken reports whether all connected voters have answered and are a quorum, but too many of them have promised this epoch to
-// another server. The leader would then wait for its deadline in vain (rule restart-discovery).
+// epochIsTaken reports whether all connected voters have replied and form a quorum, but too many of them have promised
+// this epoch to another server. The leader would then wait for its deadline in vain (rule restart-discovery).
 func (c *Core) epochIsTaken() bool {
 	for _, l := range c.lead.links {
 		if l.stage == offered && c.peerHasVote(l) {
@@ -234,19 +237,19 @@ func (c *Core) epochIsTaken() bool {
 	return c.quorumOfLinks(answered) && !c.quorumOfLinks((*link).voted)
 }
 
-// learnFromAnswers takes over what the answers say about later members and epochs. It returns true if the leader
-// chose its epoch on outdated knowledge: it asked a quorum of the wrong members, or the epoch is already in use
-// (rule restart-discovery).
-func (c *Core) learnFromAnswers() (outdated bool) {
+// learnFromReplies adopts any later configurations and epochs that the followers' replies report. It returns true if
+// the leader chose its epoch on outdated knowledge: it asked a quorum of the wrong members, or the epoch is already in
+// use (rule restart-discovery).
+func (c *Core) learnFromReplies() (outdated bool) {
 	for _, l := range c.lead.links {
 		if l.stage < promised {
 			continue
 		}
-		newMembers := c.learnFrom(&l.answer)
+		newMembers := c.learnFrom(&l.reply)
 		if newMembers {
 			outdated = true
 		}
-		if e := l.answer.Zxid.Epoch(); e >= c.epoch {
+		if e := l.reply.Zxid.Epoch(); e >= c.epoch {
 			l.accepted = max(l.accepted, e)
 			outdated = true
 		}
@@ -254,8 +257,8 @@ func (c *Core) learnFromAnswers() (outdated bool) {
 	return outdated
 }
 
-// learnFrom takes over the committed configuration in m, and returns true, if it is a newer one of this cluster
-// (rule members-in-force).
+// learnFrom adopts the committed configuration in m if it belongs to this cluster and is newer than the known one
+// (rule members-in-force). It reports whether it did.
 func (c *Core) learnFrom(m *Message) bool {
 	if m.ConfigZxid <= c.members.committed.at || len(m.Config) == 0 {
 		return false
@@ -278,10 +281,10 @@ func (c *Core) mostRecentLog() *link {
 		if !l.voted() || !c.peerHasVote(l) {
 			continue
 		}
-		if l.answer.Zxid <= c.last {
+		if l.reply.Zxid <= c.last {
 			continue
 		}
-		if best == nil || l.answer.Zxid > best.answer.Zxid {
+		if best == nil || l.reply.Zxid > best.reply.Zxid {
 			best = l
 		}
 	}
@@ -295,8 +298,8 @@ func (c *Core) restartDiscovery() {
 	c.maybeChooseEpoch()
 }
 
-// abandonEpoch forgets the leader's epoch and everything that was asked, answered or sent in it. No link
-// remains beyond stage furthest.
+// abandonEpoch forgets the leader's epoch and everything that was asked, answered or sent in it. It sets each link back
+// to stage furthest, unless the link is at an earlier stage.
 func (c *Core) abandonEpoch(furthest stage) {
 	c.enter(Discovery)
 	c.epoch = 0

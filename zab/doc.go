@@ -10,17 +10,17 @@
 //     leader_port, Step for messages, Persisted when disk work is done, LogRead,
 //     SnapshotSent and SnapshotReceived for bulk transfers, Propose and
 //     ReadIndex for clients;
-//  2. then takes Ready and carries it out: the Persist operations strictly in
-//     order by one writer, everything else in any order and at once.
+//  2. then takes Ready and performs its work: the Persist operations strictly in order by one writer, everything else
+//     in any order and at once.
 //
 // Core has many methods, but most only report its state. A caller with fixed members and no snapshots
 // needs few: Tick, Lead, Follow, Leave, LinkUp, LinkDown, DialFailed, Step, Persisted, CanPropose,
 // Propose and Ready. For the election, it also asks Role, Leader, Established, Durable, Eligible, Blank
 // and Electorates. The Example runs one server, and examples/broadcast runs three.
 //
-// There is no "send after sync" list. The core produces a message that depends on durable state only
-// after the caller has reported Persisted (rule durable-before-heard), so the caller cannot send it too
-// early. Only persist operations and a leader's proposals may refer to state that is not durable yet.
+// The caller never has to hold a message back until a sync. The core produces a message that depends on durable state
+// only after the caller has reported Persisted (rule durable-before-heard), so the caller cannot send it too early.
+// Only persist operations and a leader's proposals may refer to state that is not durable yet.
 //
 // # Roles and phases
 //
@@ -48,9 +48,9 @@
 //     promise is on disk, it offers the epoch in NewEpoch (offerEpoch).
 //  3. A follower promises the epoch, unless it has accepted a higher one (onNewEpoch). Once the promise is on
 //     disk, it describes its log in AckEpoch (answerEpoch).
-//  4. With the promises of a quorum, the leader looks for the most recent log among them (maybeEstablish). If that is
-//     not its own, it copies it from that follower, the donor, in the extra phase Pull (adoption.go), and counts
-//     the promises again.
+//  4. With the promises of a quorum, the leader looks for the most recent log among them (maybeEstablish). If that log
+//     is not its own, the leader copies it in the extra phase Pull (adoption.go), and counts the promises again. The
+//     follower that supplies the log is called the donor.
 //  5. The leader is now established, and appends the epoch record (e,0) to its log (establish). It finds the
 //     last record that it shares with each follower, has the follower drop what comes after that, and sends
 //     the rest of its log (openCursor, sendProposals).
@@ -79,9 +79,9 @@
 // begins with the history of a later leader, to which the same argument applies.
 //
 // A server that restarts passes its promise and its log to New. It counts as committed only what its caller has
-// applied; the rest of the log waits for a leader. If an established leader exists, the server goes through
-// those steps on its own, while the others keep writing. There it drops the records that were never
-// committed (onTruncate), or gets a snapshot if the leader's log does not reach back far enough (snapshot.go).
+// applied; the rest of the log waits for a leader. If an established leader exists, the server goes through those steps
+// on its own, while the others keep writing. During synchronization it drops the records that were never committed
+// (onTruncate), or gets a snapshot if the leader's log does not reach back far enough (snapshot.go).
 //
 // # Deviations from the published protocol
 //
@@ -97,10 +97,10 @@
 //     (rule cumulative-acknowledgements).
 //   - A new leader may lack records that its followers have. It copies them
 //     (rule adopt-longer-history).
-//   - A follower that is a quorum with its leader commits what both have on disk (rule a-pair-commits). So it may be
-//     ahead of its leader.
-//   - A quorum confirms each sync (ReadIndex). If a follower is a quorum with its leader, its request is enough for
-//     that (rule a-request-confirms).
+//   - If one follower and the leader form a quorum, that follower commits what both have on disk (rule a-pair-commits).
+//     So its commit point may be ahead of the leader's.
+//   - A quorum confirms each sync (ReadIndex). If one follower and the leader form a quorum, that follower's request is
+//     confirmation enough (rule a-request-confirms).
 //   - A leader can begin a new epoch without an election, and keep its links and clients (renewal.go).
 //
 // # Invariants

@@ -64,7 +64,7 @@ func TestEmptiedVoterDoesNotKeepLeaderAlive(t *testing.T) {
 		{ID: 3, Voter: true, Incarnation: Incarnation{3}}}}
 	c.members.learn(configAt{1, old})
 	c.Lead()
-	c.lead.lastAnswerAt[Incarnation{9}] = c.now
+	c.lead.lastReplyAt[Incarnation{9}] = c.now
 	if c.quorumAnsweredRecently() {
 		t.Error("the new directory counts under the old configuration")
 	}

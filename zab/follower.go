@@ -7,10 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// followership is the state of a follower, from Follow until it looks for a leader again. It has three
-// lifetimes, one inside the other: the leader, the link to it (attachment), and the leader's latest offer
-// of an epoch on that link (offer). Each value is replaced as a whole when its lifetime ends, so no
-// field can carry over from one attempt to the next.
+// followership is the state of a follower, from Follow until it looks for a leader again. Its fields have three nested
+// lifetimes: the leader, the link to it (attachment), and the leader's latest offer of an epoch on that link (offer).
+// Each value is replaced as a whole when its lifetime ends, so no field can leak from one attempt to the next.
 type followership struct {
 	attachment
 
@@ -25,8 +24,9 @@ type followership struct {
 	// that leader for a while.
 	leaderReached bool
 
-	// This server may dial its leader before that server knows that it leads. Until redialUntil, a denial therefore
-	// only makes this server dial again; later, it makes it look for another leader.
+	// This server may dial its leader before that server knows that it leads, and then gets a Goodbye. Until
+	// redialUntil, a Goodbye only makes this server dial again. After that, it makes this server look for another
+	// leader.
 	redialUntil clock.Millis
 	redialAt    clock.Millis // when to dial again if there is no link; 0 for never
 
@@ -46,19 +46,19 @@ type attachment struct {
 	link       *link
 	progressAt clock.Millis // when synchronization last advanced
 	upToDate   bool         // the leader has sent up_to_date, and no snapshot since
-	serveFrom  zxid.Zxid    // what the latest such message named: the record to apply before it begins to serve
-	serving    bool         // it is up to date, and does not lag; it began to serve when it had delivered serveFrom
+	serveFrom  zxid.Zxid    // from the latest up_to_date: the record to apply before serving
+	serving    bool         // up to date, not lagging, and serveFrom has been delivered
 }
 
 // offer is a follower's state since the latest new_epoch message. After every such message the leader may adopt
 // another history, so the follower forgets all that it knew about the leader's log.
 type offer struct {
-	seq         uint64 // the message's Seq; the answer repeats it
-	vote        bool   // this server has promised the epoch to this leader, and not to another
-	answerAfter uint64 // the persist operation that the answer waits for
+	seq        uint64 // the message's Seq; the reply repeats it
+	vote       bool   // this server has promised the epoch to this leader, and not to another
+	replyAfter uint64 // the persist operation that the reply waits for
 
-	// aligned says that this log is a prefix of the log with which the leader leads this epoch. Only what the
-	// leader has sent shows that: a proposal that continues this log, or a snapshot. Until then the follower neither
+	// aligned says that this log is a prefix of the log with which the leader leads this epoch. Only a message from the
+	// leader can prove that: a proposal that continues this log, or a snapshot. Until then the follower neither
 	// acknowledges nor commits, because its log may end with records that the leader does not have.
 	aligned bool
 
@@ -115,7 +115,8 @@ func (c *Core) redial() {
 	c.follow.attachment = attachment{}
 	c.enter(Discovery)
 	if c.follow.redialUnanswered {
-		// The other server closes every new link, for example because it follows this one on an older link.
+		// The last immediate redial got no message, so back off. The other server may be closing every new link, for
+		// example because it follows this server on an older link.
 		c.redialSoon()
 		return
 	}
@@ -161,7 +162,7 @@ func (c *Core) stepFollower(l *link, m *Message) {
 		c.onPing(l, m)
 	case ReadGrant:
 		c.ready.Grants = append(c.ready.Grants, Grant{Round: m.Seq, Zxid: m.Zxid})
-	case Goodbye, FollowerInfo: // a server that introduces itself as a follower does not lead either
+	case Goodbye, FollowerInfo: // a server that introduces itself as a follower is not leading either
 		c.onGoodbye(l)
 	case HandOver:
 		c.onHandOver(m)
@@ -173,7 +174,8 @@ func (c *Core) stepFollower(l *link, m *Message) {
 func (c *Core) onPing(l *link, m *Message) {
 	c.send(l.id, Message{Kind: Pong, Seq: m.Seq, Time: m.Time, Zxid: c.durable})
 	c.follow.leaderCommit = m.Commit
-	// A leader also pings before it offers its epoch. The commit point is then in a log that this server does not know.
+	// A leader also pings before it has offered its epoch. The commit point in such a ping refers to a log that this
+	// server does not know yet.
 	if m.Epoch == c.epoch {
 		c.learnCommit(l, m.Commit)
 	}
@@ -182,7 +184,7 @@ func (c *Core) onPing(l *link, m *Message) {
 // onGoodbye handles a leader that has stepped down, or says that it does not lead.
 func (c *Core) onGoodbye(l *link) {
 	if c.epoch == 0 && c.now < c.follow.redialUntil {
-		// It may not know yet that it is to lead.
+		// That server may not know yet that it has been chosen to lead.
 		c.closeLink(l.id)
 		c.follow.attachment = attachment{}
 		c.redialSoon()

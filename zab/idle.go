@@ -2,8 +2,9 @@ package zab
 
 import "github.com/zabkeeper/zabkeeper/internal/clock"
 
-// RestsUntil returns the time at which this server needs its next Tick, unless it gets other input first. That is the time
-// of the last Tick while anything is in progress (rule rest-until-due).
+// RestsUntil returns the time until which this server is idle: it needs no Tick before then, unless it gets other
+// input. While anything is in progress, it returns the time of the last Tick, so that the caller keeps ticking
+// (rule rest-until-due).
 func (c *Core) RestsUntil() clock.Millis {
 	if c.phase != Broadcast || !c.Serving() {
 		return c.now
@@ -17,8 +18,8 @@ func (c *Core) RestsUntil() clock.Millis {
 	return c.leaderLostAt()
 }
 
-// leaderNextDeadline returns the time of the next ping, or the earlier time at which a member no longer counts for the
-// quorum. The leader's other duties are retries and long timeouts, which can wait for the ping.
+// leaderNextDeadline returns the time of the next ping or, if that is earlier, the time at which a silent member stops
+// counting for the quorum. The leader's other duties are retries and long timeouts, which can wait for the ping.
 func (c *Core) leaderNextDeadline() clock.Millis {
 	if c.lead.leaving || c.members.pending() {
 		return c.now
@@ -27,7 +28,7 @@ func (c *Core) leaderNextDeadline() clock.Millis {
 	members := c.members.newest().Members
 	for i := range members {
 		m := &members[i]
-		lostAt := c.lead.lastAnswerAt[m.Incarnation] + c.timeoutFor(c.opt.Timing.Quorum, m.ID) + 1
+		lostAt := c.lead.lastReplyAt[m.Incarnation] + c.timeoutFor(c.opt.Timing.Quorum, m.ID) + 1
 		if lostAt > c.now {
 			until = min(until, lostAt)
 		}

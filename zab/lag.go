@@ -7,7 +7,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file finds servers that answer, but do not keep up
+// This file finds servers that still reply, but do not keep up
 // (design note "A leader with a stuck disk hands over late").
 
 // diskWatch times this server's disk while operations are under way. Timing only completed operations would miss a
@@ -45,9 +45,9 @@ func (c *Core) diskTimeout() clock.Millis {
 // Stuck reports whether this server's disk has made no progress for much longer than it usually needs.
 func (c *Core) Stuck() bool { return c.DiskWait() > c.diskTimeout() }
 
-// HeldUpByDisk reports whether this server leads with a stuck disk, and should hand over
-// (rule stuck-leader-steps-aside). While the followers commit without that disk, a change of leader would disturb
-// clients more than the disk does.
+// HeldUpByDisk reports whether this server leads with a stuck disk, and should transfer leadership
+// (rule stuck-leader-steps-aside). A stuck disk alone is not enough: while the followers can commit without it, a
+// change of leader would disturb clients more than the disk does.
 func (c *Core) HeldUpByDisk() bool {
 	if c.role != Leading || !c.Stuck() {
 		return false
@@ -64,7 +64,8 @@ func (c *Core) HeldUpByDisk() bool {
 	return c.DiskWait() > c.diskTimeout()+c.opt.Timing.SyncLimit // the disk is unlikely to recover
 }
 
-// lag measures how long records take to arrive somewhere. It times one record at a time.
+// lag measures how long records take to reach a stage, such as being acknowledged, committed or applied. It times one
+// record at a time.
 type lag struct {
 	awaited zxid.Zxid    // the record being timed; 0 if nothing is missing
 	since   clock.Millis // when it became due
@@ -152,7 +153,8 @@ func (c *Core) Synced(id zxid.ServerID) bool {
 	return l != nil && c.synced(l)
 }
 
-// Prompt reports whether id is synced, and its disk not much slower than this leader's.
+// Prompt reports whether follower id keeps up with this leader (see Synced), and its disk is not much slower than the
+// leader's.
 func (c *Core) Prompt(id zxid.ServerID) bool {
 	if !c.Synced(id) {
 		return false

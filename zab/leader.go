@@ -10,25 +10,25 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// leadership is the state of a leader, from Lead until it looks for a leader again. In that time it may
-// try several epochs, because discovery restarts or because it renews its epoch. What is true of one
-// epoch only is in attempt, and in the exchange of each link; abandonEpoch replaces them all.
+// leadership is the state of a leader, from Lead until it looks for a leader again. In that time it may try several
+// epochs, because discovery restarts or because it renews its epoch. State that holds for only one epoch is in attempt,
+// and in the exchange of each link; abandonEpoch replaces them all.
 type leadership struct {
 	attempt
 
-	links        []*link                      // by server number; one per follower
-	lastAnswerAt map[Incarnation]clock.Millis // when each data directory last answered; outlives its link
-	deadline     clock.Millis                 // outside phase Broadcast, the leader gives up at this time
+	links       []*link                      // by server number; one per follower
+	lastReplyAt map[Incarnation]clock.Millis // when each data directory last replied; outlives its link
+	deadline    clock.Millis                 // outside phase Broadcast, the leader gives up at this time
 
 	nextPing   clock.Millis // when the next periodic ping is due
 	nextReview clock.Millis // when to look for changes that this leader should begin
 
-	// Answers repeat these numbers. They are never reset, not even with the epoch, so that a late answer cannot be
-	// taken for the answer to a newer message.
+	// Replies repeat these numbers. They are never reset, not even with the epoch, so that a late reply cannot be taken
+	// for the reply to a newer message.
 	pingSeq uint64 // number of rounds of pings sent
 	offers  uint64 // number of new_epoch messages sent
 
-	// serving is true from the delivery of this leadership's first epoch record on.
+	// serving becomes true when the first epoch record of this leadership is delivered, and stays true.
 	serving bool
 
 	// renewing is true from the start of a renewal until the new epoch's first record is committed. Clients'
@@ -51,20 +51,20 @@ type leadership struct {
 	deviations deviation.Set // for tests that measure their coverage
 }
 
-// attempt is a leader's state in one epoch. While Core.epoch is 0, only foundingConfig may be set. The leader is
+// attempt is a leader's state in one epoch. While Core.epoch is 0, only bootstrapConfig may be set. The leader is
 // established from phase Synchronization on: a quorum has promised the epoch, and the epoch record is in its log.
 type attempt struct {
 	pull
 
-	// foundingConfig is the configuration of a cluster that this leader is founding. It stands in for the configuration in
-	// force until the leader is established, and then becomes the body of the first epoch record.
-	foundingConfig *Configuration
+	// bootstrapConfig is the configuration of a cluster that this leader is bootstrapping. It stands in for the
+	// configuration in force until the leader is established, and then becomes the body of the first epoch record.
+	bootstrapConfig *Configuration
 
 	promised bool            // the leader's own promise is durable; only then does it offer the epoch to others
 	answered []zxid.ServerID // the servers that answered the offer before phase Broadcast, on any link
 
 	// leaving says that the leader is established, but has no vote in the newest configuration. It proposes nothing
-	// more, and hands over once that configuration is committed (rule removed-leader-hands-over).
+	// more, and transfers leadership once that configuration is committed (rule removed-leader-hands-over).
 	leaving bool
 }
 
@@ -103,8 +103,8 @@ func (c *Core) acceptLink(l *link) {
 	c.pingLink(l)
 }
 
-// duplicatesVoter reports whether an operator runs a voter twice: l comes from another data directory than old,
-// whose vote the configuration counts.
+// duplicatesVoter reports whether an operator is running the same voter twice: the configuration counts the vote of the
+// link old, and the new link l comes from another data directory.
 func (c *Core) duplicatesVoter(l, old *link) bool {
 	if l.incarnation == old.incarnation {
 		return false
@@ -130,7 +130,7 @@ func (c *Core) disconnect(l *link) {
 	c.dropLink(l.id)
 }
 
-// refuse closes a link and says goodbye first, or the other server would dial again at once.
+// refuse closes a link. It sends Goodbye first, because otherwise the other server would dial again at once.
 func (c *Core) refuse(l *link, why string) {
 	c.event(Event{Kind: LinkRefused, Server: l.peer, Detail: why})
 	c.send(l.id, Message{Kind: Goodbye})
@@ -215,7 +215,7 @@ func (c *Core) stepDownWithoutQuorum() {
 	c.becomeLooking(reason)
 }
 
-// removed reports whether the configuration that takes this leader's vote is committed and delivered.
+// removed reports whether a configuration that removes this leader's vote has been committed and delivered.
 func (c *Core) removed() bool {
 	if c.phase != Broadcast || !c.lead.leaving {
 		return false
@@ -235,7 +235,7 @@ func (c *Core) stepDownRemoved() {
 // stepDownAtDeadline gives up an attempt to lead that has not reached phase Broadcast in time.
 func (c *Core) stepDownAtDeadline() {
 	if c.epoch != 0 {
-		// A quorum was there, so the servers may only be slow (rule retries-wait-longer).
+		// A quorum had connected, so the servers may only be slow (rule retries-wait-longer).
 		c.leadTimeouts++
 	}
 	reason := c.LostVotes()
@@ -245,8 +245,8 @@ func (c *Core) stepDownAtDeadline() {
 	c.becomeLooking(reason)
 }
 
-// review begins the changes of members or of the epoch that are due. An earlier try may have failed because another
-// change was pending.
+// review runs periodically, and begins any change of the members or of the epoch that is due. An earlier attempt may
+// have failed because another change was pending.
 func (c *Core) review() {
 	c.lead.nextReview = clock.NextBeat(c.now, c.opt.Timing.Ping)
 	c.forgetSilent()
@@ -263,9 +263,9 @@ func (c *Core) review() {
 	c.followTable()
 }
 
-// quorumAnsweredRecently reports whether a quorum of every configuration in force has answered lately. A
-// server whose link broke still counts for a while, because it may reconnect. Answers count by data
-// directory: a server with a new one counts only in a configuration that names it.
+// quorumAnsweredRecently reports whether a quorum of every configuration in force has answered lately. A server whose
+// link broke still counts for a while, because it may reconnect. Replies count by data directory: a server with a new
+// directory counts only in a configuration that names that directory.
 func (c *Core) quorumAnsweredRecently() bool {
 	for _, p := range c.members.inForce() {
 		if !p.c.Quorum(c.answeredRecently) {
@@ -279,7 +279,7 @@ func (c *Core) answeredRecently(m *Member) bool {
 	if m.ID == c.opt.Self {
 		return m.Incarnation == c.opt.Incarnation
 	}
-	at, ok := c.lead.lastAnswerAt[m.Incarnation]
+	at, ok := c.lead.lastReplyAt[m.Incarnation]
 	return ok && c.now-at <= c.timeoutFor(c.opt.Timing.Quorum, m.ID)
 }
 

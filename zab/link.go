@@ -35,12 +35,12 @@ type followerInfo struct {
 type exchange struct {
 	cursor
 
-	stage  stage
-	offer  uint64  // from stage offered on: Seq of the new_epoch message
-	answer Message // from stage promised on: the ack_epoch message, which describes the follower's log at that time
+	stage stage
+	offer uint64  // from stage offered on: Seq of the new_epoch message
+	reply Message // from stage promised on: the ack_epoch message, which describes the follower's log at that time
 
 	// leaderAcked is the last record that the leader has acknowledged to the follower. It is on the leader's disk. If
-	// it is of the current epoch, the two servers are a quorum for it (rule a-pair-commits).
+	// it is of the current epoch, the leader and this follower form a quorum for it (rule a-pair-commits).
 	leaderAcked zxid.Zxid
 }
 
@@ -56,8 +56,8 @@ type exchange struct {
 //	abandonEpoch    later stages    -> introduced       another epoch is needed
 //	                any stage       -> connected        the same, in a renewal: the follower introduces itself again
 //
-// Before promised, the leader sends no records, so the answer describes the follower's log as it is. A
-// follower's own link has a stage only while the follower sends its history to the leader (onHistoryPull).
+// Before promised, the leader sends no records, so the reply describes the follower's log as it is. A follower's own
+// link has a stage only while the follower sends its history to the leader (onHistoryPull).
 type stage uint8
 
 const (
@@ -77,7 +77,7 @@ func (l *link) hasVoteIn(cfg *Configuration) bool { return cfg.countsVote(l.peer
 func (l *link) introduced() bool { return l.stage >= introduced }
 
 // voted reports whether l's server has durably promised the current epoch to this leader.
-func (l *link) voted() bool { return l.stage >= promised && l.answer.Vote }
+func (l *link) voted() bool { return l.stage >= promised && l.reply.Vote }
 
 // hasCursor reports whether synchronization has begun on l, so that the fields of its cursor have a meaning.
 func (l *link) hasCursor() bool { return l.stage >= sendingSnapshot }

@@ -84,7 +84,7 @@ func (c *Core) mayAppend(r *record.Record, limit zxid.Zxid) bool {
 	return err == nil && !c.isOtherCluster(cfg)
 }
 
-// hasConfiguration reports whether r is a configuration record, or the epoch record that founds a cluster.
+// hasConfiguration reports whether r is a configuration record, or the epoch record that bootstraps a cluster.
 func hasConfiguration(r *record.Record) bool {
 	return r.Kind != record.Transaction && len(r.Body()) > 0
 }
@@ -123,8 +123,9 @@ func (c *Core) chainAt(z zxid.Zxid) (chain uint64, inMemory bool) {
 	return r.Chain, held
 }
 
-// truncateTo drops every record after z. canTruncateTo must hold. No correct server asks for a z below the commit point,
-// but canTruncateTo protects only what was delivered, so the commit point is kept within the log here.
+// truncateTo drops every record after z. canTruncateTo must hold. No correct server asks for a z below the commit
+// point. But canTruncateTo protects only delivered records, so truncateTo lowers the commit point if necessary, to keep
+// it within the log.
 func (c *Core) truncateTo(z zxid.Zxid) {
 	chain, _ := c.chainAt(z)
 	c.flushAppends()
@@ -162,7 +163,7 @@ func (c *Core) deliver() {
 		c.deliveredChain = records[len(records)-1].Chain
 		c.checkServing()
 	}
-	// Keep records in memory until they are durable: followers get trimmed records from the log.
+	// Keep records in memory until they are durable, because followers get any trimmed records from the log on disk.
 	c.tail.trim(min(c.delivered, c.durable), c.opt.HistoryBytes)
 }
 

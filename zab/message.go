@@ -29,9 +29,10 @@ const (
 	ReadRequest  Kind = leaderport.ReadRequest  // F: Seq
 	ReadGrant    Kind = leaderport.ReadGrant    // L: Seq, Zxid
 	Goodbye      Kind = leaderport.Goodbye      // both: the sender ends this link on purpose
-	HandOver     Kind = leaderport.HandOver     // L: Epoch, Seq (the successor's number)
+	HandOver     Kind = leaderport.HandOver     // L: Epoch, Seq (the successor's number); a leadership transfer
 
-	// Arriving is never sent. The transport reports with it that a long message or a snapshot is coming in.
+	// Arriving is never sent. The transport passes it to the core to report that a long message or a snapshot is being
+	// received.
 	Arriving Kind = leaderport.Arriving
 
 	PassThrough Kind = leaderport.PassThrough
@@ -61,10 +62,11 @@ type Message struct {
 	AdoptsNothing bool
 	// Format is the newest data format that the sender reads; 0 from releases before 0.9.0.
 	Format uint8
-	// HasClients asks a server of 0.9.0 for its log, where it would prefer to send a snapshot. Every server that has a history sets it,
-	// so that an upgrade does not erase that history. Other releases ignore it.
+	// HasClients asks a server of 0.9.0 to send log records where it would otherwise prefer a snapshot. Despite the
+	// name, every server that has a history sets it, so that no snapshot erases that history during an upgrade. Other
+	// releases ignore it.
 	HasClients bool
-	// Seq numbers an offer, a ping or a round of reads, and the answer repeats it. In HandOver it is the successor.
+	// Seq numbers an offer, a ping or a round of reads, and the reply repeats it. In HandOver it is the successor.
 	Seq        uint64
 	Time       clock.Millis  // when the leader sent the ping; the pong repeats it
 	Table      uint64        // the hash of the node table that the sender was started with

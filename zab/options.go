@@ -17,8 +17,9 @@ type Timing struct {
 	Establish clock.Millis // a new leader must make progress within this time
 	Progress  clock.Millis // and again within this time after each sign of progress
 	Disk      clock.Millis // a disk that completes nothing for this long is stuck
-	// SyncLimit bounds how far the waits for silence and disk grow. It is also how long a follower may be silent and keep its
-	// link, or lag and keep its clients. InitLimit bounds the waits for progress before a server serves.
+	// SyncLimit caps how far the timeouts for a silent server or a slow disk can grow. It is also how long a follower
+	// may be silent without losing its link, and how long it may lag without losing its clients. InitLimit caps the
+	// waits for progress before a server begins to serve.
 	SyncLimit, InitLimit clock.Millis
 }
 
@@ -32,7 +33,7 @@ func DefaultTiming() Timing {
 type Options struct {
 	Self        zxid.ServerID
 	Incarnation Incarnation
-	// Table is the node table: the membership that a new cluster starts with. All founders must
+	// Table is the node table: the membership that a new cluster starts with. All voters that bootstrap a cluster must
 	// have the same TableHash.
 	Table     []Member
 	TableHash uint64
@@ -41,20 +42,25 @@ type Options struct {
 	TableRewritten bool
 	// TableIncomplete is set if the table lacks this server's own address. Such a table causes no change of the members either.
 	TableIncomplete bool
-	// Complete returns the complete address of a member of the node table, which may lack the port for clients; nil if the
-	// table has it. Complete and AtAddress are called within steps, so they must not wait for a lock or write a log.
+	// Complete returns the full address of a member, because the node table may lack its port for clients. It is nil if
+	// the table's addresses are complete. Complete and AtAddress are called within the Core's methods, so they must not
+	// wait for a lock or write to a log.
 	Complete func(*Member) string
 	// AtAddress reports whether the server with this data directory runs at a member's address; nil if every server does.
 	AtAddress func(*Member, Incarnation) bool
-	// Shortcut returns the oldest snapshot that is worth sending to a server that is empty, or whose log cannot be continued; shared
-	// is 0. Unless the result is 0, an empty server gets a snapshot although the log has all records. The result must not be later
-	// than the last delivered record. Shortcut is called within steps, too; nil prefers any log to a snapshot.
+	// Shortcut lets the caller prefer a snapshot to a long log. It is called for a server that is empty, or whose log
+	// cannot be continued, and returns the oldest snapshot that is worth sending. The argument shared is always 0.
+	//
+	// If the result is not 0, an empty server gets a snapshot even if the log has all records. The result must not be
+	// later than the last delivered record. Like Complete, Shortcut must not block. If it is nil, the log is always
+	// preferred to a snapshot.
 	Shortcut func(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid
 	// HasClients is not called.
 	//
 	// Deprecated: A server that has a history gets the log whether or not it has clients.
 	HasClients func() bool
-	// MayServe reports whether a follower with this Message.Format may serve clients; nil if all may. It is called within steps.
+	// MayServe reports whether a follower with this Message.Format may serve clients; nil if all may. Like Complete, it
+	// must not block.
 	MayServe func(format uint8) bool
 	Timing   Timing
 	Random   *rand.Rand
@@ -63,8 +69,8 @@ type Options struct {
 	// WindowBytes and WindowRecords bound the records in flight to one follower.
 	WindowBytes   int
 	WindowRecords int
-	// FoundAlone is how long the only voter of a node table waits before it founds a cluster. Other
-	// servers may tell it in that time that the cluster exists already.
+	// FoundAlone is how long the only voter of a node table waits before it bootstraps (founds) a cluster. In that
+	// time, other servers may tell it that the cluster already exists.
 	FoundAlone clock.Millis
 	// CounterLimit is the counter at which the leader renews its epoch
 	// (rule counter-never-wraps).
@@ -88,7 +94,7 @@ type Recovered struct {
 	Base       zxid.Zxid // the log holds the records after Base
 	Last       zxid.Zxid
 	LastChain  uint64
-	Spans      []record.Span // of the whole history, Base's included
+	Spans      []record.Span // of the whole history, including the part up to Base
 	Applied    zxid.Zxid     // the last record in the state machine; it is committed
 	// AppliedChain is the chain at Applied.
 	AppliedChain uint64

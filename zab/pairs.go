@@ -6,10 +6,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A follower that is a quorum together with its leader counts the two acknowledgements itself,
-// which saves its clients a round trip (rule a-pair-commits).
+// If one follower and the leader form a quorum, as in a cluster of three, they are called a pair. The leader then
+// acknowledges records to that follower, which commits them itself. That saves the follower's clients a round trip
+// (rule a-pair-commits).
 
-// pairRoundTripMin is the shortest round trip for which that is worth one more message for each sync.
+// pairRoundTripMin is the shortest round trip for which that saving is worth an extra message after each of the
+// leader's syncs.
 const pairRoundTripMin clock.Millis = 2
 
 // acknowledgeTo tells a follower what this leader has on disk, if those records are committed once the follower has
@@ -51,7 +53,8 @@ func (c *Core) commitInPair() {
 		return
 	}
 	z := min(l.leaderAcked, c.durable)
-	// What a leader acknowledges to a donor is of earlier epochs, and commits nothing (rule commit-own-epoch).
+	// The records that a leader acknowledges to a donor belong to earlier epochs, so they commit nothing
+	// (rule commit-own-epoch).
 	if z.Epoch() == c.epoch {
 		c.learnCommit(l, z)
 	}

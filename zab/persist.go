@@ -50,8 +50,8 @@ func (q *persistQueue) pop() PersistOp {
 	return op
 }
 
-// clamp is called when the log is truncated to z. Without it, the completion of an append that is
-// still under way would count removed records as durable.
+// clamp lowers the Zxid of pending appends and truncations to z, when the log is truncated to z. Without it, an append
+// that completes later would mark removed records as durable.
 func (q *persistQueue) clamp(z zxid.Zxid) {
 	for i := range q.ops {
 		if q.ops[i].Kind == PersistAppend || q.ops[i].Kind == PersistTruncate {
@@ -121,7 +121,7 @@ func (c *Core) onPersisted(op PersistOp) {
 		if c.role == Leading && op.Epoch == c.epoch {
 			c.onOwnPromise()
 		}
-		if op.Seq == c.follow.answerAfter {
+		if op.Seq == c.follow.replyAfter {
 			c.answerEpoch(c.follow.link)
 		}
 	case PersistMark:

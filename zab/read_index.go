@@ -7,7 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// pendingRead is one server's round of reads. It waits until a quorum confirms that this server still leads.
+// pendingRead is one server's round of reads: the reads that share one call of ReadIndex. It waits until a quorum
+// confirms that this server still leads.
 type pendingRead struct {
 	link    LinkID    // 0 for this server itself
 	round   uint64    // as the asking server numbers it
@@ -19,9 +20,9 @@ type pendingRead struct {
 // into the next one, so no round is refused or forgotten.
 const readsMax = 64
 
-// ReadIndex asks for a zxid such that reading a state that includes it is linearizable. The caller
-// numbers rounds in ascending order, and reads that arrive together share one. The answer appears in
-// Ready.Grants and covers every earlier round too. There is none if this server loses its leader.
+// ReadIndex asks for a zxid such that reading a state that includes it is linearizable. The caller numbers rounds in
+// ascending order, and reads that arrive together share one. The result appears in Ready.Grants and covers every
+// earlier round too. There is no grant if this server loses its leader.
 func (c *Core) ReadIndex(round uint64) {
 	switch c.role {
 	case Leading:
@@ -45,9 +46,10 @@ func (c *Core) onReadRequest(l *link, round uint64) {
 	c.send(l.id, Message{Kind: ReadGrant, Epoch: c.epoch, Seq: round, Zxid: c.readIndex()})
 }
 
-// confirmsOwnReads reports whether l's server is a quorum with this leader, and has accepted its epoch. Its request then
-// shows what a pong would: it had promised no later epoch when its reads began (rule a-request-confirms). That says
-// nothing about the reads of any other server, which may have begun after the request was sent.
+// confirmsOwnReads reports whether l's server has accepted this leader's epoch, and forms a quorum with it. A read
+// request from that server then proves what a pong would: the server had promised no later epoch when its reads began
+// (rule a-request-confirms). The request proves nothing about other servers' reads, which may have begun after it was
+// sent.
 func (c *Core) confirmsOwnReads(l *link) bool {
 	return c.quorumOfLinks(func(other *link) bool { return other == l && l.stage >= promised })
 }
@@ -84,8 +86,8 @@ func (c *Core) addRead(from LinkID, round uint64) {
 	}
 	if newest >= 0 {
 		round = max(round, reads[newest].round)
-		// A grant covers all earlier rounds, so the new round can replace the previous one. That costs
-		// nothing as long as the previous one has no ping.
+		// A grant covers all earlier rounds, so the new round can replace the previous one. That delays nothing as long
+		// as no ping has been sent for the previous round.
 		if reads[newest].pingSeq == 0 || waiting >= readsMax {
 			reads = slices.Delete(reads, newest, newest+1)
 		}
@@ -119,7 +121,7 @@ func (c *Core) sendReads() {
 func (c *Core) confirmedSeq() uint64 {
 	seq := c.lead.pingSeq
 	for seq > 0 && !c.quorumAnswered(seq) {
-		// Try the next older ping that is some follower's newest.
+		// Try the next lower ping that is the newest one that some follower has answered.
 		var older uint64
 		for _, l := range c.lead.links {
 			if l.pongSeq < seq {

@@ -97,7 +97,7 @@ func (e *Event) String() string {
 	return what
 }
 
-// Ready lists everything that the caller must carry out. Its slices are valid until the next call of Ready.
+// Ready lists everything that the caller must do. Its slices are valid until the next call of Ready.
 type Ready struct {
 	Persist []PersistOp
 	Send    []Outbound

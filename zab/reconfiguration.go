@@ -69,7 +69,8 @@ func (c *Core) nextConfiguration(members []Member) (*Configuration, error) {
 	cfg := c.members.newest()
 	next := &Configuration{Cluster: cfg.Cluster, Members: slices.Clone(members), Table: cfg.Table}
 	if len(cfg.Members) == 1 {
-		// A server that is alone has no members that an earlier version could have added, so its first table counts.
+		// If the only member has no table recorded, record noTable. An earlier version cannot have added members to
+		// such a cluster, so its first node table may take full effect.
 		next.Table = cmp.Or(next.Table, noTable)
 	}
 	for i := range next.Members {
@@ -85,9 +86,10 @@ func (c *Core) nextConfiguration(members []Member) (*Configuration, error) {
 	return next, nil
 }
 
-// directoryOf returns the data directory that m gets in the configuration after cfg
-// (rule votes-belong-to-directories). A member keeps its own. A server that joins or becomes a voter gets the one
-// with which it is up to date now; otherwise it gets none, and bindNewDirectory names it later.
+// directoryOf returns the data directory to record for m in the configuration that follows cfg
+// (rule votes-belong-to-directories). An existing member keeps its directory. A server that joins or becomes a voter
+// gets the directory with which it is connected, if it is up to date. Otherwise it gets none, and bindNewDirectory
+// records one later.
 func (c *Core) directoryOf(m *Member, cfg *Configuration) Incarnation {
 	if old := cfg.Member(m.ID); old != nil {
 		promoted := m.Voter && !old.Voter
@@ -123,8 +125,8 @@ func (c *Core) leaving() bool {
 	return cfg != nil && !c.hasVoteIn(cfg)
 }
 
-// HandOver gives leadership to follower to, or to the one with the most records if to is 0. It returns
-// false if that follower cannot take over; then this server keeps leading.
+// HandOver transfers leadership to the follower to, or to the follower with the most records if to is 0. It returns
+// false if that follower cannot take over; this server then keeps leading.
 func (c *Core) HandOver(to zxid.ServerID, reason string) bool {
 	if c.role != Leading || c.phase != Broadcast || c.members.pending() {
 		return false
@@ -146,8 +148,8 @@ func (c *Core) HandOver(to zxid.ServerID, reason string) bool {
 	return true
 }
 
-// successor returns the follower that can take over and has the most records, and of several the one with the highest number, as an
-// election would; nil for none. If wanted is not 0, it considers only that server.
+// successor returns the best follower to transfer leadership to, or nil if none can take over. Like an election, it
+// prefers the most records, and then the highest server number. If wanted is not 0, it considers only that server.
 func (c *Core) successor(wanted zxid.ServerID) (best *link) {
 	for _, l := range slices.Backward(c.lead.links) {
 		if wanted != 0 && l.peer != wanted {
@@ -163,8 +165,8 @@ func (c *Core) successor(wanted zxid.ServerID) (best *link) {
 	return best
 }
 
-// onHandOver stops following: the leader has named its successor. That is only a hint about whom to
-// follow; discovery decides.
+// onHandOver handles a leadership transfer: the leader has named its successor, so this server stops following it. The
+// name is only a hint about whom to follow; discovery decides.
 func (c *Core) onHandOver(m *Message) {
 	if !c.inEpoch(m) || m.Seq == 0 {
 		return
@@ -174,9 +176,10 @@ func (c *Core) onHandOver(m *Message) {
 	c.event(Event{Kind: LeadershipOffered, Server: zxid.ServerID(m.Seq), Epoch: m.Epoch})
 }
 
-// bindNewDirectory lets a voter that returned with a new data directory vote again. The voter has caught up;
-// the configuration that names its new directory commits without its vote
-// (rule votes-belong-to-directories). It must run at the voter's address (rule a-number-is-no-identity).
+// bindNewDirectory lets a voter that returned with a new data directory vote again, by proposing a configuration that
+// names the new directory. Call it once the voter has caught up. That configuration must commit without the voter's own
+// vote (rule votes-belong-to-directories). The server must run at the address that is recorded for the voter
+// (rule a-number-is-no-identity).
 func (c *Core) bindNewDirectory(l *link) {
 	cfg := c.members.newest()
 	m := cfg.Member(l.peer)

@@ -5,8 +5,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A renewal begins a new epoch without an election. The leader goes through discovery and synchronization again, on
-// the links that it has, and all servers keep their clients. Writes wait until the new epoch record is committed.
+// A renewal begins a new epoch without an election. The leader goes through discovery and synchronization again, on its
+// existing links, and all servers keep their clients. Writes wait until the new epoch record is committed.
 
 // canRenew reports whether a renewal can begin now.
 func (c *Core) canRenew() bool {
@@ -30,8 +30,9 @@ func (c *Core) renew() {
 	c.maybeChooseEpoch()
 }
 
-// RenewAbove makes a leader whose epoch is not above e start one that is, without stepping down
-// (rule outrank-the-original). Call it again until the epoch is above e.
+// RenewAbove makes the leader begin an epoch above e, without stepping down (rule outrank-the-original). It does
+// nothing if the epoch is already above e. The renewal cannot always begin at once, so call RenewAbove again until the
+// epoch is above e.
 func (c *Core) RenewAbove(e zxid.Epoch) {
 	if c.role != Leading || c.phase != Broadcast {
 		return
@@ -48,8 +49,8 @@ func (c *Core) RenewAbove(e zxid.Epoch) {
 	}
 }
 
-// onStuckFollower handles a server that promised a higher epoch to a leader that then failed. It must refuse this
-// leader's epoch, and can follow only if the leader moves to a higher one (rule free-stuck-followers).
+// onStuckFollower handles a server that promised a higher epoch to a leader that then failed. That server must refuse
+// this leader's epoch, and can follow only if this leader moves to a still higher one (rule free-stuck-followers).
 func (c *Core) onStuckFollower(l *link) {
 	if l.accepted < c.epoch {
 		return // the leader has moved on since

@@ -130,7 +130,7 @@ func TestReplacedLeaderDoesNotCountItself(t *testing.T) {
 	next := threeVoters()
 	next.Member(1).Incarnation = Incarnation{11}
 	c.members.appended(configAt{c.last, next})
-	delete(c.lead.lastAnswerAt, Incarnation{3})
+	delete(c.lead.lastReplyAt, Incarnation{3})
 	if c.quorumAnsweredRecently() {
 		t.Error("the leader takes itself and server 2 for a quorum of the new configuration")
 	}

@@ -357,7 +357,7 @@ func cloneCore(original *Core) *Core {
 	}
 	c.lead.answered = slices.Clone(c.lead.answered)
 	c.lead.reads = slices.Clone(c.lead.reads)
-	c.lead.lastAnswerAt = maps.Clone(c.lead.lastAnswerAt)
+	c.lead.lastReplyAt = maps.Clone(c.lead.lastReplyAt)
 	return &c
 }
 

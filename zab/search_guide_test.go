@@ -111,7 +111,7 @@ func (w *cluster) leaderFeature(n *node) feature {
 func (w *cluster) followerFeature(leader *node, l *link) feature {
 	c, f := leader.core, w.atOtherEnd(l).core
 	linked := f.follow.link != nil && f.follow.link.id == l.id
-	return feature(l.stage).withFlags(linked, l.answer.Vote, !c.has(f.last), !f.has(c.last))
+	return feature(l.stage).withFlags(linked, l.reply.Vote, !c.has(f.last), !f.has(c.last))
 }
 
 // withDetails adds what the follower itself is doing, and what holds the two servers up.

@@ -26,8 +26,8 @@ func (c *Core) AwaitsSnapshot(id LinkID) bool {
 	return l != nil && l.stage == sendingSnapshot
 }
 
-// OldestSnapshotFor returns the oldest snapshot that may be sent on link id. The log does not continue an older one, or
-// Options.Shortcut has asked for a later one.
+// OldestSnapshotFor returns the zxid of the oldest snapshot that may be sent on link id. An older one is unusable,
+// either because the log no longer has the records after it, or because Options.Shortcut has asked for a later one.
 func (c *Core) OldestSnapshotFor(id LinkID) zxid.Zxid {
 	if l := c.link(id); l != nil {
 		return max(c.base, l.shortcut)
@@ -47,9 +47,9 @@ func (c *Core) SnapshotSent(id LinkID, z zxid.Zxid) {
 	l.sent = z
 }
 
-// SnapshotReceived replaces this server's history with the snapshot received on link id. The caller
-// replaces the state when it carries out the PersistInstall that follows. If the link is no longer in use, or a
-// correct server cannot have sent this snapshot now, it closes the link and returns false.
+// SnapshotReceived replaces this server's history with the snapshot received on link id. The caller replaces the state
+// when it performs the PersistInstall that follows. If the link is no longer in use, or a correct server cannot have
+// sent this snapshot now, it closes the link and returns false.
 func (c *Core) SnapshotReceived(id LinkID, s Snapshot) bool {
 	if !c.expectsSnapshot(id, &s) {
 		c.closeLink(id)
@@ -79,12 +79,13 @@ func (c *Core) expectsSnapshot(id LinkID, s *Snapshot) bool {
 		return false // a snapshot comes only after the offer of an epoch
 	}
 	if c.installing > 0 {
-		return false // the sender waits for an answer, which waits for the earlier installation
+		return false // a correct sender waits for a reply, which waits for that installation
 	}
 	if s.Zxid < c.delivered {
 		return false // it would undo what clients have seen
 	}
-	// Without a committed configuration, the snapshot may replace a founding that never succeeded.
+	// A snapshot of another cluster is accepted only if this server has no committed configuration. It then replaces a
+	// bootstrap that never succeeded.
 	if c.members.committed.c != nil && c.isOtherCluster(s.Config) {
 		return false
 	}

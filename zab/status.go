@@ -60,9 +60,8 @@ func (c *Core) InForce() (list []*Configuration) {
 // Voter reports whether this server is a voter, whatever its data directory.
 func (c *Core) Voter() bool { return c.isVoter(c.opt.Self) }
 
-// Eligible reports whether this server may stand for election: its cluster counts its vote, or the
-// cluster is not founded yet and the node table makes it a voter (rules only-the-fit-stand,
-// votes-belong-to-directories).
+// Eligible reports whether this server may stand for election: its cluster counts its vote, or the cluster is not
+// bootstrapped yet and the node table makes it a voter (rules only-the-fit-stand, votes-belong-to-directories).
 func (c *Core) Eligible() bool {
 	if c.Blank() {
 		alone := len((&Configuration{Members: c.opt.Table}).Voters()) == 1
@@ -115,8 +114,8 @@ func (c *Core) SendToFollower(server zxid.ServerID, m Message) {
 	}
 }
 
-// LostVotes says which voters are connected to a new leader without the data directories whose votes count
-// (rule votes-belong-to-directories); "" for none. The leader may wait for these for ever.
+// LostVotes explains why a new leader may never get a quorum: it names the voters that have connected with a new data
+// directory, so that their votes do not count (rule votes-belong-to-directories). It returns "" if there are none.
 func (c *Core) LostVotes() string {
 	if c.role != Leading || c.phase != Discovery || c.Blank() {
 		return ""
@@ -140,7 +139,7 @@ type FollowerStatus struct {
 	Member   bool
 	Voter    bool
 	UpToDate bool         // it serves clients, answers, and gets new records on its disk in time
-	Behind   bool         // it was up to date, and is no longer
+	Behind   bool         // it had caught up, but no longer keeps up
 	Lag      clock.Millis // how long it takes to acknowledge a record
 	Matched  zxid.Zxid
 	InFlight int   // bytes

@@ -14,25 +14,25 @@ import (
 
 // establish appends the epoch record and starts to synchronize the followers that have answered.
 func (c *Core) establish() {
-	if c.lead.foundingConfig == nil && !c.hasVote() {
+	if c.lead.bootstrapConfig == nil && !c.hasVote() {
 		c.becomeLooking("the adopted history removes this server from the voters")
 		return
 	}
 	var body []byte // empty, except in the first epoch record of a cluster
-	if c.lead.foundingConfig != nil {
-		body = AppendConfiguration(nil, c.lead.foundingConfig)
+	if c.lead.bootstrapConfig != nil {
+		body = AppendConfiguration(nil, c.lead.bootstrapConfig)
 		c.noteDeviation(deviation.Founding)
 	}
 	if c.members.pending() {
 		c.noteDeviation(deviation.InheritedChange)
 	}
 	c.enter(Synchronization)
-	c.lead.foundingConfig = nil
+	c.lead.bootstrapConfig = nil
 
-	// From now on, the leader steps down unless a quorum has answered recently. The promises count as answers.
+	// From now on, the leader steps down unless a quorum has answered recently. The promises count as replies.
 	for _, l := range c.lead.links {
-		if l.stage == promised && l.answer.Vote {
-			c.lead.lastAnswerAt[l.incarnation] = c.now
+		if l.stage == promised && l.reply.Vote {
+			c.lead.lastReplyAt[l.incarnation] = c.now
 		}
 	}
 
@@ -65,9 +65,9 @@ func (m syncMode) String() string {
 	return [...]string{syncDiff: "DIFF", syncTruncate: "TRUNC", syncSnapshot: "SNAP"}[m]
 }
 
-// startSync begins to send the leader's history to l's server, whose answer describes its log.
+// startSync begins to send the leader's history to l's server, whose AckEpoch describes its log.
 func (c *Core) startSync(l *link) {
-	mode := c.openCursor(l, &l.answer)
+	mode := c.openCursor(l, &l.reply)
 	switch mode {
 	case syncSnapshot:
 		c.noteDeviation(deviation.Snapshot)
@@ -87,7 +87,8 @@ func (c *Core) openCursor(l *link, other *Message) syncMode {
 	l.cursor = cursor{}
 	last := other.Zxid
 	common, ok := c.resumePoint(other.Spans, other.Base)
-	// A snapshot empties the other log, with which an operator could undo a mistake. So it is no shortcut for a log that can be continued.
+	// Installing a snapshot erases the other server's log, which an operator may need to undo a mistake. So
+	// Options.Shortcut applies only if that log is empty or cannot be continued.
 	if c.opt.Shortcut != nil && (!ok || last == 0) {
 		l.shortcut = c.opt.Shortcut(l.peer, 0)
 	}
@@ -103,9 +104,10 @@ func (c *Core) openCursor(l *link, other *Message) syncMode {
 		c.send(l.id, Message{Kind: Truncate, Epoch: c.epoch, Zxid: common})
 		mode = syncTruncate
 	}
-	// An empty proposal tells the other server that its log is now a prefix of this one. There may
-	// be nothing else to send, and the other server may have to repeat an acknowledgement that was
-	// lost with an earlier link. If the chain hash is only on disk, records follow, and the first of them shows the same.
+	// An empty proposal tells the other server that its log is now a prefix of this one. There may be nothing else to
+	// send, and the other server may have to repeat an acknowledgement that was lost with an earlier link. If the chain
+	// hash at that point is no longer in memory, there are records to send, and the first of them serves the same
+	// purpose.
 	if chain, inMemory := c.chainAt(common); inMemory {
 		c.send(l.id, Message{Kind: Proposal, Epoch: c.epoch, Prev: common, Chain: chain, Commit: c.committed})
 	}
@@ -130,8 +132,8 @@ func (c *Core) resumePoint(spans []record.Span, base zxid.Zxid) (zxid.Zxid, bool
 }
 
 // commonPoint computes the last record that two histories share from their epoch vectors
-// (rule compare-epochs-not-zxids). Only one leader wrote the newest epoch that both have, so
-// they are equal up to the shorter of their two parts of it. It returns 0, false if they share no epoch.
+// (rule compare-epochs-not-zxids). It looks for the newest epoch that both have. Only one leader wrote that epoch, so
+// the histories are equal up to the lower of their two last counters in it. It returns 0, false if they share no epoch.
 func commonPoint(a, b []record.Span) (zxid.Zxid, bool) {
 	i := len(a) - 1
 	j := len(b) - 1

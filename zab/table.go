@@ -8,10 +8,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file is not part of the protocol. It tells package nodetable about the cluster, and turns its decisions into ordinary
-// changes of members and hand-overs.
+// This file is not part of the protocol. It tells package nodetable about the cluster, and turns its decisions into
+// ordinary changes of members and leadership transfers.
 
-// yieldInterval limits how often a leader yields, because the other server may be unable to lead.
+// yieldInterval limits how often a leader transfers leadership to a server with another node table, because that server
+// may be unable to lead.
 const yieldInterval clock.Millis = 30_000
 
 // followTable takes the next step toward the members that the node tables ask for.
@@ -55,7 +56,7 @@ func (c *Core) tableAddsVoters() bool {
 	return c.opt.TableHash != 0 && slices.ContainsFunc(c.opt.Table, isOtherVoter)
 }
 
-// yieldTo hands the leadership to the first of these servers that can take over.
+// yieldTo transfers leadership to the first of these servers that can take over.
 func (c *Core) yieldTo(successors []zxid.ServerID) {
 	if c.now < c.nextYieldAt {
 		return
@@ -69,8 +70,8 @@ func (c *Core) yieldTo(successors []zxid.ServerID) {
 	}
 }
 
-// SetTable replaces Options.Table and Options.TableHash, as a restart would. A follower connects to its leader again, because
-// only its follower_info has the hash.
+// SetTable replaces Options.Table and Options.TableHash, as a restart would. A follower reconnects to its leader,
+// because it sends the hash only in follower_info.
 func (c *Core) SetTable(table []Member, hash uint64) {
 	c.opt.Table = table
 	c.opt.TableHash = hash
@@ -93,11 +94,11 @@ func (c *Core) noteMembersAtStart() {
 func (c *Core) tableSituation() nodetable.Situation {
 	cfg := c.members.committed.c
 	situation := nodetable.Situation{
-		Self:     c.opt.Self,
-		Table:    nodetable.Table{Hash: c.opt.TableHash, Incomplete: c.opt.TableIncomplete},
-		Members:  c.rowsOf(cfg.Members),
-		Follows:  cfg.Table,
-		Founders: c.members.committed.at.Counter() == 0,
+		Self:      c.opt.Self,
+		Table:     nodetable.Table{Hash: c.opt.TableHash, Incomplete: c.opt.TableIncomplete},
+		Members:   c.rowsOf(cfg.Members),
+		Follows:   cfg.Table,
+		Unchanged: c.members.committed.at.Counter() == 0,
 	}
 	if c.opt.TableHash != 0 && c.opt.TableHash != cfg.Table { // otherwise, as nearly always, the rows ask for nothing
 		situation.Table.Rows = c.rowsOf(c.opt.Table)
@@ -114,9 +115,19 @@ func (c *Core) tableSituation() nodetable.Situation {
 		return situation
 	}
 	situation.Connected = make([]nodetable.Server, 0, 1+len(c.lead.links))
-	situation.Connected = append(situation.Connected, nodetable.Server{ID: c.opt.Self, Table: c.opt.TableHash, Votes: c.hasVoteIn(cfg), UpToDate: true})
+	situation.Connected = append(situation.Connected, nodetable.Server{
+		ID:       c.opt.Self,
+		Table:    c.opt.TableHash,
+		Votes:    c.hasVoteIn(cfg),
+		UpToDate: true,
+	})
 	for _, l := range c.lead.links {
-		situation.Connected = append(situation.Connected, nodetable.Server{ID: l.peer, Table: l.table, Votes: l.hasVoteIn(cfg), UpToDate: c.nearlyCaughtUp(l)})
+		situation.Connected = append(situation.Connected, nodetable.Server{
+			ID:       l.peer,
+			Table:    l.table,
+			Votes:    l.hasVoteIn(cfg),
+			UpToDate: c.nearlyCaughtUp(l),
+		})
 	}
 	return situation
 }
@@ -141,8 +152,8 @@ func membersOf(rows []nodetable.Row) (members []Member) {
 // TableRequest is a change of the members that a node table asks for, and what it waits for.
 type TableRequest struct {
 	Adds, Removes, Changes []zxid.ServerID
-	// Elsewhere are the voters that were not started with this table, if they are too many. Awaits are the servers
-	// that have to be up to date first. Only a leader knows these.
+	// Elsewhere lists the voters that run with another table, if the rest are not a quorum. Awaits lists the servers
+	// that must be up to date before the change. Only a leader fills in these fields.
 	Elsewhere, Awaits []zxid.ServerID
 	// TooFew is set if the table lacks so many voters that no quorum can ever be started with it.
 	TooFew bool

@@ -23,7 +23,7 @@ func leaderWithEditedTable(t *testing.T, ids ...zxid.ServerID) *scriptedServer {
 func (s *scriptedServer) tickOnePing() (events []Event) {
 	now := s.now + s.opt.Timing.Ping
 	for _, l := range s.lead.links {
-		l.lastReceivedAt, s.lead.lastAnswerAt[l.incarnation] = now, now
+		l.lastReceivedAt, s.lead.lastReplyAt[l.incarnation] = now, now
 	}
 	s.Tick(now)
 	events = s.run().Events
@@ -206,7 +206,7 @@ func TestFirstTableCountsAsAWhole(t *testing.T) {
 	if m := s.wanted(); len(m) != 2 {
 		t.Errorf("members %v, but the table has servers 1 and 2", m)
 	}
-	if s.opt.TableHash = 0; s.foundingConfig().Table != noTable {
+	if s.opt.TableHash = 0; s.bootstrapConfig().Table != noTable {
 		t.Error("a new cluster without a table follows an unknown one")
 	}
 }

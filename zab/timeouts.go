@@ -15,12 +15,12 @@ import (
 const (
 	// roundTripsExtra is how many round trips a timeout grows by: enough to connect with TLS, or to repeat a lost packet.
 	roundTripsExtra = 3
-	// stallsMax is how many timeouts a link may be silent while the other server's heartbeats arrive. TCP needs that long
-	// if it loses a packet three times.
+	// stallsMax is for how many timeouts a replication link may be silent while the other server's election heartbeats
+	// still arrive. TCP needs that long if it loses the same packet three times.
 	stallsMax = 3
 )
 
-// withAllowance returns a timeout with an allowance added. The allowance does not take it beyond limit.
+// withAllowance returns timeout plus allowance, capped at limit. The result is never less than timeout.
 func withAllowance(timeout, allowance, limit clock.Millis) clock.Millis {
 	return max(timeout, min(timeout+allowance, limit))
 }
@@ -42,11 +42,12 @@ func (c *Core) timeoutFor(timeout clock.Millis, id zxid.ServerID) clock.Millis {
 	return withAllowance(timeout, roundTripsExtra*c.roundTrips[id], c.opt.Timing.SyncLimit)
 }
 
-// Alive reports a heartbeat of the election which says that id hears this server and has the same leader. For a
-// limited time, such heartbeats count in place of messages on a stalled link (rule heartbeats-bridge-a-stall).
+// Alive reports an election heartbeat which says that server id hears this server and has the same leader. For a
+// limited time, such heartbeats count in place of messages on a stalled replication link
+// (rule heartbeats-bridge-a-stall).
 func (c *Core) Alive(id zxid.ServerID) {
 	if l := c.lead.peer(id); l != nil && c.heartbeatMayCount(c.opt.Timing.Quorum, id, l.lastReceivedAt) {
-		c.lead.lastAnswerAt[l.incarnation] = c.now
+		c.lead.lastReplyAt[l.incarnation] = c.now
 	}
 	if c.role != Following || id != c.leader {
 		return
@@ -65,9 +66,9 @@ func (c *Core) heartbeatMayCount(timeout clock.Millis, id zxid.ServerID, lastRec
 	return c.now-lastReceivedAt+oneTimeout <= totalLimit
 }
 
-// Disagrees reports a heartbeat which says that id has another leader, or none. If this server follows id and has not
-// been offered an epoch yet, it chose id because of an outdated heartbeat, and leaves it. Otherwise the two might
-// follow each other (rule heartbeats-may-be-late).
+// Disagrees reports an election heartbeat which says that server id has another leader than this server, or none. If
+// this server follows id and has not been offered an epoch yet, it must have chosen id because of an outdated
+// heartbeat, so it leaves id. Otherwise the two servers might follow each other (rule heartbeats-may-be-late).
 func (c *Core) Disagrees(id zxid.ServerID) {
 	if c.role != Following || id != c.leader {
 		return
@@ -95,7 +96,7 @@ func (c *Core) noteFollowerActivity(l *link, m *Message) {
 		return // from another leader
 	}
 	l.lastReceivedAt = c.now
-	c.lead.lastAnswerAt[l.incarnation] = c.now
+	c.lead.lastReplyAt[l.incarnation] = c.now
 	if c.phase == Broadcast || !reportsTransfer(m) {
 		return
 	}
@@ -104,8 +105,8 @@ func (c *Core) noteFollowerActivity(l *link, m *Message) {
 	}
 }
 
-// reportsTransfer reports whether a message shows that a long one is on its way: to this server, or to the other
-// one, which then sends pongs that answer no ping.
+// reportsTransfer reports whether m shows that a long message is being transferred. Arriving means that this server is
+// receiving one. A pong that answers no ping means that the other server is receiving one.
 func reportsTransfer(m *Message) bool {
 	if m.Kind == Pong {
 		return m.Time == 0
@@ -127,7 +128,7 @@ func (c *Core) noteLeaderActivity(l *link, m *Message) {
 
 // responsive reports whether this leader has heard from l's server lately.
 func (c *Core) responsive(l *link) bool {
-	return c.now-max(l.lastReceivedAt, c.lead.lastAnswerAt[l.incarnation]) <= c.timeoutFor(c.opt.Timing.Peer, l.peer)
+	return c.now-max(l.lastReceivedAt, c.lead.lastReplyAt[l.incarnation]) <= c.timeoutFor(c.opt.Timing.Peer, l.peer)
 }
 
 // closeSilentLinks closes the links that have been silent for too long (rule hang-up-on-the-silent). A donor gets
@@ -143,12 +144,12 @@ func (c *Core) closeSilentLinks() {
 	}
 }
 
-// forgetSilent forgets the data directories whose last answer is too old for any timeout. Otherwise the map would grow with
-// every server that has ever connected without being a member.
+// forgetSilent forgets the data directories whose last reply is too old for any timeout. Otherwise the map would grow
+// with every server that has ever connected without being a member.
 func (c *Core) forgetSilent() {
 	timing := &c.opt.Timing
 	oldest := c.now - max(timing.Quorum, timing.Peer, timing.SyncLimit)
-	maps.DeleteFunc(c.lead.lastAnswerAt, func(_ Incarnation, at clock.Millis) bool { return at < oldest })
+	maps.DeleteFunc(c.lead.lastReplyAt, func(_ Incarnation, at clock.Millis) bool { return at < oldest })
 }
 
 // longestRoundTrip returns the longest round trip to a voter.
@@ -161,14 +162,14 @@ func (c *Core) longestRoundTrip() (longest clock.Millis) {
 	return longest
 }
 
-// establishTimeout returns how long a new leader waits for its first followers. They must hear of it, connect, and
-// introduce themselves.
+// establishTimeout returns how long a new leader waits for its first followers. They must learn of the new leader,
+// connect, and introduce themselves.
 func (c *Core) establishTimeout() clock.Millis {
 	return withAllowance(c.opt.Timing.Establish, 2*roundTripsExtra*c.longestRoundTrip(), c.opt.Timing.InitLimit)
 }
 
-// JoinTime returns how long this server may need to serve under a leader that others already have. It must notice
-// that it has none, connect, and put a promise and the missing records on its disk.
+// JoinTime returns how long this server may need until it serves under a leader that the other servers already follow.
+// It must notice that it has lost its own leader, connect, and write a promise and the missing records to its disk.
 func (c *Core) JoinTime() clock.Millis {
 	return withAllowance(c.opt.Timing.Follow, 2*roundTripsExtra*c.longestRoundTrip()+4*c.disk.usualWait, c.opt.Timing.InitLimit)
 }
@@ -185,7 +186,7 @@ func (c *Core) extendDeadline() {
 }
 
 // checkLeader leaves a leader that is silent (rule leader-lives-by-its-word). If the leader only pings, and
-// synchronization does not advance, it starts over on a new link (rule every-phase-ends).
+// synchronization does not advance, this follower starts over on a new link (rule every-phase-ends).
 func (c *Core) checkLeader() {
 	follow := &c.follow
 	if c.now >= c.leaderLostAt() {
@@ -208,7 +209,7 @@ func (c *Core) leaderLostAt() clock.Millis {
 	return max(follow.lastContact, follow.lastHeartbeat) + c.timeoutFor(follow.timeout, c.leader) + 1
 }
 
-// Expect connects to a server that will probably win the election, so that the link is ready when it has
+// Expect connects to a server that will probably win the election, so that the link is ready when that server has won
 // (rule dial-ahead).
 func (c *Core) Expect(id zxid.ServerID) {
 	if c.role == Looking && id != c.opt.Self {
@@ -217,7 +218,7 @@ func (c *Core) Expect(id zxid.ServerID) {
 	}
 }
 
-// Redials returns the leader whose link has ended and is not replaced yet, or 0.
+// Redials returns the leader that this follower is reconnecting to after losing its link, or 0.
 func (c *Core) Redials() zxid.ServerID {
 	if c.role == Following && c.follow.leaderReached && c.follow.link == nil {
 		return c.leader

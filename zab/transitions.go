@@ -12,9 +12,9 @@ func (c *Core) Lead() {
 	}
 	c.become(Leading, Discovery, c.opt.Self)
 	c.lead = leadership{
-		deadline:     c.now + c.establishTimeout(),
-		nextPing:     c.now,
-		lastAnswerAt: make(map[Incarnation]clock.Millis),
+		deadline:    c.now + c.establishTimeout(),
+		nextPing:    c.now,
+		lastReplyAt: make(map[Incarnation]clock.Millis),
 	}
 	c.event(Event{Kind: BecameLeading, Zxid: c.last})
 	c.maybeChooseEpoch()
@@ -33,14 +33,14 @@ func (c *Core) Follow(id zxid.ServerID) {
 	c.follow = followership{lastContact: c.now, timeout: c.opt.Timing.Follow + jitter}
 	c.event(Event{Kind: BecameFollowing, Server: id, Zxid: c.last})
 	c.ready.Dial = id
-	if id == c.expected { // that dial may have come too early
+	if id == c.expected { // the dial from Expect may have arrived before that server won
 		c.follow.redialUntil = c.now + 2*c.roundTrips[id]
 	}
 	c.expected = 0
 }
 
-// FollowSuccessor makes a looking server follow id, which the last leader has named. That server may learn it later
-// than this one, so this one asks again for a while.
+// FollowSuccessor makes a looking server follow id, which the last leader has named in a leadership transfer. The
+// successor may learn of the transfer later than this server does, so this server keeps redialling for a while.
 func (c *Core) FollowSuccessor(id zxid.ServerID) {
 	c.Follow(id)
 	if c.role == Following {

@@ -14,8 +14,8 @@ func (c *Core) isVoter(id zxid.ServerID) bool {
 	return cfg.voter(id)
 }
 
-// hasHadVote reports whether the cluster has recorded a data directory for a member. It has none for
-// a server that still ran ZooKeeper when the others founded the cluster.
+// hasHadVote reports whether the cluster has recorded a data directory for a member. It has none for a server that
+// still ran ZooKeeper when the others bootstrapped the cluster.
 func (c *Core) hasHadVote(id zxid.ServerID) bool {
 	return c.members.any(func(cfg *Configuration) bool {
 		m := cfg.Member(id)
@@ -35,8 +35,8 @@ func (c *Core) hasVote() bool {
 	return c.members.any(c.hasVoteIn)
 }
 
-// peerHasVote reports whether a configuration in force counts l's vote. While a cluster is
-// being founded there is none, and every server counts.
+// peerHasVote reports whether a configuration in force counts l's vote. While a cluster is being bootstrapped, no
+// configuration is in force, and every server counts.
 func (c *Core) peerHasVote(l *link) bool {
 	configs := c.members.inForce()
 	for _, config := range configs {
@@ -47,11 +47,11 @@ func (c *Core) peerHasVote(l *link) bool {
 	return len(configs) == 0
 }
 
-// quorumOfLinks reports whether this leader and the links for which has is true
-// are a quorum of every configuration in force (rule quorum-of-promises). To found a cluster, they must be all voters.
+// quorumOfLinks reports whether this leader and the links for which has is true are a quorum of every configuration in
+// force (rule quorum-of-promises). To bootstrap a cluster, all voters are needed.
 func (c *Core) quorumOfLinks(has func(*link) bool) bool {
-	if c.lead.foundingConfig != nil {
-		return c.allFounders(has)
+	if c.lead.bootstrapConfig != nil {
+		return c.allBootstrapVoters(has)
 	}
 	configs := c.members.inForce()
 	for _, config := range configs {

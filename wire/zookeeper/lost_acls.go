@@ -47,7 +47,8 @@ func (l *LostACLs) Mend(entry []byte) []byte {
 		}
 		delete(l.versions, string(change.Path))
 		if change.Op != wire.OpSetACL && change.Op != wire.OpDelete && change.Op != wire.OpDeleteContainer {
-			changes, repaired = append(changes, Change{Op: wire.OpSetACL, Path: change.Path, ACL: change.ACL, Version: version}), true
+			changes = append(changes, Change{Op: wire.OpSetACL, Path: change.Path, ACL: change.ACL, Version: version})
+			repaired = true
 		}
 	}
 	if !repaired {

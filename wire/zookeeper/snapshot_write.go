@@ -49,7 +49,7 @@ func WriteTree(to io.Writer, c *Contents) (digest uint64, err error) {
 	return digest, w.Flush()
 }
 
-// AppendNode appends a znode of a snapshot, and returns its part of ZooKeeper's digest. acl is the number of its access list,
+// AppendNode appends a znode of a snapshot, and returns its part of ZooKeeper's digest. acl is the number of its ACL,
 // which comes earlier in the snapshot.
 func AppendNode(dst []byte, n *wire.MirrorNode, acl int64) (_ []byte, digest uint64) {
 	path := n.Path

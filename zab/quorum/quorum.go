@@ -11,7 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Vote is what a voter's agreement counts. The zero value is one vote, without a group.
+// Vote says how much a voter's agreement counts. The zero value is one vote, without a group.
 type Vote struct {
 	Weight uint16 // number of votes; 0 means 1
 	Group  uint16
@@ -58,7 +58,7 @@ func (c *Count) Add(v Vote, yes bool) {
 	}
 }
 
-// Quorum reports whether those that agree are a quorum of all that were added.
+// Quorum reports whether the voters that agree are a quorum of all the voters that were added.
 func (c *Count) Quorum() bool {
 	agree := 0
 	if c.first.agrees() {
@@ -74,9 +74,10 @@ func (c *Count) Quorum() bool {
 
 func (g *group) agrees() bool { return g.yes > g.all/2 }
 
-// Joint returns the last committed record while record change replaces the members. Records before
-// change need a quorum of the old voters, change and later ones need both quorums
-// (rule two-majorities). before and after are what quorums of the old and the new voters have reached.
+// Joint returns the last committed record during a change of the members. change is the record with the new
+// configuration. Earlier records need a quorum of the old voters; change and later records need quorums of both the old
+// and the new voters (rule two-majorities). before is the position that a quorum of the old voters has reached, and
+// after is the same for the new voters.
 func Joint(before, after, change zxid.Zxid) zxid.Zxid {
 	switch {
 	case before < change:

@@ -7,8 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Spare returns how many of the voters for which has is true may fail, whichever they are, before they are no longer a
-// quorum. It is negative if they are not a quorum now.
+// Spare returns how many of the voters for which has is true may fail, in the worst case, while the rest of them remain
+// a quorum. It is negative if they are not a quorum now.
 func Spare(voters []Voter, has func(zxid.ServerID) bool) int {
 	groups := map[uint16]group{}
 	weights := map[uint16][]int{} // by group: of the voters for which has is true
@@ -21,8 +21,8 @@ func Spare(voters []Voter, has func(zxid.ServerID) bool) int {
 		}
 		groups[v.Group] = g
 	}
-	// The worst failures take the heaviest voters of the weakest groups.
-	var failures []int // that end each group's majority
+	// In the worst case, the voters with the highest weights fail, in the groups that tolerate the fewest failures.
+	var failures []int // for each group, how many failures end its majority
 	for _, number := range slices.Sorted(maps.Keys(groups)) {
 		g := groups[number]
 		failed := 0

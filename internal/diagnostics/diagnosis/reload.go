@@ -5,7 +5,8 @@ import "strings"
 // Reload says how a server's running settings differ from the files that it read last. Any client may read it, so it
 // contains only the keys of settings, and never a value or other text from a file.
 type Reload struct {
-	// Mistake is set if the last reload found a mistake in a file, or could not read one. That would also prevent a start.
+	// Mistake is set if the last reload found a mistake in a file, or could not read a file. The same problem would
+	// prevent a restart.
 	Mistake bool `json:"mistake,omitempty"`
 	// Stale lists the settings whose old users, passwords or rules are still in force, although the files have changed.
 	Stale []string `json:"stale,omitempty"`

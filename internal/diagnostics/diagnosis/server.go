@@ -82,7 +82,7 @@ type Server struct {
 	IsZero  bool   // the caller's node table gives it the number 0
 	Address string
 	Role    role.Role
-	Member  *wire.EnsembleServer // nil if no server has listed it
+	Member  *wire.EnsembleServer // nil if no server lists it as a member
 
 	// From the reply to srvr:
 	Version     string
@@ -95,7 +95,7 @@ type Server struct {
 
 	Self       *Self    // nil if it has not answered self
 	OutOfReach bool     // its address is only valid on its own machine, so it was not asked
-	Failure    *Finding // why it has not answered
+	Failure    *Finding // why it did not reply
 
 	NoConnection bool   // it has not answered because connecting has failed
 	Advertised   bool   // its address comes from its cluster, and not from the user

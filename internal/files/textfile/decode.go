@@ -14,7 +14,7 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// byteOrderMark is the byte order mark in UTF-8.
+// byteOrderMark is U+FEFF in UTF-8.
 const byteOrderMark = "\xef\xbb\xbf"
 
 // Read returns the decoded content of a file of at most BytesMax.
@@ -23,8 +23,8 @@ func Read(path string) ([]byte, error) {
 	return Decode(b), err
 }
 
-// Decode returns text in UTF-8, without a byte order mark, and with a newline at the end of each line. It keeps what is
-// not text in UTF-8 or UTF-16.
+// Decode returns text in UTF-8, without a byte order mark, and with a newline at the end of each line. Bytes that are
+// neither UTF-8 nor UTF-16 are not converted.
 func Decode(b []byte) []byte {
 	if order, is := utf16(b); is {
 		if text, _, err := transform.Bytes(unicode.UTF16(order, unicode.UseBOM).NewDecoder(), b); err == nil {

@@ -116,7 +116,7 @@ func (c *cache[T]) refresh(name string, h *host[T]) {
 	}
 	answered := err == nil
 	if answered && c.complete != nil {
-		found, err = c.complete(ctx, name, found, h.answer) // only this goroutine changes the answer
+		found, err = c.complete(ctx, name, found, h.answer) // only this goroutine changes h.answer
 	}
 	c.mu.Lock()
 	report, changed := c.report, h.answer != nil && (err == nil) != (h.err == nil)

@@ -75,7 +75,8 @@ func inOrder(addresses []netip.Addr, lead time.Duration) (candidates []candidate
 	return candidates
 }
 
-// race returns the first connection that an attempt makes, and the candidates up to its own. If all attempts fail,
+// race tries the candidates in order, and starts the next one when an attempt fails or its head start has passed. It
+// returns the first connection that succeeds, and the candidates up to and including the winner. If all attempts fail,
 // it returns the error of the first candidate.
 func race(ctx context.Context, candidates []candidate, attempt func(context.Context, netip.Addr) (net.Conn, error)) (net.Conn, []candidate, error) {
 	ctx, cancel := context.WithCancel(ctx)

@@ -64,7 +64,7 @@ func currentAnswer[T any](ctx context.Context, r *resolver, c *cache[T], key str
 func withEmptyAnswers[T any](lookUp lookupFunc[T]) lookupFunc[T] {
 	return func(ctx context.Context, key string) ([]T, error) {
 		found, err := lookUp(ctx, key)
-		if len(found) > 0 { // an error is then about further, malformed names
+		if len(found) > 0 { // any error then only concerns other, malformed names
 			return found, nil
 		}
 		if failure, ok := errors.AsType[*net.DNSError](err); err == nil || ok && failure.IsNotFound {

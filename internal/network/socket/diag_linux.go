@@ -10,7 +10,7 @@ import (
 const (
 	sockDiagByFamily = 20
 	diagRequestBytes = 56
-	diagAnswerBytes  = 72
+	diagReplyBytes   = 72
 	diagStateOffset  = 1
 	diagUserOffset   = 64
 	diagInodeOffset  = 68
@@ -32,12 +32,15 @@ func askKernel(own, other netip.AddrPort) (s entry, found bool) {
 	if sender, is := from.(*syscall.SockaddrNetlink); err != nil || !is || sender.Pid != 0 {
 		return s, false
 	}
-	answer := b[syscall.NLMSG_HDRLEN:]
-	if n < syscall.NLMSG_HDRLEN+diagAnswerBytes || binary.NativeEndian.Uint16(b[4:]) != sockDiagByFamily ||
-		answer[diagStateOffset] == stateListen { // without a connection, the kernel answers with a listener on that port
+	reply := b[syscall.NLMSG_HDRLEN:]
+	if n < syscall.NLMSG_HDRLEN+diagReplyBytes || binary.NativeEndian.Uint16(b[4:]) != sockDiagByFamily ||
+		reply[diagStateOffset] == stateListen { // without a connection, the kernel answers with a listener on that port
 		return s, false
 	}
-	return entry{int(binary.NativeEndian.Uint32(answer[diagUserOffset:])), uint64(binary.NativeEndian.Uint32(answer[diagInodeOffset:]))}, true
+	return entry{
+		user:  int(binary.NativeEndian.Uint32(reply[diagUserOffset:])),
+		inode: uint64(binary.NativeEndian.Uint32(reply[diagInodeOffset:])),
+	}, true
 }
 
 func diagRequest(own, other netip.AddrPort) []byte {

@@ -8,17 +8,18 @@ import (
 	"time"
 )
 
-// Handshakes limits how many TLS handshakes compute at the same time. Thousands of them would otherwise starve all other
-// goroutines for seconds. A handshake has a permit only from the arrival of a message until it next uses its connection, so
-// a client that stalls holds none.
+// Handshakes limits how many TLS handshakes compute at the same time. Thousands of them would otherwise starve all
+// other goroutines for seconds. A handshake holds a permit only while it computes: from the arrival of a message until
+// its next read or write. So a client that stalls holds no permit.
 //
 // It also limits their memory, because crypto/tls buffers whatever part of a message has arrived, before any certificate is checked.
 type Handshakes struct {
-	// A handshake that the server has already answered has its own permits, so that it does not wait behind new ones.
-	// Otherwise, under overload, all handshakes could time out half done.
+	// The pools of permits. Handshakes to which the server has already replied use inProgress, so that they do not
+	// queue behind new ones. Otherwise, under overload, all handshakes could time out half done.
 	fresh, inProgress chan struct{}
 
-	// Each handshake has a slot in all from its first bytes on, and one in long once it has received more than shortBytes.
+	// The limits on memory. A handshake takes a slot in all when its first bytes arrive, and also a slot in long once
+	// it has received more than shortBytes.
 	all, long *slots
 }
 
@@ -30,9 +31,10 @@ const (
 	shortMemory = 96 << 10
 	longMemory  = 640 << 10
 
-	// shortGrace allows for the round trips of a handshake, and for a busy client. longGrace is short, so that the few long slots
-	// pass through a flood quickly. It is too short for a distant client whose chain takes another round trip, which matters
-	// only while all long slots are taken (design note "Stalled handshakes give way").
+	// How long a handshake may wait for its client before another handshake can take its slot. shortGrace allows for
+	// the round trips, and for a busy client. longGrace, for handshakes beyond shortBytes, is much less, so that the
+	// few long slots are freed quickly during a flood. It is too short for a distant client whose chain takes another
+	// round trip, but that matters only while all long slots are taken (design note "Stalled handshakes give way").
 	shortGrace = 2 * time.Second
 	longGrace  = 50 * time.Millisecond
 
@@ -42,8 +44,9 @@ const (
 	assumedMemoryBytes = 1 << 30
 )
 
-// NewHandshakes returns a limit of n new handshakes, and as many that have been answered. Unfinished ones hold at most about
-// memoryBytes, a third of which is for long ones. It is 0 if the machine's memory is unknown.
+// NewHandshakes returns a limit that lets n new handshakes, and n handshakes in progress, compute at the same time.
+// Unfinished handshakes hold at most about memoryBytes, of which a third is for long ones. Pass 0 for memoryBytes if
+// the machine's memory is unknown.
 func NewHandshakes(n int, memoryBytes int64) *Handshakes {
 	memoryBytes = cmp.Or(memoryBytes, assumedMemoryBytes)
 	long := min(max(memoryBytes/3/longMemory, 1), longSlotsMax)
@@ -56,7 +59,7 @@ func NewHandshakes(n int, memoryBytes int64) *Handshakes {
 	}
 }
 
-// handshake is the state of one connection's handshake. Only the goroutine that makes it uses it.
+// handshake is the state of one connection's handshake. Only the goroutine that performs the handshake uses it.
 type handshake struct {
 	ctx        context.Context
 	limit      *Handshakes
@@ -97,7 +100,8 @@ func (h *handshake) receive(nc net.Conn) ([]byte, error) {
 	return b[:n], nil
 }
 
-// read waits for the client. In the meantime, another handshake may take a slot of this one, which ends it.
+// read waits for bytes from the client. If the client stalls, another handshake may take this one's slot, and read then
+// fails.
 func (h *handshake) read(nc net.Conn, b []byte) (int, error) {
 	interrupt := func() { _ = nc.SetReadDeadline(time.Unix(1, 0)) } // the read of a closed connection ends anyway
 	endWait := h.slot.awaitClient(interrupt)
@@ -109,7 +113,7 @@ func (h *handshake) read(nc net.Conn, b []byte) (int, error) {
 	return n, err
 }
 
-// count waits for the slots that the handshake needs with n more bytes.
+// count adds n received bytes, and waits for any slot that the handshake now needs.
 func (h *handshake) count(n int) error {
 	h.received += n
 	if err := h.slot.take(h.ctx, h.limit.all); err != nil {

@@ -97,5 +97,5 @@ func (r *Receiver) readRecords(b []byte) (n int, err error) {
 	return n, err
 }
 
-// LongestRecord returns the most bytes that a Read has taken from one TLS record.
+// LongestRecord returns the size of the longest TLS record so far, as far as a single Read has returned it.
 func (r *Receiver) LongestRecord() int { return r.longestRecord }

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Tally counts how often leaderships have reached each situation and each pair. The zero value is ready to use.
+// Tally counts how often leaders have reached each situation and each pair of situations. The zero value is ready to
+// use.
 type Tally struct {
 	reached [count][count]int // symmetric; the diagonal has the single situations
 }

@@ -86,7 +86,12 @@ func (g *Guard) check(v *view, path []byte, need Need) (refused bool) {
 	}
 	isDryRun := v == &g.withDryRuns
 	if !g.Refused() || g.refusal.Trial && !isDryRun {
-		g.refusal = Refusal{Rule: rule.Path, Path: string(path[:min(len(path), refusalPathBytesMax)]), Writes: need.Writes(), Trial: isDryRun}
+		g.refusal = Refusal{
+			Rule:   rule.Path,
+			Path:   string(path[:min(len(path), refusalPathBytesMax)]),
+			Writes: need.Writes(),
+			Trial:  isDryRun,
+		}
 		g.refusal.UnlessExists = need == Create && v.refuses(&g.client, path, Pass) == nil
 	}
 	return true

@@ -74,7 +74,8 @@ func (t *table) isLeaf(rule *Rule) bool {
 	return rule != t.root && rule.Path != SystemPath && len(t.below[rule.Path]) == 0
 }
 
-// leadsToOwnRule reports whether a rule below the path names the client.
+// leadsToOwnRule reports whether a rule below the path lets the client read, so that the path leads to one of the
+// client's own subtrees.
 func (t *table) leadsToOwnRule(c *client, path []byte) bool {
 	return slices.ContainsFunc(t.below[string(path)], func(rule *Rule) bool {
 		return rule.Path != SystemPath && rule.admits(c, Read)

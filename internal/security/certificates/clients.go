@@ -30,7 +30,11 @@ func AsSeenBy(server *tls.Config, state *tls.ConnectionState) *tls.ConnectionSta
 	if server = currentConfig(server); server.ClientAuth == tls.NoClientCert {
 		return state
 	}
-	o := x509.VerifyOptions{Roots: server.ClientCAs, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	o := x509.VerifyOptions{
+		Roots:         server.ClientCAs,
+		Intermediates: x509.NewCertPool(),
+		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}
 	for _, c := range state.PeerCertificates[1:] {
 		o.Intermediates.AddCert(c)
 	}

@@ -27,7 +27,7 @@ const storeBytesMax = 16 << 20
 type store struct {
 	own          *tls.Certificate // nil for none
 	certificates []*x509.Certificate
-	unreadable   []error // why other certificates in the file were left out
+	unreadable   []error // why other certificates in the file were skipped
 
 	hasRevocationList bool
 

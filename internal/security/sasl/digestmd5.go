@@ -134,7 +134,9 @@ func (s *digestServer) verify(token []byte) ([]byte, error) {
 	charset, utf8 := directives["charset"]
 	authzid, hasAuthzid := directives["authzid"]
 	if !utf8 {
-		directives["username"], directives["realm"], authzid = fromLatin1(directives["username"]), fromLatin1(directives["realm"]), fromLatin1(authzid)
+		directives["username"] = fromLatin1(directives["username"])
+		directives["realm"] = fromLatin1(directives["realm"])
+		authzid = fromLatin1(authzid)
 	}
 	qop := cmp.Or(directives["qop"], "auth")
 	for _, c := range []struct {
@@ -162,9 +164,16 @@ func (s *digestServer) verify(token []byte) ([]byte, error) {
 	if !known {
 		password = rand.Text() // an unknown user must take as long as a wrong password
 	}
-	current := proof{user: directives["username"], realm: directives["realm"], password: password, nonce: s.nonce, cnonce: directives["cnonce"],
-		uri:     directives["digest-uri"],
-		authzid: directives["authzid"], hasAuthzid: hasAuthzid}
+	current := proof{
+		user:       directives["username"],
+		realm:      directives["realm"],
+		password:   password,
+		nonce:      s.nonce,
+		cnonce:     directives["cnonce"],
+		uri:        directives["digest-uri"],
+		authzid:    directives["authzid"],
+		hasAuthzid: hasAuthzid,
+	}
 	old := current
 	old.password = cmp.Or(s.mechanism.old[current.user], password) // a user without an old password must take as long
 	isCurrent, isOld := current.matches(directives["response"]), old.matches(directives["response"])
@@ -195,7 +204,7 @@ func NewDigestMD5Learner(user, password string) ClientConversation {
 	return &digestClient{user: user, password: password, uri: quorumURI}
 }
 
-// First asks for the challenge.
+// First returns an empty token, which asks the server for its challenge.
 func (*digestClient) First() ([]byte, error) { return []byte{}, nil }
 
 func (c *digestClient) Respond(token []byte) ([]byte, bool, error) {
@@ -214,8 +223,14 @@ func (c *digestClient) Respond(token []byte) ([]byte, bool, error) {
 			directives["algorithm"])
 	}
 	c.answered = true
-	c.proof = proof{user: c.user, realm: directives["realm"], password: c.password, nonce: directives["nonce"], cnonce: rand.Text(),
-		uri: c.uri}
+	c.proof = proof{
+		user:     c.user,
+		realm:    directives["realm"],
+		password: c.password,
+		nonce:    directives["nonce"],
+		cnonce:   rand.Text(),
+		uri:      c.uri,
+	}
 	p := &c.proof
 	return fmt.Appendf(nil,
 		"charset=utf-8,username=%s,realm=%s,nonce=%s,nc=%s,cnonce=%s,digest-uri=%s,qop=auth,response=%s",

@@ -11,8 +11,9 @@ import (
 // serverCommands are the arguments with which any release runs a server.
 var serverCommands = []string{"serve", "container", "start-foreground"}
 
-// checkIsServer returns an error if the command line of a process shows that it would not reload. SIGHUP ends most programs, and a
-// server's number is easily taken for its process ID. Where the system hides the command line, the user must be right.
+// checkIsServer returns an error if a process's command line shows that it would not reload. The check matters because
+// SIGHUP ends most programs, and users easily mistake a server's number for its process ID. If the system hides the
+// command line, checkIsServer trusts the user.
 func checkIsServer(pid int) error {
 	line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 	if err != nil {

@@ -2,7 +2,7 @@ package conntrack
 
 import "github.com/zabkeeper/zabkeeper/internal/sidecar/resume"
 
-// Reason says why a connection ends, instead of moving to another server.
+// Reason says why a connection cannot move to another server, and so must end with its present one.
 type Reason uint8
 
 // The reasons.

@@ -98,7 +98,7 @@ func xidOf(frame []byte) int32 { return int32(binary.BigEndian.Uint32(frame[wire
 // frameBytes returns the length of the frame that b begins with.
 func frameBytes(b []byte) int { return wire.FrameHeaderBytes + int(binary.BigEndian.Uint32(b)) }
 
-// requests holds the frames that are not answered yet. The newest may be incomplete.
+// requests holds the client's request frames that await a reply. The newest may be incomplete.
 type requests struct {
 	buf     []byte
 	first   int // where the oldest begins

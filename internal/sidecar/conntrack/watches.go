@@ -19,7 +19,7 @@ const (
 )
 
 const (
-	// watchesBytesMax keeps the request that renews all watches within the servers' limit of 8 MiB.
+	// watchesBytesMax keeps the request that sets all watches again within the servers' limit of 8 MiB.
 	watchesBytesMax = 8<<20 - 1<<10
 	watchBytes      = 64 // the memory of a path, besides its text
 )
@@ -117,7 +117,8 @@ func (w *watches) seesCreation(path []byte) bool {
 	return false
 }
 
-// renewal returns the request that sets all watches as of a position. Its paths are sorted, so that a simulation can be repeated.
+// renewal returns the setWatches2 request that sets all watches again on a new server, as of a position. Its paths are
+// sorted, so that a simulation is deterministic.
 func (w *watches) renewal(position int64) wire.SetWatches {
 	all := slices.Sorted(maps.Keys(w.byPath))
 	of := func(k kinds) wire.Strings {

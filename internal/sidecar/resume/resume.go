@@ -1,19 +1,19 @@
-// Package resume is the extension of the client protocol with which a balancer carries a connection
-// to another server, unnoticed by its client
-// (design note "A sidecar moves connections between servers").
+// Package resume is the extension of the client protocol with which a balancer moves a connection to another server,
+// unnoticed by its client (design note "A sidecar moves connections between servers").
 //
 // Contract.
 //
-//   - The balancer appends a Place to each connect request; an empty one for a client that has just connected. A server that takes
-//     part appends its Terms to its answer. Other servers ignore the appended bytes.
-//   - A server that cannot continue from a Place answers as if the session had expired. It leaves the session where it is, unless
-//     it finds that out only with its own attach.
-//   - Otherwise the balancer repeats the client's logins, and sends one setWatches2 with the watches that the client had at the Place.
-//     Before its reply, the server sends the events and the receipts that the client lacks, in their order.
-//   - A write without a receipt was not carried out, and never will be, because the session has moved.
-//   - A server sends XidStay before anything that gives the connection state which no other server knows. If the notice is lost, so is
-//     its cause.
-//   - Only a connection whose answer had Terms gets frames with the xids of this package.
+//   - The balancer appends a Place to each connect request. The Place is empty for a client that has just connected. A
+//     server that supports the extension appends its Terms to its reply. Other servers ignore the appended bytes.
+//   - A server that cannot resume from a Place replies as if the session had expired. It leaves the session where it
+//     is, unless it learns that it cannot resume only after it has attached the session to itself.
+//   - Otherwise the balancer repeats the client's logins, and sends one setWatches2 with the watches that the client
+//     had at the Place. Before its reply, the server sends the events and the receipts that the client lacks, in order.
+//     A receipt is the result of a write from an earlier connection.
+//   - A write without a receipt was not applied, and never will be, because the session has moved.
+//   - Before a server sends anything that gives the connection state which no other server knows, it sends XidStay. So
+//     if that notice is lost, the client has not received the frame that caused it either.
+//   - Only a connection whose connect reply had Terms gets frames with the xids of this package.
 package resume
 
 import (
@@ -27,13 +27,14 @@ import (
 const (
 	XidReceipt  int32 = -20 // the reply to a write of an earlier connection; its body begins with the write's Fingerprint
 	XidPosition int32 = -21 // all replies to writes and all events up to its zxid have been sent
-	XidStay     int32 = -22 // the client must learn of the end of this connection; the place of the zxid has the Cause
+	XidStay     int32 = -22 // the connection must not move; the zxid field holds the Cause
 )
 
-// Cause says why a connection must stay on its server. Balancers take one that they do not know for Closing.
+// Cause says why a connection must stay on its server. A balancer treats an unknown Cause as Closing.
 type Cause int64
 
-// The causes. After a refusal, the server closes the connection once the client can succeed, so that its recipes start again.
+// The causes. After it has refused a request, the server closes the connection once the request could succeed, because
+// client recipes, such as locks, retry only after a reconnect.
 const (
 	Closing Cause = iota
 	RefusedByRule
@@ -48,7 +49,7 @@ type Place struct {
 
 const tag = "carry"
 
-// Append appends the place to a connect request or to its answer. Both must end with the read-only byte.
+// Append appends the place to a connect request or to its reply. Both must end with the read-only byte.
 func (p Place) Append(dst []byte) []byte {
 	dst = append(dst, tag...)
 	return wire.AppendLong(wire.AppendLong(dst, p.Position), p.Attached)
@@ -66,22 +67,23 @@ func Decode(rest []byte) (p Place, found bool) {
 	return p, r.OK()
 }
 
-// Terms is what a server that takes part appends to its answer.
+// Terms is what a server that supports this extension appends to its connect reply.
 type Terms struct {
 	Place
-	// NamesState is false for servers of 0.7.0, which send XidStay only when they close the connection.
+	// NamesState is true if the server sends XidStay as soon as the connection has state that no other server knows. It
+	// is false for servers of 0.7.0, which send XidStay only when they close the connection.
 	NamesState bool
 	// Heartbeats is true for servers from 0.9.0 on, which send XidPosition about every two seconds even if nothing has changed.
 	Heartbeats bool
 }
 
-// Append appends the terms to the answer to a connect request.
+// Append appends the terms to a connect reply.
 func (t Terms) Append(dst []byte) []byte {
 	dst = wire.AppendBool(t.Place.Append(dst), t.NamesState)
 	return wire.AppendBool(dst, t.Heartbeats)
 }
 
-// DecodeTerms reads the bytes after the read-only byte of an answer.
+// DecodeTerms reads the bytes after the read-only byte of a connect reply.
 func DecodeTerms(rest []byte) (t Terms, found bool) {
 	const placeBytes = len(tag) + 16
 	t.Place, found = Decode(rest)
@@ -98,8 +100,8 @@ func AppendNotice(dst []byte, xid int32, z int64) []byte {
 // FingerprintBytes is the length of an encoded Fingerprint.
 const FingerprintBytes = 8
 
-// Fingerprint identifies the write of a receipt. Counting would not do: a server refuses some writes without a transaction, and
-// those leave no receipt.
+// Fingerprint identifies the write that a receipt belongs to. Matching them by count would not work: a server refuses
+// some writes without a transaction, and those leave no receipt.
 func Fingerprint(op wire.OpCode, body []byte) int64 {
 	return int64(op)<<32 | int64(crc32.ChecksumIEEE(body))
 }

@@ -6,7 +6,8 @@ import (
 	"path"
 )
 
-// reserveBytesMax is how much memory must stay free: about what a process can take before it notices a shortage and exits.
+// reserveBytesMax is how much memory must stay free to avoid the OOM killer: about as much as a process can allocate
+// before it notices a shortage and exits.
 const reserveBytesMax = 32 << 20
 
 // Shortage returns a function that reports whether the memory that SharedMemory describes is almost used up. It is cheap enough

@@ -1,9 +1,8 @@
-// Package nodetable decides what an edited node table asks for, and when the members may follow it
-// (design note "Members follow the node table"). This is policy, and no part of the protocol: its
-// result is an ordinary change of members, which the broadcast checks and orders like one that an
-// operator has asked for.
+// Package nodetable decides which change of the members an edited node table asks for, and when the leader may make
+// that change (design note "Members follow the node table"). This is policy, and not part of the protocol: the result
+// is an ordinary change of members, which the broadcast checks and orders like one that an operator has asked for.
 //
-// Contract. The package is pure and has no state. The caller describes a Situation, and carries out the Step.
+// Contract. The package is pure and has no state. The caller describes a Situation, and performs the resulting Step.
 package nodetable
 
 import (
@@ -29,8 +28,8 @@ type Table struct {
 	Hash uint64
 	// Incomplete is set if the table lacks this server's own address.
 	Incomplete bool
-	// WrittenFor is set only if the server updates the table's file when the members change. It has the members at the time
-	// when the server read the file.
+	// WrittenFor lists the members at the time when the server read the table's file. It is set only if the server
+	// rewrites that file whenever the members change.
 	WrittenFor []Row
 }
 
@@ -38,7 +37,7 @@ type Table struct {
 type Server struct {
 	ID    zxid.ServerID
 	Table uint64 // the hash of its node table
-	// Votes is set if the configuration counts the votes of its data directory.
+	// Votes is set if the configuration counts the votes of this server's present data directory.
 	Votes    bool
 	UpToDate bool
 }
@@ -48,14 +47,15 @@ type Situation struct {
 	Self  zxid.ServerID
 	Table Table
 
-	// Members are those of the committed configuration, with the addresses that they have given for themselves since.
+	// Members are the members of the committed configuration. Their addresses include any parts, such as a client port,
+	// that they have since reported for themselves.
 	Members []Row
-	// Completed is set if one of those addresses is not in the configuration yet.
+	// Completed is set if one of those addresses is more complete than the one in the configuration.
 	Completed bool
-	// Follows is the hash of the table that the members were last brought in line with. Version 0.2.0 stores 0.
+	// Follows is the hash of the node table that the members were last changed to match. Version 0.2.0 stores 0.
 	Follows uint64
-	// Founders is set if the members have not changed since the cluster was founded.
-	Founders bool
+	// Unchanged is set if the members have not changed since the cluster was bootstrapped.
+	Unchanged bool
 
 	// Connected are the leader and its followers; empty on other servers.
 	Connected []Server
@@ -67,11 +67,11 @@ type Action uint8
 const (
 	// Wait changes nothing.
 	Wait Action = iota
-	// Follow makes Step.Rows the members, and stores that they follow the leader's table.
+	// Follow makes Step.Rows the members, and records that they match the leader's table.
 	Follow
 	// Readdress gives the members the addresses in Step.Rows.
 	Readdress
-	// Yield hands the leadership to one of Step.Successors.
+	// Yield transfers leadership to one of Step.Successors.
 	Yield
 )
 
@@ -82,15 +82,15 @@ type Step struct {
 	Successors []zxid.ServerID
 }
 
-// Next returns what a leader should do now. A table needs a quorum of the present voters and one of the new voters
-// (rule quorum-of-tables).
+// Next returns what a leader should do now. A table takes effect only if a quorum of the present voters, and a quorum
+// of the new voters, run with it (rule quorum-of-tables).
 func (s *Situation) Next() Step {
 	if !s.wantsChange() || !s.quorumHas(s.Table.Hash) {
 		return s.withoutChange()
 	}
 	wanted := s.Wanted()
 	if len(s.awaited(wanted)) > 0 {
-		return s.giveFounderAddress(wanted)
+		return s.giveFirstAddress(wanted)
 	}
 	if !s.newQuorumHasTable(wanted) {
 		return Step{}
@@ -104,7 +104,8 @@ func (s *Situation) withoutChange() Step {
 	if s.Completed {
 		return Step{Action: Readdress, Rows: s.Members}
 	}
-	// If another table removes this leader, the leader can never be started with it (rule yield-to-the-table).
+	// If a quorum runs with another edited table, transfer leadership to one of those servers. That table may remove
+	// this leader, which could then never be restarted with it (rule yield-to-the-table).
 	var successors []zxid.ServerID
 	for _, other := range s.Connected {
 		edited := other.Table != 0 && other.Table != s.Follows && other.Table != s.Table.Hash
@@ -118,9 +119,10 @@ func (s *Situation) withoutChange() Step {
 	return Step{Action: Yield, Successors: successors}
 }
 
-// giveFounderAddress gives a server that founded its cluster without a node table the address that it has in one now. As long as it
-// has no address, no other server can be added, either by a table or by a command.
-func (s *Situation) giveFounderAddress(wanted []Row) Step {
+// giveFirstAddress handles a single server that bootstrapped its cluster without a node table, and so has no address in
+// the configuration. It gives that server the address from its present table. Until the server has an address, neither
+// a table nor a command can add another server.
+func (s *Situation) giveFirstAddress(wanted []Row) Step {
 	if len(s.Members) != 1 || s.Members[0].Address != "" {
 		return Step{}
 	}
@@ -128,12 +130,12 @@ func (s *Situation) giveFounderAddress(wanted []Row) Step {
 	if own == nil || own.Address == "" {
 		return Step{}
 	}
-	founder := s.Members[0]
-	founder.Address = own.Address
-	return Step{Action: Readdress, Rows: []Row{founder}}
+	only := s.Members[0]
+	only.Address = own.Address
+	return Step{Action: Readdress, Rows: []Row{only}}
 }
 
-// wantsChange reports whether this server has a table that the members have not been brought in line with yet
+// wantsChange reports whether this server has a table that the members have not been changed to match yet
 // (rule tables-ask-once).
 func (s *Situation) wantsChange() bool {
 	if s.Table.Hash == 0 || s.Table.Incomplete {
@@ -142,7 +144,8 @@ func (s *Situation) wantsChange() bool {
 	return s.Table.Hash != s.Follows && !s.outdated()
 }
 
-// outdated reports whether the members have changed since this server read its table, and the table's file with them.
+// outdated reports whether the members have changed since this server read its table. The table's file has then been
+// rewritten, so the table in memory is out of date.
 func (s *Situation) outdated() bool {
 	if s.Table.WrittenFor == nil {
 		return false
@@ -168,11 +171,12 @@ func (s *Situation) newQuorumHasTable(wanted []Row) bool {
 	})
 }
 
-// Wanted returns the members that the node table asks for. If an earlier version has changed the members since the cluster
-// was founded, it is not known which table they follow. Then servers only join or move.
+// Wanted returns the members that the node table asks for. If an earlier version has changed the members since the
+// cluster was bootstrapped, it is not known which table they match. In that case the table can only add servers or
+// change their addresses.
 func (s *Situation) Wanted() []Row {
 	wanted := slices.Clone(s.Table.Rows)
-	if s.Follows != 0 || s.Founders || len(s.Members) == 1 {
+	if s.Follows != 0 || s.Unchanged || len(s.Members) == 1 {
 		return wanted
 	}
 	for _, member := range s.Members {
@@ -181,7 +185,7 @@ func (s *Situation) Wanted() []Row {
 			wanted = slices.Insert(wanted, i, member)
 			continue
 		}
-		if member.Voter == wanted[i].Voter { // an address names the role too
+		if member.Voter == wanted[i].Voter { // the address includes the role, so keep both if the role differs
 			member.Address = wanted[i].Address
 		}
 		wanted[i] = member

@@ -188,7 +188,9 @@ func (c *conversation) checkChosenLayer(token []byte) error {
 		return fmt.Errorf("%w: the client chose to sign or encrypt, which was not offered", sasl.ErrRefused)
 	}
 	// Users may not act for other users.
-	if actAs := string(w.Payload[4:]); actAs != "" && actAs != c.names.identity && actAs != c.names.principal && actAs != c.names.alias {
+	actAs := string(w.Payload[4:])
+	isOwnName := actAs == c.names.identity || actAs == c.names.principal || actAs == c.names.alias
+	if actAs != "" && !isOwnName {
 		return fmt.Errorf("%w: %q asks to act as %q", sasl.ErrRefused, c.names.principal, actAs)
 	}
 	return nil

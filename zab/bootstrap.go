@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// maybeFound prepares the configuration of a new cluster if every voter of the node table is connected, has no
-// history, and has the same table (rule found-together).
-func (c *Core) maybeFound() {
+// maybeBootstrap prepares the configuration of a new cluster if every voter of the node table is connected, has no
+// history, and has the same table. The rules call bootstrapping "founding" (rule found-together).
+func (c *Core) maybeBootstrap() {
 	for _, m := range c.opt.Table {
 		if !m.Voter || m.ID == c.opt.Self {
 			continue
@@ -22,14 +22,14 @@ func (c *Core) maybeFound() {
 			return
 		}
 	}
-	c.lead.foundingConfig = c.foundingConfig()
+	c.lead.bootstrapConfig = c.bootstrapConfig()
 }
 
-// allFounders reports whether has is true for the links of all other voters of the cluster that this leader is founding (rule
-// found-together). A majority is not enough: a server that has said that it is empty, but has promised nothing, may since
-// have joined a cluster of which it now has the only copy.
-func (c *Core) allFounders(has func(*link) bool) bool {
-	cfg := c.lead.foundingConfig
+// allBootstrapVoters reports whether has is true for the links of all other voters of the cluster that this leader is
+// bootstrapping (rule found-together). A majority is not enough. A server that reported an empty log, but has not
+// promised this epoch, may since have joined another cluster, and may now hold the only copy of that cluster's data.
+func (c *Core) allBootstrapVoters(has func(*link) bool) bool {
+	cfg := c.lead.bootstrapConfig
 	for _, m := range cfg.Members {
 		if !m.Voter || m.ID == c.opt.Self {
 			continue
@@ -42,9 +42,9 @@ func (c *Core) allFounders(has func(*link) bool) bool {
 	return true
 }
 
-// foundingConfig returns the configuration of a new cluster. The cluster id is a hash of the founders'
-// data directories, so no two clusters share one.
-func (c *Core) foundingConfig() *Configuration {
+// bootstrapConfig returns the configuration of a new cluster. The cluster id is a hash of the incarnations of its first
+// members' data directories, so no two clusters share an id.
+func (c *Core) bootstrapConfig() *Configuration {
 	cfg := &Configuration{Members: c.table(), Table: cmp.Or(c.opt.TableHash, noTable)}
 	h := sha256.New()
 	for i := range cfg.Members {

@@ -67,7 +67,7 @@ type Conn struct {
 	tls     usage.TLSShare
 	// stepTurns holds the permits for costly work, called turns, that a step waits for or uses; see package budget.
 	stepTurns   budget.Turns
-	repeatsRead bool          // the first request in the buffer has passed all checks, and waits for a turn
+	repeatsRead bool          // the first request in the buffer has passed all checks, and waits in stepTurns
 	parked      bool          // the last step has ended with a pause
 	wakeAt      time.Duration // the deadline of that pause; 0 for none
 
@@ -75,7 +75,7 @@ type Conn struct {
 	session     atomic.Uint64
 	lease       lease.Lease
 	treeGrowth  atomic.Int64 // how much its writes have added to the tree's bytes
-	active      atomic.Bool  // a frame was received since the last sweep
+	active      atomic.Bool  // a frame was received since the last Service.Sweep
 	isForwarded atomic.Bool  // another cluster serves the client
 
 	// deadline is when Service.Sweep closes the connection; 0 for never. It limits the wait for the connect request,

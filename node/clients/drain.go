@@ -11,7 +11,7 @@ type drainingClients struct {
 	staying   []*Conn // still served
 	leaving   []*Conn // accept no further requests, and get their last replies
 	groupSize int     // how many begin to leave at a time
-	inDoubt   int     // how many have disconnected with writes in flight, as when a hold ends
+	inDoubt   int     // how many have disconnected with writes in flight, as when no new leader came in time
 }
 
 // Clients leave in groups, so that they do not all arrive at the other servers at once.

@@ -83,7 +83,7 @@ func (c *Conn) abortUnconfirmed() {
 // loop has stalled. It then first disconnects the clients whose sessions may have expired by now, or could expire
 // before the loop knows whether it still has a leader, and afterwards wakes the remaining connections.
 func (s *Service) renewLoopToken(now, period time.Duration) {
-	if period == 0 { // the end of a hold, and not the periodic call
+	if period == 0 { // endHold has called, and not the event loop's timer
 		return
 	}
 	var conns []*Conn

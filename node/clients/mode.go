@@ -44,7 +44,7 @@ func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 	s.serving.Become(serving.Closed)
 	s.locals.RemoveAll()
 	for _, c := range s.conns.All() {
-		c.lease.ClearReports() // they may be lost with the link, and a later grant must not confirm them
+		c.lease.ClearReports() // unconfirmed reports may be lost with the link, so a later grant must not confirm them
 		c.mu.Lock()
 		if c.terms.established && c.stage < flushing {
 			sessions++

@@ -28,7 +28,7 @@ type Limits struct {
 
 	// The memory of each Part. The leader enforces the limit of the tree; a Service only warns.
 	TreeBytesMax, WatchesBytesMax, SessionsBytesMax int64
-	WriteBytesMax                                   int64 // of all writes in flight, if that is less than 64 MiB
+	WriteBytesMax                                   int64 // the limit for all writes in flight; a value above 64 MiB counts as 64 MiB
 	// IntakeBytesMax is the memory for long requests that are being received; 0 for four times the limit for the bytes
 	// of writes in flight.
 	IntakeBytesMax int64

@@ -44,7 +44,7 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 	anyLease := false
 	for _, c := range s.conns.All() {
 		if !expectsLeader {
-			c.retryConnect() // if there is still no leader, that turns the client away
+			c.retryConnect() // if there is still no leader, the client is then turned away
 		}
 		if c.timedOut(now) {
 			if c.session.Load() == 0 {

@@ -86,7 +86,8 @@ func (c *Conn) encodeNext() {
 	}
 }
 
-// encode assigns a number to a write and adds its transaction to those that submit passes on. mu is held.
+// encode assigns a number to a write, and adds its transaction to c.pending, which submit passes to the event loop. mu
+// is held.
 func (c *Conn) encode(r *pipeline.Request, body []byte) {
 	if c.terms.local && c.s.opt.LocalSessions.Upgrade && tree.CreatesEphemeral(r.Op, body) {
 		c.upgrade()

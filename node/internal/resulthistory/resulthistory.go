@@ -35,7 +35,7 @@ type History struct {
 	ring          []byte
 	next          int   // where the next entry begins
 	lap           int64 // the position of the ring's first byte; positions keep growing when the ring wraps
-	entryBytesMax int   // one long reply must not push out those of all other sessions
+	entryBytesMax int   // so that one long reply cannot evict the replies of all other sessions
 	fingerprint   [resume.FingerprintBytes]byte
 
 	requestBytesMax int // the longest request that is copied

@@ -237,7 +237,7 @@ func placeOf(s *wire.EnsembleServer) Place {
 	return Place{ServerAddress: s.ElectionAddress(), LeaderAddress: s.QuorumAddress()}
 }
 
-// Contacts returns the servers to connect to: members and guests.
+// Contacts returns the servers to connect to: the members, and the guests, which are connected without being members.
 func (r *Roster) Contacts() []Contact {
 	contacts := r.memberContacts()
 	for _, id := range r.Guests() {
@@ -252,8 +252,9 @@ func (r *Roster) Contacts() []Contact {
 	return contacts
 }
 
-// memberContacts returns the members' addresses. Those from the configurations in force come first. Those from the node
-// table and its file, and those that the servers themselves give, are alternatives: a server may have moved.
+// memberContacts returns the members' addresses. The addresses in the configurations in force come first. Because a
+// server may have moved, they are followed by the addresses in the node table, in its edited file, and in the servers'
+// own hellos.
 func (r *Roster) memberContacts() (contacts contactList) {
 	add := func(id zxid.ServerID, at Place) {
 		if id != r.opt.Self {

@@ -9,7 +9,7 @@ type caller struct {
 	record    *server    // the record for its number, as it was before this hello
 	directory *directory // nil if its data directory is unknown
 
-	// addresses are those of record, with what this hello adds.
+	// addresses are the addresses in record, plus what this hello adds.
 	addresses addresses
 	// firstReply is set if its data directory has not answered at the dialled address before.
 	firstReply bool

@@ -48,7 +48,7 @@ type directory struct {
 	incarnation zab.Incarnation
 	runs        []uint64  // the last runs that were accepted
 	progress    zxid.Zxid // the highest progress that it has reported as durable, from any address
-	unproven    bool      // it was accepted as a guest with neither permission nor data of this cluster
+	unproven    bool      // it was accepted as a non-member with neither permission nor data of this cluster
 
 	// answeredRun is the run that has answered at answeredAt. Both are kept because this server, if it lags, learns
 	// only later whether answeredAt is the member's address.

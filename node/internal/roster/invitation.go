@@ -36,7 +36,7 @@ func GuestPath(inc zab.Incarnation) string {
 	return GuestPrefix + hex.EncodeToString(sum[:16])
 }
 
-// GuestNumber returns the number of the guest whose znode has this data; 0 if there is none.
+// GuestNumber returns the server number in the data of a znode at GuestPath; 0 if there is none.
 func GuestNumber(data []byte) zxid.ServerID {
 	return zxid.ServerID(parseLine(string(data)).server.Number)
 }

@@ -26,7 +26,7 @@ const (
 	admitted event = iota // it gets a pass: Greet has accepted it, or it was removed while connected
 	added                 // a configuration in force names it
 	removed               // no configuration in force names it
-	departed              // it was not connected at two sweeps in a row
+	departed              // it was not connected at two calls of Sweep in a row
 )
 
 // transitions has the relation after each event.

@@ -20,7 +20,8 @@ type viewEntry struct {
 	addresses
 }
 
-// View returns the present addresses of members, guests, the servers of the node table, and this server.
+// View returns the present addresses of the members, the connected non-members (guests), the servers of the node table,
+// and this server.
 func (r *Roster) View() *View {
 	v := &View{servers: make([]viewEntry, 0, len(r.servers))}
 	for id, s := range r.servers {

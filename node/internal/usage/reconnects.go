@@ -7,7 +7,8 @@ import "sync"
 // the server closes it once memory is free again. Its session continues
 // (design note "Refusals suit the client libraries").
 
-// Reconnect has a number of bytes for each Part. A connection is closed when the usage of that part falls below it; 0 for never.
+// Reconnect has a threshold in bytes for each Part. The server closes the connection when the usage of a part falls
+// below its threshold; 0 for never.
 type Reconnect [Parts]int64
 
 // IsDue reports whether the usage of some part has fallen below its threshold in r.

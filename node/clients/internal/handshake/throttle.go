@@ -19,7 +19,7 @@ type ConnectionThrottle struct {
 
 	// If the bucket is empty repeatedly, a growing share of clients is refused at random without further
 	// checks. 0 disables this.
-	FreezeTime    time.Duration // between two changes of that share
+	FreezeTime    time.Duration // the shortest time between two changes of that share
 	DropIncrease  float64
 	DropDecrease  float64
 	DecreaseRatio float64 // the share decreases if at most this part of the bucket is missing

@@ -8,7 +8,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
-// This file has a server's special handling of cgroup v2 (design note "Socket buffers are fixed in control groups").
+// This file has a server's special handling of cgroup v2 (design note "Socket buffers are fixed in cgroups").
 
 const (
 	// socketShare divides the memory to give the size of one socket buffer. It lets 400 full buffers fit into the tenth

@@ -25,7 +25,7 @@ func (e *Engine) Step() worker.Next {
 		e.replica.CheckConnections(e.peers.Hears)
 	}
 	e.replica.SubmitAwaited(e.input.submits)
-	if e.input.readWanted && !e.holding() { // while clients wait for a leader, releaseClients asks for it later
+	if e.input.readWanted && !e.holding() { // after a hold, releaseClients asks for a read index
 		e.replica.ReadIndex(e.input.readRound)
 	}
 	more := e.carryOut()

@@ -104,9 +104,8 @@ func (c *Client) SetACL(ctx context.Context, path string, acl []ACL, version int
 // "digest" and "user:password". Scheme "sasl" logs in without sending the password;
 // Options.SASL does the same from the start.
 //
-// After ErrAuthFailed the session continues without the identity. But if a server
-// refuses credentials after a reconnect that were accepted before, the client ends:
-// it must not silently continue without them.
+// After ErrAuthFailed, the session continues without the identity. But if a server refuses credentials after a
+// reconnect although they were accepted before, the client ends, because it must not silently continue without them.
 func (c *Client) AddAuth(ctx context.Context, scheme string, auth []byte) error {
 	if scheme == schemeSASL {
 		s, err := parseSASL(auth)

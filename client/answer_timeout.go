@@ -6,35 +6,35 @@ import (
 	"time"
 )
 
-// One timer enforces Options.AnswerTimeout for all requests. A timer or a context for each would
-// add half to the processor time of a client that reads a large tree.
+// One timer enforces Options.AnswerTimeout, the limit on the wait for a reply, for all requests. A timer or a context
+// for each request would add 50% to the CPU time of a client that reads a large tree.
 
-// startAnswerTimer is for a request that is being queued. The caller holds c.mu.
-func (c *Client) startAnswerTimer(req *request) {
+// startReplyTimer starts the timeout of a request that is being queued. The caller holds c.mu.
+func (c *Client) startReplyTimer(req *request) {
 	if c.opt.AnswerTimeout <= 0 {
 		return
 	}
 	if req.began.IsZero() {
 		req.began = time.Now()
 	}
-	c.expireBy(c.answerDue(req))
+	c.expireBy(c.replyDue(req))
 }
 
-// answerDue returns when a request times out. Servers answer in order, so on a slow link a request
-// also waits for the data of those before it. Each of their answers restarts its time.
-func (c *Client) answerDue(req *request) time.Time {
-	if c.lastAnswer.After(req.began) {
-		return c.lastAnswer.Add(c.opt.AnswerTimeout)
+// replyDue returns when a request times out. Servers reply in order, so on a slow link a request also waits for the
+// replies to earlier requests. Therefore each reply restarts the timeout.
+func (c *Client) replyDue(req *request) time.Time {
+	if c.lastReply.After(req.began) {
+		return c.lastReply.Add(c.opt.AnswerTimeout)
 	}
 	return req.began.Add(c.opt.AnswerTimeout)
 }
 
-// noteAnswerPart restarts the time of all requests. On a slow link, one large value can take longer
-// than the timeout, and would do so again in each further attempt.
-func (c *Client) noteAnswerPart() {
+// noteReplyPart restarts the timeout of all requests when a part of a long reply arrives. On a slow link, one large
+// value can take longer than the timeout, and a retry would be no faster.
+func (c *Client) noteReplyPart() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.lastAnswer = time.Now()
+	c.lastReply = time.Now()
 }
 
 // expireBy makes sure that expireRequests runs no later than due. The caller holds c.mu.
@@ -57,7 +57,7 @@ func (c *Client) expireRequests() {
 	c.expiryDue = time.Time{}
 	now := time.Now()
 	isOverdue := func(req *request) bool {
-		due := c.answerDue(req)
+		due := c.replyDue(req)
 		if now.Before(due) {
 			c.expireBy(due)
 		}
@@ -78,7 +78,7 @@ func (c *Client) expireRequests() {
 	}
 }
 
-// mayRetry reports whether a read that has lost its connection this often gets another attempt.
+// mayRetry reports whether a read gets another attempt after the given number of attempts have lost their connection.
 func (c *Client) mayRetry(req *request, attempts int) bool {
 	return attempts < readAttemptsMax || time.Since(req.began) < c.opt.AnswerTimeout
 }

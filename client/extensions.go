@@ -68,9 +68,9 @@ func extensionsIn(body []byte) Extensions {
 	return wire.ParseExtensions(res.Data)
 }
 
-// askExtensions sends the probe before a connection's first request other than a
-// login: a server that requires authentication hangs up on anything else. Requests
-// that need an extension wait for the reply.
+// askExtensions sends the probe for extensions before a connection's first request other than a login. It cannot come
+// before the logins, because a server that requires authentication would hang up. Requests that need an extension wait
+// for the probe's reply.
 func (c *Client) askExtensions(dst []byte) []byte {
 	if c.extensionsAsked {
 		return dst

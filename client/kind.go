@@ -24,7 +24,13 @@ func (c *Client) Kind(ctx context.Context, znode string) (mode CreateMode, ttl t
 	name := path.Base(full)
 	req := c.newRequest(wire.OpListPage)
 	req.needs = wire.ExtensionsOf(wire.OpListPage)
-	rec := wire.ListPageRequest{Path: []byte(path.Dir(full)), Prefix: []byte(name), After: []byte{}, Limit: 1, Flags: wire.PageStats | wire.PageKinds}
+	rec := wire.ListPageRequest{
+		Path:   []byte(path.Dir(full)),
+		Prefix: []byte(name),
+		After:  []byte{},
+		Limit:  1,
+		Flags:  wire.PageStats | wire.PageKinds,
+	}
 	req.frame = rec.Append(req.frame)
 	var res wire.ListPageResponse
 	err = c.call(ctx, op, znode, req, res.Decode)

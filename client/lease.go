@@ -12,9 +12,9 @@ import (
 // lease tracks how long the session is guaranteed not to expire
 // (design note "The leader confirms that a lock is still held"). Client.mu guards it.
 //
-// The leader expires a session one timeout after it last learned of activity in it. But a follower answers reads and pings
-// by itself, and reports that activity to the leader later. So a request extends the lease only when the leader has
-// answered another request, which was sent after that report.
+// The leader expires a session one timeout after it last learned of activity in that session. But a follower answers
+// reads and pings by itself, and reports that activity to the leader only later. So a request A extends the lease only
+// once the leader has answered a later request B, which was sent after the follower must have reported A.
 type lease struct {
 	until     time.Time
 	exchanges []exchange // on this connection, oldest first
@@ -23,14 +23,15 @@ type lease struct {
 // exchange is a request that the server has answered.
 type exchange struct{ sent, answered time.Time }
 
-// exchangesPerTimeout is the most exchanges that a lease records in one session timeout. It keeps twice as many.
+// exchangesPerTimeout is the most exchanges that a lease records in one session timeout. The lease keeps the exchanges
+// of two timeouts.
 const exchangesPerTimeout = 32
 
 // reportDelay is the longest time that a follower takes to report a client's activity to the leader. ZooKeeper reports
 // twice a tick, and its shortest session has two ticks. zabkeeper reports at least four times in its shortest session.
 func reportDelay(timeout time.Duration) time.Duration { return timeout / 4 }
 
-// begin starts the lease of a new connection. The leader itself handles a connect request, so that needs no report.
+// begin starts the lease of a new connection. The connect request counts at once, because the leader itself handles it.
 func (l *lease) begin(sent time.Time, timeout time.Duration) {
 	l.until, l.exchanges = sent.Add(timeout), append(l.exchanges[:0], exchange{sent: sent})
 }
@@ -46,8 +47,8 @@ func (l *lease) record(sent time.Time, timeout time.Duration) {
 	l.exchanges = append(l.exchanges, exchange{sent, time.Now()})
 }
 
-// provenLifetime returns until when the session is guaranteed to live, given that the leader has answered a request that
-// was sent at this time.
+// provenLifetime returns until when the session is guaranteed to live, given that the leader has answered a request
+// that was sent at the time sent.
 func (l *lease) provenLifetime(sent time.Time, timeout time.Duration) time.Time {
 	for _, e := range slices.Backward(l.exchanges) {
 		if !e.answered.After(sent.Add(-reportDelay(timeout))) {
@@ -60,11 +61,11 @@ func (l *lease) provenLifetime(sent time.Time, timeout time.Duration) time.Time 
 // Confirm asks the leader whether the znode at path exists, and returns a time before which the session cannot expire. So an
 // ephemeral znode of this session exists until then, unless a client deletes it. It returns ErrNoNode if the znode does not exist.
 //
-// The time is usually more than half a session timeout away. It is nearer, or even past, after the program or the connection
-// has stalled. With ZooKeeper, every call is a transaction.
+// The returned time is usually more than half a session timeout away. It is nearer, or even in the past, if the program
+// or the connection has stalled. With ZooKeeper, every call is a transaction.
 //
-// If the server is silent for a quarter of the session timeout and there are others, the client moves to the next one, and
-// Confirm returns ErrConnectionLoss.
+// If the server is silent for a quarter of the session timeout and the client knows other servers, it moves to the next
+// server, and Confirm returns ErrConnectionLoss.
 func (c *Client) Confirm(ctx context.Context, path string) (until time.Time, err error) {
 	full, err := c.full("confirm", path)
 	if err != nil {
@@ -74,8 +75,8 @@ func (c *Client) Confirm(ctx context.Context, path string) (until time.Time, err
 	c.mu.Lock()
 	leaseEnd := c.lease.until
 	c.mu.Unlock()
-	// A read can succeed although the leader has already proposed to expire the session. So a read is only proof while the
-	// lease has not run out. After that, it takes a transaction.
+	// A read can succeed although the leader has already proposed to expire the session. So a read is proof only while
+	// the lease has not run out. After that, only a transaction is proof.
 	if time.Now().Before(leaseEnd) {
 		req := c.newLinearizable(wire.OpExists)
 		req.frame = watchRecord(nil)([]byte(full), req.frame)
@@ -98,7 +99,7 @@ func (c *Client) Confirm(ctx context.Context, path string) (until time.Time, err
 	}))
 }
 
-// confirmBy calls do, which sends req to the leader, and returns until when the answer proves the session to be alive.
+// confirmBy calls do, which sends req to the leader, and returns until when the reply proves the session to be alive.
 func (c *Client) confirmBy(req *request, do func() error) (time.Time, error) {
 	var until time.Time
 	req.onFinish = func([]byte, error) { until = c.lease.provenLifetime(req.sent, c.timeout) }

@@ -7,9 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Linearizable provides reads that see every write that any client had an answer to
-// before the read was sent. They need ExtLinearizable. With ZooKeeper they return
-// ErrUnsupported, because its sync does not guarantee that much.
+// Linearizable provides reads that see every write that was acknowledged to any client before the read was sent. They
+// need ExtLinearizable. With ZooKeeper they return ErrUnsupported, because its sync does not guarantee that much.
 type Linearizable struct{ c *Client }
 
 // Linearizable returns linearizable reads over c's session.

@@ -70,9 +70,9 @@ func (o *Ops) DeleteRecursive(path string, version int32, limit int) *Ops {
 	return o
 }
 
-// SendWith makes Multi send all operations in the session of c, whichever client it is called on.
-// It is for code that adds operations to its caller's transaction, and needs another login for them.
-// Multi then syncs its own client, whose server may lag, so that the caller reads these writes.
+// SendWith makes Multi send all operations in the session of c, whichever client Multi is called on. It is for code
+// that adds operations to its caller's transaction, and needs another login for them. Afterwards, Multi calls Sync on
+// the client that it was called on, so that the caller sees these writes even if its own server lags.
 func (o *Ops) SendWith(c *Client) *Ops {
 	o.sender = c
 	return o
@@ -198,7 +198,7 @@ func firstFailure(results []Result) int {
 	return slices.IndexFunc(results, func(r Result) bool { return r.Err != nil })
 }
 
-// multi sends req, which has the operations ops. A failure of one of them is only in its Result.
+// multi sends req, which has the operations ops. If an operation fails, the error is only in that operation's Result.
 func (c *Client) multi(ctx context.Context, name string, req *request, ops []op) ([]Result, error) {
 	start := c.startRequest()
 	results, err := c.doMulti(ctx, req, len(ops))

@@ -11,17 +11,18 @@ type RequestInfo struct {
 	// Op is the operation, as in OpError: "get", "set", "create", "delete", "exists", "children", "multi" and so on.
 	// There are about twenty, so it can label a metric.
 	Op string
-	// Path is relative to the chroot. It is that of the first operation for a multi, and empty for a request without a path.
+	// Path is relative to the chroot. For a multi, it is the path of the first operation. It is empty for a request
+	// without a path.
 	Path string
-	// Err is nil, or why the request failed, such as ErrNoNode. Describe puts it into words.
-	// A missing znode is no failure of "exists", and neither is a failed read among those of "multiRead".
+	// Err is nil, or why the request failed, such as ErrNoNode. Describe puts it into words. Err is nil if "exists"
+	// finds no znode, and if only some reads of a "multiRead" fail.
 	Err error
 	// Start is when the request was made. Duration includes the wait for a connection, and the attempts of Options.RetryReads.
 	Start    time.Time
 	Duration time.Duration
 }
 
-// startRequest returns the time for reportRequest. It reads the clock only if there is a hook.
+// startRequest returns the start time for reportRequest. It reads the clock only if Options.OnRequest is set.
 func (c *Client) startRequest() time.Time {
 	if c.opt.OnRequest == nil {
 		return time.Time{}
@@ -29,8 +30,8 @@ func (c *Client) startRequest() time.Time {
 	return time.Now()
 }
 
-// reportRequest calls Options.OnRequest, if it is set. It leaves out a request for an extension that the server lacks: that
-// was never sent, and its caller usually goes on with ZooKeeper's operations.
+// reportRequest calls Options.OnRequest, if it is set. It skips a request for an extension that the server lacks: such
+// a request was never sent, and its caller usually falls back to ZooKeeper's operations.
 func (c *Client) reportRequest(ctx context.Context, name, path string, start time.Time, err error) {
 	if c.opt.OnRequest == nil || errors.Is(err, ErrUnsupported) {
 		return

@@ -34,9 +34,9 @@ type Options struct {
 	// for no login. If a server refuses the login, the client ends with
 	// ErrAuthFailed.
 	SASL *SASL
-	// Digest logs a user in with the scheme "digest" on every connection; nil for no login. It sends the
-	// password as it is, so use it with TLS. Servers accept any password: a wrong one is another identity,
-	// which gets ErrNoAuth.
+	// Digest logs a user in with the scheme "digest" on every connection; nil for no login. It sends the password in
+	// plain text, so use it with TLS. Servers accept any password: a wrong password only yields a different identity,
+	// whose requests get ErrNoAuth.
 	Digest *Digest
 	// TLS encrypts the connections that Dialer opens; nil for none. Unless it has a ServerName, each server's
 	// certificate must be valid for the host in Servers.
@@ -49,8 +49,8 @@ type Options struct {
 	// leader never moves to a read-only one. A session that begins on a read-only
 	// server moves as soon as the client finds a server with a leader.
 	ReadOnly bool
-	// Operator is set by commands that manage the cluster. It implies ReadOnly. Servers accept such a client even if they
-	// serve no others because their tree is being replaced, so that it can log in.
+	// Operator is set by commands that manage the cluster. It implies ReadOnly. Servers accept such a client, so that
+	// it can log in, even while they refuse all other clients because their tree is being replaced.
 	Operator bool
 	// SessionTimeout is how long the session outlives a lost connection. The
 	// server may grant a different value: see Client.SessionTimeout.
@@ -60,21 +60,23 @@ type Options struct {
 	// ErrSessionExpired. Every Watch continues after EventResync, credentials are sent
 	// again, and calls go to the new session unless PinSession ties them to the old one.
 	RenewSession bool
-	// RetryReads repeats a read or a Sync on the next connection if the last one was lost before the answer came. The
-	// read then fails with ErrConnectionLoss only if that happens five times. Writes are never repeated.
+	// RetryReads repeats a read or a Sync on the next connection if the connection was lost before the reply arrived.
+	// The read then fails with ErrConnectionLoss only if that happens five times. Writes are never repeated.
 	RetryReads bool
-	// AnswerTimeout limits how long each request waits for a connection and its answer, also
-	// within a call that sends many, such as DeleteAll. The call then fails with
-	// context.DeadlineExceeded. The time starts again whenever an earlier request is answered,
-	// and with each 64 KiB of a long answer.
-	// RetryReads makes more than five attempts if they fit into this time. 0 is no limit.
+	// AnswerTimeout limits how long each request waits for a connection and for its reply; 0 is no limit. It also
+	// applies to each request of a call that sends many, such as DeleteAll. When it runs out, the call fails with
+	// context.DeadlineExceeded.
+	//
+	// The time starts again whenever the reply to an earlier request arrives, and with each 64 KiB of a long reply.
+	// RetryReads makes more than five attempts if they fit into this time.
 	AnswerTimeout time.Duration
 	// StepwiseParents makes CreateOptions.Parents work with ZooKeeper, except in a Multi. There the client creates the
 	// missing parents as EnsurePath does: they get DefaultACL instead of the znode's ACL, and stay if a later step
 	// fails. It changes nothing with zabkeeper.
 	StepwiseParents bool
-	// Logger receives the client's warnings, which are about outages and expired sessions. If it is nil, they go to
-	// slog's default logger, unless OnState is set. A warning about a mistake in the options goes there even then.
+	// Logger receives the client's warnings, which are about outages and expired sessions. If it is nil, the warnings
+	// go to slog's default logger, unless OnState is set. A warning about a mistake in the options goes to the default
+	// logger even if OnState is set.
 	Logger *slog.Logger
 	// Dialer opens connections; nil is DefaultDialer. It gets the addresses of Servers as they are. To fail over between
 	// the addresses of one name, it must pass its context on to DefaultDialer.
@@ -120,7 +122,7 @@ func ParseConnectString(s string) (servers []string, chroot string, err error) {
 			continue
 		}
 		host, port, err := net.SplitHostPort(h)
-		if err != nil { // no port, or not an address: with a port added, only the latter still fails
+		if err != nil { // perhaps only the port is missing; an invalid address fails again
 			host, port, err = net.SplitHostPort(h + ":" + DefaultPort)
 		}
 		if n, e := strconv.ParseUint(port, 10, 16); err != nil || e != nil || n == 0 {

@@ -5,8 +5,9 @@ import (
 	"sync"
 )
 
-// BeforeDelete calls notify whenever this client is asked to delete the znode at path, by itself or with a subtree, until stop is
-// called. So a program can tell its own deletions from those of others. notify must return quickly and must not call the client.
+// BeforeDelete calls notify whenever this client is asked to delete the znode at path, either directly or as part of a
+// subtree, until stop is called. With it, a program can distinguish its own deletions from those of other clients.
+// notify must return quickly and must not call the client.
 func (c *Client) BeforeDelete(path string, notify func()) (stop func()) {
 	d := &c.deletions
 	d.mu.Lock()
@@ -28,7 +29,7 @@ func (c *Client) BeforeDelete(path string, notify func()) (stop func()) {
 	}
 }
 
-// deletions has the functions of BeforeDelete.
+// deletions holds the callbacks that BeforeDelete has registered.
 type deletions struct {
 	mu        sync.Mutex
 	listeners map[string]map[*func()]bool // by path

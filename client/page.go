@@ -93,7 +93,8 @@ func (c *Client) pageFromFullList(ctx context.Context, path string, o PageOption
 		if page.Children, err = c.withStats(ctx, path, page.Children); err != nil {
 			return Page{}, err
 		}
-		// If all of them have vanished, the caller would lack a name after which to go on.
+		// If all children of this page were deleted in the meantime, cut the next page. An empty page would give the
+		// caller no name for After.
 		if len(page.Children) > 0 || !page.More {
 			return page, nil
 		}
@@ -110,7 +111,8 @@ func cutPage(names []string, o PageOptions) (page Page) {
 		if !strings.HasPrefix(name, o.Prefix) {
 			continue
 		}
-		if page.More = o.Limit > 0 && len(page.Children) == o.Limit; page.More {
+		page.More = o.Limit > 0 && len(page.Children) == o.Limit
+		if page.More {
 			break
 		}
 		page.Children = append(page.Children, Child{Name: name})

@@ -6,10 +6,11 @@ import (
 	"strings"
 )
 
-// EnsurePath creates a znode and its parents, as far as they are missing, with one request for each. They are
-// persistent, and have no data and the client's default ACL. It works with any server. It creates a missing chroot,
-// but not the parents of that. If another client deletes a parent meanwhile, it tries again until ctx ends.
-// A path that exists needs no permission.
+// EnsurePath creates a znode and its parents, as far as they are missing, with one request for each. The new znodes are
+// persistent, and have no data and the client's default ACL. It works with any server.
+//
+// It creates a missing chroot, but not the chroot's parents. If another client deletes a parent in the meantime, it
+// tries again until ctx ends. If the path exists already, no permission is needed.
 func (c *Client) EnsurePath(ctx context.Context, path string) error {
 	_, _, err := c.createStepwise(ctx, path, nil, CreateOptions{})
 	if errors.Is(err, ErrNodeExists) {
@@ -25,13 +26,13 @@ func (c *Client) EnsurePath(ctx context.Context, path string) error {
 	return err
 }
 
-// precedesExistence reports whether servers refuse a create with err before they look for the znode.
+// precedesExistence reports whether servers return err for a create before they check whether the znode exists.
 func precedesExistence(err error) bool {
 	return errors.Is(err, ErrNoAuth) || errors.Is(err, ErrInvalidACL) || errors.Is(err, ErrNotReadOnly)
 }
 
 // createStepwise creates a znode and its missing parents. It tries the znode first, because ZooKeeper checks the
-// permission to create a parent even if that exists.
+// permission to create a parent even if the parent exists.
 func (c *Client) createStepwise(ctx context.Context, path string, data []byte, o CreateOptions) (string, Stat, error) {
 	o.Parents = false
 	for {

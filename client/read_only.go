@@ -39,12 +39,12 @@ func (c *Client) isWritable(server string, timeout time.Duration) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
 	c.rotations[server].Advance()
-	answer, err := Ask(ctx, c.dial, server, "isro")
-	return err == nil && strings.HasPrefix(answer, "rw")
+	reply, err := Ask(ctx, c.dial, server, "isro")
+	return err == nil && strings.HasPrefix(reply, "rw")
 }
 
-// nextServer returns the server to try next: the one that findWritableServer found, or else
-// the next of the list, at the next address of its name.
+// nextServer returns the server to try next: the one that findWritableServer found, or else the next one in the list.
+// In the second case it also advances to the next DNS address of that server.
 func (c *Client) nextServer(attempt int) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

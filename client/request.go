@@ -75,11 +75,12 @@ func (c *Client) do(ctx context.Context, req *request) ([]byte, error) {
 	return body, err
 }
 
-// readAttemptsMax bounds Options.RetryReads, because a read can itself break each connection, with too long a reply.
+// readAttemptsMax bounds Options.RetryReads, because a read whose reply is too long breaks every connection that it is
+// sent on.
 const readAttemptsMax = 5
 
-// shouldRetry reports whether Options.RetryReads applies to a finished request. A request with onFinish is part of the
-// client's own bookkeeping, and its caller decides.
+// shouldRetry reports whether Options.RetryReads applies to a finished request. It does not apply to a request with
+// onFinish: that is part of the client's own bookkeeping, and the code that sent it decides about retries.
 func (c *Client) shouldRetry(req *request) bool {
 	if !c.opt.RetryReads || req.onFinish != nil {
 		return false
@@ -139,7 +140,7 @@ func (c *Client) enqueue(req *request) error {
 	}
 	req.phase = phaseQueued
 	c.queue = append(c.queue, req)
-	c.startAnswerTimer(req)
+	c.startReplyTimer(req)
 	c.wakeWriter()
 	return nil
 }
@@ -153,7 +154,8 @@ func (c *Client) wakeWriter() {
 
 func notSent(why error) error { return fmt.Errorf("%w: %w", ErrNotSent, why) }
 
-// endedContextError is the error of a call whose context had ended already. It is an ErrNotSent, but does not blame the connection.
+// endedContextError is the error of a call whose context had already ended. It matches ErrNotSent, but its text does
+// not blame the connection.
 type endedContextError struct{ why error }
 
 func (e endedContextError) Error() string { return "nothing was sent: " + e.why.Error() }

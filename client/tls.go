@@ -31,8 +31,9 @@ func withTLS(dial Dialer, config *tls.Config) Dialer {
 	}
 }
 
-// mayNeedTLS reports whether a port that accepts only TLS would explain why the connect request on nc has failed. Such a port
-// hangs up, as a server without a leader does, or answers with an alert. A client that has been connected knows better.
+// mayNeedTLS reports whether the connect request on nc may have failed because the port accepts only TLS. Such a port
+// hangs up, as a server without a leader does, or replies with a TLS alert. If the client has been connected before,
+// its TLS settings are right, so the result is false.
 func (c *Client) mayNeedTLS(nc net.Conn, err error) bool {
 	select {
 	case <-c.connected:
@@ -44,11 +45,12 @@ func (c *Client) mayNeedTLS(nc net.Conn, err error) bool {
 	return !encrypted && (hungUp || errors.Is(err, errFrameLength))
 }
 
-// closingAlertTimeout replaces the five seconds for which crypto/tls waits for a full socket.
+// closingAlertTimeout limits how long Close tries to send TLS's closing alert. If the socket's buffer is full,
+// crypto/tls would otherwise wait for five seconds.
 const closingAlertTimeout = 50 * time.Millisecond
 
-// hangUp closes a connection without delaying the move to another server. The servers use
-// socket.Abort, but that package does not compile on all systems for which this library does.
+// hangUp closes a connection without delaying the move to another server. The servers use socket.Abort for this, but
+// package socket does not compile on all systems that this library supports.
 func hangUp(nc net.Conn) {
 	if encrypted, ok := nc.(*tls.Conn); ok {
 		interrupt := time.AfterFunc(closingAlertTimeout, func() { _ = encrypted.NetConn().Close() })

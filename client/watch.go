@@ -82,8 +82,9 @@ func (c *Client) StopWatch(path string, events <-chan Event) {
 	}
 }
 
-// removeIfUnused removes the server's watches on a path, unless this client has one there or is about to get one. The
-// removal is sent before the queued requests, so it cannot undo a watch that one of them sets. The caller holds c.mu.
+// removeIfUnused removes the server's watches on a path, unless this client still has a watch there or has sent a
+// request that sets one. The removal is sent before the queued requests, so it cannot undo a watch that one of them
+// sets. The caller holds c.mu.
 func (c *Client) removeIfUnused(path string) {
 	setsWatch := func(req *request) bool { return req.watch != nil && req.watch.path == path }
 	if c.conn == nil || c.watchCount(path) > 0 || slices.ContainsFunc(c.sent.items[c.sent.head:], setsWatch) {
@@ -163,7 +164,7 @@ func (w *Watch) Close(ctx context.Context) error {
 	if ended {
 		return nil
 	}
-	err := w.removeIfLast(c.unpin(ctx)) // the watch has moved on to the current session
+	err := w.removeIfLast(c.unpin(ctx)) // the watch now belongs to the current session
 	if err == nil {
 		return nil
 	}
@@ -229,8 +230,11 @@ func (c *Client) RemoveWatches(ctx context.Context, path string, t WatcherType) 
 		return err
 	}
 	kinds := map[WatcherType][]watchKind{
-		WatcherChildren: {watchChild}, WatcherData: {watchData, watchExist}, WatcherPersistent: {watchPersistent},
-		WatcherRecursive: {watchRecursive}, WatcherAny: {watchData, watchExist, watchChild, watchPersistent,
+		WatcherChildren:   {watchChild},
+		WatcherData:       {watchData, watchExist},
+		WatcherPersistent: {watchPersistent},
+		WatcherRecursive:  {watchRecursive},
+		WatcherAny: {watchData, watchExist, watchChild, watchPersistent,
 			watchRecursive},
 	}[t]
 	if kinds == nil {

@@ -2,8 +2,8 @@ package client
 
 import "sync"
 
-// A replay arrives faster than any program reads its channel. So the events that do not fit wait in a backlog, and later ones queue
-// behind them until the program has caught up.
+// Replayed events arrive faster than any program reads its channel. So the events that do not fit into the channel wait
+// in a backlog. Later events queue behind them until the program has read the backlog.
 
 const (
 	// backlogBytesMax is enough for twice the event history that a server keeps by default.
@@ -56,7 +56,7 @@ func (b *backlog) empty() bool {
 	return len(b.events) == 0
 }
 
-// add queues e. If the backlog is full, it makes sure that it ends with resync instead.
+// add queues e. If the backlog is full, add drops e, and makes sure that the last queued event is resync.
 func (b *backlog) add(e, resync Event) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -203,10 +203,12 @@ func (r *registry) batches(relativeZxid int64) []wire.SetWatches {
 	flush := func() {
 		if size > 0 {
 			out = append(out, wire.SetWatches{
-				RelativeZxid: relativeZxid, Data: wire.NewStrings(lists[watchData]...),
-				Exist: wire.NewStrings(lists[watchExist]...),
-				Child: wire.NewStrings(lists[watchChild]...), Persistent: wire.NewStrings(lists[watchPersistent]...),
-				Recursive: wire.NewStrings(lists[watchRecursive]...),
+				RelativeZxid: relativeZxid,
+				Data:         wire.NewStrings(lists[watchData]...),
+				Exist:        wire.NewStrings(lists[watchExist]...),
+				Child:        wire.NewStrings(lists[watchChild]...),
+				Persistent:   wire.NewStrings(lists[watchPersistent]...),
+				Recursive:    wire.NewStrings(lists[watchRecursive]...),
 			})
 		}
 		lists, size = [watchKinds][]string{}, 0

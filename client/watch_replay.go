@@ -4,7 +4,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/protocol/watchreplay"
 )
 
-// position records up to which transaction the watches with WatchOptions.Replay have received all events. Client.mu guards it.
+// position records up to which transaction the watches with WatchOptions.Replay have received all events. On a new
+// connection, the client sets all its watches again (the "renewal"), and asks the server to replay the events after
+// this position. Client.mu guards it.
 type position struct {
 	// completeThrough is a zxid up to which all events have arrived. It is 0 if only EventResync can bring the watches up to date.
 	completeThrough int64
@@ -14,14 +16,16 @@ type position struct {
 	replaying bool
 }
 
-// noteReply advances the position, because a server sends the events of a transaction before any reply that shows it.
+// noteReply advances the position to the zxid of a reply. That is safe, because a server sends the events of a
+// transaction before any reply with that zxid.
 func (p *position) noteReply(zxid int64) {
 	if !p.renewing {
 		p.completeThrough = max(p.completeThrough, zxid)
 	}
 }
 
-// noteEvent advances the position to the previous transaction, because this one may have more events.
+// noteEvent advances the position to just before the zxid of an event, because more events of the same transaction may
+// follow.
 func (p *position) noteEvent(zxid int64) {
 	if !p.renewing || p.replaying {
 		p.completeThrough = max(p.completeThrough, zxid-1)
@@ -32,8 +36,8 @@ func (p *position) noteEvent(zxid int64) {
 // replays all of them, including those that the watch already has.
 type repeats struct {
 	zxid      int64
-	delivered int // events of zxid
-	expected  int // how many of them are yet to come again
+	delivered int // how many events of zxid the watch has received
+	expected  int // how many of those the server has yet to replay
 }
 
 // isRepeat counts the next event, and reports whether the watch already has it.
@@ -54,10 +58,12 @@ func (r *registry) deliver(s *sink, e Event) {
 	replayed := r.replaying && e.Zxid > 0
 	switch {
 	case !s.replays:
-		if !replayed { // another watch has asked for it; this one gets EventResync
+		if !replayed { // skip events that were replayed for another watch; this one gets EventResync
 			s.send(e)
 		}
-	case r.renewing && !replayed: // it is meant for a one-shot watch, or EventResync follows
+	case r.renewing && !replayed:
+		// Drop an event that arrives during the renewal, but is not part of a replay. Either the server has sent it for
+		// a one-shot watch on the same path, or there is no replay, and endRenewal will send EventResync.
 	case !s.repeats.isRepeat(e.Zxid):
 		s.sendOrQueue(e, replayed)
 	}
@@ -72,7 +78,7 @@ func (r *registry) beginRenewal(packets int) (suffix []byte) {
 		wanted = wanted || s.replays
 		r.renewing = true
 	}
-	if packets > 1 || !wanted { // a server orders the events only within a packet
+	if packets > 1 || !wanted { // a server orders replayed events only within one packet
 		r.completeThrough = 0
 	}
 	r.replaying = r.completeThrough > 0

@@ -16,16 +16,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// DefaultDialer opens the connections of FourLetterWord, of Operate, and of clients without
-// Options.Dialer. It uses plain TCP, and the last known addresses of a name while the name service is slow or down.
-// A program may replace it at startup.
+// DefaultDialer opens the connections of FourLetterWord, of Operate, and of clients without Options.Dialer. It uses
+// plain TCP. While DNS is slow or down, it uses the last known addresses of a name. A program may replace it at
+// startup.
 var DefaultDialer = resolver.Dial
 
-// wordAnswerBytesMax bounds the answer to a four-letter word.
-const wordAnswerBytesMax = 64 << 20
+// wordReplyBytesMax bounds the reply to a four-letter word.
+const wordReplyBytesMax = 64 << 20
 
-// FourLetterWord sends a command such as "srvr", including any arguments, to the server at
-// addr and returns the answer.
+// FourLetterWord sends a command such as "srvr", including any arguments, to the server at addr and returns the reply.
 func FourLetterWord(ctx context.Context, addr, word string) (string, error) {
 	if len(word) < 4 {
 		return "", fmt.Errorf("%w: %q is not a four-letter word", ErrOptions, word)
@@ -41,7 +40,7 @@ func Ask(ctx context.Context, dial Dialer, addr, word string) (string, error) {
 // ErrNotZabkeeper is returned by Status if another program answers.
 var ErrNotZabkeeper = errors.New("does not answer like a zabkeeper server")
 
-// Status asks the server at addr about itself and its cluster. ZooKeeper does not know the question.
+// Status asks the server at addr about itself and its cluster, with the word self. ZooKeeper does not know that word.
 func Status(ctx context.Context, dial Dialer, addr string) (*wire.ServerStatus, error) {
 	text, err := Ask(ctx, dial, addr, "self")
 	if err != nil {
@@ -54,8 +53,8 @@ func Status(ctx context.Context, dial Dialer, addr string) (*wire.ServerStatus, 
 	return &s, nil
 }
 
-// Operate sends an operator's command, such as "elect", to the server at addr and returns
-// the answer. It needs no session. The server's setting "operators" says who may do that.
+// Operate sends an operator's command, such as "elect", to the server at addr and returns the reply. It needs no
+// session. The server's setting "operators" says who may do that.
 func Operate(ctx context.Context, addr, command string) (string, error) {
 	return ask(ctx, DefaultDialer, addr, command, "oper "+command+"\n")
 }
@@ -73,22 +72,23 @@ func ask(ctx context.Context, dial Dialer, addr, command, text string) (string, 
 	if _, err = io.WriteString(nc, text); err != nil {
 		return "", fmt.Errorf("%s to %s: %w", command, addr, err)
 	}
-	answer, err := io.ReadAll(io.LimitReader(nc, wordAnswerBytesMax))
+	reply, err := io.ReadAll(io.LimitReader(nc, wordReplyBytesMax))
 	switch {
 	case ctx.Err() != nil:
 		err = ctx.Err()
-	case len(answer) > 0 && errno.Is(err, syscall.ECONNRESET): // ZooKeeper may reset the connection after its answer
+	case len(reply) > 0 && errno.Is(err, syscall.ECONNRESET): // ZooKeeper may reset the connection after its reply
 		err = nil
 	}
 	if err != nil {
 		return "", fmt.Errorf("%s to %s: %w", command, addr, err)
 	}
-	return string(answer), nil
+	return string(reply), nil
 }
 
-// Line returns the rest of the line that begins with prefix in the answer to a four-letter word, or "".
-func Line(answer, prefix string) string {
-	for line := range strings.Lines(answer) {
+// Line finds the line that begins with prefix in the reply to a four-letter word, and returns the rest of that line. It
+// returns "" if there is no such line.
+func Line(reply, prefix string) string {
+	for line := range strings.Lines(reply) {
 		if rest, ok := strings.CutPrefix(line, prefix); ok {
 			return strings.TrimSpace(rest)
 		}

@@ -113,7 +113,7 @@ func (c *Client) call(ctx context.Context, name, path string, req *request, deco
 			err = ErrProtocol
 		}
 	}
-	if name == "exists" && errors.Is(err, ErrNoNode) { // this is an answer, which Exists turns into false
+	if name == "exists" && errors.Is(err, ErrNoNode) { // no failure: Exists turns it into false
 		c.reportRequest(ctx, name, path, start, nil)
 		return &OpError{name, path, err}
 	}
@@ -182,8 +182,9 @@ func (c *Client) Set(ctx context.Context, path string, data []byte, version int3
 	return stat, err
 }
 
-// Put replaces the data of a znode, or creates the znode if it is missing. Stat.Version is 0 if it has created it.
-// The options apply only then: an existing znode keeps its kind, its owner and its ACL. The mode must not be sequential.
+// Put replaces the data of a znode, or creates the znode if it is missing. The returned Stat.Version is 0 if Put has
+// created the znode. The options apply only to a new znode: an existing one keeps its kind, its owner and its ACL. The
+// mode must not be sequential.
 //
 // Other clients may create or delete the znode at the same time, and the last write wins. No reader sees the znode
 // without its data.
@@ -191,7 +192,8 @@ func (c *Client) Put(ctx context.Context, path string, data []byte, o CreateOpti
 	if o.Mode.Sequential() {
 		return Stat{}, &OpError{"put", path, ErrBadArguments}
 	}
-	// The protocol has no operation for both. The loop repeats only if another client has created the znode in between.
+	// The protocol has no operation that both creates and sets. The loop repeats only if another client has created the
+	// znode in between.
 	for {
 		stat, err := c.Set(ctx, path, data, AnyVersion)
 		if !errors.Is(err, ErrNoNode) {

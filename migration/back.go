@@ -13,7 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// HandOver moves a cluster's clients to the ZooKeeper servers that follow it.
+// HandOver migrates a cluster back to ZooKeeper: it moves the cluster's clients to the ZooKeeper servers that follow
+// the cluster. It is not a leadership transfer.
 type HandOver struct {
 	From *Copier // connected to the cluster
 	To   *learner.Leader
@@ -27,7 +28,7 @@ const handOverTime = 10 * time.Second
 // noticeInterval is the time between messages about a slow ZooKeeper server.
 const noticeInterval = 30 * time.Second
 
-// announcedBase is the lowest number from which announcement counts up when it numbers the ZooKeeper servers.
+// announcedBase is a lower bound for the numbers that the function announcement gives to the ZooKeeper servers.
 const announcedBase = 200
 
 // announce adds the ZooKeeper servers to the cluster's configuration, because clients that use Curator take
@@ -61,8 +62,15 @@ func announcement(members, ensemble []wire.EnsembleServer) (lines []string) {
 			continue // from an earlier run
 		}
 		host, _, _ := net.SplitHostPort(s.ClientAddress()) // the line may only have a port
-		observer := wire.EnsembleServer{Number: highest + uint32(i) + 1, Observer: true, Host: "127.0.0.1",
-			QuorumPort: uint16(2*i + 1), ElectionPort: uint16(2*i + 2), ClientHost: host, ClientPort: s.ClientPort}
+		observer := wire.EnsembleServer{
+			Number:       highest + uint32(i) + 1,
+			Observer:     true,
+			Host:         "127.0.0.1",
+			QuorumPort:   uint16(2*i + 1),
+			ElectionPort: uint16(2*i + 2),
+			ClientHost:   host,
+			ClientPort:   s.ClientPort,
+		}
 		lines = append(lines, observer.Line())
 	}
 	return lines
@@ -115,7 +123,7 @@ func (b *HandOver) handOver(ctx context.Context) (last wire.MirrorResponse, err 
 	if err := b.await(ctx, last.Zxid); err != nil {
 		return last, err
 	}
-	// After this step the cluster can never serve again, so the ensemble can.
+	// After this step, the cluster can never serve clients again, so it is safe for the ensemble to serve them.
 	return b.From.do(&wire.MirrorRequest{Step: wire.MirrorHandOver, Zxid: last.Zxid})
 }
 

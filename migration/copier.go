@@ -17,7 +17,8 @@ import (
 // batchBytes is the maximum size of a request. A longer entry has a request of its own.
 const batchBytes = 512 << 10
 
-// Copier is a zookeeper.Receiver that sends everything to a cluster. Only Progress is safe for concurrent use.
+// Copier copies another cluster's data, the original, into a zabkeeper cluster. It is a zookeeper.Receiver that sends
+// everything it receives to that cluster. Only Progress is safe for concurrent use.
 type Copier struct {
 	// Readable lets clients read the copy while it follows the original.
 	Readable bool
@@ -63,12 +64,13 @@ func (c *Copier) Progress() Progress {
 	return Progress{c.sessions.Load(), c.nodes.Load(), c.applied.Load()}
 }
 
-// Status asks the cluster whether it is a copy, and how far it has got.
+// Status asks the cluster whether it holds a copy, and how far the copy has progressed.
 func (c *Copier) Status() (wire.MirrorResponse, error) {
 	return c.do(&wire.MirrorRequest{Step: wire.MirrorStatus})
 }
 
-// CheckEmpty returns the status of the cluster, and the error that Begin would return if it has znodes of its own.
+// CheckEmpty returns the status of the cluster. If the cluster has znodes of its own and Replace is not set, it also
+// returns ErrInUse, as Begin would.
 func (c *Copier) CheckEmpty() (wire.MirrorResponse, error) {
 	res, err := c.Status()
 	if err == nil && res.Phase == wire.MirrorNone && res.Nodes > wire.EmptyNodes && !c.Replace {
@@ -77,7 +79,8 @@ func (c *Copier) CheckEmpty() (wire.MirrorResponse, error) {
 	return res, err
 }
 
-// do sends a request. If the answer is lost, it repeats the request, which the cluster recognizes.
+// do sends a request. If the reply is lost, it sends the request again. That is safe, because the cluster recognizes a
+// repeated request.
 func (c *Copier) do(req *wire.MirrorRequest) (res wire.MirrorResponse, err error) {
 	for {
 		if c.client == nil {
@@ -141,8 +144,9 @@ var errCopied = errors.New("another program has copied the ensemble to this clus
 // copierIdleTimeout is how long a copy must not have changed before another Copier replaces it.
 const copierIdleTimeout = 2 * time.Second
 
-// awaitOthers waits while another Copier makes a copy: 'migrate' and 'follow' run at the same time, and would forever
-// interrupt each other. It returns errCopied if that copy is complete, and nil if there is none, or if it does not progress.
+// awaitOthers waits while another Copier makes a copy. 'migrate' and 'follow' may run at the same time, and would
+// otherwise interrupt each other forever. It returns errCopied once the other copy is complete. It returns nil if there
+// is no other copy, or if that copy makes no progress.
 func (c *Copier) awaitOthers() error {
 	before, err := c.Status()
 	for changed := time.Now(); err == nil && before.Phase == wire.MirrorCopying && before.Zxid != c.copyID; {
@@ -169,7 +173,8 @@ func (c *Copier) Begin() error {
 	return c.clear(false)
 }
 
-// Load replaces the cluster's tree by the files of a stopped ZooKeeper, as Check has found them, and lets the cluster take over.
+// Load replaces the cluster's tree by the files of a stopped ZooKeeper, and lets the cluster take over. found is the
+// result of dir.Check.
 func (c *Copier) Load(dir *files.Directory, found *files.Found) error {
 	if _, err := c.begin(); err != nil {
 		return err
@@ -192,7 +197,7 @@ func (c *Copier) load(endSessions bool, last int64, fill func() error) error {
 	return c.TakeOver(last)
 }
 
-// begin makes the tree an unfinished copy. It returns MirrorResponse.LeaseMs.
+// begin marks the cluster's tree as an unfinished copy. It returns MirrorResponse.LeaseMs.
 func (c *Copier) begin() (leaseMs int32, err error) {
 	_ = c.awaitBatch() // of an earlier copy
 	c.batch, c.step = c.batch[:0], wire.MirrorSessions
@@ -214,7 +219,7 @@ func (c *Copier) begin() (leaseMs int32, err error) {
 	return res.LeaseMs, c.forward()
 }
 
-// clear removes all znodes, and if sessions is set, ends the sessions that have seen them.
+// clear removes all znodes. If sessions is set, it also ends the cluster's sessions, which have seen those znodes.
 func (c *Copier) clear(sessions bool) (err error) {
 	for res := (wire.MirrorResponse{More: true}); res.More && err == nil; {
 		res, err = c.do(&wire.MirrorRequest{Step: wire.MirrorClear, Copy: c.copyID, Replace: sessions})
@@ -231,7 +236,7 @@ func (c *Copier) forward() error {
 	return err
 }
 
-// entryBytesMax limits an entry, because servers accept no longer request.
+// entryBytesMax limits an entry, because servers do not accept longer requests.
 const entryBytesMax = 15 << 20
 
 // errTooLong means that an entry exceeds entryBytesMax. Retrying does not help, so it ends the copy.
@@ -317,7 +322,7 @@ func (c *Copier) Copied(zxid int64) error {
 		return err
 	}
 	_, err := c.do(&wire.MirrorRequest{Step: wire.MirrorFollow, Copy: c.copyID, Zxid: zxid, Readable: c.Readable})
-	if errors.Is(err, client.ErrBadArguments) { // the first answer was lost, and do has repeated the request
+	if errors.Is(err, client.ErrBadArguments) { // the first reply may have been lost, and the request repeated
 		if res, err := c.Status(); err == nil && res.Phase == wire.MirrorFollowing && res.Zxid == zxid {
 			return nil
 		}
@@ -352,7 +357,7 @@ func (c *Copier) TakeOver(zxid int64) error {
 		switch {
 		case err != nil:
 			return err
-		case res.Phase == wire.MirrorNone: // even if the answer to the first try was lost
+		case res.Phase == wire.MirrorNone: // even if the reply to the first try was lost
 			c.nodes.Store(res.Nodes) // transactions have changed the number
 			return nil
 		case res.Zxid != zxid || time.Since(began) > takeOverTime:

@@ -72,7 +72,8 @@ func (c *Comparison) Run(ctx context.Context, each func(Difference) error) error
 				}
 				next = append(next, r.children...)
 			}
-			if nodes += len(batch); c.Compared != nil {
+			nodes += len(batch)
+			if c.Compared != nil {
 				c.Compared(nodes)
 			}
 		}
@@ -84,7 +85,7 @@ func (c *Comparison) Run(ctx context.Context, each func(Difference) error) error
 type nodeResult struct {
 	what     string
 	children []string // paths that both clusters have
-	hidden   bool     // the ACLs are equal, but lack their digests
+	hidden   bool     // the ACLs look equal, but the servers hide their password hashes
 	err      error
 }
 
@@ -115,7 +116,7 @@ func (c *Comparison) node(ctx context.Context, path string) (r nodeResult) {
 	}
 }
 
-// describesCluster reports whether a client's path is one of those in the real /zookeeper that differ
+// describesCluster reports whether a client's path, with its chroot, is one of the znodes in /zookeeper that differ
 // between any two clusters.
 func describesCluster(cluster *client.Client, path string) bool {
 	full := cluster.Chroot() + path

@@ -81,9 +81,9 @@ func CheckChanges(ctx context.Context, ensemble *client.Client) error {
 var errGroups = errors.New("the ensemble has groups of servers (group.N in zoo.cfg), and then ZooKeeper cannot add members; " +
 	"remove the groups, or stop the ensemble and use 'zabkeeper import'")
 
-// addressesOf returns where a member can be reached. If its address is 0.0.0.0, it must be on one of the named hosts, and most
-// likely on one that no other member has. With reconfigEnabled=true, all servers have the line that the leader wrote for
-// itself, so it does not matter which server has sent it.
+// addressesOf returns where a member can be reached. If its address is 0.0.0.0, the member must be on one of the named
+// hosts, most likely on one that no other member has. The member need not be the server that has sent the
+// configuration: with reconfigEnabled=true, all servers have the line that the leader wrote for itself.
 func addressesOf(m *wire.EnsembleServer, members []wire.EnsembleServer, named []string) (all []wire.EnsembleAddress) {
 	var hosts, unclaimed []string
 	for _, server := range named {
@@ -115,8 +115,9 @@ func addressesOf(m *wire.EnsembleServer, members []wire.EnsembleServer, named []
 // firstNumber is the usual server number of a Learner.
 const firstNumber = 200
 
-// Complete fills in l's dialer and timeout, and chooses its server number. No member has that number or the next one, because a
-// Fence needs both. Both are above the numbers of the voters, which only accept connections for elections from higher numbers.
+// Complete fills in l's dialer and timeout, and chooses its server number. A Fence needs that number and the next one,
+// so no member may have either. Both numbers are above those of the voters, because a voter accepts election
+// connections only from higher numbers.
 func Complete(l *learner.Learner, members []wire.EnsembleServer) {
 	l.Dialer, l.Timeout = resolver.Dial, leaderTimeout
 	l.Number = firstNumber

@@ -95,8 +95,14 @@ func (f *Feed) write(zxid int64, entry []byte) error {
 		if name == "" {
 			continue
 		}
-		c := Change{Zxid: fmt.Sprintf("0x%x", zxid), Time: time.UnixMilli(txn.TimeMs).UTC(),
-			Session: fmt.Sprintf("0x%x", txn.Session), Op: name, Path: string(step.Path), Data: step.Data}
+		c := Change{
+			Zxid:    fmt.Sprintf("0x%x", zxid),
+			Time:    time.UnixMilli(txn.TimeMs).UTC(),
+			Session: fmt.Sprintf("0x%x", txn.Session),
+			Op:      name,
+			Path:    string(step.Path),
+			Data:    step.Data,
+		}
 		if name == "set" || name == "setACL" {
 			c.Version = &step.Version
 		}

@@ -22,8 +22,9 @@ var (
 		"but not the transaction that ends the ensemble")
 )
 
-// Finish completes the copy from the logs of an ensemble that has ended, and lets the cluster take over. It changes
-// nothing if the logs show a migration that has not ended the ensemble. If they prove neither, it calls Warn.
+// Finish completes the copy from the logs of an ensemble that has ended, and lets the cluster take over. If the logs
+// show a migration that has not ended the ensemble, it changes nothing. If they show neither that nor the ensemble's
+// end, it calls Warn and continues.
 func (c *Copier) Finish(dir *files.Directory) (files.Found, error) {
 	status, err := c.Status()
 	if err != nil {
@@ -42,7 +43,7 @@ func (c *Copier) Finish(dir *files.Directory) (files.Found, error) {
 	return found, c.TakeOver(found.Zxid)
 }
 
-// CheckFinish gives the verdict of Finish for a copy that ends with the transaction copied, and changes nothing.
+// CheckFinish is a dry run of Finish, for a copy whose last transaction is copied.
 func (c *Copier) CheckFinish(dir *files.Directory, copied int64) (files.Found, error) {
 	found, err := dir.Replay(copied, files.Discard{})
 	if errors.Is(err, files.ErrMissing) {
@@ -80,13 +81,14 @@ func announcedClients(configuration string) (addresses []string) {
 	return addresses
 }
 
-// warnOfOtherTarget warns if a switch has announced none of this cluster's addresses. Nothing else
-// ties a directory to a copy. It is no refusal, because a server can have several addresses.
+// warnOfOtherTarget warns if the migration in the logs has announced none of this cluster's addresses. Those addresses
+// are the only evidence that the directory belongs to the ensemble that this cluster has copied. A mismatch is no
+// error, because a server can have several addresses.
 func (c *Copier) warnOfOtherTarget(announced []string) {
 	if len(announced) == 0 || c.Warn == nil {
 		return
 	}
-	own, _ := clientAddresses(c.ctx, c) // without them, the warning is the safe side
+	own, _ := clientAddresses(c.ctx, c) // if this fails, it is safer to warn
 	if c.client != nil {
 		own = append(own, c.client.Server()) // a server on its own has no members
 	}
@@ -97,8 +99,8 @@ func (c *Copier) warnOfOtherTarget(announced []string) {
 		"Check that the directory belongs to the ensemble that this cluster has copied", strings.Join(announced, ", ")))
 }
 
-// checkAbandoned accepts an attempt without a fence only if it is a thing of the past: 'follow' has continued the copy
-// after its end, and the ensemble has stopped since.
+// checkAbandoned checks a migration attempt that has not fenced off the ensemble. It returns nil only if the attempt is
+// long over: 'follow' has continued the copy after the attempt's end, and the ensemble has stopped since.
 func checkAbandoned(ctx context.Context, attempt *fencing.Attempt, copied int64) error {
 	if attempt.Expired == 0 || attempt.Expired > copied {
 		return fmt.Errorf("%w, so writes may be missing. Try the directories of the other old servers. "+

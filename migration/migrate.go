@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Move moves an ensemble's clients to the cluster that To copies to.
+// Move migrates a running ZooKeeper ensemble: it copies the ensemble's data through To, and moves its clients to the
+// new cluster.
 type Move struct {
 	From *learner.Learner
 	To   *Copier
@@ -24,9 +25,10 @@ type Move struct {
 // pollPause is the pause between checks of the copy's progress.
 const pollPause = 50 * time.Millisecond
 
-// Run copies the ensemble to the cluster, waits until the copy is up to date, ends the ensemble, and lets the
-// cluster take over. Until the ensemble ends, canceling the context interrupted aborts the move, and the ensemble continues as
-// before. last is the ensemble's last transaction, and paused is how long neither side served clients.
+// Run copies the ensemble to the cluster, waits until the copy is up to date, ends the ensemble, and lets the cluster
+// take over. If the context named interrupted is canceled before the ensemble ends, Run aborts the move, and the
+// ensemble continues as before. last is the ensemble's last transaction, and paused is how long neither side served
+// clients.
 func (m *Move) Run(interrupted context.Context) (last int64, paused time.Duration, err error) {
 	ctx, stop := context.WithCancelCause(m.To.ctx)
 	ignoreInterrupts := context.AfterFunc(interrupted, func() { stop(context.Cause(interrupted)) })
@@ -44,7 +46,8 @@ func (m *Move) Run(interrupted context.Context) (last int64, paused time.Duratio
 	}()
 	stopShowing := m.Show(copier)
 	err = m.awaitUpToDate(ctx, copier, followErr)
-	if stopShowing(); err != nil {
+	stopShowing()
+	if err != nil {
 		return 0, 0, err
 	}
 	fence := &learner.Fence{Ensemble: m.From, Last: copier.Progress().Zxid}
@@ -81,8 +84,9 @@ func (m *Move) Run(interrupted context.Context) (last int64, paused time.Duratio
 // checkTimeout is how long the new cluster may take to confirm its copy. That is enough for an election.
 const checkTimeout = 30 * time.Second
 
-// checkCopy returns an error unless the cluster still has what was copied, and a quorum: the question is a transaction.
-// Progress cannot tell that, because with few writes, the copy in a dead cluster looks up to date.
+// checkCopy returns an error unless the cluster still has what was copied, and still has a quorum. The request for its
+// status is a transaction, so it succeeds only with a quorum. Progress cannot show this: with few writes, the copy in a
+// dead cluster looks up to date.
 func checkCopy(ctx context.Context, running *Copier) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()

@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Rehearsal reads a complete copy of an ensemble as Move does, but stores nothing. Only Progress is safe for
-// concurrent use.
+// Rehearsal is a dry run of a Move: it reads a complete copy of an ensemble, but stores nothing. Only Progress is safe
+// for concurrent use.
 type Rehearsal struct {
 	learner.Discard
 	// ShortestTimeout is the shortest timeout of all sessions, or 0 if there are none.
@@ -23,12 +23,12 @@ type Rehearsal struct {
 	sessions, nodes atomic.Int64
 }
 
-// errRehearsed makes the Learner stop once the copy has been read.
-var errRehearsed = errors.New("the copy is complete")
+// errDryRunDone makes the Learner stop once the copy has been read.
+var errDryRunDone = errors.New("the copy is complete")
 
 // Run reads the copy, and checks that the ensemble's servers can be reached.
 func (r *Rehearsal) Run(ctx context.Context, l *learner.Learner) error {
-	if err := l.Follow(ctx, 0, r); !errors.Is(err, errRehearsed) {
+	if err := l.Follow(ctx, 0, r); !errors.Is(err, errDryRunDone) {
 		return err
 	}
 	for _, addresses := range l.Elections {
@@ -78,4 +78,4 @@ func (r *Rehearsal) Node(n *wire.MirrorNode) error {
 }
 
 // Copied implements learner.Receiver.
-func (r *Rehearsal) Copied(int64) error { return errRehearsed }
+func (r *Rehearsal) Copied(int64) error { return errDryRunDone }

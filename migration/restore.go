@@ -18,7 +18,8 @@ type Restoration struct {
 	Fill func(zookeeper.Receiver) error
 	// Above is a zxid that a client is known to have seen, or 0.
 	Above int64
-	// Lease is the longest timeout of a session that ends with the state and has ephemeral znodes in it.
+	// Lease is the longest timeout among the sessions that have ephemeral znodes in the state, and that the restore
+	// does not keep. For that long, their clients may still believe that they hold locks.
 	Lease time.Duration
 	// Wait limits how long the cluster refuses clients while it waits for sessions with ephemeral znodes to expire. See DefaultWait.
 	Wait time.Duration
@@ -26,11 +27,12 @@ type Restoration struct {
 	Say func(text string)
 }
 
-// DefaultWait is the usual Restoration.Wait. A client that can be reached notices much earlier that it has lost its connection.
+// DefaultWait is the usual Restoration.Wait. A client that is reachable notices much sooner than this that it has lost
+// its connection.
 const DefaultWait = 15 * time.Second
 
-// Restore replaces the cluster's tree. The cluster's sessions end, and it goes on with zxids far above those of the state. It serves
-// clients again when the holders of locks have had time to notice their loss.
+// Restore replaces the cluster's tree. The cluster's sessions end, and the cluster continues with zxids far above those
+// of the state. It serves clients again when the holders of locks have had time to notice their loss.
 func (c *Copier) Restore(r *Restoration) error {
 	floor, err := r.zxidFloor(time.Now())
 	if err != nil {
@@ -80,10 +82,12 @@ func (r *Restoration) report(text string) {
 	}
 }
 
-// zxidFloor returns a zxid above all that clients have seen. The last epoch of the backed-up cluster is not known, so this
-// skips more epochs than it can have used. The number of skipped epochs grows with the age of the state, so that a second
-// restore of a state is above the first one. It grows ever more slowly, so that zxids stay exact as floating-point numbers:
-// 31,000 after a day, 560,000 after a year.
+// zxidFloor returns a zxid above all that clients have seen. The last epoch of the backed-up cluster is unknown, so
+// zxidFloor skips more epochs than that cluster can have used.
+//
+// The number of skipped epochs grows with the age of the state, so that a second restore of the same state gets higher
+// zxids than the first. It grows only with the square root of the age, so that zxids stay exact as floating-point
+// numbers: it is 31,000 after a day, and 560,000 after a year.
 func (r *Restoration) zxidFloor(now time.Time) (zxid.Zxid, error) {
 	const (
 		skippedMin = 1000

@@ -18,8 +18,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/page"
 )
 
-// serveAdmin serves the web page and admin commands until the server stops, if the settings enable them.
-// A zoo.cfg asks only for the commands, so it confines the page's tree to the addresses of client ports.
+// serveAdmin serves the web page and the admin commands until the server stops, if the settings enable them.
+//
+// An operator who enables the admin port in a zoo.cfg has asked only for the commands. In that case, the page shows the
+// tree only at addresses where the server also listens for clients.
 func (p *Plan) serveAdmin(port *httpPort, n *node.Node) error {
 	c := p.Config
 	confined := p.ZooCfg != "" && p.Admin == ""
@@ -30,7 +32,13 @@ func (p *Plan) serveAdmin(port *httpPort, n *node.Node) error {
 	if err != nil { // the server itself works, so it must start
 		port.log.Warn().Err(err).Msg("the web page cannot use TLS to ask the other servers; check the files in [tls]")
 	}
-	site := page.New(page.Options{Admit: admit(confined), Status: n.DialInternal, Others: others, Commands: c.Admin.Commands, Write: c.Admin.Write})
+	site := page.New(page.Options{
+		Admit:    admit(confined),
+		Status:   n.DialInternal,
+		Others:   others,
+		Commands: c.Admin.Commands,
+		Write:    c.Admin.Write,
+	})
 	mux := http.NewServeMux()
 	served := "serving admin commands"
 	if p.Container == nil || !p.Container.AdminCommandsOnly {
@@ -74,7 +82,8 @@ func logOutOnChange(current *policy.Current, logOut func(), next http.Handler) h
 	})
 }
 
-// standInAdmin answers the admin commands. The web page needs a node.
+// standInAdmin serves the admin commands while the server stands in for a ZooKeeper that it replaces. It does not serve
+// the web page, which needs a running node.
 func standInAdmin(m *monitor.Monitor, path string) http.Handler {
 	commands := m.Commands(path, monitor.Trees{})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -86,9 +95,10 @@ func standInAdmin(m *monitor.Monitor, path string) http.Handler {
 	})
 }
 
-// localOnly protects a server on loopback from DNS rebinding: another site could make its name point to this machine, and
-// then use a local browser to read what only this machine may read. Requests with a login are checked too, because such a
-// site can invent one. The host names in the server's own addresses are allowed, because the operator has chosen them.
+// localOnly protects a port on loopback from DNS rebinding: another site could make its name point to this machine, and
+// then use a local browser to read data that is meant only for this machine. Requests with a login are checked too,
+// because such a site can invent a login. The host names in own, the server's own addresses, are allowed, because the
+// operator has chosen them.
 func localOnly(next http.Handler, log zerolog.Logger, own ...string) http.Handler {
 	log = log.Sample(&zerolog.BurstSampler{Burst: 1, Period: time.Minute})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

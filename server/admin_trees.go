@@ -38,7 +38,8 @@ func adminTrees(c *config.Config, n *node.Node) (t monitor.Trees) {
 // commitMarkTimeout limits the wait until the log marks the last transactions as committed.
 const commitMarkTimeout = 30 * time.Second
 
-// LoadRunning reads the state of a running server from its files, with everything that it had applied.
+// LoadRunning reads the state of a running server from its files. It waits until the log marks every transaction up to
+// applied as committed, so that the state includes all of them.
 func LoadRunning(ctx context.Context, data string, applied zxid.Zxid) (backup.Loaded, error) {
 	ctx, cancel := context.WithTimeout(ctx, commitMarkTimeout)
 	defer cancel()
@@ -77,7 +78,7 @@ func copyTree(ctx context.Context, data string, n *node.Node) (*monitor.TreeCopy
 
 // createUnlinkedFile creates a file in dir that the system deletes when it is closed.
 func createUnlinkedFile(dir string) (*os.File, error) {
-	root, err := os.OpenRoot(dir) // on Windows, only its files can be removed while they are open
+	root, err := os.OpenRoot(dir) // on Windows, only a file opened through a Root can be removed while open
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +106,7 @@ func restoreTree(ctx context.Context, data string, r io.Reader, n *node.Node) (i
 	if err != nil {
 		return 0, err
 	}
-	// Leave room for the log.
+	// Use at most half of the free disk space, so that the transaction log can still grow.
 	if n, err := io.Copy(f, io.LimitReader(r, free/2)); err != nil || n == free/2 {
 		return 0, errors.Join(errors.New("the snapshot is incomplete, or larger than half of the free disk space"), err)
 	}

@@ -12,11 +12,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// The node table lists the pods that existed when the chart was installed. Pods that were added
-// later may have the cluster's data, so a pod with an empty volume founds a cluster only together
-// with all pods (design note "Members follow the replicas of a StatefulSet").
+// The node table lists the pods that existed when the chart was installed. Pods that were added later may have the
+// cluster's data, so a pod with an empty volume bootstraps a cluster only together with all pods
+// (design note "Members follow the replicas of a StatefulSet").
 
-// errScaled makes a server start again, with a row for each pod that there is now.
+// errScaled makes the server start again, with a node table that has a row for each current pod.
 var errScaled = errors.New("the number of pods has changed")
 
 // inCluster reports whether a data directory belongs to a cluster. If it cannot be read, the server will say why.
@@ -25,7 +25,8 @@ func inCluster(dir string) bool {
 	return bound || err != nil
 }
 
-// pods returns how many pods may have data: those that there should be, or those that still run.
+// pods returns how many pods may have data: the desired number of replicas, or the number of running pods if that is
+// higher.
 func (s *statefulSet) pods(ctx context.Context) (int, error) {
 	wanted, running, err := s.scale(ctx)
 	if err == nil && wanted == 0 {
@@ -34,16 +35,16 @@ func (s *statefulSet) pods(ctx context.Context) (int, error) {
 	return max(wanted, running), err
 }
 
-// foundingTable returns the node table with which a server starts. If its data directory is empty, it waits until Kubernetes says how
-// many pods there are.
-func (s *statefulSet) foundingTable(ctx context.Context, c *config.Config, t *config.Table) (*config.Table, error) {
+// bootstrapTable returns the node table with which a server starts. If the data directory is empty, it waits until
+// Kubernetes reports the number of pods, and adds a row for each pod that t lacks.
+func (s *statefulSet) bootstrapTable(ctx context.Context, c *config.Config, t *config.Table) (*config.Table, error) {
 	if s == nil || inCluster(c.Data) {
 		return t, nil
 	}
 	for loggedAt := (time.Time{}); ; {
 		pods, err := s.pods(ctx)
 		if err == nil {
-			s.foundingPods = pods
+			s.bootstrapPods = pods
 			return withPods(t, c.StatefulSet, pods), nil
 		}
 		if time.Since(loggedAt) > time.Minute && ctx.Err() == nil {
@@ -82,7 +83,7 @@ const podsMax = 1000
 // watchReplicas returns a channel that is closed if the number of pods changes before the server belongs to a cluster. Otherwise the server
 // could wait for pods that no longer exist.
 func (s *statefulSet) watchReplicas(ended <-chan struct{}, dir string) <-chan struct{} {
-	if s == nil || s.foundingPods == 0 {
+	if s == nil || s.bootstrapPods == 0 {
 		return nil
 	}
 	changed := make(chan struct{})
@@ -92,7 +93,7 @@ func (s *statefulSet) watchReplicas(ended <-chan struct{}, dir string) <-chan st
 			if inCluster(dir) {
 				return
 			}
-			if err == nil && now != s.foundingPods {
+			if err == nil && now != s.bootstrapPods {
 				s.log.Info().Int("pods", now).Msg("the number of pods has changed before the cluster was bootstrapped; starting again")
 				close(changed)
 				return

@@ -53,7 +53,7 @@ func TestEmptyPodFoundsWithAllPods(t *testing.T) {
 		{"zk-4", 3, 3, 3, true},
 	} {
 		s, c, table := podOfOneReplica(t, test.pod, scaleOf(test.wanted, test.running))
-		table, err := s.foundingTable(t.Context(), c, table)
+		table, err := s.bootstrapTable(t.Context(), c, table)
 		require.NoError(t, err)
 		o := (&Plan{Config: c, Table: table}).nodeOptions(zerolog.Nop())
 		last := fmt.Sprintf("zk-%d.zk-servers:3888", test.founders-1)
@@ -71,11 +71,11 @@ func TestOnlyEmptyPodsWaitForKubernetes(t *testing.T) {
 		s.log = zerolog.New(&log).Hook(zerolog.HookFunc(func(*zerolog.Event, zerolog.Level, string) { cancel() }))
 		dir, err := datadir.Open(vfs.OS{}, c.Data, datadir.Options{ServerID: 1}) // it has started before, but found no cluster
 		require.NoError(t, err)
-		if _, err := s.foundingTable(ctx, c, table); !errors.Is(err, context.Canceled) || !strings.Contains(log.String(), "waiting until Kubernetes") {
+		if _, err := s.bootstrapTable(ctx, c, table); !errors.Is(err, context.Canceled) || !strings.Contains(log.String(), "waiting until Kubernetes") {
 			t.Errorf("%s: an empty pod: %v; its log: %s", name, err, &log)
 		}
 		require.NoError(t, errors.Join(dir.BindCluster([16]byte{1}), dir.Close()))
-		if got, err := s.foundingTable(ctx, c, table); got != table || err != nil {
+		if got, err := s.bootstrapTable(ctx, c, table); got != table || err != nil {
 			t.Errorf("%s: a pod with data: %v", name, err)
 		}
 		cancel()
@@ -85,7 +85,7 @@ func TestOnlyEmptyPodsWaitForKubernetes(t *testing.T) {
 func TestEmptyPodNoticesFewerPods(t *testing.T) {
 	t.Parallel()
 	s, c, _ := podOfOneReplica(t, "zk-0", scaleOf(1, 1))
-	s.foundingPods = 3
+	s.bootstrapPods = 3
 	select {
 	case <-s.watchReplicas(t.Context().Done(), c.Data):
 	case <-time.After(time.Minute):

@@ -13,10 +13,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
-// Check reads the files that the flags name, and unless textOnly is set, finds out whether a server could start on this
-// machine. It also describes the data of a ZooKeeper that the server can replace. A node table can be checked without --id.
-// With clientsKnowAll, the operator confirms that every client knows all servers, so that one that is refused can use
-// another.
+// Check validates the files that the flags name. Unless textOnly is set, it also finds out whether a server could start
+// on this machine, and describes the data of a ZooKeeper that the server can replace. A node table can be checked
+// without --id.
+//
+// With clientsKnowAll, the operator confirms that every client knows all servers, so that a client that this server
+// refuses can connect to another server.
 func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *config.Table, data string, warnings []config.Problem, err error) {
 	f.Nodes, f.TLS = f.Staged.Path(f.Nodes), f.Staged.Path(f.TLS)
 	if f.Nodes != "" && f.ID == 0 && f.Settings == "" && f.Data == "" {
@@ -28,7 +30,7 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 			return t, "", t.Warnings, nil
 		}
 	}
-	if f.Nodes != "" && f.Settings != "" { // Resolve stops at the first of these
+	if f.Nodes != "" && f.Settings != "" { // Resolve would report only the first file with mistakes
 		_, settingsErr := config.LoadStaged(f.Settings, f.Staged, func(*config.Config) {})
 		_, tableErr := config.LoadTable(f.Nodes)
 		if settingsErr != nil && tableErr != nil {
@@ -45,7 +47,7 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 	if err == nil {
 		err = checkAuthToLocal(&p.Config.SASL)
 	}
-	if err == nil && p.Table == nil { // it has yet to join, and the cluster decides its number and addresses
+	if err == nil && p.Table == nil { // the server has yet to join; the cluster will decide its number and addresses
 		mistakes, more := p.checkBeforeJoining(ctx, textOnly)
 		if len(mistakes) > 0 {
 			return nil, "", append(p.Warnings, more...), mistakes
@@ -60,7 +62,7 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 	if skipped := p.skipUnusableLine(ctx); skipped != nil {
 		warnings = append(warnings, *skipped)
 	}
-	survey, err := p.rehearse()
+	survey, err := p.dryRunReplacement()
 	mistakes, more := p.checkMachine(ctx, survey != nil || err != nil)
 	if outdated := p.outdatedFiles(); outdated != nil && len(t.Rows) == 1 {
 		mistakes = append(mistakes, config.Problem{What: outdated.Error()})
@@ -74,7 +76,8 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 		mistakes = append(mistakes, config.Problem{Value: c.Data, What: "the server cannot take the place of ZooKeeper: " + err.Error()})
 	}
 	if err == nil && survey != nil {
-		if more = append(more, replacementWarnings(survey)...); len(mistakes) == 0 { // otherwise, it would repeat one
+		more = append(more, replacementWarnings(survey)...)
+		if len(mistakes) == 0 { // or a mistake would be reported twice
 			mistakes = ProblemsIn(p.checkStartable())
 		}
 	}
@@ -91,7 +94,8 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 	return t, data, append(warnings, more...), nil
 }
 
-// checkBeforeJoining checks a server that has no row yet. So it tries the certificates, but not the names in them.
+// checkBeforeJoining checks a server that has no row in a node table yet. Its host is still unknown, so the check tries
+// the certificates, but does not verify the names in them.
 func (p *Plan) checkBeforeJoining(ctx context.Context, textOnly bool) (mistakes, warnings config.Problems) {
 	if problems := p.Config.Validate(nil); problems != nil || textOnly {
 		return problems, nil
@@ -101,7 +105,7 @@ func (p *Plan) checkBeforeJoining(ctx context.Context, textOnly bool) (mistakes,
 	if err := files.apply(new(node.Options), p.Table); err != nil {
 		return ProblemsIn(err), nil
 	}
-	return p.rehearseTLS(ctx)
+	return p.dryRunTLS(ctx)
 }
 
 // ProblemsIn returns the mistakes that an error of Check reports.

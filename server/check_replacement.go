@@ -23,7 +23,8 @@ import (
 
 // replacementWarnings returns what the clients of a ZooKeeper could no longer do once this server has replaced it.
 func replacementWarnings(survey *replace.Survey) (warnings config.Problems) {
-	// The server has ZooKeeper's settings, and the survey has only the lists that exceed them.
+	// No limits are passed: the server has ZooKeeper's settings, and the survey has only the lists of children that
+	// exceed their limit.
 	demands := preflight.Demands{Schemes: survey.Schemes, LongLists: survey.LongLists}
 	for _, w := range demands.Warnings(0, diagnosis.Limits{}) {
 		warnings = append(warnings, config.Problem{Value: w.Path, What: w.What, Fix: w.Fix})
@@ -31,9 +32,9 @@ func replacementWarnings(survey *replace.Survey) (warnings config.Problems) {
 	return warnings
 }
 
-// checkProxying returns what happens to clients while this server proxies them to a ZooKeeper that leads. A client that is
-// rejected loses its session unless it knows other servers. Nothing here can prove that it does, so the operator has to
-// confirm it.
+// checkProxying reports which clients would be affected while this server proxies its clients to a ZooKeeper that
+// leads. A rejected client loses its session unless it knows other servers. The server cannot verify that, so a
+// rejection counts as a mistake until the operator confirms it with clientsKnowAll.
 func (p *Plan) checkProxying(ctx context.Context, survey *replace.Survey, clientsKnowAll bool) (mistakes, warnings config.Problems) {
 	c := p.Config
 	refusalFor := func(value, whom string) {

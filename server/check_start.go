@@ -23,8 +23,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 )
 
-// checkMachine returns what keeps a server on this machine from starting, or its clients from connecting, although its
-// settings are valid. It also returns warnings about what may still change before the server starts. If the server replaces
+// checkMachine checks valid settings against this machine. mistakes are problems that keep the server from starting, or
+// its clients from connecting. warnings are problems that may go away before the server starts. If the server replaces
 // a ZooKeeper, ports in use are expected.
 func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warnings config.Problems) {
 	c, t := p.Config, p.Table
@@ -37,9 +37,9 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 	if loginsErr == nil {
 		loginsErr = checkKeys(logins)
 	}
-	mistakes, warnings = p.rehearseTLS(ctx)
+	mistakes, warnings = p.dryRunTLS(ctx)
 	_, adminErr := files.https(&c.AdminTLS)
-	found, logErr := datadirs.Predict(p.placeSettings())
+	found, logErr := datadirs.Predict(p.dataDirSettings())
 	for _, err := range []error{loginsErr, files.apply(&o, t), adminErr, logErr} {
 		if err != nil {
 			add(&mistakes, "", err, "")
@@ -127,7 +127,7 @@ func Writable(dir string) error {
 	}
 }
 
-// listensOn returns the host name or address at which a server expects others, or "" for all addresses.
+// listensOn returns the host name or address at which a server listens for other servers, or "" for all addresses.
 func listensOn(m engine.Member) string {
 	host, _, _ := net.SplitHostPort(m.ServerAddress)
 	return host
@@ -136,7 +136,8 @@ func listensOn(m engine.Member) string {
 // lookupEvery is how often a server looks up its own name.
 const lookupEvery = time.Second
 
-// AwaitOwnName waits until this server's own name has an address. In containers, names can appear after the programs.
+// AwaitOwnName waits until DNS has an address for this server's own name. A container can start before its name is in
+// DNS.
 func AwaitOwnName(ctx context.Context, host string, lookup func(context.Context, string) ([]string, error), log zerolog.Logger) {
 	for attempt := 0; host != "" && ctx.Err() == nil; attempt++ {
 		addresses, err := lookup(ctx, host)
@@ -156,11 +157,11 @@ func AwaitOwnName(ctx context.Context, host string, lookup func(context.Context,
 	}
 }
 
-// staleLookupsMax lets a pod wait twice as long as Kubernetes' name servers usually cache an address.
+// staleLookupsMax lets a pod wait twice as long as Kubernetes' DNS servers usually cache an address.
 const staleLookupsMax = 60
 
-// awaitPodAddress waits while this server's own name still has the address of the previous pod, at which it could not listen. If the
-// name stays wrong, the start goes on and reports that.
+// awaitPodAddress waits while this server's own name still resolves to the address of the previous pod, where the
+// server could not listen. After staleLookupsMax lookups it gives up, and the attempt to listen reports the error.
 func awaitPodAddress(ctx context.Context, host string, isStale func(context.Context, string) bool, log zerolog.Logger) {
 	for attempt := 0; attempt < staleLookupsMax && ctx.Err() == nil && isStale(ctx, host); attempt++ {
 		if attempt == 0 {

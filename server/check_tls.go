@@ -12,9 +12,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
-// rehearseTLS tries the handshakes that the server will make, with its own files. It skips files that cannot be opened,
-// which its caller reports.
-func (p *Plan) rehearseTLS(ctx context.Context) (mistakes, warnings config.Problems) {
+// dryRunTLS tries the TLS handshakes that the server will make, with the server's own certificates. It skips files that
+// cannot be opened, because the caller reports them.
+func (p *Plan) dryRunTLS(ctx context.Context) (mistakes, warnings config.Problems) {
 	c := p.Config
 	e := &encryption{c: c, log: zerolog.Nop(), strict: true, skipped: func(why error) {
 		warnings = append(warnings, config.Problem{What: whatIsSkipped(why) + ": " + why.Error()})
@@ -62,7 +62,8 @@ func (p *Plan) rehearseTLS(ctx context.Context) (mistakes, warnings config.Probl
 	return mistakes, append(warnings, problem)
 }
 
-// withUnusableAuthorities adds each warning once, although several ports may share a trust store.
+// withUnusableAuthorities adds a warning for each unusable CA certificate in certs. It adds no warning twice, although
+// several ports may share a trust store.
 func withUnusableAuthorities(warnings config.Problems, certs *certificates.Manager) config.Problems {
 	for _, what := range certs.UnusableAuthorities() {
 		if !slices.ContainsFunc(warnings, func(w config.Problem) bool { return w.What == what }) {

@@ -11,7 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// clientRules returns what a server demands of clients from other machines.
+// clientRules returns the TLS, mTLS and logins that a server requires of clients on other machines.
 func clientRules(c *config.Config) wire.ClientRules {
 	host, _, _ := net.SplitHostPort(c.ClientAddress)
 	onlyTLS := c.TLS.Required || c.TLS.Address != "" && (host == "localhost" || net.ParseIP(host).IsLoopback())
@@ -23,7 +23,9 @@ func clientRules(c *config.Config) wire.ClientRules {
 func (f Flags) checkClientRules(c config.Config, other *remote.Self) error {
 	own, theirs := clientRules(&c), other.Clients
 	var missing []string
-	if len(theirs.Logins) > 0 && (len(own.Logins) == 0 || slices.ContainsFunc(own.Logins, func(s string) bool { return !slices.Contains(theirs.Logins, s) })) {
+	theyRefuse := func(scheme string) bool { return !slices.Contains(theirs.Logins, scheme) }
+	acceptsMore := len(own.Logins) == 0 || slices.ContainsFunc(own.Logins, theyRefuse)
+	if len(theirs.Logins) > 0 && acceptsMore {
 		missing = append(missing, fmt.Sprintf(`enforce_auth = ["%s"]`, strings.Join(theirs.Logins, `", "`)))
 	}
 	if theirs.TLS && !own.TLS {

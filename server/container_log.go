@@ -14,8 +14,8 @@ import (
 // servingPoll is how often announcePorts asks whether the server serves.
 const servingPoll = 50 * time.Millisecond
 
-// announcePorts logs the line of ZooKeeper for which tests with Testcontainers wait. They connect
-// right after it, so it comes only once the server serves.
+// announcePorts logs ZooKeeper's line "binding to port", for which tests that use Testcontainers wait. Those tests
+// connect as soon as they see the line, so it is logged only once the server serves clients.
 func announcePorts(n *node.Node, o *node.Options) {
 	for !n.Serving() {
 		if !wait.For(servingPoll, n.Done()) {
@@ -28,11 +28,12 @@ func announcePorts(n *node.Node, o *node.Options) {
 	}
 }
 
-// logBinding writes an address as Java does: NAME/IP:PORT. ZooKeeper names its wildcard address only
-// if that comes from clientPort, and not from a server line. Tests wait for either form.
+// logBinding logs an address in Java's form, NAME/IP:PORT. For the wildcard address, ZooKeeper prints the NAME 0.0.0.0
+// if the port comes from clientPort, and no NAME if it comes from a server line. Tests wait for either form, so the log
+// line has both.
 func logBinding(log zerolog.Logger, configured, bound string) {
 	const prefix = "binding to port "
-	name, _, _ := net.SplitHostPort(configured) // the server listens there
+	name, _, _ := net.SplitHostPort(configured) // valid, because the server listens at this address
 	_, port, _ := net.SplitHostPort(bound)
 	ip, err := netip.ParseAddr(name)
 	switch {

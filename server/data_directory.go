@@ -18,7 +18,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// prepare makes the data directory ready to be opened. It returns the lock from openPlaces, even with an error.
+// prepare makes the data directory ready to be opened. It returns the lock from openDataDirs even together with an
+// error, so the caller must always close a lock that is not nil.
 func (p *Plan) prepare(ctx context.Context, o *node.Options, ports *ports) (io.Closer, error) {
 	c := p.Config
 	if err := ensureParent(o.DataDir); err != nil {
@@ -30,7 +31,7 @@ func (p *Plan) prepare(ctx context.Context, o *node.Options, ports *ports) (io.C
 	if err := p.keepFromBootstrap(o); err != nil {
 		return nil, err
 	}
-	lock, err := p.openPlaces(o)
+	lock, err := p.openDataDirs(o)
 	if err == nil {
 		err = p.noteReading()
 	}
@@ -47,8 +48,8 @@ func (p *Plan) prepare(ctx context.Context, o *node.Options, ports *ports) (io.C
 	return lock, err
 }
 
-// placeSettings returns the settings that decide where the data and the log are.
-func (p *Plan) placeSettings() datadirs.Settings {
+// dataDirSettings returns the settings that decide where the data and the transaction log are.
+func (p *Plan) dataDirSettings() datadirs.Settings {
 	s := datadirs.Settings{
 		Server:       zxid.ServerID(p.Config.ID),
 		Data:         p.Config.Data,
@@ -56,15 +57,16 @@ func (p *Plan) placeSettings() datadirs.Settings {
 		ZooCfg:       p.ZooCfg != "" && p.Container == nil,
 		Alternatives: p.alternatives,
 	}
-	if p.Container != nil && p.Container.LogWithData { // its dataLogDir is only the place of ZooKeeper's logs
+	if p.Container != nil && p.Container.LogWithData { // dataLogDir then only says where ZooKeeper's logs are
 		s.LogDir = ""
 	}
 	return s
 }
 
-// openPlaces sets up the log's place, and lets the server show it. It returns the lock of datadirs.Open.
-func (p *Plan) openPlaces(o *node.Options) (io.Closer, error) {
-	found, lock, err := datadirs.Open(p.placeSettings())
+// openDataDirs sets up the directory of the transaction log, and records it for conf and status. It returns the lock
+// from datadirs.Open.
+func (p *Plan) openDataDirs(o *node.Options) (io.Closer, error) {
+	found, lock, err := datadirs.Open(p.dataDirSettings())
 	if err != nil {
 		return nil, fmt.Errorf("the server cannot start: %w", withChownAdvice(err, o.DataDir))
 	}
@@ -79,7 +81,8 @@ func (p *Plan) openPlaces(o *node.Options) (io.Closer, error) {
 	return lock, nil
 }
 
-// HoldsData reports whether a directory has the data of a server of this program, and of a ZooKeeper.
+// HoldsData reports whether a directory has the data of a zabkeeper server (own), and whether it has ZooKeeper's data
+// (zooKeepers).
 func HoldsData(dir string) (own, zooKeepers bool, err error) {
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrPermission) {
@@ -93,8 +96,8 @@ func HoldsData(dir string) (own, zooKeepers bool, err error) {
 	return statErr == nil, len(found) > 0, err
 }
 
-// withChownAdvice adds to a permission error what to do if a file belongs to another user, such as root, who has tried the
-// server by hand.
+// withChownAdvice adds advice to a permission error. The usual cause is that another user, such as root, has started
+// the server by hand and now owns its files.
 func withChownAdvice(err error, dir string) error {
 	if file, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(file, fs.ErrPermission) {
 		if _, statErr := os.Lstat(dir); file.Op == "mkdir" && errors.Is(statErr, fs.ErrNotExist) {
@@ -106,8 +109,8 @@ func withChownAdvice(err error, dir string) error {
 	return err
 }
 
-// foldersOf returns what a server's user must own: the data directory, what its links lead to, which 'chown -R' leaves out, and the
-// file to which the server was denied access.
+// foldersOf returns the paths that the server's user must own: the data directory, the targets of its symbolic links
+// (which 'chown -R' does not follow), and the file to which the server was denied access.
 func foldersOf(data, denied string) []string {
 	all := []string{data}
 	add := func(path string) {
@@ -128,7 +131,7 @@ func foldersOf(data, denied string) []string {
 			target = filepath.Join(filepath.Dir(link), target)
 		}
 		if parent := filepath.Dir(target); filepath.Base(parent) == "zabkeeper" && filepath.Base(target) == "log" {
-			target = parent // it has the log's lock
+			target = parent // the log's lock file is in the parent
 		}
 		add(target)
 	}

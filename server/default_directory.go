@@ -13,7 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 )
 
-// startKind is what decides the default of the data directory. Servers have their data in each default, so none can change.
+// startKind is the way in which a server is started, which decides its default data directory. No default may change,
+// because existing servers have their data in each of them.
 type startKind int
 
 const (
@@ -23,7 +24,7 @@ const (
 	withSettings           // --config, whatever the other flags are
 )
 
-// joinedPrefix and its number make the name of a joined server's default directory.
+// joinedPrefix, followed by the server's number, is the name of a joined server's default directory.
 const joinedPrefix = ".zabkeeper-"
 
 func defaultDirectory(kind startKind, id uint32) (string, error) {
@@ -43,7 +44,8 @@ func defaultDirectory(kind startKind, id uint32) (string, error) {
 	return filepath.Join(home, ".zabkeeper"), nil
 }
 
-// alternativeDirectories returns where the server's data may be, if its settings leave room for doubt. Call it before makeAbsolute.
+// alternativeDirectories returns the other directories that may have this server's data, if the settings do not name
+// one directory unambiguously. Call it before makeAbsolute.
 func (p *Plan) alternativeDirectories() (all []datadirs.Alternative) {
 	c := p.Config
 	isNamed := c.DataSet || p.ZooCfg != ""
@@ -52,7 +54,7 @@ func (p *Plan) alternativeDirectories() (all []datadirs.Alternative) {
 		return nil
 	case isNamed && !filepath.IsAbs(c.Data): // an earlier start may have had another working directory
 		return []datadirs.Alternative{{Dir: filepath.Join(filepath.Dir(cmp.Or(p.ZooCfg, p.Settings)), c.Data)}}
-	case isNamed && c.Data != config.DefaultData: // a copy of the sample names the default
+	case isNamed && c.Data != config.DefaultData: // the sample settings name the default, so that is no choice
 		return nil
 	}
 	own := alone
@@ -69,9 +71,9 @@ func (p *Plan) alternativeDirectories() (all []datadirs.Alternative) {
 		other := datadirs.Alternative{Dir: dir, Then: datadirs.Warn}
 		switch {
 		case isNamed, own == joined:
-		case p.Settings != "" && kind == own: // the same start with a first settings file
+		case p.Settings != "" && kind == own: // the same command, except that it now has --config
 			other.Then = datadirs.Continue
-		case own == withTable && kind == withSettings: // the dropped file may have protected the data
+		case own == withTable && kind == withSettings: // --config was dropped, with any protection that it set
 			other.Then = datadirs.Refuse
 		}
 		all = append(all, other)
@@ -79,17 +81,17 @@ func (p *Plan) alternativeDirectories() (all []datadirs.Alternative) {
 	return all
 }
 
-// keepDataDirectory lets a server stay with its data when a first settings file changes the default. It also sets the flag, so that
-// a reload resolves to the same directory.
+// keepDataDirectory keeps the server in its existing data directory when the operator adds --config, which has a
+// different default. It also sets Flags.Data, so that a reload resolves to the same directory.
 func (p *Plan) keepDataDirectory() {
-	if dir := datadirs.DataDirectory(p.placeSettings()); dir != p.Config.Data {
+	if dir := datadirs.DataDirectory(p.dataDirSettings()); dir != p.Config.Data {
 		p.Data = dir
 		p.Config.Data = dir
 	}
 }
 
-// keepMisplacedData lets a server stay with the data of a version up to 0.11.0. On Windows, those
-// joined a path such as /tmp/zookeeper to the working directory. Call it before makeAbsolute.
+// keepMisplacedData keeps the server in the data directory that a version up to 0.11.0 has used. On Windows, those
+// versions appended a path such as /tmp/zookeeper to the working directory. Call it before makeAbsolute.
 func (p *Plan) keepMisplacedData() {
 	c := p.Config
 	if ospath.IsRelative(c.Data) || filepath.IsAbs(c.Data) {

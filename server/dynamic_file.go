@@ -49,7 +49,7 @@ func updateDynamicFile(n *node.Node, c *config.Config, log zerolog.Logger) {
 // dynamicFile is a dynamic file with the text that the server has read or written last.
 type dynamicFile struct {
 	path, lastText string
-	serverZero     bool // it has a server 0
+	serverZero     bool // the file has a server 0
 }
 
 // update updates the server lines of the file. If this server is not a member, it leaves the

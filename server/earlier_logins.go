@@ -15,9 +15,9 @@ import (
 )
 
 // Neither an upgrade nor a replacement of ZooKeeper may change the rights of a Kerberos principal
-// (design note "Kerberos principals keep their rights"). A server records both without Kerberos
-// too, because that may only be missing from this start, as when someone starts it by hand without
-// its variables.
+// (design note "Kerberos principals keep their rights"). So the data directory records a realms.Mode, which says how
+// principals were mapped to names before. The server records it even if Kerberos is not configured, because Kerberos
+// may be missing only from this start, as when someone starts the server by hand without its environment variables.
 
 var upTo07 = regexp.MustCompile(`^0\.[0-7]\.`)
 
@@ -33,7 +33,8 @@ func (p *Plan) loginsBeforeLoading() realms.Mode {
 	return loginsOf(replace.Place{Data: dir})
 }
 
-// loginsOf returns the mode that follows from the programs that have used a directory.
+// loginsOf returns how Kerberos principals map to names. That depends on which program used the directories before:
+// ZooKeeper, an earlier release, or none.
 func loginsOf(place replace.Place) realms.Mode {
 	if lastUsedUpTo07(place.Data) {
 		return realms.Unmapped
@@ -54,7 +55,8 @@ func lastUsedUpTo07(dir string) bool {
 	return upTo07.MatchString(version)
 }
 
-// noteEarlierLogins records an upgrade before the version in the format file is overwritten.
+// noteEarlierLogins records that the server was upgraded from a release up to 0.7, which did not map principals. It
+// must run before this start overwrites the version in the format file.
 func (p *Plan) noteEarlierLogins() error {
 	realms.FillEmptyFiles(p.Config.Data)
 	if p.ZooCfg == "" || !lastUsedUpTo07(p.Config.Data) {
@@ -67,7 +69,8 @@ func (p *Plan) noteEarlierLogins() error {
 	return nil
 }
 
-// noteZooKeeperLogins records a replacement while the directory still belongs to ZooKeeper.
+// noteZooKeeperLogins records how ZooKeeper mapped principals. It must run while the directory still belongs to
+// ZooKeeper.
 func (p *Plan) noteZooKeeperLogins() error {
 	err := vfs.OS{}.MkdirAll(p.Config.Data)
 	if err == nil {
@@ -79,7 +82,7 @@ func (p *Plan) noteZooKeeperLogins() error {
 	return nil
 }
 
-// chooseRealms returns what holds the server's mode while it runs.
+// chooseRealms returns the realms.Choice that decides how the running server maps Kerberos principals to names.
 func (p *Plan) chooseRealms(log zerolog.Logger) *realms.Choice {
 	s := &p.Config.SASL
 	rules, _ := authtolocal.Parse(s.AuthToLocal) // the loader has warned

@@ -16,11 +16,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// Each release has found more of the options that ZooKeeper's scripts pass to Java. A "reading" is
-// the way in which one release interprets those scripts. A server that has run with an earlier
-// reading keeps it if the current one would stop the server or change its settings. Once it has
-// started with the current reading, it never goes back
-// (design note "The safer reading of a setting wins").
+// Each release has recognized more of the options that ZooKeeper's scripts pass to Java. A "reading" is the way in
+// which one release interprets those scripts. A server that has run with an earlier reading keeps that reading if the
+// current reading would stop the server or change its settings. Once a server has started with the current reading, it
+// never returns to an earlier one (design note "The safer reading of a setting wins").
 
 // The versions whose readings a server can keep.
 const (
@@ -28,8 +27,8 @@ const (
 	Reading05 = "0.5"
 )
 
-// ReadingFile in a data directory names the reading that its server keeps. The format file cannot tell that, because each
-// start overwrites the version in it.
+// ReadingFile is the file in a data directory that names the earlier reading that the server keeps. The format file
+// cannot serve for that, because each start overwrites the version in it.
 const ReadingFile = "earlier-reading"
 
 var writtenBy = regexp.MustCompile(`written by zabkeeper v?(\S+)`)
@@ -62,7 +61,8 @@ func EarlierReading(zoocfg string) string {
 	return ""
 }
 
-// lastVersion reports whether a server has used a data directory, and with which version it last did. That is "" if it is not known.
+// lastVersion reports whether a server has used a data directory, and returns the version that used it last, or "" if
+// the version is unknown.
 func lastVersion(dir string) (version string, used bool) {
 	if _, err := os.Stat(filepath.Join(dir, datadir.IdentityFile)); err != nil {
 		return "", false
@@ -77,7 +77,8 @@ func lastVersion(dir string) (version string, used bool) {
 	return "", true
 }
 
-// loadZooCfg reads the settings. It tolerates what version 0.4.0 did not notice, if the server has never started without that.
+// loadZooCfg reads the settings from the zoo.cfg. If that fails on a server that still has the reading of 0.4, it tries
+// again, and ignores the mistakes that 0.4.0 did not notice.
 func (p *Plan) loadZooCfg() (err error) {
 	launch := p.Launch
 	launch.Staged = p.Staged

@@ -29,7 +29,8 @@ func awaitElection(ctx context.Context, cluster remote.Cluster) error {
 	}
 }
 
-// checkHasLeader returns nil if one of the servers leads or knows who does, or if none answers.
+// checkHasLeader returns nil if one of the servers is the leader or knows the leader. It also returns nil if no server
+// answers.
 func checkHasLeader(ctx context.Context, cluster remote.Cluster) (problem error) {
 	for _, address := range cluster.Addresses() {
 		self, err := askerOf(cluster).Self(ctx, address)
@@ -37,7 +38,7 @@ func checkHasLeader(ctx context.Context, cluster remote.Cluster) (problem error)
 		case err != nil: // findCluster reports that
 		case self.Leader != 0 || self.Serving:
 			return nil
-		case self.Zxid == "" && len(self.Members) > 0: // only a stand-in names members, but no transaction
+		case self.Zxid == "" && len(self.Members) > 0: // a stand-in for ZooKeeper lists members, but no zxid
 			problem = errReplacing
 		default:
 			problem = errNoLeader
@@ -49,7 +50,7 @@ func checkHasLeader(ctx context.Context, cluster remote.Cluster) (problem error)
 // findLeaderTimeout is how long a follower may look for the leader before it fails and says why it has found none.
 const findLeaderTimeout = time.Minute
 
-// A follower's status has only the text of a refusal. These parts identify it.
+// A follower's status reports a refusal only as text. These substrings identify the kind of refusal.
 const (
 	tokenRefusal       = "is not a member and has no token"
 	certificateRefusal = "certificate"
@@ -61,8 +62,8 @@ type admission struct {
 	whenSlow  func() error  // called once after reachTimeout; an error ends the wait
 	whenLate  func() error  // called once if the wait takes longer than an election; an error ends the wait
 	why       func() string // why a connection has failed; "" if unknown
-	address   string        // at which members of releases before 0.12.0 must reach the follower
-	uninvited error         // why it has no invitation, which not every cluster demands
+	address   string        // where servers of releases before 0.12.0 dial the follower
+	uninvited error         // why the follower has no invitation; some clusters require none
 }
 
 // await returns nil once a leader has admitted the follower.
@@ -102,7 +103,8 @@ func (a admission) await(ctx context.Context) error {
 	return nil
 }
 
-// advise adds what to check. Most often no reason is known, because a firewall or NAT drops connections silently.
+// advise returns why, followed by what the user should check. why is usually empty, because a firewall or NAT drops
+// connections silently.
 func (a admission) advise(why string) string {
 	advice := fmt.Sprintf("check that this machine can connect to the leader's two ports for servers, and what its log says. "+
 		"If the servers run a release before 0.12.0, also check that they can connect to %s (--host) without NAT. "+

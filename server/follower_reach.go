@@ -20,9 +20,11 @@ import (
 // from here.
 var ErrOnlyClientPort = errors.New("only the client port can be reached from here, as with a tunnel or a published port")
 
-// membersOf returns the members at the addresses that this server will dial. A command calls the
-// contact at the host that the user has named, if only that works: its line may have a wildcard, or
-// a public address that its own machine cannot reach.
+// membersOf returns the members, with the addresses that this server will dial. contact is the server that has answered
+// at the address in --join.
+//
+// A Follower dials contact at the host that the user has named, if the host in contact's server line does not work from
+// here. That line may have a wildcard, or a public address that contact's own machine cannot reach.
 func (f Flags) membersOf(ctx context.Context, contact *remote.Self) []wire.EnsembleServer {
 	members := contact.Ensemble()
 	i := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == contact.Number })
@@ -31,7 +33,8 @@ func (f Flags) membersOf(ctx context.Context, contact *remote.Self) []wire.Ensem
 	}
 	listed, named := members[i], members[i]
 	named.Host, _, _ = net.SplitHostPort(contact.Address)
-	// With another client port, that host is a relay, and its ports for servers may be anybody's.
+	// If the client port differs from the listed one, the named host is a relay, such as a tunnel. Its ports for
+	// servers may then belong to any other program.
 	isDirect := contact.Address == addressAt(named.Host, int(named.ClientPort))
 	if isWildcard(listed.Host) || isDirect && named.Host != listed.Host && answersOnlyAt(ctx, reach, &named, &listed) {
 		members[i] = named
@@ -39,7 +42,8 @@ func (f Flags) membersOf(ctx context.Context, contact *remote.Self) []wire.Ensem
 	return members
 }
 
-// detourTimeout is short, because most followers need no other host than that in the node table.
+// detourTimeout limits the attempt to connect at the host that the user has named. It is short, because the host in the
+// node table works for most followers.
 const detourTimeout = time.Second
 
 // answersOnlyAt reports whether a member accepts connections at the named host, and not at the listed one.
@@ -97,7 +101,7 @@ func reachAny(ctx context.Context, members []engine.Member) (first error) {
 
 // reach connects to a member's ports for servers. It sends nothing, so the member logs nothing.
 func reach(ctx context.Context, m engine.Member) error {
-	resolver.Await(ctx, m.ServerAddress) // a slow name server is no closed port
+	resolver.Await(ctx, m.ServerAddress) // so that slow DNS is not mistaken for a closed port
 	for _, address := range []string{m.ServerAddress, m.LeaderAddress} {
 		conn, err := resolver.DialWithin(ctx, remote.AskTime, address)
 		if err != nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 )
 
-// greet tells a person at a terminal where the server is, and returns a log that leaves out the routine of its start.
+// greet prints the server's addresses and data directory for a person at a terminal. It returns a logger that omits the
+// routine messages of the start.
 func (p *Plan) greet(out io.Writer, log zerolog.Logger) zerolog.Logger {
 	c := p.Config
 	text := fmt.Sprintf("zabkeeper %s, server %d\n", p.Version, serverzero.Shown(c.ID, p.Table.HasZero()))
@@ -25,7 +26,7 @@ func (p *Plan) greet(out io.Writer, log zerolog.Logger) zerolog.Logger {
 	return log.Hook(new(quietStart))
 }
 
-// routineSteps begin the lines that every start logs. --log-level info shows them.
+// routineSteps are the prefixes of the messages that every start logs. --log-level info shows them.
 var routineSteps = []string{"starting", "the memory of this machine", "the limit of open files", "recovered", "election decided",
 	"leadership established", "configuration committed"}
 

@@ -25,8 +25,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// readJoinSettings lets the settings join, join_token and id stand for their flags. The flag --join alone ignores id, because its
-// file may be a copy of another server's.
+// readJoinSettings copies the settings join, join_token and id to the corresponding flags. If only the flag --join is
+// given, and not the setting join, it ignores id, because the settings file may be a copy of another server's.
 func (f *Flags) readJoinSettings(c *config.Config) error {
 	if c.Join != "" && c.Nodes != "" {
 		return errors.New("join cannot be combined with nodes, because the cluster provides the list of members; remove one of them")
@@ -36,7 +36,7 @@ func (f *Flags) readJoinSettings(c *config.Config) error {
 		return errors.New("join_token can only be used with join")
 	}
 	if c.Join != "" && c.Numbered {
-		f.ID = c.ID // the flag has overridden it already
+		f.ID = c.ID // --id, if given, has already overridden c.ID
 		f.IDSet = true
 	}
 	if c.JoinToken != "" {
@@ -65,8 +65,8 @@ func (f Flags) joinedTable(c *config.Config) (*config.Table, error) {
 	return t, nil
 }
 
-// explainLostAddress returns err, or what to do if err says that a joined server's machine no longer has the address with which
-// the server has joined.
+// explainLostAddress adds advice to an error that says that a joined server's machine no longer has the address with
+// which the server joined. It returns other errors unchanged.
 func (p *Plan) explainLostAddress(err error) error {
 	op, ok := errors.AsType[*net.OpError](err)
 	if p.Join == "" || !ok || op.Addr == nil || !errno.Is(err, syscall.EADDRNOTAVAIL) {
@@ -102,8 +102,8 @@ func (f Flags) readJoinedTable(data string) (*config.Table, error) {
 	return t, nil
 }
 
-// resolveToStart is Resolve for a server that starts now. If it has yet to join, it does so, because the cluster decides its number
-// and ports.
+// resolveToStart is Resolve for a server that starts now. If the server has yet to join its cluster, resolveToStart
+// joins it, because the cluster decides the server's number and ports.
 func resolveToStart(ctx context.Context, f Flags) (*Plan, error) {
 	p, err := Resolve(f)
 	if err == nil && p.Table == nil && p.Config.Data == "" && !f.helper {
@@ -130,8 +130,8 @@ var (
 	errOtherCluster = errors.New("the data of another cluster")
 )
 
-// join asks the cluster for its members, and returns the plan of a server with a node table of them and itself. It stores that
-// table only when the plan is valid, because the table decides every later start.
+// join asks the cluster for its members, and returns a plan whose node table lists those members and this server. It
+// stores the table only if the plan is valid, because every later start depends on the stored table.
 func (p *Plan) join(ctx context.Context) (*Plan, error) {
 	f := p.Flags
 	cluster, contact, err := f.findCluster(ctx, p.Config)
@@ -142,7 +142,7 @@ func (p *Plan) join(ctx context.Context) (*Plan, error) {
 	if err != nil {
 		return p, err
 	}
-	if f.held != nil { // only now, because --join may name this server too, and a request would wait at its open port
+	if f.held != nil { // no earlier: --join may name this server too, and a request to its open port would hang
 		if err := f.held.hold(&own, f.listenHost(&own), len(f.Ports) > 0); err != nil {
 			return p, err
 		}
@@ -155,9 +155,9 @@ func (p *Plan) join(ctx context.Context) (*Plan, error) {
 	}
 
 	f.named = &namedCluster{contact: contact}
-	trial := f
-	trial.joined = tableText(own, f.membersOf(ctx, contact))
-	if _, err := Resolve(trial); err != nil {
+	candidate := f
+	candidate.joined = tableText(own, f.membersOf(ctx, contact))
+	if _, err := Resolve(candidate); err != nil {
 		return p, err
 	}
 	if token != "" {
@@ -165,13 +165,13 @@ func (p *Plan) join(ctx context.Context) (*Plan, error) {
 			return p, err
 		}
 	}
-	if err := joinedTable.write(f.Data, trial.joined); err != nil {
+	if err := joinedTable.write(f.Data, candidate.joined); err != nil {
 		return p, err
 	}
 	return Resolve(f)
 }
 
-// findCluster returns the cluster that --join names, and the answer of one of its servers.
+// findCluster returns the cluster that --join names, and the status of one of its servers.
 func (f Flags) findCluster(ctx context.Context, c *config.Config) (remote.Cluster, *remote.Self, error) {
 	cluster, err := f.Find(f.Join)
 	if err != nil {
@@ -192,17 +192,17 @@ func (f Flags) findCluster(ctx context.Context, c *config.Config) (remote.Cluste
 		}
 		return cluster, nil, fmt.Errorf("%w at %s: %w", errNoAnswer, f.Join, err)
 	}
-	if f.helper { // it serves no clients
+	if f.helper { // a Follower serves no clients
 		return cluster, contact, nil
 	}
 	return cluster, contact, f.checkClientRules(*c, contact)
 }
 
-// memberRefreshTimeout limits how long a joined server asks for the current members before it starts without an answer.
+// memberRefreshTimeout limits how long a joined server asks for the current members before it starts without a reply.
 const memberRefreshTimeout = time.Second
 
-// withCurrentMembers returns the plan of a joined server with the members that its cluster has now, because those of its
-// stored table may have moved or left. It stores nothing. Without a usable answer, it returns p.
+// withCurrentMembers returns the plan of a joined server, updated with the cluster's current members, because the
+// members in the stored table may have moved or left. It stores nothing. Without a usable reply, it returns p.
 func (p *Plan) withCurrentMembers(ctx context.Context) *Plan {
 	if p.Find == nil {
 		return p
@@ -213,7 +213,7 @@ func (p *Plan) withCurrentMembers(ctx context.Context) *Plan {
 	}
 	ctx, cancel := context.WithTimeout(ctx, memberRefreshTimeout)
 	defer cancel()
-	cluster, _ = p.withOwnCertificate(ctx, p.Config, cluster) // the server also starts without an answer
+	cluster, _ = p.withOwnCertificate(ctx, p.Config, cluster) // the server also starts without a reply
 	own := *p.own()
 	for _, address := range cluster.Addresses() {
 		contact, err := askerOf(cluster).Self(ctx, address)
@@ -306,7 +306,7 @@ func (f Flags) chooseRow(ctx context.Context, cluster remote.Cluster, contact *r
 		return own, "", err
 	}
 	for _, member := range contact.Ensemble() {
-		if member.Number == own.ID { // it needs no token, because the members look for it at that member's address
+		if member.Number == own.ID { // a known member needs no token: the others dial its address
 			return own, "", checkNotRunning(ctx, cluster, &member, contact)
 		}
 	}
@@ -321,8 +321,8 @@ func (f Flags) chooseRow(ctx context.Context, cluster remote.Cluster, contact *r
 	return own, token, nil
 }
 
-// ownerOf returns the number of the server that has used a data directory; 0 for none. It returns an error if the directory
-// has the data of another cluster than contact's.
+// ownerOf returns the number of the server that has used a data directory, or 0 if the directory is unused. It returns
+// an error if the data belongs to a different cluster than contact does.
 func ownerOf(data string, contact *remote.Self) (uint32, error) {
 	if data == "" || !datadir.IsUsed(vfs.OS{}, data) {
 		return 0, nil
@@ -332,8 +332,8 @@ func ownerOf(data string, contact *remote.Self) (uint32, error) {
 		return 0, err
 	}
 	identity := dir.Identity()
-	bothFounded := identity.ClusterID != [16]byte{} && contact.Cluster != ""
-	if bothFounded && fmt.Sprintf("%x", identity.ClusterID) != contact.Cluster {
+	bothBootstrapped := identity.ClusterID != [16]byte{} && contact.Cluster != ""
+	if bothBootstrapped && fmt.Sprintf("%x", identity.ClusterID) != contact.Cluster {
 		return 0, fmt.Errorf("%s has %w than that of %s; name an empty directory with --data", data, errOtherCluster, contact.Address)
 	}
 	return uint32(identity.Server), nil
@@ -366,7 +366,7 @@ func checkNotRunning(ctx context.Context, cluster remote.Cluster, member *wire.E
 	return nil
 }
 
-// leaderOf returns the answer of a server's leader, or else that of the server itself.
+// leaderOf returns the status of contact's leader. If that leader cannot be asked, it returns contact.
 func leaderOf(ctx context.Context, cluster remote.Cluster, contact *remote.Self) *remote.Self {
 	if contact.Leader == contact.Number {
 		return contact
@@ -388,8 +388,8 @@ func freeNumber(ctx context.Context, cluster remote.Cluster, contact *remote.Sel
 	return highest + 1
 }
 
-// chooseAddress chooses the address and ports of the new server. Without flags, it uses the address from which this
-// machine reaches the cluster, and the ports of the cluster's servers, or free ones if those are taken.
+// chooseAddress chooses the host and ports of the new server. Without flags, the host is the address from which this
+// machine reaches the cluster. The ports are the same as contact's, or free ports if those are taken.
 func (f Flags) chooseAddress(contact *remote.Self, own *config.Row) error {
 	servers := contact.Ensemble()
 	own.Host = f.Host
@@ -400,7 +400,7 @@ func (f Flags) chooseAddress(contact *remote.Self, own *config.Row) error {
 		}
 		own.Host, _, _ = net.SplitHostPort(conn.LocalAddr().String())
 		_ = conn.Close()
-		if f.helper && net.ParseIP(own.Host).IsLoopback() { // a leader on another machine could not connect to that
+		if f.helper && net.ParseIP(own.Host).IsLoopback() { // a remote leader could not dial loopback
 			own.Host = cmp.Or(hostOnThisMachine(contact), own.Host)
 		}
 	}
@@ -437,8 +437,9 @@ func (f Flags) listenHost(own *config.Row) string {
 	return own.Host
 }
 
-// choosePorts sets the three ports of a row. It keeps each one open until it has them all, because the system could otherwise
-// offer the same free port twice. If keep is not nil, it gets the open server_port, and must close it.
+// choosePorts sets the three ports of a row. It keeps each port open until it has all three, because the system could
+// otherwise offer the same free port twice. If keep is not nil, keep receives the listener of server_port, and must
+// close it.
 func choosePorts(own *config.Row, host string, wanted []int, required bool, keep func(net.Listener)) error {
 	for i, chosen := range []*uint16{&own.ServerPort, &own.LeaderPort, &own.ClientPort} {
 		l, err := listenPreferring(resolver.Listen, host, wanted[i], required)
@@ -455,8 +456,8 @@ func choosePorts(own *config.Row, host string, wanted []int, required bool, keep
 	return nil
 }
 
-// listenPreferring listens on port if this host can. Otherwise it returns an error if the user asked for that port, or else
-// listens on a free one.
+// listenPreferring listens on the given port if possible. If that fails, it returns the error if the port is required,
+// and otherwise listens on any free port.
 func listenPreferring[L net.Listener](listen func(address string) (L, error), host string, port int, required bool) (L, error) {
 	l, err := listen(addressAt(host, port))
 	if err != nil && required {

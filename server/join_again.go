@@ -19,7 +19,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// The default directory of a joined server has its number in the name, and the command that has started it need not have that number.
+// A joined server's default directory has the server's number in its name, but the cluster may have chosen that number.
+// So when the same command runs again, it must search the home directory for its data.
+//
+// A "guest" is a server that has joined and follows the cluster, but has not been added as a member.
 
 // joinedBefore is a server that has joined a cluster with its default directory.
 type joinedBefore struct {
@@ -28,7 +31,8 @@ type joinedBefore struct {
 	others []string    // the client addresses in that table
 }
 
-// withEarlierDirectory returns the plan of the stopped server that the same command has started before; p if there is none.
+// withEarlierDirectory returns the plan of the stopped server that the same command has started before. It returns p if
+// there is no such server.
 func (p *Plan) withEarlierDirectory(ctx context.Context) (*Plan, error) {
 	f := p.Flags
 	stopped := f.stoppedServers()
@@ -60,7 +64,8 @@ func (p *Plan) withEarlierDirectory(ctx context.Context) (*Plan, error) {
 		"Name this server's directory with --data, or an empty one for a new server", listDirectories(stopped))
 }
 
-// withoutDisplaced returns the guests whose numbers no other server has taken, and notes the rest for a warning.
+// withoutDisplaced returns the guests whose numbers no other server has taken. It records the other guests in
+// p.displaced, for a warning.
 func (p *Plan) withoutDisplaced(ctx context.Context, cluster remote.Cluster, contact *remote.Self, guests []joinedBefore) (rest []joinedBefore) {
 	leader := leaderOf(ctx, cluster, contact)
 	for _, guest := range guests {
@@ -73,7 +78,8 @@ func (p *Plan) withoutDisplaced(ctx context.Context, cluster remote.Cluster, con
 	return rest
 }
 
-// withGuestDirectory is withEarlierDirectory for guests. No quorum needs them, so in doubt the server joins anew.
+// withGuestDirectory is withEarlierDirectory for servers that are not members. No quorum depends on them, so if the
+// choice is unclear, the server joins as a new one.
 func (p *Plan) withGuestDirectory(guests []joinedBefore) (*Plan, error) {
 	f := p.Flags
 	if len(guests) == 1 && (f.ID != 0 || f.held.claim(guests[0].row, f.listenHost(guests[0].row))) {
@@ -84,7 +90,7 @@ func (p *Plan) withGuestDirectory(guests []joinedBefore) (*Plan, error) {
 	return p, nil
 }
 
-// warnOfOtherGuests tells of the directories that a server which joins anew could have returned to.
+// warnOfOtherGuests warns about the directories of earlier servers that this start has found, but does not use.
 func (p *Plan) warnOfOtherGuests(log zerolog.Logger) {
 	if len(p.displaced) > 0 {
 		log.Warn().Msgf("this server does not use %s, because the cluster has given that number to another server; "+
@@ -141,17 +147,18 @@ func (f Flags) allows(row *config.Row) bool {
 	return f.Host == "" || f.Host == row.Host
 }
 
-// likeliest returns the members of contact's cluster, or else its guests. Versions up to 0.8.0 have left a guest behind at each restart,
-// so only the newest one with an address counts.
+// likeliest returns the stopped servers that are members of contact's cluster, or its guests if none is a member.
+// Versions up to 0.8.0 left a guest's directory behind at each restart, so of several guests with the same address,
+// only the newest counts.
 func likeliest(stopped []joinedBefore, contact *remote.Self) []joinedBefore {
 	var members, guests []joinedBefore
 	for _, j := range stopped {
-		if _, err := ownerOf(j.dir, contact); errors.Is(err, errOtherCluster) { // its start reports damage
+		if _, err := ownerOf(j.dir, contact); errors.Is(err, errOtherCluster) { // for a damaged directory, the start reports the error
 			continue
 		}
 		if slices.ContainsFunc(contact.Ensemble(), j.is) {
 			members = append(members, j)
-		} else if j.hasData() { // otherwise it was given up, or another process is just starting it
+		} else if j.hasData() { // one without data was abandoned, or another process is just starting it
 			guests = append(guests, j)
 		}
 	}
@@ -169,7 +176,7 @@ func (j joinedBefore) is(member wire.EnsembleServer) bool {
 	return j.row != nil && member.Number == j.row.ID && member.ElectionAddress() == j.row.ServerAddress()
 }
 
-// precedes reports whether another server has taken this one's address since.
+// precedes reports whether other has the same address as j, and joined later.
 func (j joinedBefore) precedes(other joinedBefore) bool {
 	return j.row != nil && other.row != nil && j.row.ServerAddress() == other.row.ServerAddress() && j.row.ID < other.row.ID
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 )
 
-// joinedFile is a file that a joined server needs for its next start. It is in the data directory, which may be all that a
-// container keeps. A second copy next to that directory lets the server return with its number after the directory was
-// emptied, and is where 0.3.0 looks.
+// joinedFile is a file that a joined server needs for its next start. One copy is in the data directory, which may be
+// the only directory that a container keeps. A second copy is next to the data directory, so that the server keeps its
+// number if the directory is emptied. Version 0.3.0 reads only the second copy.
 type joinedFile struct {
 	suffix string
 	mode   fs.FileMode
@@ -49,7 +49,8 @@ func (j joinedFile) write(data string, text []byte) error {
 	return nil
 }
 
-// copyInside adds the copy that a server of an earlier version, or with an emptied directory, lacks.
+// copyInside copies the file into the data directory, if it is missing there. That happens after an upgrade from an
+// earlier version, and after the directory was emptied.
 func (j joinedFile) copyInside(data string) {
 	if _, err := os.Stat(j.pathInDataDir(data)); err == nil {
 		return

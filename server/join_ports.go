@@ -10,14 +10,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
-// heldPorts keeps the ports of a joining server open, from before it stores them until its node uses them. Another program could otherwise
-// take one in between, and every start would fail. The zero value holds none.
+// heldPorts keeps the ports of a joining server open, from before the server stores their numbers until its node uses
+// them. Otherwise another program could take a port in between, and every start would fail. The zero value holds no
+// ports.
 type heldPorts struct {
 	peers   map[string]net.Listener // by address
 	clients map[string]*socket.Listener
 }
 
-// hold opens the ports of a row at host. It replaces one that has been taken since its choice, unless the user requires it.
+// hold opens the ports of a row at host. If another program has taken a port since it was chosen, hold picks a free
+// port and updates the row. If the user has named the ports (required), it returns an error instead.
 func (h *heldPorts) hold(own *config.Row, host string, required bool) error {
 	h.peers = map[string]net.Listener{}
 	for _, port := range []*uint16{&own.ServerPort, &own.LeaderPort} {
@@ -52,7 +54,8 @@ func (h *heldPorts) claim(own *config.Row, host string) bool {
 	return true
 }
 
-// lend passes the ports to a node. It closes those for which the settings name another address to listen at.
+// lend passes the open ports to a node. It closes a port instead if the settings make the node listen at a different
+// address.
 func (h *heldPorts) lend(o *node.Options) {
 	o.PeerPorts = h.peers
 	for address, l := range h.peers {
@@ -64,7 +67,7 @@ func (h *heldPorts) lend(o *node.Options) {
 		if address == o.ClientAddress {
 			o.Opened = h.clients
 		} else {
-			_ = l.Close() // the same
+			_ = l.Close() // it has accepted nothing
 		}
 	}
 }

@@ -23,7 +23,9 @@ func (f Flags) hasLostNumber(ctx context.Context, cluster remote.Cluster, leader
 	if holder != nil && runs {
 		return true
 	}
-	// A stopped member with another address may be this server, after a change of its line. But a member needs no new invitation.
+	// Nothing shows that another server runs with the number. A stopped member with a different address may be this
+	// same server, after a change of its server line. So the tokens decide: a member needs no new invitation, and a
+	// start with a new one is meant as a new server.
 	given := invitationOf(f.givenToken())
 	stored := invitationOf(readToken(joinedToken.find(j.dir)))
 	if given == "" || given == stored {
@@ -36,7 +38,8 @@ func (f Flags) hasLostNumber(ctx context.Context, cluster remote.Cluster, leader
 	return reservedFor != "" && reservedFor != given && reservedFor != stored
 }
 
-// holderOf returns the member or the connected guest with a number, or nil, and whether the leader knows that it is running.
+// holderOf returns the server that has the given number, or nil. That is a member, or a connected server that has
+// joined without being a member. runs reports whether the leader knows that the server is running.
 func holderOf(number uint32, leader *remote.Self) (holder *wire.EnsembleServer, runs bool) {
 	servers := leader.Ensemble()
 	runs = number == leader.Number
@@ -53,7 +56,8 @@ func holderOf(number uint32, leader *remote.Self) (holder *wire.EnsembleServer, 
 	return &servers[i], runs
 }
 
-// invitationOf returns the invitation of a token; "" if there is no valid token, which the start reports if it needs one.
+// invitationOf returns the path of a token's invitation, or "" if text is no valid token. If the start needs a token,
+// it reports the error itself.
 func invitationOf(text string, readErr error) string {
 	token, err := replica.ParseToken(text)
 	if readErr != nil || err != nil {

@@ -2,8 +2,8 @@ package server
 
 import "github.com/zabkeeper/zabkeeper/config"
 
-// ignoredJoinFlags warns if a server joins with a zoo.cfg that does not describe it. Operators pass a member's file for
-// its login, but that file also decides the server's number and addresses.
+// ignoredJoinFlags warns if a server joins with a zoo.cfg that does not describe it. Operators may pass a member's
+// zoo.cfg to give the new server its login, but that file also decides the server's number and addresses.
 func (p *Plan) ignoredJoinFlags() config.Problems {
 	own := p.own()
 	if p.Join == "" || own == nil {

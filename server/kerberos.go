@@ -15,7 +15,7 @@ import (
 
 // newKerberos returns the mechanism for settings with a keytab.
 func newKerberos(s *config.SASL, choice *realms.Choice) (*kerberos.Mechanism, error) {
-	rules, _ := authtolocal.Parse(s.AuthToLocal) // the loader has warned, and without rules no other realm gets in
+	rules, _ := authtolocal.Parse(s.AuthToLocal) // the loader has warned; without rules, other realms are refused
 	return kerberos.New(kerberos.Options{
 		Keytab:      s.Keytab,
 		Principal:   s.Principal,
@@ -26,8 +26,9 @@ func newKerberos(s *config.SASL, choice *realms.Choice) (*kerberos.Mechanism, er
 	})
 }
 
-// checkAuthToLocal returns an error if the server would ignore the rules for the names of principals. An upgraded server has always
-// ignored them, so its file still passes, with the loader's warning.
+// checkAuthToLocal returns an error if the rules that map principals to names are invalid, so that the server would
+// ignore them. A server that was upgraded from a release without such rules has always ignored them, so it gets only
+// the loader's warning.
 func checkAuthToLocal(s *config.SASL) error {
 	if _, err := authtolocal.Parse(s.AuthToLocal); err != nil && !s.EarlierLogins {
 		return config.Problems{{Value: "security.auth_to_local", What: err.Error(), Fix: "correct the rule"}}
@@ -35,7 +36,8 @@ func checkAuthToLocal(s *config.SASL) error {
 	return nil
 }
 
-// keytabEvery is how often the keytab is read again. A login cannot do that, because it holds a lock that the event loop takes.
+// keytabEvery is how often the keytab is read again. Reading it during a login is no option, because a login holds a
+// lock that the event loop also takes.
 const keytabEvery = time.Second
 
 // reloadKeytab uses the new keys of a changed keytab, until done is closed.

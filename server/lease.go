@@ -18,8 +18,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// lease is the permission of a server to follow a cluster while this process runs. It belongs to a session, so it
-// leaves nothing in the tree, even if this process is killed.
+// lease is the permission of a Follower to follow a cluster while this process runs. It is an invitation in an
+// ephemeral znode, so it leaves nothing in the tree even if this process is killed.
 type lease struct {
 	token    string // empty if the cluster does not allow leases to this user
 	denied   error  // why there is no token
@@ -34,8 +34,8 @@ type lease struct {
 // leasePause is the pause before the next attempt to renew the permission.
 const leasePause = time.Second
 
-// startLease invites a server, unless the user gave it a token. If the cluster refuses that, the server may still join
-// in another way: earlier versions do not know leases.
+// startLease creates an invitation for a Follower and keeps renewing it, unless the user has given a token. A refused
+// invitation is no error: earlier versions do not know leases, and the Follower may still be admitted in another way.
 func (f Flags) startLease(ctx context.Context, cluster remote.Cluster) (*lease, error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	l := &lease{cancel: cancel, connect: askerOf(cluster).Dial}
@@ -75,14 +75,15 @@ func (l *lease) invite(ctx context.Context, cluster remote.Cluster, token replic
 	if err != nil {
 		return nil, err
 	}
-	if err := createLeaseInvitation(ctx, session, token); err != nil { // also if an earlier session still has it: it would end with that one
+	if err := createLeaseInvitation(ctx, session, token); err != nil { // even if it exists: it ends with its earlier session
 		remote.Close(session)
 		return nil, err
 	}
 	return session, nil
 }
 
-// createLeaseInvitation reserves no number, because a follower's is outside the range of the members.
+// createLeaseInvitation creates the invitation as an ephemeral znode. Unlike createInvitation, it reserves no server
+// number, because a Follower's number is outside the range of the members' numbers.
 func createLeaseInvitation(ctx context.Context, session *client.Client, token replica.Token) error {
 	ctx, cancel := context.WithTimeout(ctx, inviteTimeout)
 	defer cancel()
@@ -93,9 +94,9 @@ func createLeaseInvitation(ctx context.Context, session *client.Client, token re
 	return err
 }
 
-// keepInvitation creates the invitation again whenever it is deleted, because the next leader will
-// ask for it. It returns when ctx or the session ends, or if the session cannot create it, as on a
-// server where this user has no admin rights.
+// keepInvitation creates the invitation again whenever it is deleted, because the next leader will ask for it. It
+// returns when ctx or the session ends. It also returns if the session cannot create the invitation, as on a server
+// where this user has no admin rights.
 func keepInvitation(ctx context.Context, session *client.Client, token replica.Token) {
 	for {
 		var retry <-chan time.Time
@@ -163,7 +164,8 @@ func (f *Follower) Addresses(given []string) []string {
 	return addMembers(given, members)
 }
 
-// addMembers adds the members to the given addresses. Their rows lack the port for TLS, so a given port that is in no row is tried too.
+// addMembers returns the given addresses, followed by the members' client addresses. A member's row does not have its
+// TLS port. So a given port that appears in no row is also tried at each member's host.
 func addMembers(given []string, members []wire.EnsembleServer) []string {
 	all := slices.Clone(given)
 	add := func(address string) {

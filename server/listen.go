@@ -13,15 +13,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
-// ports are the ports for HTTP, which stay open while a node takes over from a stand-in. The ports for clients stay open
-// too, but the first phase opens them itself, so that clients do not wait at a server that is still reading its data.
+// ports are the HTTP ports. They stay open through both phases of a server: while it stands in for a ZooKeeper, and
+// when its node runs. The client ports stay open too, but are not here: the first phase opens them itself, so that
+// clients do not wait at a server that is still reading its data.
 type ports struct {
 	metrics, admin httpPort
 	cancel         context.CancelFunc
 }
 
-// listen opens the ports; requests wait there until a phase serves them. It ignores errors, and httpPort.serve reports them
-// later: if a port is in use, a locked directory or a ZooKeeper that still runs is the better explanation.
+// listen opens the HTTP ports. Requests wait there until httpPort.serve sets a handler. listen ignores errors, and
+// serve reports them later. If a port is in use, the steps in between usually find a better explanation, such as a
+// locked directory or a ZooKeeper that still runs.
 func (p *Plan) listen(o *node.Options) *ports {
 	ctx, cancel := context.WithCancel(context.Background())
 	all := &ports{cancel: cancel,
@@ -40,7 +42,8 @@ func (p *ports) close() {
 	}
 }
 
-// httpPort is a plain address and one with TLS, either of which may be empty. One goroutine opens and serves it.
+// httpPort is an HTTP service with a plain address and a TLS address, either of which may be empty. Only one goroutine
+// may call open and serve.
 type httpPort struct {
 	plain          string
 	secure         node.HTTPS
@@ -60,7 +63,7 @@ func (h *httpPort) open() (err error) {
 	return cmp.Or(h.certificateErr, err)
 }
 
-// serve lets a handler answer all further requests, also on connections that are open.
+// serve makes next the handler of all further requests, including those on connections that are already open.
 func (h *httpPort) serve(next http.Handler) error {
 	if err := h.open(); err != nil || h.handler.Swap(&next) != nil {
 		return err

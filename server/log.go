@@ -44,7 +44,8 @@ func NewLogger(l *config.Log, terminal bool, out io.Writer) (zerolog.Logger, err
 	return zerolog.New(out).With().Timestamp().Logger(), nil
 }
 
-// printableJSON escapes the characters that JSON allows, but with which a client could control the terminal of the log's reader.
+// printableJSON escapes control characters that JSON allows in strings. With them, a client could control the terminal
+// of someone who reads the log.
 type printableJSON struct{ out io.Writer }
 
 func (w printableJSON) Write(line []byte) (int, error) {

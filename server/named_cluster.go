@@ -14,10 +14,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// namedCluster keeps a server that joins with the cluster that the user has named. From this machine, the members' addresses may lead
-// to another one.
+// namedCluster makes sure that a joining server talks only to the cluster that the user has named. From this machine,
+// the members' addresses may lead to a different cluster.
 type namedCluster struct {
-	contact  *remote.Self // the answer at the address that the user gave
+	contact  *remote.Self // the reply from the address that the user gave
 	metOther atomic.Bool  // another cluster has answered at a member's address
 }
 
@@ -41,7 +41,8 @@ func (c *namedCluster) otherClusterError() error {
 		"run this where they are valid, such as on a server's machine or in its container", c.contact.Address)
 }
 
-// isOriginal reports whether the cluster is a copy, and a port for servers is that of its original. Their IDs are equal.
+// isOriginal reports whether the named cluster runs on a copy of another cluster's data, and address is a server port
+// of that original cluster. The cluster ID cannot show this, because a copy has the same ID as its original.
 func (c *namedCluster) isOriginal(address string) bool {
 	has := func(m wire.EnsembleServer) bool {
 		return m.ElectionAddress() == address || m.QuorumAddress() == address
@@ -49,7 +50,8 @@ func (c *namedCluster) isOriginal(address string) bool {
 	return slices.ContainsFunc(c.contact.ServerStatus.Ensemble(), has) && !slices.ContainsFunc(c.contact.Ensemble(), has)
 }
 
-// avoidOriginal returns a dialer that refuses those ports, which a follower finds in the copy's data. dial may be nil.
+// avoidOriginal returns a dialer that refuses the server ports of the original cluster (see isOriginal). A Follower
+// finds those ports in the copied data. dial may be nil.
 func (c *namedCluster) avoidOriginal(dial client.Dialer) client.Dialer {
 	if dial == nil {
 		dial = resolver.Dial
@@ -62,7 +64,8 @@ func (c *namedCluster) avoidOriginal(dial client.Dialer) client.Dialer {
 	}
 }
 
-// members returns the stored members, unless they are still those of a copy's original.
+// members returns the stored members. If the data is a copy that still lists the original cluster's members, it returns
+// the members that contact has reported instead.
 func (c *namedCluster) members(stored []wire.EnsembleServer) []wire.EnsembleServer {
 	if slices.ContainsFunc(stored, func(m wire.EnsembleServer) bool { return c.isOriginal(m.ElectionAddress()) }) {
 		return c.contact.Ensemble()

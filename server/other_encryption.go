@@ -15,8 +15,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// checkSameEncryption returns an error if one of this server and another one encrypts its connections and the other does
-// not. Neither of them can tell that from a connection that fails.
+// checkSameEncryption returns an error if this server uses TLS between servers and another server does not, or the
+// other way round. A failed connection alone does not show that cause to either side.
 func checkSameEncryption(ctx context.Context, o *node.Options) error {
 	for _, m := range o.Members {
 		if m.ID == o.ID || m.LeaderAddress == "" || encryptsAlike(ctx, o, m.LeaderAddress) {
@@ -38,8 +38,8 @@ func checkSameEncryption(ctx context.Context, o *node.Options) error {
 	return nil
 }
 
-// encryptsAlike reports whether a port accepts this server's kind of connection. It comes before
-// speaksTLS, whose handshake the other server logs as a failure of encryption.
+// encryptsAlike reports whether a port accepts this server's kind of connection, plain or TLS. Call it before
+// speaksTLS, because the other server logs the handshake of speaksTLS as a TLS failure.
 func encryptsAlike(ctx context.Context, o *node.Options, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, remote.AskTime)
 	defer cancel()
@@ -52,7 +52,7 @@ func encryptsAlike(ctx context.Context, o *node.Options, address string) bool {
 		return false
 	}
 	defer conn.Close() //nolint:errcheck // nothing is left to send
-	// A port with TLS hangs up after a wrong header. One without it waits for the rest of a frame's.
+	// Send an invalid TLS header. A TLS port then hangs up, whereas a plain port waits for the rest of a frame header.
 	_ = conn.SetDeadline(time.Now().Add(hangUpTimeout))
 	if _, err = conn.Write(make([]byte, tlsHeaderBytes)); err == nil {
 		_, err = conn.Read(make([]byte, 1))
@@ -81,8 +81,8 @@ func speaksTLS(ctx context.Context, address string) (bool, error) {
 // encryption with its own.
 const electionTimeout = 5 * time.Second
 
-// warnOfEncryptionMismatch logs why a server that joins finds no leader. Members need no such warning: their connections come
-// from both sides, and one of the two notices.
+// warnOfEncryptionMismatch logs a warning if a joining server finds no leader because only one side uses TLS. Members
+// need no such check, because they dial each other, and one of the two sides notices the mismatch.
 func warnOfEncryptionMismatch(o *node.Options, n *node.Node, log zerolog.Logger) {
 	if !wait.For(electionTimeout, n.Done()) || n.Admitted() {
 		return

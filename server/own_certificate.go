@@ -11,7 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// ownDialer returns a dialer for client ports that presents the server's own certificate, or nil if it has none that works.
+// ownDialer returns a dialer for client ports that presents the server's own certificate (mTLS), or nil if the server
+// has no usable certificate.
 func ownDialer(c *config.Config) client.Dialer {
 	if !c.TLS.Enabled() {
 		return nil
@@ -23,8 +24,10 @@ func ownDialer(c *config.Config) client.Dialer {
 	return certs.Dial
 }
 
-// withOwnCertificate lets a server that joins use its certificate at the cluster's client ports, if they demand TLS or a login, unless
-// the user has named other certificates. The error is that of the last handshake, if no server has answered; the cluster is valid then, too.
+// withOwnCertificate makes a joining server present its own certificate at the cluster's client ports, if those ports
+// require TLS or a login. It changes nothing if the user has named other certificates.
+//
+// If no server answers, it returns the error of the last handshake. The returned cluster is usable even then.
 func (f Flags) withOwnCertificate(ctx context.Context, c *config.Config, cluster remote.Cluster) (_ remote.Cluster, err error) {
 	dial := ownDialer(c)
 	if dial == nil || f.Encrypted != nil && f.Encrypted() {
@@ -45,7 +48,7 @@ func (f Flags) withOwnCertificate(ctx context.Context, c *config.Config, cluster
 	return cluster, err
 }
 
-// shareDialer makes dial that of the whole process, unless the flags are Isolated.
+// shareDialer makes dial the default dialer of the whole process, unless Flags.Isolated is set.
 func (f Flags) shareDialer(dial client.Dialer) {
 	if !f.Isolated {
 		client.DefaultDialer = dial
@@ -58,12 +61,12 @@ type encryptedCluster struct {
 	dial client.Dialer
 }
 
-// Asker returns what asks the servers with that certificate.
+// Asker returns an Asker that presents the server's certificate.
 func (c encryptedCluster) Asker() remote.Asker {
 	return remote.Asker{Dial: c.dial, Timeout: remote.AskTime}
 }
 
-// Connect starts a session with that certificate.
+// Connect starts a session that presents the server's certificate.
 func (c encryptedCluster) Connect(ctx context.Context, o client.Options) (*client.Client, error) {
 	if o.Dialer == nil {
 		o.Dialer = c.dial
@@ -71,7 +74,8 @@ func (c encryptedCluster) Connect(ctx context.Context, o client.Options) (*clien
 	return c.Cluster.Connect(ctx, o)
 }
 
-// askerOf returns what asks a cluster's servers, with its encryption. The interface remote.Cluster was released without that method.
+// askerOf returns an Asker that uses the same TLS settings as the cluster. It looks for an optional method, because the
+// interface remote.Cluster was released without that method.
 func askerOf(cluster remote.Cluster) remote.Asker {
 	asker := remote.Asker{Timeout: remote.AskTime}
 	if c, ok := cluster.(interface{ Asker() remote.Asker }); ok {

@@ -15,9 +15,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// In a zoo.cfg, a server's own line says where it listens, and the others' lines say how they dial
-// it. Behind NAT or mapped ports, the two differ, and the server continues with the others' line
-// (design note "A server listens where its own line says").
+// In a zoo.cfg, a server's own line says where it listens. The line for that server in the other servers' files says
+// where they dial it. Behind NAT or mapped ports, the two lines differ, and the server adopts the line that the others
+// have (design note "A server listens where its own line says").
 
 // ownLineFile exists in the data directory of a server that has learned that its own line in zoo.cfg only says where it
 // listens. It holds that line's addresses.
@@ -25,8 +25,9 @@ const ownLineFile = "listens-at"
 
 func listenAddresses(r *config.Row) string { return r.LeaderAddress() + " " + r.ServerAddress() + "\n" }
 
-// readOwnLine remembers the addresses that zoo.cfg has for this server, and whether an earlier run has found them to be only for
-// listening. If an operator has edited them since, the server has moved.
+// readOwnLine remembers the addresses that zoo.cfg has for this server, and whether an earlier run has found that they
+// only say where it listens. If an operator has edited the addresses since that run, the server counts as moved to a
+// new address.
 func (p *Plan) readOwnLine() {
 	if own := p.own(); own != nil {
 		p.ownLineAddresses = listenAddresses(own)
@@ -35,12 +36,13 @@ func (p *Plan) readOwnLine() {
 	}
 }
 
-// tableDiffers returns a function that compares another server's table with this one's. While there is no cluster yet, the
-// caller stops the server for any difference; later only for a replica.MisconfiguredError. So once there is a cluster, a
-// changed line means that the server has moved.
-func (p *Plan) tableDiffers(founding bool) func(zxid.ServerID, string) error {
+// tableDiffers returns a function that compares another server's node table with this server's.
+//
+// Before the cluster is bootstrapped, any error from that function stops the server. Afterwards, only a
+// replica.MisconfiguredError does. So in an existing cluster, a changed line means that the server has moved.
+func (p *Plan) tableDiffers(bootstrapping bool) func(zxid.ServerID, string) error {
 	t, id, learned := p.Table, p.Config.ID, p.learnedAddress
-	mayLearn := founding || p.listensOnly
+	mayLearn := bootstrapping || p.listensOnly
 	return func(server zxid.ServerID, text string) error {
 		err := t.Compare(id, uint32(server), text)
 		if known, ok := errors.AsType[*config.KnownAsError](err); ok {
@@ -57,7 +59,8 @@ func (p *Plan) tableDiffers(founding bool) func(zxid.ServerID, string) error {
 	}
 }
 
-// learnAddress gives this server the address that the others have for it, if err has one. It reports whether it did.
+// learnAddress adopts the address that the other servers have for this server, if err contains such an address. It
+// reports whether it did.
 func (p *Plan) learnAddress(err error, log zerolog.Logger) bool {
 	c, own := p.Config, p.own()
 	if known, ok := errors.AsType[*config.KnownAsError](err); ok {

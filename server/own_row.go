@@ -51,7 +51,8 @@ func isOnThisMachine(row config.Row) bool {
 	return isLoopback || slices.Contains(resolver.ThisHost(), row.Host)
 }
 
-// explainAddress returns err, or what to do if err says that this machine lacks the address in the server's row.
+// explainAddress adds advice to an error that says that this machine lacks the address in the server's row. It returns
+// other errors unchanged.
 func (p *Plan) explainAddress(err error) error {
 	if p.Join != "" {
 		return p.explainLostAddress(err)

@@ -14,30 +14,33 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Kubernetes ends pods without regard for the quorum: a rolling update ignores disruption budgets,
-// and pods that are down. So a server uses its grace period to wait until the cluster can do
-// without it (design note "A pod waits until it may stop").
+// Kubernetes ends pods without regard for the quorum: a rolling update neither respects disruption budgets nor waits
+// for pods that are down. So a server uses its grace period to wait until the cluster can do without it
+// (design note "A pod waits until it may stop").
 
 const (
 	// leaveTimeout is how long a pod may wait. The chart's grace period is longer.
 	leaveTimeout = 40 * time.Second
-	// serviceLag is how long a service may still send new connections to a pod that is ending. The address of a pod that is gone
-	// refuses nobody, so a client would wait there until its session had expired.
+	// serviceLag is how long a Service may still send new connections to a pod that is terminating. Once the pod is
+	// gone, connections to its address hang instead of being refused, so a client would wait there until its session
+	// expired.
 	serviceLag = 5 * time.Second
-	// leaveEvery is how often it asks Kubernetes and the leader in that time.
+	// leaveEvery is how often a terminating server asks Kubernetes and the leader whether it may stop.
 	leaveEvery = 250 * time.Millisecond
 )
 
-// awaitSafeStop waits until this server may stop. If its pod is being removed permanently, that is when the cluster has
-// removed the server, so that the others never count on a vote that can no longer come. Otherwise it is when writes can
-// continue without it.
+// awaitSafeStop waits until this server may stop. If the pod is being removed permanently, it waits until the cluster
+// has removed the server from its members, so that the others never count on a vote that can no longer come. Otherwise
+// it waits until writes can continue without this server.
 func (s *statefulSet) awaitSafeStop(n *node.Node, c *config.Config) {
 	if s == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 	defer cancel()
-	time.Sleep(serviceLag) // first, so that the leader's answer is fresh; even if the server ends, because the pod's address must stay
+	// Wait for the Service first, so that the leader's reply below is still fresh when the server stops. Wait even if
+	// the node ends in the meantime, because the pod's address must stay reachable.
+	time.Sleep(serviceLag)
 	shutdown := podShutdown{id: c.ID, leaderSeen: time.Now()}
 	dial := ownDialer(c)
 	for lastLogged := ""; ; {
@@ -65,7 +68,7 @@ func (s *statefulSet) awaitSafeStop(n *node.Node, c *config.Config) {
 type clusterView struct {
 	member bool
 	voters int
-	margin *wire.Margin // the leader's; nil if none has answered
+	margin *wire.Margin // the leader's report of which servers may stop; nil if no leader has answered
 }
 
 // askCluster asks this server and its leader. encrypted is a dialer with TLS, or nil.
@@ -88,15 +91,16 @@ func askCluster(ctx context.Context, n *node.Node, encrypted client.Dialer) (vie
 	return view
 }
 
-// askMargin tries both kinds of connections, because the update that ends this pod may be the one that changes them.
+// askMargin asks the leader which servers may stop. It tries both TLS and plain connections, because the update that
+// ends this pod may also switch TLS on or off.
 func askMargin(ctx context.Context, self *remote.Self, encrypted client.Dialer) *wire.Margin {
 	dialers := []client.Dialer{client.DefaultDialer}
 	if encrypted != nil {
 		dialers = slices.Insert(dialers, 0, encrypted)
 	}
 	for _, dial := range dialers {
-		if answer := (remote.Asker{Dial: dial, Timeout: remote.AskTime}).Member(ctx, self, self.Leader); answer != nil {
-			return answer.Margin
+		if reply := (remote.Asker{Dial: dial, Timeout: remote.AskTime}).Member(ctx, self, self.Leader); reply != nil {
+			return reply.Margin
 		}
 	}
 	return nil
@@ -105,7 +109,7 @@ func askMargin(ctx context.Context, self *remote.Self, encrypted client.Dialer) 
 // podShutdown decides whether a server whose pod ends must keep running for now.
 type podShutdown struct {
 	id         uint32
-	replicas   int  // from the last answer of the Kubernetes API
+	replicas   int  // from the last response of the Kubernetes API
 	answered   bool // the API has answered at least once
 	leaderSeen time.Time
 }

@@ -20,19 +20,21 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// proxyEligibility says which clients of this server a ZooKeeper can serve through the proxy, as if they had connected to it. The others are
-// refused before their handshake is answered, so that they try the next server. 'config check' and the proxy both go by it.
+// proxyEligibility says which of this server's clients a ZooKeeper can serve through the proxy, with the same result as
+// on a direct connection. The proxy refuses all other clients before it answers their handshake, so that they try the
+// next server. 'config check' and the proxy both use it.
 type proxyEligibility struct {
-	plain, encrypted error // why such clients are refused; nil if they are not
+	plain, encrypted error // why clients without and with TLS are refused; nil if they are not
 	// unreachable is set if the ZooKeeper was not found at its address for clients. Operators must correct that before they
 	// continue.
 	unreachable error
-	// retry says that a ZooKeeper has not answered as it should, which may change.
+	// retry says that the probe has failed in a way that may be temporary.
 	retry bool
 }
 
-// probeEligibility asks another server at its addresses for clients, which are guesses unless its server line has them. leads says that it
-// should be the leader. own has this server's certificate; nil without TLS.
+// probeEligibility finds out which clients another server can serve, by connecting to its client addresses. Those
+// addresses are guesses unless its server line has them. leads says that the other server should be the leader. own has
+// this server's certificate, and is nil without TLS.
 func (p *Plan) probeEligibility(ctx context.Context, to *config.Row, own *tls.Config, leads bool) (result proxyEligibility) {
 	c := p.Config
 	plain, encrypted := p.clientAddresses(to)
@@ -47,7 +49,7 @@ func (p *Plan) probeEligibility(ctx context.Context, to *config.Row, own *tls.Co
 		result.unreachable = fmt.Errorf("server %d does not accept clients at %s: %w", to.ID, plain, err)
 		return proxyEligibility{result.unreachable, result.unreachable, result.unreachable, true}
 	}
-	// A connection that ends during the login would be too late: kazoo then gives up for good.
+	// Refuse Kerberos clients in advance, because kazoo gives up permanently if its connection ends during the login.
 	if isHostPrincipal(c.SASL.Principal, p.own().Host, to.Host) {
 		result.plain = fmt.Errorf("server %d may be unable to read Kerberos tickets for %s", to.ID, c.SASL.Principal)
 		result.encrypted = result.plain
@@ -57,7 +59,8 @@ func (p *Plan) probeEligibility(ctx context.Context, to *config.Row, own *tls.Co
 		return result
 	}
 	theirs, err := certificateAt(ctx, encrypted, ownAddress)
-	if result.retry = err != nil; err != nil {
+	result.retry = err != nil
+	if err != nil {
 		result.encrypted = fmt.Errorf("server %d shows no certificate at %s: %w", to.ID, encrypted, err)
 	} else if !isAcceptedInPlaceOf(theirs, own) {
 		result.encrypted = fmt.Errorf("the certificate of server %d lacks names of this server's, or is from another CA", to.ID)
@@ -65,15 +68,16 @@ func (p *Plan) probeEligibility(ctx context.Context, to *config.Row, own *tls.Co
 	return result
 }
 
-// isHostPrincipal reports whether a Kerberos principal names a host, so that another server may have a different one.
-// Comparing it with the host names would prove nothing, because a host has many.
+// isHostPrincipal reports whether a Kerberos principal names a host, so that a server on otherHost may have a different
+// principal. It does not compare the name in the principal with the hosts, because a host can have many names.
 func isHostPrincipal(principal, ownHost, otherHost string) bool {
 	name, _, _ := strings.Cut(principal, "@")
 	_, instance, _ := strings.Cut(name, "/")
 	return instance != "" && instance != "localhost" && ownHost != otherHost
 }
 
-// dialOther connects to another server. ownAddress is where this one listens for the same clients: a proxy must not connect to itself.
+// dialOther connects to another server. ownAddress is where this server listens for the same kind of clients. dialOther
+// returns an error if address leads there, because a proxy must not connect to itself.
 func dialOther(ctx context.Context, address, ownAddress string) (net.Conn, error) {
 	conn, err := resolver.DialWithin(ctx, forwardTimeout, address)
 	if op, ok := errors.AsType[*net.OpError](err); ok {
@@ -93,28 +97,30 @@ func dialOther(ctx context.Context, address, ownAddress string) (net.Conn, error
 	return conn, nil
 }
 
-// checkReachable returns an error unless another server listens at an address, and leads if it should. Silence proves nothing, because
-// a ZooKeeper does not answer above maxClientCnxns.
+// checkReachable returns an error unless another server listens at address. If leads is set, that server must not
+// report that it is a follower or serves no clients. A missing reply is no error, because a ZooKeeper does not answer
+// connections above maxClientCnxns.
 func checkReachable(ctx context.Context, address, ownAddress string, leads bool) error {
 	conn, err := dialOther(ctx, address, ownAddress)
 	if err != nil {
 		return err
 	}
-	if _ = conn.Close(); !leads {
+	_ = conn.Close()
+	if !leads {
 		return nil
 	}
-	answer, _ := remote.Word(ctx, address, "srvr", askOthersTimeout)
-	if r := role.Role(client.Line(answer, "Mode: ")); r != "" && r != role.Leader {
+	reply, _ := remote.Word(ctx, address, "srvr", askOthersTimeout)
+	if r := role.Role(client.Line(reply, "Mode: ")); r != "" && r != role.Leader {
 		return errors.New("the server there is not the ZooKeeper that leads")
 	}
-	if strings.Contains(answer, "not currently serving") {
+	if strings.Contains(reply, "not currently serving") {
 		return errors.New("the server there serves no clients, as with leaderServes=no")
 	}
 	return nil
 }
 
-// certificateAt returns the certificate that another server presents to its clients. It ends the handshake before it would
-// have to present one itself.
+// certificateAt returns the certificate that another server presents to its clients. It aborts the handshake before the
+// other server can demand a client certificate.
 func certificateAt(ctx context.Context, address, ownAddress string) (presented *x509.Certificate, err error) {
 	conn, err := dialOther(ctx, address, ownAddress)
 	if err != nil {

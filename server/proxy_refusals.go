@@ -8,7 +8,8 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// refusals are the clients that a server could not pass on to a ZooKeeper. Each kind is logged once a minute.
+// refusals counts and logs the clients that the proxy could not forward to a ZooKeeper. Each kind of refusal is logged
+// at most once a minute.
 type refusals struct {
 	count                        atomic.Uint64
 	tooMany, unreachable, hungUp refusal

@@ -40,7 +40,8 @@ func newUpstream(address string, probe func(context.Context) proxyEligibility) *
 	return u
 }
 
-// upstream returns the ZooKeeper with a number; nil for 0. own has this server's certificate; nil without TLS.
+// upstream returns the upstream for the ZooKeeper with the given number, or nil if the table has no such server, as for
+// 0. own has this server's certificate, and is nil without TLS.
 func (p *Plan) upstream(id zxid.ServerID, own *tls.Config) *upstream {
 	m := p.Table.Row(uint32(id))
 	if m == nil {
@@ -49,7 +50,8 @@ func (p *Plan) upstream(id zxid.ServerID, own *tls.Config) *upstream {
 	row := *m
 	plain, encrypted := p.clientAddresses(m)
 	to := newUpstream(plain, func(ctx context.Context) proxyEligibility { return p.probeEligibility(ctx, &row, own, true) })
-	if to.id = id; p.Config.TLS.Address != "" {
+	to.id = id
+	if p.Config.TLS.Address != "" {
 		to.secureAddress = encrypted
 	}
 	return to
@@ -61,9 +63,11 @@ func (u *upstream) reached() bool {
 	return s != nil && s.unreachable == nil
 }
 
-// refusalFor returns why a client, with or without TLS, must connect to a ZooKeeper itself; nil if it need not.
+// refusalFor returns why a client must connect to a ZooKeeper directly, or nil if the proxy can forward it. secure says
+// whether the client uses TLS. It waits for the first probe.
 func (u *upstream) refusalFor(secure bool) error {
-	if <-u.probed; secure {
+	<-u.probed
+	if secure {
 		return u.proxyEligibility.Load().encrypted
 	}
 	return u.proxyEligibility.Load().plain

@@ -24,8 +24,9 @@ func (p *Plan) Reach() (address string, encryption *certificates.Options, err er
 	return address, encryption, err
 }
 
-// needsOwnHost reports whether a client would refuse the server's certificate at localhost, so that it must use the host in the
-// server's row. Otherwise localhost is better: behind NAT, a machine may not reach that host, or gets no admin rights there.
+// needsOwnHost reports whether a client would refuse the server's certificate at localhost, and so must use the host in
+// the server's row. In all other cases localhost is better: behind NAT, the machine may be unable to reach that host,
+// or get no admin rights through it.
 func (p *Plan) needsOwnHost() bool {
 	own := p.own()
 	if own == nil || isWildcard(own.Host) || !p.Config.TLS.Required {
@@ -38,8 +39,9 @@ func (p *Plan) needsOwnHost() bool {
 
 func isWildcard(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
 
-// clientTLS returns the certificates with which a server can ask the client ports of its cluster, or nil if it needs none. All
-// servers of a cluster should have the same rules for clients, so its own settings tell.
+// clientTLS returns the certificates with which a server can connect to the client ports of its cluster, or nil if it
+// needs none. It decides by the server's own settings, because all servers of a cluster should have the same rules for
+// clients.
 func clientTLS(c *config.Config) (*certificates.Options, error) {
 	if !c.TLS.Required {
 		return nil, nil
@@ -50,7 +52,7 @@ func clientTLS(c *config.Config) (*certificates.Options, error) {
 		return nil, err
 	}
 	o := &certificates.Options{Trusted: files.Trusted, TrustedPassword: trustedPassword, ByAddress: true}
-	if files.ClientAuth() == tls.RequireAndVerifyClientCert { // a server's certificate need not be valid for a client
+	if files.ClientAuth() == tls.RequireAndVerifyClientCert { // only for mTLS: the certificate may not allow client use
 		o.Certificate = files.Certificate
 		o.Key = files.Key
 		o.Password = password

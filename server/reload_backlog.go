@@ -11,7 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// The names that stand for several lines of a file.
+// These keys appear in reports of a reload. Each stands for several lines of a file.
 const (
 	tableKey        = "nodes"
 	serverLoginKeys = "quorum.auth.*"
@@ -20,7 +20,8 @@ const (
 // backlog is what the last reload has left undone. It does not change once other goroutines can see it.
 type backlog struct {
 	diagnosis.Reload
-	// table is an edited node table; nil for none. It needs no restart once a command has made its rows the members.
+	// table is the node table if an operator has edited it, and otherwise nil. The edit needs no restart once a command
+	// has changed the cluster's members to match it.
 	table *config.Table
 }
 
@@ -45,7 +46,7 @@ func backlogOf(started, next *Plan) *backlog {
 	}
 	switch {
 	case started.Join != "" || next.Table == nil || slices.Contains(left.RestartPending, tableKey):
-	case a.DynamicFile != "" && isMembers(next.Table, started.node.Load()): // the server has written it, and will do so again
+	case a.DynamicFile != "" && isMembers(next.Table, started.node.Load()): // the server itself maintains that file
 	case changesRowSettings(started.Table, next.Table, a.ID):
 		left.RestartPending = append(left.RestartPending, tableKey)
 	case started.Table.Text() != next.Table.Text():
@@ -54,7 +55,8 @@ func backlogOf(started, next *Plan) *backlog {
 	return left
 }
 
-// changesServerPasswords reports whether other servers can log in with passwords that the files have changed. Either may be nil.
+// changesServerPasswords reports whether next changes or removes a password with which other servers can still log in.
+// Both started and next may be nil.
 func changesServerPasswords(started, next *peerlogin.Login) bool {
 	if started == nil || next == nil || started.Callers == nil || next.Callers == nil {
 		return false
@@ -73,7 +75,8 @@ func changesRowSettings(started, next *config.Table, own uint32) bool {
 	})
 }
 
-// state compares an edited table with the current members of the running server, which may be nil.
+// state returns the backlog for status. An edited node table counts as a pending restart as long as it differs from the
+// members of the running server. running may be nil.
 func (b *backlog) state(running *node.Node) diagnosis.Reload {
 	state := b.Reload
 	if b.table != nil && !isMembers(b.table, running) {
@@ -91,8 +94,8 @@ func isMembers(t *config.Table, running *node.Node) bool {
 	return len(t.Changes(members)) == 0
 }
 
-// newWarnings returns the probable mistakes in the access rules, and those in the settings that the start has not reported. In a
-// zoo.cfg, a misspelled key is one of them.
+// newWarnings returns the warnings of a reload: the probable mistakes in the access rules and in the settings, except
+// those that the start has already reported. A misspelled key in a zoo.cfg is an example.
 func newWarnings(started, next *Plan, rules *access.Rules) (texts []string) {
 	for _, w := range slices.Concat(next.Warnings, ruleWarnings(next.Config, rules)) {
 		isSame := func(known config.Problem) bool { return known.Value == w.Value && known.What == w.What } // lines move

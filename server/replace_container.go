@@ -14,30 +14,33 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 )
 
-// In a container, a rolling update replaces the ZooKeepers. It runs no 'config check' and reads no advice: it stops the next ZooKeeper as
-// soon as this server answers a probe.
+// In a container, a rolling update replaces the ZooKeepers. Unlike an operator, the update runs no 'config check' and
+// reads no advice: it stops the next ZooKeeper as soon as this server answers a probe.
 
 func (p *Plan) inContainer() bool { return p.Container != nil || zkscripts.InOwnImage() }
 
-// showSteps lets the log have the steps of a replacement, whatever level a chart has chosen. restore returns to that level.
+// showSteps enables at least the log level info, so that the log shows the steps of a replacement even if a chart has
+// chosen a quieter level. restore returns to the chosen level.
 func showSteps() (restore func()) {
 	chosen := zerolog.GlobalLevel()
 	zerolog.SetGlobalLevel(min(chosen, zerolog.InfoLevel))
 	return func() { zerolog.SetGlobalLevel(chosen) }
 }
 
-// rehearsedFile exists from a container's first good rehearsal to the end of the replacement. The update has gone on by then, and the
-// ensemble may need this server's vote, so a later start must not fail because of a rehearsal.
-func (p *Plan) rehearsedFile() string { return filepath.Join(p.Config.Data, "rehearsed") }
+// dryRunPassedFile returns the path of a file that exists from a container's first successful dry run until the end of
+// the replacement. While it exists, a restart skips the dry run: the rolling update has moved on, and the ensemble may
+// need this server's vote, so the start must not fail because of a dry run.
+func (p *Plan) dryRunPassedFile() string { return filepath.Join(p.Config.Data, "rehearsed") }
 
-func (p *Plan) hasRehearsed() bool {
-	_, err := os.Stat(p.rehearsedFile())
+func (p *Plan) hasPassedDryRun() bool {
+	_, err := os.Stat(p.dryRunPassedFile())
 	return err == nil
 }
 
-// openAfterRehearsal returns a replace.Ensemble.Rehearsed that opens the ports only if the server could continue without ZooKeeper.
-// Otherwise the server ends before any probe has succeeded, so the update stops while the others have their quorum.
-func (p *Plan) openAfterRehearsal(log zerolog.Logger, openPorts func() error) func(*replace.Survey, error) error {
+// openAfterDryRun returns a callback for the result of the dry run, which opens the ports only if the server could
+// continue without ZooKeeper. Otherwise the server exits before any probe has succeeded, so the rolling update stops
+// while the other servers still have a quorum.
+func (p *Plan) openAfterDryRun(log zerolog.Logger, openPorts func() error) func(*replace.Survey, error) error {
 	return func(survey *replace.Survey, failure error) error {
 		if failure != nil {
 			return fmt.Errorf("it could not continue without ZooKeeper: %w. ZooKeeper's data was not changed. "+
@@ -46,16 +49,16 @@ func (p *Plan) openAfterRehearsal(log zerolog.Logger, openPorts func() error) fu
 		for _, warning := range replacementWarnings(survey) {
 			log.Warn().Msg(warning.String())
 		}
-		if err := atomicfile.WriteFile(p.rehearsedFile(), nil, 0o644); err != nil {
+		if err := atomicfile.WriteFile(p.dryRunPassedFile(), nil, 0o644); err != nil {
 			return err
 		}
 		return openPorts()
 	}
 }
 
-// checkImageLogs returns an error if the settings lead to no log of ZooKeeper, while the log directory of one of its images has some. The
-// server would continue from a snapshot alone, which may be empty. It is for a manifest's own command, which bypasses
-// config.ChooseContainer.
+// checkImageLogs returns an error if the directory in the settings has no transaction log of ZooKeeper, but the log
+// directory of a common ZooKeeper image has one. The server would otherwise continue from a snapshot alone, which may
+// be empty. The check is needed when a manifest has its own command, which bypasses config.ChooseContainer.
 func (p *Plan) checkImageLogs() error {
 	if p.Container != nil {
 		return nil

@@ -38,7 +38,7 @@ func PlanRestore(f Flags) (*Plan, error) {
 	if p.Table != nil && p.own() != nil && p.own().Observer {
 		return nil, fmt.Errorf("server %d is an observer; restore on a voter", p.own().Number())
 	}
-	return p, datadirs.CheckEmpty(p.placeSettings())
+	return p, datadirs.CheckEmpty(p.dataDirSettings())
 }
 
 func resolveToRestore(f Flags) (*Plan, error) {
@@ -71,20 +71,21 @@ func (p *Plan) warnOfOtherDirectory() {
 	}
 }
 
-// Restore makes the plan's data directory the first one of a new cluster (design note "A restore without a server"). fill writes the
-// tree through the sessions that dial opens. No server starts from the directory until a call has succeeded.
+// Restore makes the plan's data directory the first one of a new cluster (design note "A restore without a server").
+// fill writes the tree through the sessions that dial opens. No server can start from the directory until a call of
+// Restore has succeeded.
 func (p *Plan) Restore(fill func(dial func(context.Context) (*client.Client, error)) error) error {
 	data := p.Config.Data
-	handOver := p.futureOwner()
+	chown := p.futureOwner()
 	lock, err := p.markRestoring()
 	if err != nil {
 		return withChownAdvice(err, data)
 	}
-	err = handOver() // a killed restore, too, must leave files that the server's user can read
+	err = chown() // already now, so that the server's user can read the files of a killed restore
 	if err == nil {
 		err = p.restoreMarked(fill)
 	}
-	err = errors.Join(err, handOver(), lock.Close())
+	err = errors.Join(err, chown(), lock.Close())
 	if err == nil {
 		err = os.RemoveAll(filepath.Join(data, datadir.RestoringDir))
 	}
@@ -98,7 +99,8 @@ func (p *Plan) Restore(fill func(dial func(context.Context) (*client.Client, err
 	return nil
 }
 
-// markRestoring marks the directory durably. It returns a lock that keeps other restores out.
+// markRestoring durably marks the data directory as being restored, which keeps servers from starting with it. It
+// returns a lock that keeps other restores out.
 func (p *Plan) markRestoring() (io.Closer, error) {
 	data := p.Config.Data
 	if err := createForAll(filepath.Dir(data)); err != nil {
@@ -107,20 +109,21 @@ func (p *Plan) markRestoring() (io.Closer, error) {
 	if err := (vfs.OS{}).MkdirAll(data); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	// A server that starts in this instant has either used the directory before the check, or finds the mark.
+	// Take the server's lock. Then a server that starts concurrently has either used the directory before CheckEmpty
+	// runs, or finds the mark.
 	serverLock, err := vfs.OS{}.Lock(filepath.Join(data, "lock"))
 	if err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	defer serverLock.Close() //nolint:errcheck // the mark takes its place
-	if err := datadirs.CheckEmpty(p.placeSettings()); err != nil {
+	if err := datadirs.CheckEmpty(p.dataDirSettings()); err != nil {
 		return nil, err
 	}
 	mark := filepath.Join(data, datadir.RestoringDir)
 	if err := (vfs.OS{}).MkdirAll(mark); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	_ = vfs.OS{}.SyncDir(filepath.Dir(data)) // a parent that cannot be read or synced has existed before
+	_ = vfs.OS{}.SyncDir(filepath.Dir(data)) // if this fails, the parent is not one that was just created
 	if err := (vfs.OS{}).SyncDir(data); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
@@ -134,9 +137,9 @@ func (p *Plan) restoreMarked(fill func(dial func(context.Context) (*client.Clien
 	if err := discardEarlierAttempt(c.Data, staging); err != nil {
 		return fmt.Errorf("remove what an earlier restore has left: %w", err)
 	}
-	settings := p.placeSettings()
+	settings := p.dataDirSettings()
 	settings.Restores = true
-	if settings.LogDir != "" { // otherwise it would be created only for root
+	if settings.LogDir != "" { // datadirs.Open would create it with access only for root
 		if err := createForAll(settings.LogDir); err != nil {
 			return fmt.Errorf("dataLogDir: %w", err)
 		}
@@ -168,7 +171,8 @@ func discardEarlierAttempt(data, staging string) error {
 	return errors.Join(datadir.Discard(vfs.OS{}, data), os.RemoveAll(staging))
 }
 
-// createRestored writes one snapshot and an empty log. So no moment of the directory's history has a partial tree.
+// createRestored writes the restored state as one snapshot and an empty log, so that the directory's history never
+// contains a partial tree.
 func (p *Plan) createRestored(state *replica.State) error {
 	members, err := zab.DecodeConfiguration(state.Config)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// openUnreachable starts a server of its own cluster, which has no sockets. Only this process can reach it.
+// openUnreachable starts a server that forms a cluster by itself, and has no sockets. Only this process can reach it.
 func openUnreachable(id zxid.ServerID, dir string) (*node.Node, error) {
 	const forClients, forElections, forFollowers = "unreachable:1", "unreachable:2", "unreachable:3"
 	clients, err := socket.NewListener(newSilentListener())
@@ -39,7 +39,8 @@ func openUnreachable(id zxid.ServerID, dir string) (*node.Node, error) {
 	})
 }
 
-// dialUnreachable opens an operator's session. It waits for the server's start, or for its end.
+// dialUnreachable opens an operator's session with that server. It waits until the server serves clients, and fails if
+// the server stops first.
 func dialUnreachable(ctx context.Context, n *node.Node) (*client.Client, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

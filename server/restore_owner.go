@@ -15,7 +15,7 @@ import (
 
 // futureOwner returns a function that gives the data directory to the user of its server, if root restores it. Call it before the
 // directory is created.
-func (p *Plan) futureOwner() (handOver func() error) {
+func (p *Plan) futureOwner() (chown func() error) {
 	data := p.Config.Data
 	uid, gid, found := p.serversUser()
 	return func() error {
@@ -29,8 +29,8 @@ func (p *Plan) futureOwner() (handOver func() error) {
 	}
 }
 
-// serversUser returns the owner of the data directory, or of its parent if it is missing. If that is root, it returns the user that
-// the packages create.
+// serversUser returns the user that will run the server: the owner of the data directory, or of its parent if the
+// directory is missing. If that owner is root, it returns the user that the packages create.
 func (p *Plan) serversUser() (uid, gid int, found bool) {
 	info, err := os.Stat(p.Config.Data)
 	if err != nil {
@@ -43,7 +43,7 @@ func (p *Plan) serversUser() (uid, gid int, found bool) {
 	}
 	name := "zabkeeper"
 	if p.ZooCfg != "" {
-		name = "zookeeper" // the server keeps ZooKeeper's service
+		name = "zookeeper" // the server then runs under ZooKeeper's systemd unit
 	}
 	packaged, err := user.Lookup(name)
 	if err != nil {

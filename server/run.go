@@ -33,7 +33,7 @@ import (
 type Error struct {
 	Cause         error
 	Misconfigured bool // another start fails, too, until an operator corrects the settings
-	Logged        bool // the log has it, and text on standard error could confuse what reads the log
+	Logged        bool // it is in the log; printing it again could confuse a program that parses the log
 }
 
 func (e *Error) Error() string { return e.Cause.Error() }
@@ -48,8 +48,8 @@ func misconfiguredOrEarly(err error) error {
 	return &Error{Cause: err, Misconfigured: os.Getenv("NOTIFY_SOCKET") == ""}
 }
 
-// duplicateSignalWindow is the time in which signals count as one. Ctrl-C and timeout(1) often deliver two: to a parent that passes it on, and
-// to the process group.
+// duplicateSignalWindow is the time within which several signals count as one. Ctrl-C and timeout(1) often deliver two:
+// one through a parent process that forwards it, and one to the process group.
 const duplicateSignalWindow = 200 * time.Millisecond
 
 // Serve runs a server until it fails, or until ctx or a signal ends it. Its log goes to stdout, which may be a terminal, unless the
@@ -62,7 +62,7 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 	defer reloads.close()
 	p, err := resolveToStart(ctx, f)
 	if err != nil {
-		for _, w := range p.Warnings { // such as an unknown key, when another one is missing
+		for _, w := range p.Warnings { // a warning about a misspelled key may explain a missing one
 			err = fmt.Errorf("%w\nwarning: %s", err, w.String())
 		}
 		if errors.Is(err, errNoOwnRow) || errors.Is(err, errNoAnswer) {
@@ -112,7 +112,7 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 	}
 	for {
 		err := start(ctx, p, log)
-		if err == nil || errors.Is(err, context.Canceled) { // while the server waited for others
+		if err == nil || errors.Is(err, context.Canceled) { // canceled while the server waited for other servers
 			return nil
 		}
 		p.startsAgain = true
@@ -138,17 +138,17 @@ func logLookups(log zerolog.Logger, host string, err error) {
 	log.Info().Str("host", host).Msg("a server's name can be looked up again")
 }
 
-// start runs the remaining steps for a resolved server, once. It works on a copy of the plan, so rows for the pods of a
-// StatefulSet do not carry over to the next attempt.
+// start makes one attempt to start and run a resolved server. It works on a copy of the plan, so that the next attempt
+// does not inherit the rows that this one adds for the pods of a StatefulSet.
 func start(ctx context.Context, resolved *Plan, log zerolog.Logger) error {
 	p := *resolved
-	defer func() { resolved.learnedAddress = p.learnedAddress }() // a stand-in may learn its line
+	defer func() { resolved.learnedAddress = p.learnedAddress }() // replacing ZooKeeper may set it
 	set, err := openStatefulSet(p.Config.StatefulSet, serviceAccount, log)
 	if err != nil {
 		return misconfigured(err)
 	}
 	if p.Join == "" {
-		if p.Table, err = set.foundingTable(ctx, p.Config, p.Table); err != nil {
+		if p.Table, err = set.bootstrapTable(ctx, p.Config, p.Table); err != nil {
 			return err
 		}
 	}
@@ -197,7 +197,7 @@ func (p *Plan) run(ctx context.Context, o *node.Options, ports *ports, set *stat
 		return err
 	}
 	defer ended()
-	o.HTTPAddress, o.HTTPS = "", node.HTTPS{} // ports has them
+	o.HTTPAddress, o.HTTPS = "", node.HTTPS{} // the node must not open these, because ports has them open
 	if p.held != nil {
 		p.held.lend(o)
 		defer p.held.release() // a further attempt opens them again
@@ -240,7 +240,7 @@ func (p *Plan) startBackgroundTasks(n *node.Node, o *node.Options, ports *ports)
 		return fmt.Errorf("the server cannot start: %w", err)
 	}
 	own := t.Row(c.ID)
-	inTable := own != nil && own.AdminPort != 0 // earlier versions ignored the port there, so it must not stop the server
+	inTable := own != nil && own.AdminPort != 0 // earlier versions ignored the table's admin port, so its failure is not fatal
 	if err := p.serveAdmin(&ports.admin, n); err != nil && (len(t.Rows) > 1 || inTable) {
 		log.Error().Err(err).Msg("the server runs without its web page and admin commands, because clients need it")
 	} else if err != nil {
@@ -264,8 +264,9 @@ func (p *Plan) startBackgroundTasks(n *node.Node, o *node.Options, ports *ports)
 	return nil
 }
 
-// openAuditLog opens the audit log if the settings name one. started reports the server's start, and ended closes the log. A server
-// that does not start writes nothing, because the log may be that of another one, which still runs.
+// openAuditLog opens the audit log if the settings name one. started writes the entry for the server's start, and ended
+// closes the log. A server that fails to start writes no entry, because the log may belong to another server that is
+// still running.
 func openAuditLog(o *node.Options, c *config.Config) (started, ended func(), err error) {
 	if c.AuditLog == "" {
 		return func() {}, func() {}, nil
@@ -285,7 +286,7 @@ func openAuditLog(o *node.Options, c *config.Config) (started, ended func(), err
 		log.Add(audit.Own("serverStart", clients.Success))
 	})
 	o.Audit = func(e *clients.Audited) {
-		started() // a client may be quicker than the caller
+		started() // a client's request may arrive before the caller calls started
 		log.Add(e)
 	}
 	return started, func() {

@@ -16,8 +16,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// serverNames distinguishes the certificates of servers from those of clients, which the same authority may have signed. A server's
-// certificate names a host of the node table, a current member, or a pod of the StatefulSet.
+// serverNames distinguishes the certificates of servers from those of clients, for mTLS between servers. The same CA
+// may have signed both kinds. A server's certificate names a host of the node table, a current member, or a pod of the
+// StatefulSet.
 type serverNames struct {
 	c     *config.Config
 	table *config.Table
@@ -34,8 +35,9 @@ func (s serverNames) checkCaller(cert *x509.Certificate, address string) error {
 		cert.Subject, host)
 }
 
-// checkDialled reports whether a certificate may answer at a host for which it is not valid. In a StatefulSet, the members have
-// names, so an address belongs to the pod of a command such as 'backup create', and was unknown when the certificate was made.
+// checkDialled reports whether to accept a certificate from a dialled host although it is not valid for that host. That
+// is allowed only for an IP address in a StatefulSet whose members have DNS names. Such an address belongs to the pod
+// of a command such as 'backup create', and was unknown when the certificate was issued.
 func (s serverNames) checkDialled(cert *x509.Certificate, host string) bool {
 	return s.c.StatefulSet != "" && net.ParseIP(host) != nil && net.ParseIP(s.table.Rows[0].Host) == nil && s.includes(cert)
 }
@@ -49,7 +51,7 @@ func (s serverNames) includes(cert *x509.Certificate) bool {
 	if slices.ContainsFunc(hosts, valid) || slices.ContainsFunc(cert.DNSNames, s.isPod) {
 		return true
 	}
-	members := s.memberHosts() // only now, because it waits for the event loop
+	members := s.memberHosts() // checked last, because it waits for the event loop
 	if slices.ContainsFunc(members, valid) {
 		return true
 	}

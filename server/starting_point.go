@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 )
 
-// StartingPoint says what a server begins with. A wrong directory or a lost option is no mistake that the server could
-// find, so an operator compares this with what they expect. The texts are for people, and may change.
+// StartingPoint summarizes the state in which a server starts. The server cannot detect a wrong directory or a lost
+// option itself, so an operator compares this summary with what they expect. The texts are for people, and may change.
 type StartingPoint struct {
 	Directory string `json:"directory"` // absolute
 	Data      string `json:"data"`      // whose data the directory holds
@@ -25,7 +25,8 @@ func (p *Plan) StartingPoint() StartingPoint {
 	}
 }
 
-// describeData must keep the words "the server starts empty", by which packaging/check-service stops a move.
+// describeData says whose data the directory holds. Keep the words "the server starts empty": packaging/check-service
+// looks for them to stop a migration.
 func (p *Plan) describeData() string {
 	owner, err := directoriesOf(p.Config).Owner()
 	switch {
@@ -59,7 +60,8 @@ func (p *Plan) describeLogin() string {
 	return "not required"
 }
 
-// logStartingPoint is for servers with a zoo.cfg, which may have been meant to continue where a ZooKeeper stopped.
+// logStartingPoint logs the StartingPoint of a server with a zoo.cfg, because its operator may expect it to continue
+// with a ZooKeeper's data.
 func (p *Plan) logStartingPoint(log zerolog.Logger) {
 	if p.ZooCfg == "" {
 		return

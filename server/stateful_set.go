@@ -43,15 +43,16 @@ const (
 // statefulSet keeps the members of a cluster equal to the pods that a StatefulSet should have
 // (design note "Members follow the replicas of a StatefulSet").
 type statefulSet struct {
-	name         string
-	url          string
-	client       http.Client
-	tokenFile    string
-	log          zerolog.Logger
-	foundingPods int // the number of pods when the server started with an empty directory; 0 if it had data
+	name          string
+	url           string
+	client        http.Client
+	tokenFile     string
+	log           zerolog.Logger
+	bootstrapPods int // the number of pods when the server started with an empty directory; 0 if it had data
 }
 
-// openStatefulSet reads a pod's credentials from the directory account. Without a name, it returns nil, which does nothing.
+// openStatefulSet reads the pod's credentials from the directory named by account. If name is empty, it returns a nil
+// *statefulSet, on which the methods that the server calls do nothing.
 func openStatefulSet(name, account string, log zerolog.Logger) (*statefulSet, error) {
 	if name == "" {
 		return nil, nil
@@ -66,13 +67,20 @@ func openStatefulSet(name, account string, log zerolog.Logger) (*statefulSet, er
 	if !trusted.AppendCertsFromPEM(authority) {
 		return nil, fmt.Errorf("stateful_set: %s/ca.crt contains no certificate", account)
 	}
-	return &statefulSet{name: name, log: log, tokenFile: filepath.Join(account, "token"),
+	return &statefulSet{
+		name:      name,
+		log:       log,
+		tokenFile: filepath.Join(account, "token"),
 		url: fmt.Sprintf("https://%s/apis/apps/v1/namespaces/%s/statefulsets/%s/scale", net.JoinHostPort(host, cmp.Or(port, "443")),
 			strings.TrimSpace(string(namespace)), name),
-		client: http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: trusted}}}}, nil
+		client: http.Client{
+			Timeout:   5 * time.Second,
+			Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: trusted}},
+		},
+	}, nil
 }
 
-// scale returns the number of pods that there should be, and that there are.
+// scale returns the desired number of pods, and the number that currently exist.
 func (s *statefulSet) scale(ctx context.Context) (wanted, running int, err error) {
 	token, err := textfile.Read(s.tokenFile) // Kubernetes replaces it every hour
 	if err != nil {
@@ -83,20 +91,20 @@ func (s *statefulSet) scale(ctx context.Context) (wanted, running int, err error
 		return 0, 0, err
 	}
 	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
-	answer, err := s.client.Do(request)
+	response, err := s.client.Do(request)
 	if err != nil {
 		return 0, 0, err
 	}
-	defer answer.Body.Close() //nolint:errcheck // read only
-	if answer.StatusCode != http.StatusOK {
-		return 0, 0, &apiError{s.url, answer.StatusCode}
+	defer response.Body.Close() //nolint:errcheck // read only
+	if response.StatusCode != http.StatusOK {
+		return 0, 0, &apiError{s.url, response.StatusCode}
 	}
 	var scale struct{ Spec, Status struct{ Replicas int } }
-	err = json.NewDecoder(http.MaxBytesReader(nil, answer.Body, 1<<20)).Decode(&scale)
+	err = json.NewDecoder(http.MaxBytesReader(nil, response.Body, 1<<20)).Decode(&scale)
 	return scale.Spec.Replicas, scale.Status.Replicas, err
 }
 
-// apiError is an answer of the Kubernetes API other than the number of replicas.
+// apiError is a response of the Kubernetes API with a status other than 200.
 type apiError struct {
 	url    string
 	status int
@@ -116,8 +124,8 @@ func isPermanentAPIError(err error) bool {
 	return ok && (e.status == http.StatusUnauthorized || e.status == http.StatusForbidden || e.status == http.StatusNotFound)
 }
 
-// followReplicas changes the members whenever this server leads and the pods have another number or other names, until the
-// server ends.
+// followReplicas keeps the cluster's members in line with the number and the names of the pods, until the server ends.
+// It acts only while this server is the leader.
 func (s *statefulSet) followReplicas(n *node.Node, table *config.Table) {
 	if s == nil {
 		return
@@ -157,11 +165,13 @@ func (s *statefulSet) alignMembers(n *node.Node, table *config.Table) error {
 	return err
 }
 
-// membersFor returns the change after which the members are the pods that there should be, as far as they are up to date. Without
-// any replica, the cluster only pauses.
+// membersFor returns the reconfiguration that makes the members match the desired number of replicas. It removes the
+// members with higher numbers, and adds each missing pod once that pod is up to date. With zero replicas it changes
+// nothing, because the cluster is only paused.
 func membersFor(self *wire.ServerStatus, replicas int) (change client.Reconfig) {
 	version, err := strconv.ParseInt(self.Config, 16, 64)
-	if change.IfConfig = version; err != nil || replicas == 0 {
+	change.IfConfig = version
+	if err != nil || replicas == 0 {
 		return change
 	}
 	for _, m := range self.Ensemble() {
@@ -177,8 +187,9 @@ func membersFor(self *wire.ServerStatus, replicas int) (change client.Reconfig) 
 	return change
 }
 
-// renamedPods returns new lines for the members whose pods have other names now, as after their volumes were restored in another
-// namespace. They change together, also those that are down: with one new name, the pods would dial the remaining old ones.
+// renamedPods returns new server lines for the members whose pods have different names now, as after their volumes were
+// restored in another namespace. All lines change together, including those of pods that are down. If only one name
+// changed, the pods would dial the remaining old names.
 func renamedPods(members []wire.EnsembleServer, replicas int, table *config.Table, set string) (lines []string) {
 	last := &table.Rows[len(table.Rows)-1]
 	if podRow(last, set, last.ID).Host != last.Host {
@@ -216,6 +227,12 @@ func addPod(t *config.Table, set string, hosts []string) uint32 {
 // podRow returns the row of the pod that is server id, with the domain and ports of another row.
 func podRow(like *config.Row, set string, id uint32) config.Row {
 	_, domain, _ := strings.Cut(like.Host, ".")
-	return config.Row{ID: id, Host: fmt.Sprintf("%s-%d.%s", set, id-1, domain), ServerPort: like.ServerPort,
-		LeaderPort: like.LeaderPort, ClientPort: like.ClientPort, Weight: 1}
+	return config.Row{
+		ID:         id,
+		Host:       fmt.Sprintf("%s-%d.%s", set, id-1, domain),
+		ServerPort: like.ServerPort,
+		LeaderPort: like.LeaderPort,
+		ClientPort: like.ClientPort,
+		Weight:     1,
+	}
 }

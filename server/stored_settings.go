@@ -14,7 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// These settings act at the first start. Later they lose to what it has stored, so the server reports a change.
+// Some settings take effect only at a server's first start, which stores their values. The stored values win at later
+// starts, so the server warns if the settings differ from them.
 
 // ignoredAddress warns if the flags of a later start name another address than the one with which the server has joined.
 func (f Flags) ignoredAddress(own *config.Row, data string) config.Problems {

@@ -16,8 +16,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
-// --tls names files and turns TLS on, before the settings are validated. The settings decide the
-// rest (design note "The TLS flag only names files").
+// --tls names the files and turns TLS on, before the settings are validated. All other details of TLS come from the
+// settings (design note "The TLS flag only names files").
 
 // useTLS completes the settings with the directory or the secret that --tls names. t is nil as long as the node table is unknown;
 // the server's own certificate is then provisional.
@@ -26,7 +26,7 @@ func (f Flags) useTLS(c *config.Config, t *config.Table) {
 		return
 	}
 	s := &c.ServerTLS
-	firstStep := s.Unified && !s.Enabled // the first step of the switch to TLS, in which the others cannot accept it yet
+	firstStep := s.Unified && !s.Enabled // step one of enabling TLS: the other servers cannot accept it yet
 	s.Enabled = hasPortsForServers(t) && !firstStep
 	if f.namesSecret() {
 		s.SecretFile = f.TLS
@@ -35,7 +35,7 @@ func (f Flags) useTLS(c *config.Config, t *config.Table) {
 	files := certificates.InDirectory(f.TLS, f.serverFile(c.ID, t))
 	for _, use := range []*config.Certificates{&s.Certificates, &c.TLS.Certificates} {
 		use.Certificate, use.Key, use.Trusted = f.Staged.Path(files.Certificate), f.Staged.Path(files.Key), f.Staged.Path(files.Trusted)
-		use.Password, use.PasswordFile, use.TrustedPassword, use.TrustedPasswordFile = "", "", "", "" // of the replaced files
+		use.Password, use.PasswordFile, use.TrustedPassword, use.TrustedPasswordFile = "", "", "", "" // they were for the old files
 	}
 	s.VersionMin, s.Clients = "1.3", "need"
 	c.TLS.Clients = clientsWithDirectory(&c.TLS)
@@ -68,16 +68,17 @@ func (f Flags) serverFile(id uint32, t *config.Table) string {
 		return numbered
 	}
 	file := certificates.FileFor(f.TLS, t.Row(id).Host)
-	// Certificates name neither a pod's address nor one behind NAT. Servers do not dial a command, so
-	// any server's will do. For releases that do dial it, see serverNames.checkDialled.
+	// No certificate names a pod's IP address or an address behind NAT, so a Follower may find none for its host. It
+	// can use any server's certificate, because servers do not dial a Follower. For earlier releases, which do dial it,
+	// see serverNames.checkDialled.
 	if f.helper {
 		file = cmp.Or(file, certificates.AnyServerFile(f.TLS))
 	}
 	return cmp.Or(file, numbered)
 }
 
-// clientsWithDirectory returns tls.clients of a server with --tls DIRECTORY. Certificates are optional then, unless the file
-// demands them for a port that accepts only TLS.
+// clientsWithDirectory returns the value of tls.clients for a server with --tls DIRECTORY. Client certificates (mTLS)
+// are optional then, unless the settings file requires them and a port accepts only TLS.
 func clientsWithDirectory(t *config.TLS) string {
 	if t.ClientsSet && t.Clients == "need" && (t.Required || t.Address != "") {
 		return "need"
@@ -85,12 +86,14 @@ func clientsWithDirectory(t *config.TLS) string {
 	return "want"
 }
 
-// prepareTLS adapts the settings to --tls as they were written, and warns of those that it ignores. Call it once, before useTLS.
+// prepareTLS adapts the settings from the file to --tls, and warns about the settings that --tls makes ineffective.
+// Call it once, before useTLS overwrites them.
 func (f Flags) prepareTLS(c *config.Config) config.Problems {
 	if f.TLS == "" {
 		return nil
 	}
-	// Up to 0.5.0, unified needed files in the settings, and --tls then encrypted. Such settings do not mean the first step of the switch.
+	// Up to 0.5.0, server_tls.unified required files in the settings, and --tls then enabled encryption. Keep that
+	// meaning: such settings are not the first step of enabling TLS, in which a server only accepts it.
 	if s := &c.ServerTLS; s.Unified && (s.Certificate != "" || s.SecretFile != "") {
 		s.Enabled = true
 	}
@@ -101,7 +104,8 @@ func (f Flags) prepareTLS(c *config.Config) config.Problems {
 		dropUnknownCiphers("server_tls", &c.ServerTLS.Certificates))
 }
 
-// dropUnknownCiphers lets a server start whose list of ciphers was never checked, because --tls ignored it up to 0.5.0.
+// dropUnknownCiphers removes unknown and insecure cipher suites from the settings, with a warning instead of an error.
+// Up to 0.5.0, --tls ignored the list, so a server with such entries must still start after an upgrade.
 func dropUnknownCiphers(table string, c *config.Certificates) (warnings config.Problems) {
 	secure := tls.CipherSuites()
 	var known []string

@@ -66,7 +66,7 @@ func createInvitation(ctx context.Context, c remote.Cluster, session *client.Cli
 	}
 	_, err := session.Create(ctx, invitation, nil, o)
 	if errors.Is(err, client.ErrNodeExists) {
-		return nil // an earlier attempt whose answer was lost
+		return nil // an earlier attempt has created it, and its reply was lost
 	}
 	return err
 }
@@ -125,7 +125,7 @@ func checkToken(ctx context.Context, c remote.Cluster, token replica.Token) (num
 	ctx, cancel := context.WithTimeout(ctx, inviteTimeout)
 	defer cancel()
 	if err := session.Sync(ctx, "/"); err != nil {
-		return 0, nil //nolint:nilerr // the same
+		return 0, nil //nolint:nilerr // clients may not be served at the moment
 	}
 	if _, valid, err := session.Exists(ctx, token.Invitation()); err == nil && !valid {
 		return 0, replica.ErrToken

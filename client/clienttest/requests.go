@@ -37,7 +37,7 @@ func (c *conn) handle(body []byte) bool {
 	if c.ignoring {
 		return true
 	}
-	answer, code := c.do(&request)
+	reply, code := c.do(&request)
 	if action == DropAfter {
 		// The reply is lost, so nothing may follow it, not even a watch event.
 		c.out = nil
@@ -50,7 +50,7 @@ func (c *conn) handle(body []byte) bool {
 	}
 	frame := wire.ReplyHeader{Xid: h.Xid, Zxid: zxid, Err: code}.Append(wire.BeginFrame(nil))
 	if code == wire.OK {
-		frame = append(frame, answer...)
+		frame = append(frame, reply...)
 	}
 	c.send(wire.EndFrame(frame, 0))
 	return h.Op != wire.OpCloseSession && code != wire.ErrAuthFailed
@@ -84,9 +84,9 @@ func (c *conn) do(request *Request) ([]byte, wire.ErrorCode) {
 	}
 	op, isWrite := tree.OpFor(request.Op)
 	if !isWrite {
-		answer, res := c.s.tree.Read(request.Op, request.Body, &c.reader, nil)
+		reply, res := c.s.tree.Read(request.Op, request.Body, &c.reader, nil)
 		c.s.watches.Add(c.id, res.Watch, res.Path)
-		return answer, res.Err
+		return reply, res.Err
 	}
 	if code := tree.CheckForm(request.Op, request.Body, c.reader.Identities, settings); code != wire.OK {
 		return nil, code
@@ -113,14 +113,14 @@ func (c *conn) sasl(r *wire.Reader) ([]byte, wire.ErrorCode) {
 	if c.login == nil {
 		c.login = c.s.users.Begin()
 	}
-	answer, err := c.login.Respond(token.Token)
+	reply, err := c.login.Respond(token.Token)
 	if err != nil {
 		return nil, wire.ErrAuthFailed
 	}
 	if user, ok := c.login.Name(); ok {
 		c.identify(wire.ID{Scheme: "sasl", ID: user})
 	}
-	return (&wire.SASLToken{Token: answer}).Append(nil), wire.OK
+	return (&wire.SASLToken{Token: reply}).Append(nil), wire.OK
 }
 
 func (c *conn) identify(id wire.ID) {

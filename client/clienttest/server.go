@@ -42,7 +42,7 @@ type Server struct {
 	conns            map[tree.WatcherID]*conn
 	refusing         bool
 	decide           func(Request) Action
-	wordAnswers      map[string]string
+	wordReplies      map[string]string
 	users            *sasl.DigestMD5
 	goroutines       sync.WaitGroup
 	lastID           tree.WatcherID
@@ -55,8 +55,14 @@ const settings = tree.SettingSkipACL | tree.SettingX509 | tree.SettingExtendedTy
 
 // New returns a server with an empty tree.
 func New() *Server {
-	return &Server{tree: tree.New(), watches: tree.NewWatchRegistry(), conns: map[tree.WatcherID]*conn{},
-		decide: func(Request) Action { return Answer }, wordAnswers: map[string]string{}, users: sasl.NewDigestMD5(nil)}
+	return &Server{
+		tree:        tree.New(),
+		watches:     tree.NewWatchRegistry(),
+		conns:       map[tree.WatcherID]*conn{},
+		decide:      func(Request) Action { return Answer },
+		wordReplies: map[string]string{},
+		users:       sasl.NewDigestMD5(nil),
+	}
 }
 
 // Dial connects to the server. It ignores the address.
@@ -162,11 +168,11 @@ func (s *Server) ForgeExtensions(list []byte) {
 	s.forgedExtensions = list
 }
 
-// Word sets the answer to a four-letter word.
-func (s *Server) Word(word, answer string) {
+// Word sets the reply to a four-letter word.
+func (s *Server) Word(word, reply string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.wordAnswers[word] = answer
+	s.wordReplies[word] = reply
 }
 
 // Users sets the passwords of the users who can log in with SASL.
@@ -188,11 +194,11 @@ func (s *Server) Data(path string) (string, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	body := (&wire.PathWatchRequest{Path: []byte(path)}).Append(nil)
-	answer, res := s.tree.Read(wire.OpGetData, body, &tree.Reader{Settings: settings}, nil)
+	reply, res := s.tree.Read(wire.OpGetData, body, &tree.Reader{Settings: settings}, nil)
 	if res.Err != wire.OK {
 		return "", false
 	}
-	r := wire.NewReader(answer)
+	r := wire.NewReader(reply)
 	return string(r.Buffer()), true
 }
 
@@ -313,11 +319,11 @@ func (c *conn) read() {
 func (c *conn) word(word string) {
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()
-	answer, ok := c.s.wordAnswers[word]
+	reply, ok := c.s.wordReplies[word]
 	if !ok {
-		answer = word + " is not executed because it is not in the whitelist.\n"
+		reply = word + " is not executed because it is not in the whitelist.\n"
 	}
-	c.send([]byte(answer))
+	c.send([]byte(reply))
 }
 
 func (c *conn) connect(body []byte) bool {
@@ -336,11 +342,11 @@ func (c *conn) connect(body []byte) bool {
 	}
 	txn.Body = tree.AppendSessionBody(nil, hello.TimeoutMs, [wire.PasswordBytes]byte{}, uint64(c.id))
 	res := s.apply(&txn)
-	answer := wire.ConnectResponse{HasReadOnly: hello.HasReadOnly}
+	reply := wire.ConnectResponse{HasReadOnly: hello.HasReadOnly}
 	if !res.Failed() {
 		c.reader.Session = res.Session.ID
-		answer.SessionID, answer.TimeoutMs = int64(res.Session.ID), hello.TimeoutMs
+		reply.SessionID, reply.TimeoutMs = int64(res.Session.ID), hello.TimeoutMs
 	}
-	c.send(wire.EndFrame(answer.Append(wire.BeginFrame(nil)), 0))
+	c.send(wire.EndFrame(reply.Append(wire.BeginFrame(nil)), 0))
 	return !res.Failed()
 }

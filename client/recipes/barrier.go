@@ -81,7 +81,8 @@ func (b *DoubleBarrier) enter(ctx context.Context) error {
 	}
 }
 
-// awaitOpening opens the barrier if all have entered, or waits for the participant that does.
+// awaitOpening opens the barrier if all participants have entered. Otherwise it waits until another participant opens
+// it.
 func (b *DoubleBarrier) awaitOpening(ctx context.Context) (open bool, err error) {
 	ready := child(b.path, readyName)
 	_, open, opened, err := existsW(ctx, b.c, ready)
@@ -159,7 +160,7 @@ func (b *DoubleBarrier) leave(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(members, b.ownName) { // its session has expired, so others may be waiting for the next round
+	if !slices.Contains(members, b.ownName) { // our session expired; new members may belong to the next round
 		if _, members, err = b.barrierState(ctx); err != nil {
 			return err
 		}
@@ -172,7 +173,7 @@ func (b *DoubleBarrier) leave(ctx context.Context) error {
 			return err
 		}
 	}
-	// All participants delete it; kazoo does so before it waits.
+	// Every participant deletes the znode "ready" here. kazoo deletes it earlier, before it waits for the others.
 	return remove(ctx, b.c, child(b.path, readyName))
 }
 

@@ -27,9 +27,9 @@ type Change struct {
 
 // Cache is a copy of a znode and everything below it, in memory. Run keeps it up to date, and any goroutine may read it.
 //
-// Guarantees: the copy follows the servers, and catches up after lost connections and expired sessions. During an outage it
-// keeps the last state. It may skip states that follow each other quickly, but never returns to an earlier one. It shows the changes of
-// a multi one by one. Znodes that the client may not read are missing.
+// Guarantees: the copy follows the servers, and becomes current again after lost connections and expired sessions.
+// During an outage it keeps the last state. It may skip states that follow each other quickly, but never returns to an
+// earlier one. It shows the changes of a multi one by one. Znodes that the client may not read are missing.
 type Cache struct {
 	c     *client.Client
 	path  string
@@ -146,8 +146,8 @@ func (cache *Cache) reload(ctx context.Context, changed func(Change)) error {
 	return nil
 }
 
-// refresh reads different znodes concurrently, and updates the cache in their order. With listChildren, it returns the
-// paths of their children.
+// refresh reads the znodes at paths concurrently, and updates the cache in the order of paths. The paths must be
+// distinct. With listChildren, it returns the paths of their children.
 func (cache *Cache) refresh(ctx context.Context, paths []string, listChildren bool, changed func(Change)) (childPaths []string, err error) {
 	nodes, names, errs := make([]Node, len(paths)), make([][]string, len(paths)), make([]error, len(paths))
 	var all sync.WaitGroup
@@ -155,7 +155,8 @@ func (cache *Cache) refresh(ctx context.Context, paths []string, listChildren bo
 		all.Go(func() {
 			n := &nodes[i]
 			n.Path = path
-			if n.Data, n.Stat, errs[i] = read(ctx, cache.c, path); errs[i] == nil && listChildren && n.Stat.NumChildren > 0 {
+			n.Data, n.Stat, errs[i] = read(ctx, cache.c, path)
+			if errs[i] == nil && listChildren && n.Stat.NumChildren > 0 {
 				names[i], errs[i] = children(ctx, cache.c, path)
 			}
 		})
@@ -180,7 +181,8 @@ func (cache *Cache) update(n Node, exists bool, changed func(Change)) {
 	if cached && (!exists || n.Stat.Czxid != old.Stat.Czxid) {
 		cache.mu.Lock()
 		delete(cache.nodes, n.Path)
-		if delete(cache.children[parent], n.Path); len(cache.children[parent]) == 0 {
+		delete(cache.children[parent], n.Path)
+		if len(cache.children[parent]) == 0 {
 			delete(cache.children, parent)
 		}
 		cache.mu.Unlock()

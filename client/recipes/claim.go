@@ -40,7 +40,7 @@ func (c *Claim) acknowledge(ctx context.Context) error {
 	if z.acknowledged {
 		return nil
 	}
-	wasHeld := c.stopMonitoring() // which would take our own deletion for a loss
+	wasHeld := c.stopMonitoring() // the monitor would mistake our own deletion for a loss
 	if loss := c.Err(); loss != nil {
 		return &lostClaimError{z.entry, loss}
 	}
@@ -99,8 +99,8 @@ func (c pinnedContext) Value(key any) any {
 	return c.Context.Value(key)
 }
 
-// claimZnode is one attempt to claim an entry, in one session. Unlike a lock's znode, it has the same name for all workers.
-// So its data says whose it is, and it is never deleted by its name alone.
+// claimZnode is one attempt to claim an entry, in one session. Unlike a lock's znode, a claim's znode has the same name
+// for all workers. So its data identifies the owner, and the owner is checked before every deletion.
 type claimZnode struct {
 	c        *client.Client
 	path     string
@@ -129,7 +129,7 @@ func (z *claimZnode) acquire(ctx context.Context) (*Claim, error) {
 	if err != nil {
 		return nil, takenIfGone(err)
 	}
-	if held.Token() != stat.Czxid { // a client has just deleted the claim, and this is the next worker's
+	if held.Token() != stat.Czxid { // our claim was just deleted, and this znode is the next worker's
 		held.stopMonitoring()
 		return nil, ErrTaken
 	}
@@ -143,8 +143,9 @@ func takenIfGone(err error) error {
 	return err
 }
 
-// create returns nil if the znode may be this attempt's, even if answers are lost. The claim depends on its entry, so that
-// a worker with an old list leaves no claim on an entry that is done.
+// create creates the znode. It also returns nil if the znode exists and may be from an earlier try whose reply was
+// lost. The transaction checks that the entry still exists, so that a worker with an outdated list does not claim an
+// entry that is done.
 func (z *claimZnode) create(ctx context.Context) error {
 	ops := new(client.Ops).
 		Check(z.entry, client.AnyVersion).
@@ -175,8 +176,9 @@ func (z *claimZnode) findOwn(ctx context.Context) (client.Stat, error) {
 	return stat, err
 }
 
-// ifOwn calls write if the znode is this attempt's. write must begin its transaction with guard, which makes it fail if that
-// changes in the meantime. ZooKeeper has no such condition, so there the guard adds nothing.
+// ifOwn calls write if the znode belongs to this attempt. write must begin its transaction with guard, which makes the
+// transaction fail if the znode has been replaced in the meantime. ZooKeeper has no such condition, so with ZooKeeper
+// the guard adds nothing.
 func (z *claimZnode) ifOwn(ctx context.Context, write func(guard func(*client.Ops) *client.Ops) error) error {
 	if err := syncPath(ctx, z.c, z.path); err != nil {
 		return err
@@ -201,7 +203,8 @@ func (z *claimZnode) removeWithEntry(ctx context.Context) error {
 	})
 }
 
-// remove deletes the znode if it is this attempt's. After a lost answer it looks again, because the next worker may have the entry.
+// remove deletes the znode if it belongs to this attempt. After a lost reply it checks the owner again, because the
+// next worker may have claimed the entry by then.
 func (z *claimZnode) remove(ctx context.Context) error {
 	z.mu.Lock()
 	acknowledged := z.acknowledged

@@ -21,7 +21,7 @@ type contender struct {
 	*Lock
 	id             string // new for every attempt, so that the znode of an older attempt is not mistaken for this one's
 	name           string // of its znode; empty before the znode exists
-	outcomeUnknown bool   // the answer to a create was lost, so it may have a znode other than name
+	outcomeUnknown bool   // the reply to a create was lost, so it may have a znode other than name
 	pathCreatedIn  string // the existing znode below which it has created the lock's path; "" if the path existed
 
 	// Only for a lease of a semaphore:
@@ -44,9 +44,15 @@ func (q *contender) contend(ctx context.Context, wait func(*contender, context.C
 	return held, err
 }
 
-// enter puts the contender into the queue exactly once, even if answers are lost.
+// enter puts the contender into the queue exactly once, even if replies are lost.
 func (q *contender) enter(ctx context.Context) error {
-	request := createRequest{dir: q.path, data: q.options.Identifier, mode: client.ModeEphemeralSequential, guard: q.head, dirData: q.dirData}
+	request := createRequest{
+		dir:     q.path,
+		data:    q.options.Identifier,
+		mode:    client.ModeEphemeralSequential,
+		guard:   q.head,
+		dirData: q.dirData,
+	}
 	for _, infix := range q.infixes {
 		request.names = append(request.names, q.id+infix)
 	}
@@ -55,7 +61,7 @@ func (q *contender) enter(ctx context.Context) error {
 		if err == nil {
 			q.name = wire.Base(path)
 			q.pathCreatedIn = request.pathCreatedIn
-			deleteIdlePaths(ctx, q.c, q.pathCreatedIn) // not only in leave, which does not run if the session ends
+			deleteIdlePaths(ctx, q.c, q.pathCreatedIn) // also here, because leave does not run if the session ends
 			return nil
 		}
 		q.outcomeUnknown = q.outcomeUnknown || mayHaveHappened(err)
@@ -72,7 +78,7 @@ func (q *contender) enter(ctx context.Context) error {
 	}
 }
 
-// ownNodes lists the znodes of this attempt in queue order, including those of creates whose answers were lost.
+// ownNodes lists the znodes of this attempt in queue order, including those of creates whose replies were lost.
 func (q *contender) ownNodes(ctx context.Context) ([]string, error) {
 	if err := syncPath(ctx, q.c, q.path); err != nil {
 		return nil, err

@@ -15,7 +15,7 @@ var ErrNotANumber = errors.New("not a number")
 // Counter is a shared integer, stored in decimal. It is compatible with kazoo's Counter
 // with its default value of 0.
 //
-// Guarantees: every Add counts exactly once, even if answers are lost. If all deltas are
+// Guarantees: every Add counts exactly once, even if replies are lost. If all deltas are
 // positive, no two Adds return the same value. An Add that fails has not counted, unless
 // its error is ErrUnknown.
 type Counter struct {

@@ -68,9 +68,9 @@ func (r *createRequest) do(ctx context.Context, c *client.Client) (path string, 
 			return path, nil
 		case failed == 0 && r.guard != "":
 			return "", fmt.Errorf("%w: %w", ErrLost, err)
-		case errors.Is(err, client.ErrNodeExists) && failed >= 0 && failed < first: // another client was faster
+		case errors.Is(err, client.ErrNodeExists) && failed >= 0 && failed < first: // another client has created a parent
 			missing = nil
-		case errors.Is(err, client.ErrNoNode) && next != "": // "/" is missing if the chroot is
+		case errors.Is(err, client.ErrNoNode) && next != "": // next is "" if even the chroot's parent is missing
 			missing = slices.Insert(missing, 0, next)
 		default:
 			return "", err
@@ -78,14 +78,14 @@ func (r *createRequest) do(ctx context.Context, c *client.Client) (path string, 
 	}
 }
 
-// createUnique carries out the create of one znode with a unique name, even if answers are lost.
+// createUnique carries out the create of one znode with a unique name, even if replies are lost.
 func (r *createRequest) createUnique(ctx context.Context, c *client.Client) error {
 	r.mode = client.ModeEphemeral
 	err := retryWhileUnknown(func() error {
 		_, err := r.do(ctx, c)
 		return err
 	})
-	if errors.Is(err, client.ErrNodeExists) { // an earlier attempt succeeded but its answer was lost
+	if errors.Is(err, client.ErrNodeExists) { // an earlier attempt succeeded but its reply was lost
 		return nil
 	}
 	deleteIdlePaths(ctx, c, r.pathCreatedIn)

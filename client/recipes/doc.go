@@ -8,7 +8,7 @@
 //   - A recipe value is one participant. Create one for every goroutine that takes
 //     part; they may share a Client.
 //   - A lost connection is not an error. Requests are retried on the next server,
-//     and no write happens twice, even if its answer was lost. But client.Options.AnswerTimeout
+//     and no write happens twice, even if its reply was lost. But client.Options.AnswerTimeout
 //     can end a call, even one that otherwise runs until its context ends.
 //   - A call that fails leaves nothing behind. What it may have created is deleted in the
 //     background, until that succeeds or the session ends.

@@ -51,7 +51,8 @@ func (g *Group) Join(ctx context.Context) error {
 	leaving, joined := g.leaving, g.joined
 	g.mu.Unlock()
 	if leaving != nil {
-		if _ = leaving.wait(ctx); ctx.Err() != nil { // Leave has reported other errors
+		_ = leaving.wait(ctx) // Leave has reported its error
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
@@ -76,7 +77,7 @@ func (g *Group) leave(ctx context.Context) *cleanup {
 	defer g.mu.Unlock()
 	earlier := g.leaving
 	g.joined, g.leaving = false, cleanUp(ctx, g.c, func(ctx context.Context) error {
-		if earlier != nil { // Join only waits for the last one
+		if earlier != nil { // Join waits only for the latest cleanup, so that must include the earlier one
 			<-earlier.done
 		}
 		return remove(ctx, g.c, child(g.path, g.ownName))
@@ -101,7 +102,7 @@ func (g *Group) Members(ctx context.Context) ([]Member, <-chan client.Event, err
 	if g.watching() {
 		names, err = children(ctx, g.c, g.path)
 	}
-	if err == nil && !g.watching() { // asked again, because the event comes before a reply that shows the change
+	if err == nil && !g.watching() { // check again: a change's event arrives before the reply that shows it
 		names, g.membersWatch, err = childrenW(ctx, g.c, g.path)
 	}
 	if err != nil {

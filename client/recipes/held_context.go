@@ -12,7 +12,7 @@ var errReleased = errors.New("the lock was released")
 // context is canceled from the start. A later Release does not cancel it.
 //
 // For the lock's client, the context is also pinned to the lock's session (Client.PinSession). Other clients can use
-// it in any of their sessions. A context that is still live after Release loses that pin.
+// the context in any of their sessions. If the context is still live after Release, it is no longer pinned.
 func (h *Held) Context(ctx context.Context) (held context.Context, end context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	work := &heldContext{Context: ctx, held: h, cancel: cancel}
@@ -48,7 +48,8 @@ func (c *heldContext) Err() error {
 	return c.Context.Err()
 }
 
-// Value pins the context to the lock's session. PinSession would choose the current one, which may be a later session.
+// Value supplies the pin that ties the context to the lock's session. Calling PinSession instead would choose the
+// client's current session, which may be a later one.
 func (c *heldContext) Value(key any) any {
 	if value := c.Context.Value(key); value != nil {
 		return value

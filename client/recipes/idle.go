@@ -40,8 +40,8 @@ func markedACL(acl []client.ACL, mark client.Perms) []client.ACL {
 
 func isStrictSuperset(perms, mark client.Perms) bool { return perms != mark && perms&mark == mark }
 
-// isMarkedAndUnchanged reports whether a znode has the mark, and no data that a program has stored. The version does not
-// show that, because it starts at 0 again in a znode that was copied.
+// isMarkedAndUnchanged reports whether a znode has the recipes' mark in its ACL, and no data that a program has stored.
+// The znode's version alone cannot show that, because a copied znode starts at version 0 again.
 func isMarkedAndUnchanged(c *client.Client, acl []client.ACL, stat client.Stat) bool {
 	mark := markEmpty
 	if stat.DataLength > 0 {
@@ -53,7 +53,8 @@ func isMarkedAndUnchanged(c *client.Client, acl []client.ACL, stat client.Stat) 
 	if len(acl) == 0 || slices.Equal(c.DefaultACL(), client.OpenACL()) {
 		return false
 	}
-	// The client's own ACL cannot be compared, because servers replace the scheme "auth" by its identities.
+	// The ACL cannot be compared with the client's default ACL, because servers replace the scheme "auth" by the
+	// client's identities. So look only for the mark.
 	last := acl[len(acl)-1]
 	return last.Perms == mark && slices.ContainsFunc(acl, func(entry client.ACL) bool { return entry.ID == last.ID && isStrictSuperset(entry.Perms, mark) })
 }
@@ -66,7 +67,8 @@ type idlePath struct {
 
 func (p *idlePath) root() string { return p.nodes[len(p.nodes)-1].Path }
 
-// deleteIdlePaths deletes idle paths below parent if they pile up. An empty parent stands for none. Failures are left to the next participant.
+// deleteIdlePaths deletes idle paths below parent if they pile up. It does nothing if parent is "". It ignores
+// failures, because the next participant tries again.
 func deleteIdlePaths(ctx context.Context, c *client.Client, parent string) {
 	if parent == "" {
 		return
@@ -76,7 +78,8 @@ func deleteIdlePaths(ctx context.Context, c *client.Client, parent string) {
 		if err != nil || stat.NumChildren <= idleMax {
 			return nil //nolint:nilerr // not worth another attempt
 		}
-		// A parent with many children in use is listed rarely, so that a new path costs the same on average.
+		// The more children a parent has, the less often it is listed, so that the average cost of a new path stays
+		// constant.
 		if rand.Int32N(stat.NumChildren) < 2*idleMax {
 			sweep(ctx, c, parent)
 		}
@@ -133,10 +136,11 @@ func usedOnlyByRecipes(stat client.Stat) bool {
 	if stat.Version != 0 || stat.Aversion != 0 || stat.EphemeralOwner != 0 {
 		return false
 	}
-	if stat.Cversion == 0 { // recipes create a parent together with its first child, so this is a copy of one
+	if stat.Cversion == 0 { // recipes create a parent with its first child, so this is a copied znode
 		return false
 	}
-	// Recipes delete an idle path as a whole. If a child above the participants was deleted, a program may rely on the sequence numbers.
+	// Recipes delete an idle path only as a whole. So if a znode has children, and another of its children was deleted,
+	// a program has done that. It may rely on the znode's sequence numbers.
 	return stat.NumChildren == 0 || stat.Cversion == stat.NumChildren
 }
 
@@ -165,8 +169,8 @@ func (p *idlePath) addIfIdle(ctx context.Context, c *client.Client, path string,
 	return true
 }
 
-// deleteIfIdle deletes a path in one transaction, which fails if data or a child has arrived. The protocol cannot make it depend on
-// the ACL, so that is read again just before.
+// deleteIfIdle deletes a path in one transaction, which fails if data or a child has been added. The protocol cannot
+// make the transaction depend on the ACL, so deleteIfIdle reads the ACL again just before.
 func deleteIfIdle(ctx context.Context, c *client.Client, path string) (deleted bool) {
 	var p idlePath
 	if c.Sync(ctx, path) != nil || !p.addIfIdle(ctx, c, path, 1) {

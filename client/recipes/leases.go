@@ -23,8 +23,9 @@ func isPlainID(name string) bool {
 	return len(name) == idLength && strings.Trim(name, "0123456789abcdef") == ""
 }
 
-// plainLeases returns the leases among the children of path that are not entries of the queue: those of kazoo, and of versions up to
-// 0.5.0. A double barrier has such names too, but its path does not hold a number of leases.
+// plainLeases returns the leases among the children of path that are not entries of the lock's queue. kazoo and
+// versions up to 0.5.0 create such leases, whose names are only an ID. The members of a double barrier have such names
+// too, so the result is empty unless the data of path is a number of leases.
 func plainLeases(ctx context.Context, c *client.Client, path string, names []string) ([]member, error) {
 	if !slices.ContainsFunc(names, isPlainID) {
 		return nil, nil
@@ -39,7 +40,8 @@ func plainLeases(ctx context.Context, c *client.Client, path string, names []str
 	return ephemeralIDs(ctx, c, path, names)
 }
 
-// ephemeralIDs returns the ephemeral children whose names are only an ID. The path of another recipe may have such a name, too.
+// ephemeralIDs returns the ephemeral children whose names are only an ID. It skips persistent children, because the
+// path of another recipe may have such a name too.
 func ephemeralIDs(ctx context.Context, c *client.Client, path string, names []string) (leases []member, err error) {
 	for _, name := range names {
 		if !isPlainID(name) {
@@ -53,7 +55,7 @@ func ephemeralIDs(ctx context.Context, c *client.Client, path string, names []st
 		if err != nil && !errors.Is(err, client.ErrNoAuth) {
 			return nil, err
 		}
-		if err != nil || stat.EphemeralOwner != 0 { // what cannot be read may be a lease
+		if err != nil || stat.EphemeralOwner != 0 { // an unreadable znode may be a lease
 			leases = append(leases, member{name: name, id: name})
 		}
 	}
@@ -72,7 +74,8 @@ func participants(ctx context.Context, c *client.Client, path string, names []st
 	return append(plain, contendersOf(names, allInfixes...)...), err
 }
 
-// countLeases returns how many participants at the front hold a lease, and whether a lock's participant is among the others.
+// countLeases returns how many participants at the front of the queue hold a lease, and whether a lock's participant
+// follows them.
 func countLeases(all []member) (leases int, locked bool) {
 	i := slices.IndexFunc(all, func(m member) bool { return !m.isLease() && !isPlainID(m.name) })
 	if i < 0 {

@@ -9,17 +9,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// ErrUnknown means that the write of a queue or a Counter may or may not have happened: its answer was
+// ErrUnknown means that the write of a queue or a Counter may or may not have happened: its reply was
 // lost, and the session or the context ended before a server could tell. It wraps that reason.
 var ErrUnknown = errors.New("the outcome is unknown")
 
 // onceSuffix is appended to a recipe's path for the markers of its writes.
 const onceSuffix = "-__once__"
 
-// once is a write that happens exactly once, even if answers are lost. It is a multi that
-// also creates a marker, an ephemeral znode with a unique name. If the marker exists, the
-// write has happened. The markers are not below the recipe's path, because kazoo would
-// take them for entries there.
+// once is a write that happens exactly once, even if replies are lost. It is a multi that also creates a marker, an
+// ephemeral znode with a unique name. If the marker exists, the write has happened. The markers are not below the
+// recipe's path, because kazoo would mistake them for entries there.
 //
 // Markers end with their session, so the context of all calls must be pinned to it.
 type once struct {
@@ -33,11 +32,10 @@ func newOnce(c *client.Client, path string) *once {
 	return &once{c: c, dir: dir, marker: dir + "/" + newID()}
 }
 
-// do carries out the operations that add appends. If they fail, do may be called again
-// with others.
+// do carries out the operations that add appends. If they fail, do may be called again with different operations.
 func (o *once) do(ctx context.Context, add func(*client.Ops)) error {
-	outcomeUnknown := false // the answer to an attempt was lost
-	createDir := false      // the markers' directory is missing, as far as the last attempt has shown
+	outcomeUnknown := false // the reply to an attempt was lost
+	createDir := false      // the last attempt has found that the markers' parent is missing
 	for {
 		ops := new(client.Ops)
 		if createDir {
@@ -88,8 +86,8 @@ func (o *once) resolveOutcome(ctx context.Context, cause error) error {
 	return fmt.Errorf("%w: %w", ErrUnknown, cause)
 }
 
-// findMarker returns ErrNoNode if the marker does not exist. It asks until ctx ends, because the
-// stall that has made the write time out can do the same to these reads.
+// findMarker returns ErrNoNode if the marker does not exist. It retries until ctx ends, because the stall that has made
+// the write time out can make these reads time out too.
 func (o *once) findMarker(ctx context.Context) error {
 	for {
 		err := syncPath(ctx, o.c, o.dir)
@@ -113,7 +111,8 @@ func (o *once) removeMarker(ctx context.Context) {
 	cleanUp(ctx, o.c, func(ctx context.Context) error { return remove(ctx, o.c, o.marker) }).awaitBriefly()
 }
 
-// writeOnce calls f in one session after the other, until one of its writes has or may have happened.
+// writeOnce calls f, and calls it again in each new session after an expiry. It stops as soon as f's write has
+// happened, or may have happened.
 func writeOnce(ctx context.Context, c *client.Client, f func(context.Context) error) (err error) {
 	_ = retryInNewSession(ctx, c, func(ctx context.Context) error { // err has the result
 		if err = f(ctx); errors.Is(err, ErrUnknown) {

@@ -12,8 +12,8 @@ import (
 
 const idLength = 32
 
-// newID returns a random ID of hexadecimal digits, as kazoo uses. It begins with a letter: Curator sorts names that it does not
-// know among the numbers of its own, and must put ours last.
+// newID returns a random ID of hexadecimal digits, as kazoo uses. The ID begins with a letter: Curator sorts the names
+// that it does not recognize together with its own sequence numbers, and our names must come last.
 func newID() string {
 	var b [idLength / 2]byte
 	_, _ = rand.Read(b[:]) // never fails

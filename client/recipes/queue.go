@@ -18,7 +18,7 @@ const entryPrefix = "entry-"
 // Queue is a distributed priority queue. It delivers the entry with the lowest priority
 // number first, and the oldest first among equals. It is compatible with kazoo's Queue.
 //
-// Guarantees: if Put returned nil, exactly one Take returns the entry, even if answers are
+// Guarantees: if Put returned nil, exactly one Take returns the entry, even if replies are
 // lost. Take removes the entry before it returns it, so a program that crashes afterwards
 // loses the entry; LockingQueue keeps it. A call that fails has changed nothing, unless its error is ErrUnknown.
 type Queue struct {

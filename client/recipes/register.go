@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Register keeps an ephemeral znode with this data at path, as a service does that others must find. It creates the znode again
-// after a deletion and, with client.Options.RenewSession, after an expiry.
+// Register keeps an ephemeral znode with this data at path, so that other programs can find a service. It creates the
+// znode again after a deletion and, with client.Options.RenewSession, after an expiry.
 //
 // While another session owns path, such as that of the program's previous run, Register waits. If a persistent znode is there, it
 // returns ErrTaken. Otherwise it returns when ctx or the client ends, with the reason, and deletes the znode.

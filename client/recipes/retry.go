@@ -42,8 +42,8 @@ func clearNotSent(err error, sent bool) error {
 	return context.DeadlineExceeded
 }
 
-// retryInNewSession calls f with a context that is pinned to the current session. If that expires and the client continues with a new
-// one, f starts over.
+// retryInNewSession calls f with a context that is pinned to the current session. If that session expires and the
+// client continues with a new one, f starts over.
 func retryInNewSession(ctx context.Context, c *client.Client, f func(context.Context) error) error {
 	for {
 		pinned, renews := c.PinSession(ctx)
@@ -67,8 +67,8 @@ func overloaded(err error) bool {
 		errors.Is(err, context.DeadlineExceeded)
 }
 
-// cleanup removes znodes in the background, until that succeeds, is refused for good, or the session ends. No deadline would be
-// right: a session survives an outage of any length, and so does a znode that blocks everyone.
+// cleanup removes znodes in the background, until that succeeds, is refused permanently, or the session ends. It has no
+// deadline, because a session survives an outage of any length, and its znode would then block all other participants.
 type cleanup struct {
 	c    *client.Client
 	done chan struct{}
@@ -99,7 +99,8 @@ func (u *cleanup) wait(ctx context.Context) error {
 	}
 }
 
-// awaitBriefly gives a healthy cluster the time to finish, so that the caller's next step finds nothing left.
+// awaitBriefly waits up to cleanupWait if the client is connected, so that with a healthy cluster the znodes are gone
+// before the caller's next step.
 func (u *cleanup) awaitBriefly() {
 	if u.c.State() != client.StateConnected {
 		return

@@ -61,7 +61,7 @@ type RoomEvents struct {
 //
 // Guarantees: all participants get the same messages in the same order, each exactly once,
 // beginning with the whole history. If Send succeeded, the message is in the room exactly
-// once, even if answers were lost: every message has an ID by which Send finds it again, and
+// once, even if replies were lost: every message has an ID by which Send finds it again, and
 // if an ID appears twice, all participants drop the later copy. When the session expires,
 // the Room continues with a new one.
 type Room struct {
@@ -90,8 +90,17 @@ func JoinRoom(room, self string, dial func(context.Context) (*client.Client, err
 			ErrRoomName, room)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &Room{path: roomsPath + "/" + room, userName: self, dial: dial, events: events, cancel: cancel,
-		done: make(chan struct{}), ready: make(chan struct{}), last: -1, seen: map[string]bool{}}
+	r := &Room{
+		path:     roomsPath + "/" + room,
+		userName: self,
+		dial:     dial,
+		events:   events,
+		cancel:   cancel,
+		done:     make(chan struct{}),
+		ready:    make(chan struct{}),
+		last:     -1,
+		seen:     map[string]bool{},
+	}
 	go r.run(ctx)
 	return r, nil
 }
@@ -132,7 +141,7 @@ func (r *Room) Send(ctx context.Context, text string) (number int64, err error) 
 	}
 }
 
-// send creates the message's znode and returns its name. If the answer to an earlier
+// send creates the message's znode and returns its name. If the reply to an earlier
 // attempt was lost, it first looks for the znode of that attempt.
 func (r *Room) send(ctx context.Context, c *client.Client, id string, data []byte, outcomeUnknown *bool) (string, error) {
 	dir := r.path + "/messages"
@@ -224,7 +233,7 @@ func (r *Room) follow(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	if err = syncPath(ctx, c, dir); err == nil {
-		err = r.catchUp(ctx, c)
+		err = r.deliverMissed(ctx, c)
 	}
 	group := NewGroup(c, r.path+"/members", r.userName)
 	if err == nil {
@@ -240,13 +249,13 @@ func (r *Room) follow(ctx context.Context, c *client.Client) error {
 	return r.listen(ctx, c, watch, group)
 }
 
-// createRoomsParent creates the parent of all rooms with the open ACL. With its default ACL, the first client would keep all others from
-// creating a room.
+// createRoomsParent creates the parent of all rooms with the open ACL. If the parent got the first client's default
+// ACL, other clients might be unable to create rooms.
 func createRoomsParent(ctx context.Context, c *client.Client) {
 	if slices.Equal(c.DefaultACL(), client.OpenACL()) {
 		return
 	}
-	_ = retryWhileUnknown(func() error { // it exists, or the creation of the room reports why it does not
+	_ = retryWhileUnknown(func() error { // if the parent is still missing, creating the room reports why
 		_, err := c.Create(ctx, roomsPath, nil, client.CreateOptions{ACL: client.OpenACL()})
 		return err
 	})
@@ -263,7 +272,7 @@ func (r *Room) listen(ctx context.Context, c *client.Client, watch *client.Watch
 			case !ok || e.Type == client.EventEnded:
 				return client.ErrSessionExpired
 			case e.Type == client.EventResync:
-				err = r.catchUp(ctx, c)
+				err = r.deliverMissed(ctx, c)
 			case e.Type == client.EventCreated:
 				err = r.deliver(ctx, c, []string{e.Path[strings.LastIndexByte(e.Path, '/')+1:]})
 			}
@@ -290,8 +299,8 @@ func (r *Room) reportMembers(ctx context.Context, group *Group) (<-chan client.E
 	return changed, nil
 }
 
-// catchUp delivers all messages that were not delivered yet.
-func (r *Room) catchUp(ctx context.Context, c *client.Client) error {
+// deliverMissed delivers all messages that were not delivered yet.
+func (r *Room) deliverMissed(ctx context.Context, c *client.Client) error {
 	names, err := children(ctx, c, r.path+"/messages")
 	if err != nil {
 		return err

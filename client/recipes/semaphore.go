@@ -15,7 +15,8 @@ import (
 // ErrLeases means that the participants do not agree on the number of leases.
 var ErrLeases = errors.New("the semaphore has a different number of leases")
 
-// leaseCountRetention is how long a new semaphore keeps its number of leases while it is unused, so that short jobs notice if they disagree.
+// leaseCountRetention is how long a new semaphore keeps its number of leases even if it is unused. That lets short jobs
+// notice that they disagree on the number, although they never overlap.
 var leaseCountRetention = time.Minute
 
 // Semaphore lets a limited number of participants in at a time, in the order in which they
@@ -43,8 +44,9 @@ func (s *Semaphore) Acquire(ctx context.Context) (*Held, error) {
 	return s.acquire(ctx, false)
 }
 
-// TryAcquire acquires a lease if one is left for it after all participants that came earlier. Otherwise it
-// returns ErrTaken. It waits only while those take theirs, and for a session timeout at most.
+// TryAcquire acquires a lease if enough leases are free for this participant and for all participants ahead of it in
+// the queue. Otherwise it returns ErrTaken. It does not wait for a holder to release a lease. It waits only while the
+// participants ahead take their free leases, and for one session timeout at most.
 func (s *Semaphore) TryAcquire(ctx context.Context) (*Held, error) {
 	return s.acquire(ctx, true)
 }
@@ -52,7 +54,7 @@ func (s *Semaphore) TryAcquire(ctx context.Context) (*Held, error) {
 func (s *Semaphore) acquire(ctx context.Context, try bool) (held *Held, err error) {
 	o := s.o
 	o.Curator = false
-	if o.Waiting != nil { // the head of the queue waits for a lease
+	if o.Waiting != nil { // even the head of the queue waits for one holder
 		o.Waiting = func(ahead int) { s.o.Waiting(ahead + 1) }
 	}
 	wait := (*contender).waitForTurn
@@ -142,7 +144,8 @@ func (s *Semaphore) waitWhileFree(ctx context.Context, waiter *contender) error 
 	return ErrTaken
 }
 
-// checkLeaseAvailable returns ErrTaken unless a lease is left when those ahead in the queue have theirs. Some of them may have it already.
+// checkLeaseAvailable returns ErrTaken unless a lease is left after all participants ahead in the queue have taken one.
+// Some of those participants may hold their lease already, and count only once.
 func (s *Semaphore) checkLeaseAvailable(ctx context.Context, ahead []member) error {
 	all, err := s.participants(ctx)
 	if err != nil {

@@ -12,7 +12,8 @@ const hiddenDigest = ":x"
 
 func isOpen(acl []client.ACL) bool { return len(acl) == 1 && acl[0] == client.OpenACL()[0] }
 
-// namesCreator reports whether servers would put the sender's logins into an ACL.
+// namesCreator reports whether an ACL has the scheme "auth", which servers replace by the logins of the client that
+// sends it.
 func namesCreator(acl []client.ACL) bool {
 	return slices.ContainsFunc(acl, func(entry client.ACL) bool { return entry.ID.Scheme == "auth" })
 }
@@ -28,13 +29,14 @@ func everyonesPerms(acl []client.ACL) (perms client.Perms) {
 	return perms
 }
 
-// everyoneCanRead also counts ADMIN, with which a client can give itself READ.
+// everyoneCanRead reports whether any client can read a znode with this ACL. ADMIN counts too, because a client can use
+// it to give itself READ.
 func everyoneCanRead(acl []client.ACL) bool {
 	return everyonesPerms(acl)&(client.PermRead|client.PermAdmin) != 0
 }
 
-// hidesDigests tells hidden digests from an x that was stored, as far as that is possible: servers
-// hide all digests or none, and none if everyone has ADMIN.
+// hidesDigests reports whether the server has replaced the hashes in an ACL by x. A stored hash could also be x, so it
+// checks two more signs: servers hide either all digests or none, and hide none if everyone has ADMIN.
 func hidesDigests(acl []client.ACL) (hidden bool) {
 	for _, entry := range acl {
 		if entry.ID.Scheme != "digest" {

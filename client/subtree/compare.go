@@ -22,7 +22,8 @@ type Change struct {
 	session *client.Client // the import's second session, or nil
 }
 
-// forEachBatch passes the changes that find returns for each batch to fn, also those before an error.
+// forEachBatch calls find for each batch of the input, and passes the resulting changes to fn. If find fails, fn still
+// gets the changes that were found before the error.
 func forEachBatch(r *reader, fn func([]*Change) error, find func([]*input) ([]*Change, error)) error {
 	for {
 		batch, inputErr := r.batch()
@@ -55,7 +56,8 @@ func compare(ctx context.Context, zk *client.Client, root string, n *input) (*Ch
 	return compareData(root, n, &client.Result{Data: before, Stat: stat, Err: err})
 }
 
-// compareData returns the change for a node of which a read has this result, or nil for none.
+// compareData returns the change that an exported node needs, given the result of reading its znode. It returns nil if
+// no change is needed.
 func compareData(root string, n *input, read *client.Result) (*Change, error) {
 	if errors.Is(read.Err, client.ErrNoNode) {
 		return newCreate(root, n)
@@ -75,8 +77,8 @@ func compareData(root string, n *input, read *client.Result) (*Change, error) {
 // sameData compares data. Unlike bytes.Equal, it distinguishes nil from empty data.
 func sameData(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
 
-// AddTo adds the change to a transaction, which fails if the node has changed since. If an
-// [Import] has opened a second session, that one sends the whole transaction.
+// AddTo adds the change to a transaction, which fails if the node has changed since it was compared. If an [Import] has
+// opened a second session, that session sends the whole transaction.
 func (c *Change) AddTo(o *client.Ops) {
 	if c.session != nil {
 		o.SendWith(c.session)
@@ -88,13 +90,13 @@ func (c *Change) AddTo(o *client.Ops) {
 	}
 }
 
-// createdUnreadable reports whether a failed read shows that a create whose answer was lost has
-// taken effect: only a node that exists can be unreadable.
+// createdUnreadable reports whether a failed read proves that a create whose reply was lost has taken effect. Only a
+// node that exists can be unreadable.
 func (c *Change) createdUnreadable(readErr error) bool {
 	return c.Create && errors.Is(readErr, client.ErrNoAuth)
 }
 
-// tookEffect reports whether the tree shows a change whose answer was lost.
+// tookEffect reports whether the tree shows a change whose reply was lost.
 func (c *Change) tookEffect(ctx context.Context, zk *client.Client) bool {
 	data, _, err := zk.Get(ctx, c.Path)
 	if err != nil {
@@ -103,9 +105,9 @@ func (c *Change) tookEffect(ctx context.Context, zk *client.Client) bool {
 	return sameData(data, c.After)
 }
 
-// Apply makes the changes of a batch in one transaction. If that fails, perhaps because the server accepts only shorter
-// requests and hangs up, Apply makes one change after another. So all changes before the first one that fails are made. It
-// returns how many it has made.
+// Apply makes the changes of a batch in one transaction, and returns how many it has made. The transaction can fail,
+// for example because the server hangs up on a request that is too long. Apply then makes the changes one by one, up to
+// the first one that fails.
 func Apply(ctx context.Context, zk *client.Client, changes []*Change) (int, error) {
 	var ops client.Ops
 	for _, c := range changes {

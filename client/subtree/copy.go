@@ -17,7 +17,8 @@ const (
 )
 
 const (
-	// copyStepsMax limits the steps that Copy takes to keep queues in order. They take about a minute.
+	// copyStepsMax limits the steps that Copy takes to keep queues in order. A step creates and deletes a child, which
+	// raises the parent's sequence counter by one. This many steps take about a minute.
 	copyStepsMax = 10_000_000
 	// exactStepsMax limits the further steps that make counters exact. Locks and queues do not need
 	// that, and each step sends two events to every recursive watch.
@@ -33,20 +34,20 @@ type Copied struct {
 	Warnings []string
 }
 
-// Copy copies znodes within one cluster, with their data, ACLs, kinds and counters. The first of the
-// paths is copied to the path to, which must not exist. The others are below it, in depth-first
-// order. Copy leaves out those that are ephemeral or were deleted, and calls denied for those that
-// the client may not read. It changes nothing if the servers hide digests.
+// Copy copies znodes within one cluster, with their data, ACLs, kinds and sequence counters. paths[0] is copied to the
+// path to, which must not exist. The other paths must be below paths[0], in depth-first order. Copy leaves out the
+// znodes that are ephemeral or were deleted, and calls denied for those that the client may not read. It changes
+// nothing if the servers hide the password hashes in an ACL from this client.
 //
-// A large copy takes several transactions. Copy still gives the parents their final ACLs after ctx
-// has ended. Without a login, it may open a second session, as an [Import] does. It never calls
-// opening, because it gives no permissions to everyone.
+// A large copy takes several transactions. Parents may get a temporary ACL entry, which Copy removes even after ctx has
+// ended. If the client has no login, Copy may open a second session, as an [Import] does. The parameter opening is
+// unused, because Copy never gives permissions to everyone.
 func Copy(ctx context.Context, zk *client.Client, paths []string, to string, denied, opening func(path string)) (Copied, error) {
 	return CopyWithCounters(ctx, zk, paths, to, denied, Counters{})
 }
 
-// CopyWithCounters is Copy with the settings of counters. With a StepsMax, it warns of the counters
-// that need more steps. Without one, it refuses a copy that needs more than 10,000,000.
+// CopyWithCounters is Copy with options for raising sequence counters. If counters.StepsMax is set, it warns about the
+// counters that need more steps. Otherwise it refuses a copy that needs more than 10,000,000 steps.
 func CopyWithCounters(
 	ctx context.Context, zk *client.Client, paths []string, to string, denied func(path string), counters Counters,
 ) (Copied, error) {
@@ -83,7 +84,8 @@ func CopyWithCounters(
 	return done, err
 }
 
-// planCounters spends at most stepsMax steps, first on the order of queues. 0 is the default limit.
+// planCounters decides how far to raise each sequence counter, with at most stepsMax steps in all; 0 is the default
+// limit. The steps that keep queues in order come first.
 func (p *copyPlan) planCounters(stepsMax int64) error {
 	steps, costliest := p.planNeededCounters()
 	exactSteps := int64(exactStepsMax)
@@ -100,7 +102,8 @@ func (p *copyPlan) planCounters(stepsMax int64) error {
 	return nil
 }
 
-// checkMissing lets createBatch conclude that a znode that exists is its own.
+// checkMissing returns an error if path exists. After this check, createBatch can assume that a znode that exists is
+// from its own earlier attempt.
 func checkMissing(ctx context.Context, zk *client.Client, path string) error {
 	_, exists, err := zk.Exists(ctx, path)
 	if exists || errors.Is(err, client.ErrNoAuth) {
@@ -142,7 +145,7 @@ func (p *copyPlan) create(ctx context.Context, zk *client.Client, g *grants) (cr
 	return created, nil
 }
 
-// createBatch repeats a transaction of creates whose answer was lost.
+// createBatch sends a transaction of creates, and repeats it if the reply was lost.
 func createBatch(ctx context.Context, zk *client.Client, ops *client.Ops) error {
 	attempts := 0
 	err := retryOnConnectionLoss(func() error {
@@ -159,8 +162,9 @@ func createBatch(ctx context.Context, zk *client.Client, ops *client.Ops) error 
 	return err
 }
 
-// raiseCounters fails if a queue would be out of order. If only an exact counter cannot be reached,
-// the plan gets the lower one, for a warning.
+// raiseCounters raises the sequence counters of the copies. If the servers refuse that, it fails only if a queue would
+// be out of order. If the raise was only meant to match the original's counter, it records the lower value in the plan,
+// for a warning.
 func (p *copyPlan) raiseCounters(ctx context.Context, zk *client.Client) error {
 	return parallel.UntilError(len(p.nodes), concurrencyMax, func(i int) error {
 		n := p.nodes[i]

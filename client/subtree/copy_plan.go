@@ -25,7 +25,7 @@ type copyPlan struct {
 type copiedNode struct {
 	Znode
 	from, to string
-	children int64 // that are copied
+	children int64 // how many children are copied
 	// needed is the lowest counter with which new sequential children follow the copied ones.
 	needed int64
 	// counter is what the copy's counter will be.
@@ -94,7 +94,7 @@ func (p *copyPlan) add(n *copiedNode, ancestors []*copiedNode) {
 
 func (n *copiedNode) addCreate(ops *client.Ops, acl []client.ACL) {
 	o := client.CreateOptions{Mode: n.Mode, TTL: n.TTL, ACL: acl}
-	if n.Mode == client.ModeEphemeral { // the user has named this znode, and wants more than this session's lifetime
+	if n.Mode == client.ModeEphemeral { // the user named it explicitly, so the copy must outlive this session
 		o.Mode = client.ModePersistent
 	}
 	ops.Create(n.to, n.Data, o)
@@ -105,13 +105,13 @@ func (n *copiedNode) size() int {
 	return len(n.Data) + 2*len(n.from) + len(n.to) + 100*len(n.ACL) + 100
 }
 
-// isEmptyContainer reports whether the servers would delete the copy after a raise of its counter.
-// They delete the original like that at any time, so no program can rely on that counter.
+// isEmptyContainer reports whether the copy is a container without children. Raising its counter would make the servers
+// delete it. They can delete the original at any time too, so no program can rely on its counter.
 func (n *copiedNode) isEmptyContainer() bool {
 	return n.Mode == client.ModeContainer && n.children == 0
 }
 
-// steps returns how many children must be created and deleted beside the copied ones.
+// steps returns how many temporary children must be created and deleted to raise the copy's sequence counter.
 func (n *copiedNode) steps() int64 { return n.counter - n.children }
 
 // planNeededCounters raises the counters above the copied children, and returns the node that takes
@@ -135,7 +135,8 @@ func (p *copyPlan) steps() (steps int64) {
 	return steps
 }
 
-// limitCounters gives up the counters that take the most steps, until the others fit into a budget.
+// limitCounters leaves the counters that need the most steps unraised, until the steps of the others fit into the
+// budget.
 func (p *copyPlan) limitCounters(budget int64) {
 	bySteps := func(a, b *copiedNode) int { return cmp.Compare(a.steps(), b.steps()) }
 	for _, n := range slices.SortedStableFunc(slices.Values(p.nodes), bySteps) {
@@ -152,7 +153,8 @@ func (p *copyPlan) planExactCounters(budget int64, stepCost func(*copiedNode) in
 	lower := p.lowerCounters()
 	slices.SortStableFunc(lower, func(a, b *copiedNode) int { return cmp.Compare(cost(a), cost(b)) })
 	for _, n := range lower {
-		if budget -= cost(n); budget < 0 {
+		budget -= cost(n)
+		if budget < 0 {
 			return
 		}
 		n.counter = n.Counter()

@@ -23,11 +23,12 @@ func sequenceOf(name string) (number int64, ok bool) {
 	return int64(n), err == nil
 }
 
-// stepsUnnoticed is how far an import may count beyond the original counter. Below that, an export leaves out Node.Counter, so that
-// versions before 0.7.0 can read it.
+// stepsUnnoticed is how far an import may raise a sequence counter beyond the original's. Within that distance, an
+// export leaves out Node.Counter, so that versions before 0.7.0 can read the export.
 const stepsUnnoticed = 1000
 
-// hasNumberFarAbove reports whether an import would take one of the names for sequential, and count far beyond counter for it.
+// hasNumberFarAbove reports whether an import would mistake one of the names for a sequential one, and raise the
+// parent's sequence counter far beyond counter because of it.
 func hasNumberFarAbove(names []string, counter int64) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		number, ok := sequenceOf(name)
@@ -51,12 +52,13 @@ func addFillers(ops *client.Ops, parent string, steps int64) {
 	}
 }
 
-// raiseCounter makes a node's counter of sequential children at least next. No request sets it, but every create adds one, so it creates
-// and deletes a child in one transaction. Only watches notice that.
+// raiseCounter raises a node's sequence counter to at least next. No request sets that counter, but every create adds
+// one to it. So raiseCounter creates and deletes a child within the same transaction, as often as needed. Only watches
+// notice these children.
 func raiseCounter(ctx context.Context, zk *client.Client, parent string, next int64) error {
 	const (
 		bytesOfPair = 80 // without the paths
-		inFlight    = 8  // transactions, so that one sync covers several
+		inFlight    = 8  // concurrent transactions, so that one disk sync covers several
 	)
 	child := path.Join(parent, fillerName)
 	pairsMax := 1 + batchBytesMax/int64(bytesOfPair+2*len(child))
@@ -155,7 +157,7 @@ func (c *Counters) Raise(ctx context.Context, zk *client.Client, warn func(error
 	steps := make(map[string]int64, len(parents))
 	for _, parent := range parents {
 		stat, _, err := zk.Exists(ctx, parent)
-		if err != nil && !errors.Is(err, client.ErrNoAuth) { // raiseCounter meets that again, for a warning
+		if err != nil && !errors.Is(err, client.ErrNoAuth) { // raiseCounter gets ErrNoAuth again, and it becomes a warning
 			return err
 		}
 		steps[parent] = max(0, c.next[parent]-counterOf(&stat))

@@ -61,7 +61,7 @@ func ExportWithGaps(ctx context.Context, zk *client.Client, root string, fn func
 	return gaps, nil
 }
 
-// exported is a node with what its line does not say.
+// exported is a Node, plus the facts that the export needs while it runs, but does not write to the node's line.
 type exported struct {
 	Node
 	ephemeral  bool

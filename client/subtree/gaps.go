@@ -7,10 +7,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
-// hiddenDigests collects the znodes whose digests the servers have hidden.
+// hiddenDigests collects the znodes in whose ACLs the servers have replaced the password hashes by x.
 type hiddenDigests struct {
 	paths wording.Paths
-	login string // shows those of the first one
+	login string // a login that could see the hashes of the first znode
 }
 
 func (h *hiddenDigests) record(path string, acl []client.ACL) {

@@ -27,7 +27,7 @@ type Import struct {
 	Root   string
 	// Replace says that the caller also makes the changes of existing nodes.
 	Replace bool
-	// DryRun makes Apply a Rehearsal, and lets Finish change nothing.
+	// DryRun makes Apply only check the changes, as Rehearsal does, and makes Finish change nothing.
 	DryRun   bool
 	Counters Counters
 	// Opening is never called.
@@ -36,17 +36,18 @@ type Import struct {
 	Opening func(path string)
 
 	pool *parallel.Pool
-	// hasMultiRead is only known of zabkeeper. ZooKeeper before 3.6 hangs up on that request.
+	// hasMultiRead is set only if the server is zabkeeper. ZooKeeper's version is unknown, and before 3.6 it hangs up
+	// on a MultiRead.
 	hasMultiRead bool
 
-	parents    map[string]bool // the paths in the input that have children; nil before the survey
+	parents    map[string]bool // the input's paths that have children; nil until the method survey has run
 	grants     grants
 	forCreator *input // the first new node whose ACL has the scheme auth
-	rehearsal  Rehearsal
+	dryRun     Rehearsal
 	refusals   refusals
 
 	otherACLs wording.Paths
-	hidden    wording.Paths // created with an x for their digests
+	hidden    wording.Paths // created with an x in place of their password hashes
 	system    wording.Paths
 }
 
@@ -66,7 +67,7 @@ func (im *Import) CompareBatches(ctx context.Context, in io.Reader, fn func([]*C
 	}
 	im.hasMultiRead = extensions != 0
 	return forEachBatch(r, fn, func(batch []*input) ([]*Change, error) {
-		// A plain export streams through, so that both ends of a pipe work at the same time.
+		// An export without ACLs needs no survey. It is streamed, so that both ends of a pipe work at the same time.
 		if im.parents == nil && (im.Replace || slices.ContainsFunc(batch, (*input).hasACL)) {
 			if err := im.survey(ctx, batch, r); err != nil {
 				return nil, err
@@ -156,7 +157,7 @@ func (im *Import) compareBatch(ctx context.Context, batch []*input) (changes []*
 	return changes, stopErr
 }
 
-// judge records what people must know about a node, or refuses it.
+// judge records the warnings about a node, or returns an error if the node must not be imported.
 func (im *Import) judge(ctx context.Context, n *input, c comparison) error {
 	full := join(im.Root, n.Path)
 	if c.change != nil && within(realPath(im.Client, full), systemPath) && realPath(im.Client, im.Root) == "/" {
@@ -169,11 +170,11 @@ func (im *Import) judge(ctx context.Context, n *input, c comparison) error {
 		return nil
 	}
 	wanted, err := n.parseACL()
-	if err != nil { // it is only an obstacle for a node that must be created
+	if err != nil { // an invalid ACL matters only for a node that must be created
 		im.otherACLs.Add(full)
 		return nil //nolint:nilerr // see above
 	}
-	if im.Replace && c.change != nil && n.isProtectedValue() && everyoneCanRead(c.acl) { // it was opened after the survey
+	if im.Replace && c.change != nil && n.isProtectedValue() && everyoneCanRead(c.acl) { // the ACL was opened since the survey
 		var exposed wording.Paths
 		exposed.Add(full)
 		return exposureError(&exposed)

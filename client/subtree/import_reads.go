@@ -13,8 +13,8 @@ type comparison struct {
 	err    error
 }
 
-// compareNodes reads the ACLs first. They come with the length of the data, so that one request can
-// then read the data of all small nodes, and an existing node costs little more than one read.
+// compareNodes compares a batch with the tree. It reads the ACLs first, because their replies include the length of the
+// data. One request can then read the data of all small nodes, so an existing node costs little more than one read.
 func (im *Import) compareNodes(ctx context.Context, batch []*input) []comparison {
 	found, reads := make([]comparison, len(batch)), make([]client.Result, len(batch))
 	im.pool.For(len(batch), func(i int) {
@@ -41,7 +41,8 @@ func (im *Import) compareNodes(ctx context.Context, batch []*input) []comparison
 	})
 	for i, n := range batch {
 		c := &found[i]
-		if c.change, c.err = compareData(im.Root, n, &reads[i]); reads[i].Err != nil {
+		c.change, c.err = compareData(im.Root, n, &reads[i])
+		if reads[i].Err != nil {
 			c.acl = nil
 		}
 	}

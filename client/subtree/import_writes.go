@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
-// Apply is like the function Apply, and calls made for each change that it has made. It goes on
-// after a refusal, after a lost connection, and if a node was deleted since its comparison.
+// Apply is like the function Apply, and calls made for each change that it has made. It continues after a refusal,
+// after a lost connection, and if a node was deleted since its comparison.
 func (im *Import) Apply(ctx context.Context, changes []*Change, made func(*Change)) error {
 	for {
 		changes = im.refusals.withoutHopeless(changes)
@@ -33,9 +33,9 @@ func (im *Import) Apply(ctx context.Context, changes []*Change, made func(*Chang
 
 func (im *Import) send(ctx context.Context, changes []*Change) (int, error) {
 	if im.DryRun {
-		return im.rehearsal.Apply(ctx, im.session(), changes)
+		return im.dryRun.Apply(ctx, im.session(), changes)
 	}
-	return Apply(ctx, im.Client, changes) // they know their session, and callbacks read with this one
+	return Apply(ctx, im.Client, changes) // not im.session(): the changes name it, and callbacks read with im.Client
 }
 
 // settle deals with a change that has failed with err. It returns nil if the import can go on.
@@ -57,7 +57,7 @@ func (im *Import) settle(ctx context.Context, c *Change, err error, made func(*C
 			return nil
 		case compareErr != nil:
 			return err
-		case now == nil && lost: // only the answer was lost
+		case now == nil && lost: // only the reply was lost
 			made(c)
 			return nil
 		case now == nil: // another client has created the same node
@@ -78,11 +78,12 @@ func (im *Import) settle(ctx context.Context, c *Change, err error, made func(*C
 	return err
 }
 
-// refusalsPerParentMax is how many children of one parent an import tries in vain, before it leaves
-// out the others. Each attempt takes two round trips. Access rules can refuse only some children.
+// refusalsPerParentMax is how many refused creates below one parent an import accepts before it skips the remaining
+// children. It does not give up at the first refusal, because access rules can refuse only some children. It does not
+// try them all, because each attempt takes two round trips.
 const refusalsPerParentMax = 100
 
-// refusals has the nodes that an import leaves out.
+// refusals holds the nodes that an import leaves out because permission was denied.
 type refusals struct {
 	paths wording.Paths
 	// byParent counts refused creates. A parent that was itself left out has the maximum.
@@ -101,7 +102,7 @@ func (r *refusals) record(c *Change) {
 	r.byParent[c.Path] = refusalsPerParentMax
 }
 
-// withoutHopeless records and removes the creates that are not worth an attempt.
+// withoutHopeless removes the creates whose parent has reached refusalsPerParentMax, and records them as refused.
 func (r *refusals) withoutHopeless(changes []*Change) []*Change {
 	if len(r.byParent) == 0 {
 		return changes

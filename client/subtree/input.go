@@ -102,14 +102,16 @@ func newReader(in io.Reader) *reader {
 	return r
 }
 
-// batch returns the next nodes, none at the end of the input, and an error if what follows cannot be read. No path is in a batch twice: the second node
-// must be compared with what the first one has changed.
+// batch returns the next nodes, or none at the end of the input. If the input after these nodes cannot be read, it also
+// returns an error. A batch never has the same path twice, because the second node must be compared with the result of
+// the first.
 func (r *reader) batch() ([]*input, error) {
 	var batch []*input
 	paths, start := map[string]bool{}, r.json.InputOffset()
 	for len(batch) < batchNodesMax && r.json.InputOffset()-start < batchBytesMax {
 		n := r.next
-		if r.next = nil; n == nil {
+		r.next = nil
+		if n == nil {
 			var err error
 			if n, err = r.node(); n == nil {
 				r.failed = err != nil
@@ -126,8 +128,9 @@ func (r *reader) batch() ([]*input, error) {
 	return batch, nil
 }
 
-// lookAhead calls fn for the remaining batches, up to an error in the input. The method batch then
-// returns them again. With onlyForACLs, it spares the time for decoding them if none has an ACL.
+// lookAhead calls fn for the remaining batches, up to the first error in the input, and then rewinds, so that the
+// method batch returns them again. With onlyForACLs, it skips the decoding and the calls if the remaining input has no
+// ACL.
 func (r *reader) lookAhead(onlyForACLs bool, fn func([]*input) error) error {
 	if r.failed {
 		return nil
@@ -137,7 +140,7 @@ func (r *reader) lookAhead(onlyForACLs bool, fn func([]*input) error) error {
 	ahead := newReader(r.spool.Again())
 	ahead.next = r.next
 	for needed && !ahead.failed {
-		batch, _ := ahead.batch() // the last reading reports an error in its place
+		batch, _ := ahead.batch() // batch reports an error again after the rewind
 		if len(batch) == 0 {
 			break
 		}
@@ -145,7 +148,7 @@ func (r *reader) lookAhead(onlyForACLs bool, fn func([]*input) error) error {
 			return err
 		}
 	}
-	if err := r.spool.Err(); errors.Is(err, spool.ErrNoRoom) { // a part of the input would leave protected parents without children
+	if err := r.spool.Err(); errors.Is(err, spool.ErrNoRoom) { // a partial import would leave protected parents without children
 		return err
 	}
 	again := newReader(r.spool.Again())
@@ -153,7 +156,7 @@ func (r *reader) lookAhead(onlyForACLs bool, fn func([]*input) error) error {
 	return nil
 }
 
-// mentionsACL reads until it finds the key of an ACL, in any case.
+// mentionsACL reports whether the input contains the JSON key "acl", in upper or lower case.
 func mentionsACL(in io.Reader) bool {
 	key := []byte(`"acl"`)
 	window := make([]byte, len(key)+batchBytesMax) // it begins with the end of the last read

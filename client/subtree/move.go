@@ -9,12 +9,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// moveInSteps is the way for what one transaction cannot move.
+// moveInSteps is the advice for a subtree that one transaction cannot move.
 const moveInSteps = "stop the writers, then use cp -r and deleteall"
 
-// Move is Copy and the deletion of the originals, in one transaction. That fails if another client
-// changes, adds or deletes one of the znodes meanwhile. Move refuses ephemeral znodes, and those
-// that the client may not read.
+// Move is Copy and the deletion of the originals, in one transaction. The transaction fails if another client changes,
+// adds or deletes one of the znodes in the meantime. Move refuses ephemeral znodes, and znodes that the client may not
+// read.
 func Move(ctx context.Context, zk *client.Client, paths []string, to string) (Copied, error) {
 	p, err := planCopy(ctx, zk, paths, to, func(path string) error {
 		return &client.OpError{Op: "get", Path: path, Err: client.ErrNoAuth}
@@ -47,8 +47,9 @@ func Move(ctx context.Context, zk *client.Client, paths []string, to string) (Co
 	return Copied{Nodes: len(p.nodes), Warnings: p.warnings()}, nil
 }
 
-// planMove fills the transaction in the order of importance: the counters that keep queues in order,
-// the checks for znodes that were created again, and exact counters. It reports whether the checks fit.
+// planMove decides which further operations fit into the transaction. In order of importance, these are: raising the
+// sequence counters that keep queues in order, checking that no original was deleted and created again, and raising
+// counters to exactly their original values. It reports whether the checks fit.
 func (p *copyPlan) planMove(zk *client.Client, canCheck bool) (guarded bool, err error) {
 	const bytesOfPair, bytesOfCheck = 120, 25 // without the paths
 	stepBytes := func(n *copiedNode) int64 { return int64(bytesOfPair + 2*len(zk.Chroot()+n.to+fillerName)) }
@@ -70,7 +71,7 @@ func (p *copyPlan) planMove(zk *client.Client, canCheck bool) (guarded bool, err
 	return guarded, nil
 }
 
-// moveBytes returns what the znode adds to the request of a move, or to its answer. It is closer
+// moveBytes returns what the znode adds to the request of a move, or to its reply. It is closer
 // than size, because a move that seems too large is refused.
 func (n *copiedNode) moveBytes(chroot string) int {
 	const bytesOfPair, bytesOfEntry = 70, 12 // without the texts
@@ -84,7 +85,7 @@ func (n *copiedNode) moveBytes(chroot string) int {
 func (p *copyPlan) moveOps(guarded bool) *client.Ops {
 	ops := &client.Ops{}
 	for _, n := range p.nodes {
-		if guarded { // versions start again in a znode that is created again
+		if guarded { // a re-created znode could have the same version
 			ops.CheckCzxid(n.from, n.Stat.Czxid, n.Stat.Version)
 		}
 		n.addCreate(ops, n.ACL)
@@ -105,7 +106,7 @@ func isOverBudget(err error) bool {
 	return errors.Is(err, client.ErrLimitExceeded) || errors.Is(err, client.ErrMarshalling) || errors.Is(err, client.ErrTooLarge)
 }
 
-// explainMove names the way if the ACL of a new parent has refused its child.
+// explainMove adds advice if a move has failed because the ACL of a new parent does not allow creating its child.
 func (p *copyPlan) explainMove(err error) error {
 	op, ok := errors.AsType[*client.OpError](err)
 	top := p.nodes[0].to

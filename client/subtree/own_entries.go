@@ -10,14 +10,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// ownEntries tells this client's temporary ACL entries from other users' entries with the same
+// ownEntries distinguishes this client's temporary ACL entries (see grants) from other users' entries with the same
 // permissions. The zero value is ready to use.
 type ownEntries struct {
 	mu    sync.Mutex
 	known map[client.ID]bool
 }
 
-// without returns a parent's current ACL without the temporary entries after its final ones.
+// without returns a parent's current ACL without this client's temporary entries, which follow the entries of the final
+// ACL.
 func (o *ownEntries) without(ctx context.Context, zk *client.Client, p parent, current []client.ACL) ([]client.ACL, error) {
 	if p.takesEveryonesChildren() || len(current) <= len(p.acl) || !slices.Equal(current[:len(p.acl)], p.acl) {
 		return current, nil
@@ -35,7 +36,8 @@ func (o *ownEntries) without(ctx context.Context, zk *client.Client, p parent, c
 	return others, nil
 }
 
-// has lets the servers decide, because only they know how logins become the IDs of entries.
+// has reports whether an entry is one of this client's temporary entries. It asks the servers, because only they know
+// how logins become the IDs of entries.
 func (o *ownEntries) has(ctx context.Context, zk *client.Client, parent string, entry client.ACL) (bool, error) {
 	switch {
 	case entry.Perms != grantPerms, entry.ID.Scheme == "ip":
@@ -49,14 +51,15 @@ func (o *ownEntries) has(ctx context.Context, zk *client.Client, parent string, 
 		return own, nil
 	}
 	place := path.Join(parent, fillerName)
-	// A super user passes without an entry, and so would pass with anyone's.
+	// First check that the client is refused without the entry. A super user is not, so any entry would seem to be its
+	// own.
 	refusal, err := tryChildren(ctx, zk, place, client.ReadACL())
 	own := false
 	if errors.Is(refusal, client.ErrNoAuth) {
 		refusal, err = tryChildren(ctx, zk, place, []client.ACL{entry})
 		own = refusal == nil
 	}
-	if err != nil || errors.Is(refusal, client.ErrQuotaExceeded) { // another parent may have room
+	if err != nil || errors.Is(refusal, client.ErrQuotaExceeded) { // not cached: another parent may be below its quota
 		return false, err
 	}
 	if o.known == nil {

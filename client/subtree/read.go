@@ -46,8 +46,8 @@ const keeperContainer = math.MinInt64
 
 var errReplaced = errors.New("other clients replace it faster than it can be read")
 
-// Read returns a znode. It starts over if another one takes its place meanwhile: the data of one
-// must not get the ACL of the other. After an error, the result has what was read before it.
+// Read returns a znode. If the znode is replaced by another one in the meantime, Read starts over, so that it never
+// combines the data of one with the ACL of the other. After an error, the result has what was read before the error.
 func (r Reader) Read(ctx context.Context, path string) (Znode, error) {
 	z, err := r.readInSteps(ctx, path)
 	for attempt := 1; errors.Is(err, errReplaced); attempt++ {
@@ -109,7 +109,7 @@ func modeOf(stat *client.Stat) client.CreateMode {
 	switch {
 	case stat.EphemeralOwner == keeperContainer:
 		return client.ModeContainer
-	case stat.EphemeralOwner != 0 && stat.NumChildren == 0: // with children, the owner stands for something else
+	case stat.EphemeralOwner != 0 && stat.NumChildren == 0: // ephemeral znodes never have children
 		return client.ModeEphemeral
 	}
 	return client.ModePersistent
@@ -118,7 +118,7 @@ func modeOf(stat *client.Stat) client.CreateMode {
 func (r Reader) readKind(ctx context.Context, path string, z *Znode) (err error) {
 	z.Mode, z.TTL, err = r.Client.Kind(ctx, path)
 	z.KindUnknown = err != nil
-	if errors.Is(err, client.ErrUnsupported) || errors.Is(err, client.ErrNoAuth) { // that refusal is the parent's
+	if errors.Is(err, client.ErrUnsupported) || errors.Is(err, client.ErrNoAuth) { // the client may not read the parent
 		return nil
 	}
 	return err

@@ -15,8 +15,8 @@ type Rehearsal struct {
 	created map[string]*Change // the nodes that would exist by now, without their data
 }
 
-// Apply returns what the function Apply would return. The servers check everything, because the last operation of its
-// transaction fails on purpose.
+// Apply returns what the function Apply would return. It sends the real transaction, so the servers check every change,
+// but adds a last operation that fails on purpose.
 func (r *Rehearsal) Apply(ctx context.Context, zk *client.Client, changes []*Change) (int, error) {
 	var ops client.Ops
 	for _, c := range r.parents(changes) {

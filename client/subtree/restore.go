@@ -24,7 +24,7 @@ const (
 	DataSet    Action = "set"
 	ACLSet     Action = "setAcl"
 	Deleted    Action = "delete"
-	Kept       Action = "keep"    // an ephemeral node, or one above it, that the saved subtree does not have in this form
+	Kept       Action = "keep"    // an ephemeral node or its ancestor stays, although the saved subtree differs
 	CounterLow Action = "counter" // its next sequential child gets a number that an earlier one had; see optionalRaiseMax
 
 	KindKept    Action = "kind"        // its kind differs from the saved one, but it stays because there are ephemeral nodes below it

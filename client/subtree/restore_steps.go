@@ -12,8 +12,8 @@ import (
 // This file has the steps of Restore, in their order. Steps that free memory come first, because the accident that the
 // restore undoes may have filled the tree.
 
-// removeChangedKinds deletes the nodes whose kind has changed, with all below them, because no request changes a kind. One that has an
-// ephemeral node below it must stay.
+// removeChangedKinds deletes the nodes whose kind has changed, and everything below them, because no request can change
+// a kind. A node with an ephemeral node below it must stay.
 func (r *restoration) removeChangedKinds(ctx context.Context, all []*nodeDiff) error {
 	for _, d := range all {
 		if !d.kindDiffers {
@@ -140,7 +140,7 @@ func (r *restoration) restoreCounter(ctx context.Context, d *nodeDiff) error {
 		return nil
 	}
 	first := slices.IndexFunc(d.childDiffs, func(c *nodeDiff) bool { return c.missing })
-	if d.create.Mode != client.ModePersistent && first >= 0 { // servers delete an empty container or TTL node, and raising takes long
+	if d.create.Mode != client.ModePersistent && first >= 0 { // create one child first: servers delete an empty container or TTL node
 		r.createdEarly[d.childDiffs[first].saved] = true
 		plan.before++
 		if err := r.add(ctx, write{Created, d.childDiffs[first].saved}); err != nil {

@@ -19,7 +19,7 @@ type nodeDiff struct {
 	aclDiffers  bool
 	kindDiffers bool
 	unknownKind bool        // the server cannot report the kind
-	reapable    bool        // the tree has a container or a node with a TTL, where the saved one is of another kind
+	reapable    bool        // the kinds differ, and the servers may delete the current node when it is empty
 	stat        client.Stat // of the current node
 	childNames  []string    // of the current node's children, sorted
 	childDiffs  []*nodeDiff // one for each saved child
@@ -171,7 +171,7 @@ func (d *nodeDiff) planCounter() counterPlan {
 		p.after = needed
 	}
 	p.before = p.after - missing
-	if needed > 0 && missing > batchNodesMax { // producers must not take the names in the meantime
+	if needed > 0 && missing > batchNodesMax { // raise fully first, or producers could take the missing names
 		p.before = p.after
 	}
 	return p

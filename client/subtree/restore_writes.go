@@ -7,7 +7,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// restoration makes the changes of Restore, in their order and many in one transaction.
+// restoration makes the changes of Restore in order, with many changes in each transaction.
 type restoration struct {
 	zk       *client.Client
 	dryRun   bool
@@ -85,7 +85,7 @@ func (r *restoration) flush(ctx context.Context) error {
 	return nil
 }
 
-// upsert makes a write whether or not its node exists now, and returns what it did.
+// upsert carries out a write whether or not its node exists now, and returns what it did.
 func (r *restoration) upsert(ctx context.Context, w write) (Action, error) {
 	err := retryOnConnectionLoss(func() error { return r.send(ctx, w) })
 	switch {
@@ -98,13 +98,14 @@ func (r *restoration) upsert(ctx context.Context, w write) (Action, error) {
 		return r.upsert(ctx, write{Created, w.saved})
 	case w.Action == Created && errors.Is(err, client.ErrNoNode):
 		return Created, r.createWithParents(ctx, w.saved)
-	case w.Action == Created && errors.Is(err, client.ErrNodeExists): // by another client, or only the answer was lost
+	case w.Action == Created && errors.Is(err, client.ErrNodeExists): // by another client, or only the reply was lost
 		return r.restoreExisting(ctx, w.saved)
 	}
 	return w.Action, err
 }
 
-// createWithParents creates a node whose parent was deleted in the meantime. It takes one transaction, so that no container is empty.
+// createWithParents creates a node whose parent was deleted in the meantime, together with its missing ancestors. It
+// uses one transaction, so that the servers never see an empty container, which they would delete.
 func (r *restoration) createWithParents(ctx context.Context, s *saved) (err error) {
 	for range attemptsMax {
 		writes := []write{{Created, s}}

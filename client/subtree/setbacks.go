@@ -13,12 +13,13 @@ import (
 // setbacksNamed is how many znodes a warning names.
 const setbacksNamed = 20
 
-// setbacks finds the counters that will be lower after an import. A counter counts all children that were ever created, and an export
-// has only those that remain. Servers do not tell whether the others were sequential.
+// setbacks finds the sequence counters that will be lower after an import than they are now. A counter counts all
+// children that were ever created, but an export has only the children that still exist. Servers do not report whether
+// the deleted children were sequential.
 type setbacks struct {
 	root     string
 	parents  map[string]*setback // the nodes that have ever had a child, by their paths in the tree
-	imported Counters            // what an import concludes from the names
+	imported Counters            // the counters that an import derives from the names
 }
 
 // setback is a node's counter before an export and after an import.

@@ -9,15 +9,16 @@ package subtree
 
 import "errors"
 
-// Node is an exported node. In a file, each has a line of JSON. A node with neither Text nor Bytes has no data, which clients can
-// tell from empty data.
+// Node is an exported node. In a file, each node is one line of JSON. A node with neither Text nor Bytes has null data,
+// which clients can distinguish from empty data.
 type Node struct {
 	Path  string   `json:"path"`            // relative to the exported node, which is "/"
 	Text  *string  `json:"text,omitempty"`  // the data, if it is text
 	Bytes []byte   `json:"bytes,omitempty"` // the data in base64, if it is not
 	ACL   []string `json:"acl,omitempty"`   // scheme:id:perms; empty means world:anyone:cdrwa
-	// Counter is the number that the next sequential child would get. It is only set if a child's name ends with a far higher
-	// number, and so cannot be sequential: versions before 0.7.0 refuse a line with this field.
+	// Counter is the number that the next sequential child would get. It is set only if a child's name ends with a far
+	// higher number, so that an import would mistake that child for a sequential one. Otherwise it is left out, because
+	// versions before 0.7.0 refuse a line with this field.
 	Counter *int64 `json:"counter,omitempty"`
 }
 

@@ -9,10 +9,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// temporaryUser tells people where an entry comes from that a killed command has left.
+// temporaryUser is the user name of the temporary login. If a killed command leaves an ACL entry behind, the name tells
+// people where the entry comes from.
 const temporaryUser = "zabkeeper-temporary"
 
-// closeTime is short, because a session without ephemeral znodes may as well expire.
+// closeTime limits the wait for the end of the second session. It is short, because that session has no ephemeral
+// znodes, and so may just as well expire.
 const closeTime = 2 * time.Second
 
 // dialTemporary opens a second session, with a digest login whose password is never stored. The
@@ -28,7 +30,7 @@ func dialTemporary(ctx context.Context, zk *client.Client) (*client.Client, erro
 	login := []byte(temporaryUser + ":" + rand.Text())
 	err = retryOnConnectionLoss(func() error { return second.AddAuth(ctx, "digest", login) })
 	if err == nil {
-		err = catchUp(ctx, second)
+		err = syncSession(ctx, second)
 	}
 	if err != nil {
 		closeTemporary(second)
@@ -50,8 +52,8 @@ func closeTemporary(second *client.Client) {
 	_ = second.Close(ctx)
 }
 
-// catchUp lets a session read what was written through other servers.
-func catchUp(ctx context.Context, zk *client.Client) error {
+// syncSession makes a session see what was written through other servers.
+func syncSession(ctx context.Context, zk *client.Client) error {
 	return retryOnConnectionLoss(func() error { return zk.Sync(ctx, "/") })
 }
 

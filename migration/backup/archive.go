@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// segmentBytes is small, because an archive in a store frees local disk space one whole segment at a time.
+	// segmentBytes is the size of an archive's log files. It is small, because an archive in a store frees local disk
+	// space only one whole segment at a time.
 	segmentBytes = 4 << 20
 	// readBytes is how much Follow reads from a server's log at a time.
 	readBytes = 1 << 20
@@ -33,8 +34,11 @@ type Server interface {
 	ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error)
 }
 
-// Archive is a backup to which transactions are added. In a directory, its log is part of the backup. For a
-// store, the log has what the store does not have yet, and a sender uploads it, however long that takes.
+// Archive is a continuous backup: a snapshot to which later transactions are added.
+//
+// In a directory, the archive's log is part of the backup. For an S3-compatible store, the log is only a local buffer
+// for the transactions that the store does not have yet. A sender uploads them, however long that takes.
+//
 // Only Sent may be called at the same time as another method.
 type Archive struct {
 	Kept
@@ -48,8 +52,8 @@ type Archive struct {
 	log *wal.Log   // nil after a failure
 }
 
-// Begin adds a state as a backup, and returns the archive of the transactions after it. ctx ends the sending to
-// a store.
+// Begin adds a state as a backup, and returns the archive for the transactions after that state. For a store, uploading
+// stops when ctx ends.
 func (f *Folder) Begin(ctx context.Context, state Loaded) (*Archive, error) {
 	backup, err := f.write(ctx, state, true)
 	if err != nil {
@@ -88,7 +92,7 @@ func openLog(fsys vfs.FS, dir string, z zxid.Zxid, chain uint64) (*wal.Log, erro
 	return log, err
 }
 
-// ErrFull says that a store has failed for so long that no more transactions may wait for it.
+// ErrFull says that a store has been failing for so long that the local buffer of transactions is full.
 var ErrFull = errors.New("too many transactions wait for the store; further ones are not archived for now")
 
 // ErrDeleted says that the folder no longer has a backup that was being written. Begin a new one.
@@ -115,8 +119,9 @@ func (a *Archive) isLogFileMissing() bool {
 	return a.log.Unlinked() || errors.Is(a.log.Damage().Err, fs.ErrNotExist)
 }
 
-// Follow archives what has been committed since the last call. After an error other than ErrDeleted and ErrRefused it
-// can be called again, and goes on where it was. At most about waitingMax bytes wait for a store on this machine.
+// Follow archives the transactions that were committed since the last call. After an error other than ErrDeleted and
+// ErrRefused, it can be called again, and continues where it stopped. For a store, it buffers at most about waitingMax
+// bytes on this machine.
 func (a *Archive) Follow(from Server, waitingMax int64) error {
 	if err := a.check(); err != nil {
 		return err
@@ -183,7 +188,7 @@ func (a *Archive) Last() zxid.Zxid {
 	return a.log.Last()
 }
 
-// Sent returns the last transaction that the folder has, 0 if it does not have the snapshot yet.
+// Sent returns the last transaction that the folder has, or 0 if the folder does not have the snapshot yet.
 func (a *Archive) Sent() zxid.Zxid {
 	if a.sender == nil {
 		return a.Last()
@@ -194,14 +199,14 @@ func (a *Archive) Sent() zxid.Zxid {
 	return a.sender.lastSent()
 }
 
-// Explain makes messages about the store say how far behind this archive is.
+// Explain makes the reports about an outage of the store include how far this archive lags behind.
 func (a *Archive) Explain() {
 	if a.sender != nil {
 		a.folder.bucket.outage.setDescribeLag(a.sender.describeLag)
 	}
 }
 
-// Close ends the archive. A store gets the last transactions until ctx ends.
+// Close ends the archive. For a store, it first uploads the last transactions, and gives up when ctx ends.
 func (a *Archive) Close(ctx context.Context) error {
 	if a.sender == nil {
 		return errors.Join(a.check(), a.Leave())
@@ -224,10 +229,11 @@ func (a *Archive) Leave() (err error) {
 	return err
 }
 
-// closeTime is how long a store may take to note that an archive is closed.
+// closeTime limits the upload of the flag file that marks an archive as closed.
 const closeTime = 2 * time.Second
 
-// noteClosed allows the backup to be pruned at once. If that fails, it is pruned after abandonedAfter.
+// noteClosed marks the backup as closed, so that it can be pruned at once. If marking fails, the backup can be pruned
+// after abandonedAfter.
 func (a *Archive) noteClosed() {
 	if a.check() != nil {
 		return

@@ -41,12 +41,12 @@ type bucket struct {
 // requestsMax is how many objects are read or deleted at the same time.
 const requestsMax = 16
 
-// triesMax is how often the library sends a request whose error it considers temporary. It is low, because retry reports the
-// outage only afterwards.
+// triesMax is how often the minio library sends a request whose error it considers temporary. It is low, because
+// bucket.retry can report an outage only after the library has given up.
 const triesMax = 4
 
-// openBucket takes endpoint, region and credentials from the places where other programs look for
-// them.
+// openBucket opens the bucket at an s3:// address. It takes the endpoint, region and credentials from the standard AWS
+// variables and files.
 func openBucket(address string, report func(string)) (*bucket, error) {
 	name, prefix, _ := strings.Cut(strings.TrimPrefix(address, scheme), "/")
 	if err := s3utils.CheckValidBucketName(name); err != nil {
@@ -72,8 +72,13 @@ func openBucket(address string, report func(string)) (*bucket, error) {
 		region:       cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
 		creds:        credentials.New(chain),
 	}
-	options := &minio.Options{Creds: wrapper.creds, Secure: endpointURL.Scheme != "http", Region: wrapper.region, Transport: wrapper,
-		MaxRetries: triesMax}
+	options := &minio.Options{
+		Creds:      wrapper.creds,
+		Secure:     endpointURL.Scheme != "http",
+		Region:     wrapper.region,
+		Transport:  wrapper,
+		MaxRetries: triesMax,
+	}
 	if wrapper.path != "" {
 		wrapper.region = cmp.Or(wrapper.region, "us-east-1")
 		options.Region, options.BucketLookup = wrapper.region, minio.BucketLookupPath
@@ -85,14 +90,24 @@ func openBucket(address string, report func(string)) (*bucket, error) {
 	if strings.EqualFold(os.Getenv("AWS_USE_DUALSTACK_ENDPOINT"), "false") {
 		client.SetS3EnableDualstack(false)
 	}
-	return &bucket{client: client, credentials: chain, name: name, prefix: prefix, retryPolicy: defaultRetryPolicy,
-		outage: outage{report: report, describeLag: func() string { return "" }, remindEvery: defaultRetryPolicy.remindEvery}}, nil
+	return &bucket{
+		client:      client,
+		credentials: chain,
+		name:        name,
+		prefix:      prefix,
+		retryPolicy: defaultRetryPolicy,
+		outage: outage{
+			report:      report,
+			describeLag: func() string { return "" },
+			remindEvery: defaultRetryPolicy.remindEvery,
+		},
+	}, nil
 }
 
-// pieceBytes is the size from which a file is sent in pieces, so that a failure repeats only one.
+// pieceBytes is the size from which a file is sent as a multipart upload, so that a failure repeats only one piece.
 const pieceBytes = 16 << 20
 
-// putFile stores a file. See retry for forever.
+// putFile stores a file. The parameter forever is passed to retry.
 func (b *bucket) putFile(ctx context.Context, forever bool, key, file string) error {
 	f, err := os.Open(file)
 	if err != nil {
@@ -111,10 +126,12 @@ func (b *bucket) put(ctx context.Context, forever bool, key string, content []by
 	return b.upload(ctx, forever, key, bytes.NewReader(content), int64(len(content)))
 }
 
-// upload stores an object. After a failure it first looks for the object, because only the answer may have been lost, and a store refuses
-// to complete an upload in pieces twice. If the object is missing, the upload begins again.
+// upload stores an object. After a failure, it first checks whether the object exists, because only the response may
+// have been lost, and a store refuses to complete a multipart upload twice. If the object is missing, the upload begins
+// again.
 func (b *bucket) upload(ctx context.Context, forever bool, key string, content io.ReaderAt, size int64) error {
-	// The checksum is MD5, which buckets with an object lock require. The storeTransport could not sign chunks with SHA-256 again.
+	// Use an MD5 checksum, which buckets with an object lock require. Disable SHA-256, because storeTransport may have
+	// to sign the request again, and cannot do that for signed chunks.
 	options := minio.PutObjectOptions{PartSize: pieceBytes, SendContentMd5: true, DisableContentSha256: true}
 	tried := false
 	return b.retry(ctx, forever, fmt.Sprintf("store %s in bucket %s", b.prefix+key, b.name), func(ctx context.Context) error {
@@ -132,7 +149,7 @@ func (b *bucket) upload(ctx context.Context, forever bool, key string, content i
 		if !isPermanent(err) {
 			return err
 		}
-		if stored, _ := b.has(ctx, key, size); stored { // a store may refuse the library's second try, which would overwrite the first
+		if stored, _ := b.has(ctx, key, size); stored { // the library's retry may be refused as an overwrite
 			return nil
 		}
 		return err
@@ -169,8 +186,8 @@ func (b *bucket) readPrefix(ctx context.Context, key string, size int64) (conten
 	return content, err
 }
 
-// list returns the objects below a path. It lists the backups at the same time, because
-// each can have many objects.
+// list returns the objects below a path. For the whole folder, it lists the backups concurrently, because each can have
+// many objects.
 func (b *bucket) list(ctx context.Context, under string) (map[string]object, error) {
 	files, folders, err := b.entries(ctx, under, under != "")
 	if err != nil {
@@ -231,8 +248,9 @@ func (b *bucket) fetch(ctx context.Context, under, dir string) error {
 	})
 }
 
-// remove deletes a backup, its snapshot first: without one it is not listed. If the store refuses that, the
-// backup stays whole. The proof files go last, because they tell which cluster the leftover files belong to.
+// remove deletes a backup. It deletes the snapshot first, because a backup without a snapshot is not listed; if the
+// store refuses that, the backup stays whole. It deletes the proof files last, because their names show which cluster
+// any leftover files belong to.
 func (b *bucket) remove(ctx context.Context, name string) error {
 	files, err := b.list(ctx, name+"/")
 	if err != nil {

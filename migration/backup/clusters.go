@@ -31,11 +31,13 @@ var (
 	errRolledBack = errors.New("the cluster is behind its own backups, so its servers' disks were set back")
 )
 
-// Admit checks that a state continues the backups in list, which must have been listed before a quorum confirmed the state. After a
-// disaster, an empty cluster answers at the old addresses, and its backups must not be taken for the newest ones.
+// Admit checks that a state continues the history of the backups in list. The list must have been read before a quorum
+// confirmed the state. The check matters after a disaster: an empty cluster then answers at the old addresses, and its
+// backups must not be mistaken for the newest ones.
 //
-// It returns ErrOtherCluster if the state does not continue them, or ErrSeveralClusters if the folder also has backups of its cluster
-// already. The state can be added nevertheless, and its backup then says so.
+// If the state does not continue that history, Admit returns ErrOtherCluster, or ErrSeveralClusters if the folder
+// already has backups of the state's cluster too. The caller may add the state despite these errors. Admit has then
+// marked it as unrelated, and the new backup gets a flag file that records this.
 func (f *Folder) Admit(ctx context.Context, state *Loaded, list []Kept) error {
 	cluster := state.firstProof().cluster
 	own := ofCluster(list, cluster)
@@ -62,8 +64,9 @@ func otherCluster(newest Kept) error {
 	return fmt.Errorf("%w; restore %s first, or name another folder", ErrOtherCluster, newest.Address)
 }
 
-// wasRestored reports whether a state descends from these backups of another cluster. A restore keeps the zxid and the time at which each
-// znode was created, so the state's oldest znode shows where it comes from. Where no znode can show that, the epoch decides.
+// wasRestored reports whether a state was restored from one of these backups of another cluster. A restore keeps the
+// zxid and the time at which each znode was created, so it looks for the state's oldest znode in the backups. If no
+// znode can show the origin, it checks whether the state has skipped as many epochs as a restore does.
 func (f *Folder) wasRestored(ctx context.Context, state *Loaded, from []Kept) (bool, error) {
 	if state.Zxid.Epoch() <= from[0].end.Epoch() {
 		return false, nil
@@ -75,7 +78,7 @@ func (f *Folder) wasRestored(ctx context.Context, state *Loaded, from []Kept) (b
 		return skippedEpochs, nil // the restored znodes are gone, as those of locks and queues soon are
 	}
 	candidates := []Kept{from[0]}
-	for _, backup := range slices.Backward(from[1:]) { // the znode may have been deleted by the mistake that the restore has undone
+	for _, backup := range slices.Backward(from[1:]) { // the newest backup may be from after the znode's accidental deletion
 		if backup.end >= oldest.created {
 			candidates = append(candidates, backup)
 			break
@@ -93,7 +96,8 @@ func (f *Folder) wasRestored(ctx context.Context, state *Loaded, from []Kept) (b
 	return false, nil
 }
 
-// containedZnode reports whether a backup has a znode at its beginning, when the znode was created, or at its end.
+// containedZnode reports whether a backup has a znode at any of three points: in its snapshot, at the zxid that created
+// the znode, or at the end of its log.
 func (f *Folder) containedZnode(ctx context.Context, backup Kept, znode znodeIdentity) (bool, error) {
 	dir, err := f.fetch(ctx, backup.name)
 	if f.bucket != nil {
@@ -102,7 +106,7 @@ func (f *Folder) containedZnode(ctx context.Context, backup Kept, znode znodeIde
 	if err != nil {
 		return false, err
 	}
-	// Read errors are ignored, because damage may be why another backup was restored.
+	// Ignore read errors: damage to this backup may be the reason why a different one was restored.
 	state, err := disk.ReadState(vfs.OS{}, filepath.Join(dir, snapshotDir), snapshot.Name(backup.Zxid), tree.OneByOne)
 	if err != nil {
 		return false, nil //nolint:nilerr // see above
@@ -151,8 +155,9 @@ func (id znodeIdentity) isIn(t *tree.Tree) bool {
 // restoredEpochs is the least number of epochs that a restore skips.
 const restoredEpochs = 1000
 
-// Follows returns ErrOtherCluster unless a state comes from the cluster of the newest backup in list, or from one whose zxids are as high
-// as after a restore. It reads no backup, so it cannot tell what was restored; Folder.Admit does.
+// Follows returns nil if a state comes from the same cluster as the newest backup in list, or if its zxid is as high as
+// a restore would make it. Otherwise it returns ErrOtherCluster. It reads no backup, so unlike Folder.Admit, it cannot
+// tell which backup was restored.
 func (l *Loaded) Follows(list []Kept) error {
 	if len(list) == 0 {
 		return nil
@@ -172,12 +177,12 @@ func (k *Kept) Has(l Loaded) bool {
 	return k.Zxid == l.Zxid && k.cluster == l.firstProof().cluster
 }
 
-// ofCluster returns the backups of one cluster. One whose cluster is not known belongs to none.
+// ofCluster returns the backups of one cluster. A backup whose cluster is unknown belongs to no cluster.
 func ofCluster(list []Kept, cluster string) []Kept {
 	return slices.DeleteFunc(slices.Clone(list), func(backup Kept) bool { return backup.cluster != cluster || cluster == "" })
 }
 
-// clockSkewMax is more than the difference between two clocks that are not wrong.
+// clockSkewMax is the largest difference between two clocks that still counts as normal. Beyond it, one clock is wrong.
 const clockSkewMax = 10 * time.Minute
 
 // checkOneHistory returns ErrSeveralClusters unless the cluster of the newest backup has superseded all others.
@@ -202,7 +207,8 @@ func checkOneHistory(list []Kept, now time.Time) error {
 		ErrSeveralClusters, strings.Join(names, " and "))
 }
 
-// hasConcurrentCluster reports whether another cluster was still backed up after the cluster of newest had superseded it.
+// hasConcurrentCluster reports whether another cluster was still being backed up after the first backup of newest's
+// cluster. Then both clusters ran at the same time, and neither has superseded the other.
 func hasConcurrentCluster(list []Kept, newest Kept, now time.Time) bool {
 	since := newest.Made
 	for _, backup := range ofCluster(list, newest.cluster) {
@@ -219,12 +225,12 @@ func hasConcurrentCluster(list []Kept, newest Kept, now time.Time) bool {
 		if !ofOtherCluster || !lastSeen.After(since) {
 			return false
 		}
-		return backup.unrelated || lastSeen.Before(now.Add(clockSkewMax)) // otherwise only a wrong clock says so
+		return backup.unrelated || lastSeen.Before(now.Add(clockSkewMax)) // a future time only shows a wrong clock
 	})
 }
 
-// CheckAge returns an error unless the folder with these backups has one newest state, and that was current within ageMax. A time
-// further in the future comes from a wrong clock, and proves nothing.
+// CheckAge returns an error unless the folder with these backups has one newest state, and a backup of its cluster was
+// current within the last ageMax. A time more than ageMax in the future comes from a wrong clock, and does not count.
 func CheckAge(list []Kept, now time.Time, ageMax time.Duration) error {
 	if err := checkOneHistory(list, now); err != nil {
 		return err

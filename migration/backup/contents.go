@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
-// Pass hands everything in the tree to a Receiver. Without sessions their ephemeral znodes
-// are left out, too.
+// Pass passes everything in the tree to a Receiver. If sessions is false, it leaves out the sessions and their
+// ephemeral znodes.
 func Pass(t *tree.Tree, sessions bool, to zookeeper.Receiver) error {
 	if err := Fill(t, sessions, to); err != nil {
 		return err
@@ -34,12 +34,12 @@ func Fill(t *tree.Tree, sessions bool, to zookeeper.Receiver) error {
 	return nil
 }
 
-// ZooKeeper writes a state as the data directory of a ZooKeeper. Its servers derive the passwords
-// of sessions from their ids, so only sessions that a ZooKeeper created survive; the others end, and
-// their ephemeral znodes with them.
+// ZooKeeper writes a state as the data directory of a ZooKeeper. ZooKeeper derives a session's password from the
+// session's id, so only sessions that a ZooKeeper has created survive. The other sessions end, and their ephemeral
+// znodes are left out.
 func ZooKeeper(dir string, s *replica.State) error { return files.Write(dir, contents(s)) }
 
-// Snapshot writes a state as one of ZooKeeper's snapshots, with the same sessions.
+// Snapshot writes a state as a snapshot file of ZooKeeper. It keeps the same sessions as the function ZooKeeper does.
 func Snapshot(w io.Writer, s *replica.State) error { return files.WriteSnapshot(w, contents(s)) }
 
 func contents(s *replica.State) *zookeeper.Contents {

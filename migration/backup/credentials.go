@@ -12,8 +12,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// credentialChain takes credentials from the first source that has any. Without them, requests are
-// anonymous. Unlike the library's chain, it remembers why it has found none.
+// credentialChain takes credentials from the first source that has any. If no source has any, requests are anonymous.
+// Unlike the minio library's chain, it remembers why it has found none.
 //
 // The library calls its methods under a lock. lastMiss may be read at any time.
 type credentialChain struct {
@@ -29,7 +29,8 @@ type credentialChain struct {
 // credentialMiss is one search that has found no credentials.
 type credentialMiss struct {
 	why string
-	// isOutage is set if a source is known to exist. Otherwise the machine may just have no role.
+	// isOutage is set if a source of credentials is known to exist, so the failure is probably temporary. Otherwise the
+	// machine may just have no IAM role.
 	isOutage bool
 }
 

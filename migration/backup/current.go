@@ -10,11 +10,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 )
 
-// CurrentUntil returns the latest time up to which a backup in the folder has every write; zero if there is none. Times in the
-// future do not count. In a store, it stops at the first time that is at most the duration enough before now.
+// CurrentUntil returns the latest time up to which a backup in the folder has every write, or zero if there is none.
+// Times in the future do not count. In a store, it stops searching as soon as it finds a time whose age is at most
+// enough.
 //
-// Unlike List, it suits a caller that asks every minute: a month of archives has half a million objects, which a store lists a
-// thousand at a time.
+// Unlike List, it is cheap enough to call every minute. A month of archives has half a million objects, and a store
+// lists only a thousand at a time.
 func (f *Folder) CurrentUntil(ctx context.Context, now time.Time, enough time.Duration) (until time.Time, err error) {
 	if f.bucket != nil {
 		return f.bucket.currentUntil(ctx, now, enough)
@@ -52,8 +53,8 @@ func (b *bucket) currentUntil(ctx context.Context, now time.Time, enough time.Du
 	return until, nil
 }
 
-// latestProofTime returns the time of a backup's latest proof file; zero if it has no snapshot. It does not list the
-// transactions, because a proof is stored only after the transactions that it covers.
+// latestProofTime returns the time of a backup's latest proof file (see Proof), or zero if the backup has no snapshot.
+// It need not list the transactions, because a proof is stored only after the transactions that it covers.
 func (b *bucket) latestProofTime(ctx context.Context, folder string) (until time.Time, err error) {
 	files, err := b.list(ctx, folder+snapshotDir+"/")
 	if err != nil {

@@ -23,7 +23,7 @@ import (
 type Folder struct {
 	address string
 	dir     string  // where backups are written
-	bucket  *bucket // receives what is written to dir, which is temporary then; nil for a directory
+	bucket  *bucket // nil for a directory; otherwise dir is temporary, and is uploaded here
 	remove  func()  // removes a temporary dir
 }
 
@@ -59,8 +59,8 @@ const (
 	temporaryPrefix  = "zabkeeper-backup-"
 )
 
-// Unfinished creates a directory for what is needed to make a backup. The caller must call remove. It also removes the
-// directories of processes that were killed.
+// Unfinished creates a temporary directory in which to prepare a backup. The caller must call remove. Unfinished also
+// removes such directories of processes that were killed.
 func (f *Folder) Unfinished() (dir string, remove func(), err error) {
 	if err := os.MkdirAll(f.dir, 0o700); err != nil {
 		return "", nil, err
@@ -68,7 +68,8 @@ func (f *Folder) Unfinished() (dir string, remove func(), err error) {
 	return reserve(f.dir, unfinishedPrefix)
 }
 
-// reserve creates a directory that no other process removes while this one runs.
+// reserve creates a locked directory, which no other process removes while this process runs. First it removes the
+// reserved directories whose lock is free, because their processes have ended.
 func reserve(parent, prefix string) (dir string, remove func(), err error) {
 	for _, dir := range reservedIn(parent, prefix) {
 		if !isOwnDirectory(dir) {
@@ -88,7 +89,7 @@ func reserve(parent, prefix string) (dir string, remove func(), err error) {
 		return "", nil, errors.Join(err, os.RemoveAll(fresh))
 	}
 	dir = filepath.Join(parent, filepath.Base(fresh)[1:])
-	if os.Rename(fresh, dir) != nil { // Windows renames no directory with an open file
+	if os.Rename(fresh, dir) != nil { // Windows cannot rename a directory with an open file
 		dir = fresh
 	}
 	return dir, func() { release(dir, lock) }, nil
@@ -100,7 +101,8 @@ func release(dir string, lock io.Closer) {
 	_ = os.RemoveAll(dir) // the next reserve tries again
 }
 
-// reservedIn returns the directories that reserve has created, except those that may be about to get their lock.
+// reservedIn returns the directories that reserve has created. It skips those that are so new that their process may
+// not have locked them yet.
 func reservedIn(parent, prefix string) []string {
 	const lockingTimeMax = time.Hour
 	dirs, _ := filepath.Glob(filepath.Join(parent, prefix+"*"))
@@ -144,8 +146,9 @@ func (f *Folder) Add(ctx context.Context, state Loaded) (Kept, error) {
 	return backup, errors.Join(err, os.RemoveAll(filepath.Join(f.dir, backup.name)))
 }
 
-// confirm fails unless the store lists a backup that it has accepted. It repeats the request with
-// which write has chosen the name, so it needs no further right. Some stores list new objects late.
+// confirm returns an error unless the store lists a backup that it has accepted. It retries for a while, because some
+// stores list new objects late. It makes the same request as write does to choose the name, so it needs no further
+// permission.
 func (f *Folder) confirm(ctx context.Context, backup Kept) error {
 	policy := &f.bucket.retryPolicy
 	for began := time.Now(); ; {
@@ -180,14 +183,22 @@ func (f *Folder) write(ctx context.Context, state Loaded, continuous bool) (Kept
 		return Kept{}, err
 	}
 	proof := state.firstProof()
-	backup := Kept{Zxid: state.Zxid, Bytes: info.Bytes, Current: proof.At, cluster: proof.cluster, end: state.Zxid,
-		continuous: continuous, unrelated: state.unrelated}
+	backup := Kept{
+		Zxid:       state.Zxid,
+		Bytes:      info.Bytes,
+		Current:    proof.At,
+		cluster:    proof.cluster,
+		end:        state.Zxid,
+		continuous: continuous,
+		unrelated:  state.unrelated,
+	}
 	for _, name := range backup.kindFiles() {
 		if err := vfs.WriteFile(vfs.OS{}, filepath.Join(workDir, "backup", snapshotDir, name), markerContent); err != nil {
 			return Kept{}, err
 		}
 	}
-	// The snapshot is not later than the backup's name, so a restore to a time can choose by name.
+	// Round the time up, so that the snapshot is never later than the backup's name. A restore to a time can then
+	// choose a backup by its name.
 	made := proof.At.Add(time.Second - 1).UTC().Truncate(time.Second)
 	for ; ; made = made.Add(time.Second) { // several machines may make backups at the same time
 		backup.Made = made
@@ -209,7 +220,8 @@ func (f *Folder) write(ctx context.Context, state Loaded, continuous bool) (Kept
 	}
 }
 
-// isTaken reports whether a rename has failed because its target exists. Windows only denies access.
+// isTaken reports whether a rename has failed because its target exists. It also looks at the target, because Windows
+// reports only that access is denied.
 func isTaken(target string, renameErr error) bool {
 	_, err := os.Lstat(target)
 	return err == nil || errors.Is(renameErr, fs.ErrExist)
@@ -229,7 +241,7 @@ func (k *Kept) kindFiles() (names []string) {
 // firstProof returns the first proof file of a new backup.
 func (k *Kept) firstProof() proofFile { return proofFile{Proof{k.Zxid, k.Current}, k.cluster} }
 
-// send stores a new backup. The snapshot comes last, because a backup with a snapshot is listed.
+// send uploads a new backup. It uploads the snapshot last, because a backup is listed as soon as it has a snapshot.
 func (f *Folder) send(ctx context.Context, forever bool, backup Kept) error {
 	for _, name := range slices.Concat([]string{backup.firstProof().String(), timeName(backup.Zxid)}, backup.kindFiles(),
 		[]string{snapshot.Name(backup.Zxid)}) {

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// followingAgeMax is the age of a running archive's last proof, with a margin for clocks.
+	// followingAgeMax is the greatest age of an archive's last proof (see Proof) at which the archive still counts as
+	// running. It allows for clock skew.
 	followingAgeMax = 4 * proofInterval
 	// A running archive grows within these times after a transaction.
 	growthTimeInDirectory = 5 * time.Second
@@ -32,9 +33,8 @@ func openArchiveOf(list []Kept, cluster string, now time.Time) *Kept {
 
 func hasRunningServer(dir string) bool { return vfs.OS{}.IsLocked(filepath.Join(dir, "lock")) }
 
-// ArchivedCluster returns the id of a cluster if Read has taken the newest state of an archive that
-// followed this cluster a moment ago. Otherwise it returns "". The log of a running server counts
-// as such an archive.
+// ArchivedCluster returns the id of the state's cluster if Read has taken the newest state of an archive that was still
+// following that cluster a moment ago. Otherwise it returns "". The log of a running server counts as such an archive.
 func (l *Loaded) ArchivedCluster() string {
 	if l.ofRunningServer {
 		return l.firstProof().cluster
@@ -45,9 +45,10 @@ func (l *Loaded) ArchivedCluster() string {
 	return l.archive.cluster
 }
 
-// ArchiveGrows waits some seconds for proof that the archive of ArchivedCluster is still being
-// written. Nothing else tells it from a fresh copy, or from one whose command was killed. In a store,
-// that proof needs a new transaction in the cluster. If the archive cannot be listed, it returns false.
+// ArchiveGrows waits a few seconds to see whether the archive behind ArchivedCluster is still being written. Only its
+// growth distinguishes a running archive from a fresh copy of one, or from an archive whose command was killed. In a
+// store, the archive grows in that time only if the cluster has a new transaction. If the archive cannot be listed,
+// ArchiveGrows returns false.
 func (l *Loaded) ArchiveGrows(ctx context.Context) bool {
 	before := l.archive
 	if before == nil {

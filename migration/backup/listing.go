@@ -27,13 +27,14 @@ const (
 	unrelatedFile  = "stranger"   // its cluster did not continue the folder's other backups; see Folder.Admit
 )
 
-// Kept describes one of the backups that a folder stores.
+// Kept is an entry in the list of a folder's backups. It describes one stored backup, without its contents.
 type Kept struct {
 	Address string
 	Made    time.Time // the time in its name
 	Zxid    zxid.Zxid // of its snapshot
 	Bytes   int64     // the size of its files
-	// Current is the latest time up to which the backup is known to have every write; zero for those of versions before 0.4.0.
+	// Current is the latest time up to which the backup is known to have every write. It is zero for backups of
+	// versions before 0.4.0.
 	Current time.Time
 
 	name        string
@@ -53,7 +54,8 @@ type object struct {
 	modified time.Time
 }
 
-// List returns the backups, the newest first. That is the order of their last transactions, whatever the clocks said.
+// List returns the backups, the newest first. It orders them by the zxids of their last transactions, not by their
+// times.
 func (f *Folder) List(ctx context.Context) ([]Kept, error) {
 	list, _, err := f.list(ctx)
 	return list, err
@@ -91,7 +93,7 @@ func (f *Folder) list(ctx context.Context) (list, leftovers []Kept, err error) {
 	return list, leftovers, nil
 }
 
-// listOne describes one backup. A store can take minutes to list all of them.
+// listOne describes one backup without listing the others, which can take minutes in a store.
 func (f *Folder) listOne(ctx context.Context, name string) (_ Kept, err error) {
 	var files map[string]object
 	if f.bucket != nil {
@@ -172,8 +174,8 @@ func (k *Kept) noteFile(file string) {
 // headerBytesMax is enough for the header of a snapshot after 10,000 elections.
 const headerBytesMax = 128 << 10
 
-// clusterOfSnapshot identifies a backup without a proof file, as versions before 0.4.0 made them. It returns "" if the snapshot
-// is unreadable.
+// clusterOfSnapshot reads the cluster's id from a backup's snapshot. It is for the backups of versions before 0.4.0,
+// which have no proof file with that id. It returns "" if the snapshot is unreadable.
 func (f *Folder) clusterOfSnapshot(ctx context.Context, backup Kept) (string, error) {
 	var fsys vfs.FS = vfs.OS{}
 	dir := filepath.Join(f.dir, backup.name, snapshotDir)
@@ -220,7 +222,7 @@ func (f *Folder) files(ctx context.Context) (map[string]object, error) {
 		if !IsName(e.Name()) || e.Type().IsRegular() {
 			continue
 		}
-		for _, dir := range []string{snapshotDir, logDir} { // the proof files first, so that the log has the transactions that they cover
+		for _, dir := range []string{snapshotDir, logDir} { // proofs first, so the log listed later has what they cover
 			if err := f.addFiles(files, path.Join(e.Name(), dir)); err != nil {
 				return nil, err
 			}

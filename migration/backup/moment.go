@@ -18,7 +18,8 @@ type moment struct {
 
 func (m moment) isNewest() bool { return m.time.IsZero() && m.zxid == 0 }
 
-// precedes reports whether the state as of m lacks a transaction with this zxid and time.
+// precedes reports whether m is before a transaction with this zxid and time, so that the state as of m lacks that
+// transaction.
 func (m moment) precedes(z zxid.Zxid, at time.Time) bool {
 	return m.zxid != 0 && z > m.zxid || !m.time.IsZero() && at.After(m.time)
 }
@@ -37,8 +38,9 @@ type dated struct {
 
 func (d dated) String() string { return fmt.Sprintf("%s is dated %s", d.zxid, FormatTime(d.at)) }
 
-// cut is the place where a log was divided to get the state as of a time. Times come from the leader's clock, so they need not be
-// sorted, and the transactions on both sides must be looked at.
+// cut is the point at which a log was divided to get the state as of a time. Transactions up to end were kept, and
+// later ones omitted. Their times come from the leader's clock, and so need not be in order. Therefore check looks at
+// the transactions on both sides of the cut.
 type cut struct {
 	until time.Time
 	end   zxid.Zxid // of the state
@@ -46,14 +48,15 @@ type cut struct {
 	lastKept, latestKept          dated
 	firstOmitted, earliestOmitted dated
 	lastOmittedInTime             zxid.Zxid // the last omitted transaction that is not dated after until
-	begun                         time.Time // when the backup with lastKept began, by the clock of its maker; zero for a data directory
-	proven                        time.Time // up to which the state is said to be current
+	begun                         time.Time // when the backup with lastKept began, by its machine's clock; zero for a data directory
+	proven                        time.Time // up to which proof files say that the state is current
 }
 
-// scan adds the transactions of a directory. It must be called in the order of history.
+// scan adds the transactions of one backup or data directory. Call it for the older backups first.
 func (c *cut) scan(from source) {
 	before := c.lastKept.zxid
-	// Damage after the cut must not prevent a restore, and the replay has reported any before it.
+	// Ignore errors: damage after the cut must not prevent a restore, and replay has already reported any damage before
+	// the cut.
 	_, _ = from.eachRecord(func(r record.Record) error {
 		if at, ok := orderedAt(r); ok {
 			c.add(dated{r.Zxid, at})

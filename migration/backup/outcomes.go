@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/record"
 )
 
-// Outcomes finds out what the transactions of a log did. A log has only requests, so it applies them to a copy of the tree,
-// beginning with the oldest snapshot that the log continues.
+// Outcomes finds out the results of a log's transactions. A log has only the requests, so Outcomes applies them to a
+// copy of the tree. It begins with the oldest snapshot that the log continues.
 type Outcomes struct {
 	folder string
 	ahead  []snapshot.Info // snapshots that the log has not reached, the newest first
@@ -45,7 +45,8 @@ func (o *Outcomes) Next(r record.Record) *tree.Result {
 			continue
 		}
 		if s, err := disk.ReadState(vfs.OS{}, o.folder, info.Name, tree.OneByOne); err == nil { // a running server removes old ones
-			if o.use(s); !o.continues(r) {
+			o.use(s)
+			if !o.continues(r) {
 				o.state = nil
 			}
 		}

@@ -18,19 +18,19 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// part is an object in a store that has a range of transactions. Its name says which ones, so
-// an object that is missing is noticed:
+// part is an object in a store that has a range of transactions. Its name gives that range, so that a reader notices a
+// missing object:
 //
 //	part.<the transaction before the first>-<the last one>
 //
-// in 16 hexadecimal digits each. Its content is partMagic and the records, compressed with S2. No part
+// Each zxid has 16 hexadecimal digits. The content is partMagic, followed by the records, compressed with S2. No part
 // is ever written twice with different content. Two parts may overlap.
 type part struct{ after, last zxid.Zxid }
 
 const (
 	partPrefix = "part."
 	partMagic  = "ZKPRPART1\n"
-	// partBytes is how much a part has before compression, unless a single record is longer.
+	// partBytes is the most bytes of records in a part before compression, unless a single record is longer.
 	partBytes = 4 << 20
 	// partBytesMax limits what a reader decompresses.
 	partBytesMax = partBytes + record.HeaderSize + record.BodyMax

@@ -11,8 +11,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Proof says that the state as of Zxid has every write that was acknowledged before At. A quorum has confirmed that, or At is
-// the time of that transaction itself. Nothing else shows that a cluster was idle, and not out of reach.
+// Proof says that the state as of Zxid has every write that was acknowledged before At. Either a quorum has confirmed
+// that, or At is the time of that transaction itself. Without a Proof, a backup without new transactions could mean
+// either that the cluster was idle or that it was unreachable.
 type Proof struct {
 	Zxid zxid.Zxid
 	At   time.Time
@@ -61,8 +62,8 @@ func provenUntil(dir string, z zxid.Zxid) (until time.Time) {
 	return until
 }
 
-// Confirm notes in the backup that it is current, if it has the transactions that p is about. A store gets such a note every
-// proofInterval, and at the end.
+// Confirm records the proof p in the backup, if the backup has the transactions up to p.Zxid. A store gets a proof only
+// once every proofInterval, and when the archive is closed.
 func (a *Archive) Confirm(p Proof) error {
 	if p.Zxid > a.Last() || p.At.UnixMilli() <= a.lastProof.At.UnixMilli() {
 		return nil
@@ -77,7 +78,7 @@ func (a *Archive) Confirm(p Proof) error {
 	if err := os.WriteFile(filepath.Join(dir, next.String()), markerContent, 0o600); err != nil {
 		return err
 	}
-	if a.lastProof.At.After(a.Current) { // the first one is durable, and stays
+	if a.lastProof.At.After(a.Current) { // keep the backup's first proof, the only synced one
 		_ = os.Remove(filepath.Join(dir, a.lastProof.String())) // if that fails, the old proof is still true
 	}
 	a.lastProof = next

@@ -23,10 +23,11 @@ func (f *Folder) Prune(ctx context.Context, keep int) (deleted []Kept, err error
 	return f.PruneAfter(ctx, list[0], keep)
 }
 
-// PruneAfter is called with a backup that was just made. It deletes the oldest backups of the same
-// cluster, until keep are left or the folder refuses one. It returns what it has deleted, also with
-// an error. It never deletes that backup, the newest state, an archive that is being written, or
-// the backups of another cluster (design note "Backups are ordered by their last transaction").
+// PruneAfter deletes old backups after the backup made was added. It deletes the oldest backups of the same cluster,
+// until keep are left or a deletion fails. It returns the backups that it has deleted, even with an error.
+//
+// It never deletes made, the newest state, an archive that is being written, or the backups of another cluster
+// (design note "Backups are ordered by their last transaction").
 func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted []Kept, err error) {
 	list, leftovers, err := f.list(ctx)
 	if err != nil {
@@ -35,7 +36,7 @@ func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted [
 	own := ofCluster(list, made.cluster)
 	i := slices.IndexFunc(own, func(k Kept) bool { return k.name == made.name })
 	if i < 0 {
-		return nil, nil // another command has deleted it, so nothing shows that the others are not needed
+		return nil, nil // another command has deleted made, so the older backups may be needed
 	}
 	now := own[i].lastWritten // by the same clock as the times of the other files
 	for _, old := range slices.Backward(own[min(max(keep, 1), len(own)):]) {

@@ -22,13 +22,21 @@ type retryPolicy struct {
 	stallTimeout time.Duration // after which a request without progress is sent again
 	pause        time.Duration // before the second attempt; each further one doubles it
 	pauseMax     time.Duration
-	partInterval time.Duration // between the first parts of an archive, if all is well
+	partInterval time.Duration // between the first uploads of an archive; see uploadPause
 	recheckFor   time.Duration // how long to look again for credentials or an upload that may not exist
-	giveUpAfter  time.Duration // for a command; a continuous backup gives up only if the store refuses it for this long
+	giveUpAfter  time.Duration // a command gives up after failures for this long; an archive, only after refusals
 }
 
-var defaultRetryPolicy = retryPolicy{grace: 2 * time.Second, remindEvery: time.Minute, stallTimeout: 30 * time.Second,
-	pause: 250 * time.Millisecond, pauseMax: 10 * time.Second, partInterval: time.Second, recheckFor: 5 * time.Second, giveUpAfter: 3 * time.Minute}
+var defaultRetryPolicy = retryPolicy{
+	grace:        2 * time.Second,
+	remindEvery:  time.Minute,
+	stallTimeout: 30 * time.Second,
+	pause:        250 * time.Millisecond,
+	pauseMax:     10 * time.Second,
+	partInterval: time.Second,
+	recheckFor:   5 * time.Second,
+	giveUpAfter:  3 * time.Minute,
+}
 
 // outage reports that a store fails, and when it works again.
 type outage struct {
@@ -71,8 +79,9 @@ var errSilent = errors.New("the store does not answer")
 // ErrRefused says that a store refuses requests, and that only an operator can change that.
 var ErrRefused = errors.New("the store refuses this; check the bucket, the credentials and their rights")
 
-// retry repeats a request until it succeeds. It gives up when ctx ends, and if the store refuses the request or fails for long. With
-// forever, only a refusal that lasts makes it give up.
+// retry repeats a request until it succeeds. It gives up when ctx ends, when the store refuses the request, or when the
+// store has been failing for giveUpAfter. With forever, it outlasts any failure, and gives up on a refusal only when
+// that has lasted for giveUpAfter.
 func (b *bucket) retry(ctx context.Context, forever bool, what string, request func(context.Context) error) error {
 	policy := &b.retryPolicy
 	began := time.Now()
@@ -144,27 +153,27 @@ func (b *bucket) attempt(ctx context.Context, began time.Time, what string, requ
 	return err
 }
 
-// isPermanent reports whether a store will answer the same again. The library has already repeated the requests whose errors it
-// considers temporary.
+// isPermanent reports whether a retry would get the same response from the store. The minio library has already
+// repeated the requests whose errors it considers temporary.
 func isPermanent(err error) bool {
-	answer, ok := errors.AsType[minio.ErrorResponse](err)
+	response, ok := errors.AsType[minio.ErrorResponse](err)
 	switch {
 	case !ok:
 		return false
-	case answer.StatusCode == http.StatusMovedPermanently: // the bucket is in another region
+	case response.StatusCode == http.StatusMovedPermanently: // the bucket is in another region
 		return true
-	case answer.Code == minio.NoSuchUpload, answer.Code == "RequestTimeout": // a new upload can succeed
+	case response.Code == minio.NoSuchUpload, response.Code == "RequestTimeout": // a new upload can succeed
 		return false
-	case answer.StatusCode == http.StatusRequestTimeout, answer.StatusCode == http.StatusTooManyRequests:
+	case response.StatusCode == http.StatusRequestTimeout, response.StatusCode == http.StatusTooManyRequests:
 		return false
 	}
-	return answer.StatusCode >= 400 && answer.StatusCode < 500
+	return response.StatusCode >= 400 && response.StatusCode < 500
 }
 
 // deniesAccess reports whether a store might accept the same request with credentials.
 func deniesAccess(err error) bool {
-	answer, _ := errors.AsType[minio.ErrorResponse](err)
-	return answer.StatusCode == http.StatusForbidden || answer.StatusCode == http.StatusUnauthorized
+	response, _ := errors.AsType[minio.ErrorResponse](err)
+	return response.StatusCode == http.StatusForbidden || response.StatusCode == http.StatusUnauthorized
 }
 
 // explainRefusal adds what the operator should check.
@@ -175,13 +184,14 @@ func explainRefusal(err error) error {
 	return fmt.Errorf("%w; %w", err, ErrRefused)
 }
 
-// adviseOnRegion returns "" unless a request was sent to another region than the bucket's, or was signed for one.
+// adviseOnRegion returns advice if a request was sent to, or signed for, a different region than the bucket's.
+// Otherwise it returns "".
 func adviseOnRegion(err error) string {
-	answer, _ := errors.AsType[minio.ErrorResponse](err)
-	moved := answer.StatusCode == http.StatusMovedPermanently
+	response, _ := errors.AsType[minio.ErrorResponse](err)
+	moved := response.StatusCode == http.StatusMovedPermanently
 	switch {
-	case answer.Region != "" && (moved || slices.Contains(wrongRegionCodes, answer.Code)):
-		return fmt.Sprintf("the bucket is in the region %s; set AWS_REGION=%[1]s", answer.Region)
+	case response.Region != "" && (moved || slices.Contains(wrongRegionCodes, response.Code)):
+		return fmt.Sprintf("the bucket is in the region %s; set AWS_REGION=%[1]s", response.Region)
 	case moved:
 		return "the bucket is in another region or at another address; check AWS_REGION and AWS_ENDPOINT_URL"
 	}

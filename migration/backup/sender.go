@@ -13,7 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// sender sends an archive to a store: the snapshot, and then what is new, each time as an object of its own.
+// sender uploads an archive to a store: first the snapshot, and then each batch of new transactions as a separate
+// object.
 type sender struct {
 	archive *Archive
 	ended   chan struct{}
@@ -26,8 +27,8 @@ type sender struct {
 	at              time.Time // when last was ordered
 	ending          bool      // finish was called
 	failed          error     // why the sender has given up
-	// newest is the latest proof, and next is the one that waits for its transactions to be stored. proofSentAt is the time in
-	// the last proof that was sent.
+	// newest is the latest proof that the backup is current. next is the proof to upload next, once the store has its
+	// transactions. proofSentAt is the time in the last proof that was uploaded.
 	newest, next proofFile
 	proofSentAt  time.Time
 }
@@ -37,8 +38,16 @@ const proofInterval = 30 * time.Second
 
 func startSender(ctx context.Context, a *Archive, at time.Time) *sender {
 	ctx, cancel := context.WithCancel(ctx)
-	s := &sender{archive: a, ended: make(chan struct{}), cancel: cancel, wake: make(chan struct{}, 1),
-		snapshotPending: true, last: a.Zxid, at: at, proofSentAt: a.Current}
+	s := &sender{
+		archive:         a,
+		ended:           make(chan struct{}),
+		cancel:          cancel,
+		wake:            make(chan struct{}, 1),
+		snapshotPending: true,
+		last:            a.Zxid,
+		at:              at,
+		proofSentAt:     a.Current,
+	}
 	go func() {
 		defer close(s.ended)
 		err := s.run(ctx)
@@ -51,7 +60,7 @@ func startSender(ctx context.Context, a *Archive, at time.Time) *sender {
 	return s
 }
 
-// run sends until the archive ends, ctx ends, or it makes no sense to try again.
+// run uploads until the archive ends, ctx ends, or an error is permanent.
 func (s *sender) run(ctx context.Context) error {
 	archive := s.archive
 	if err := archive.folder.send(ctx, true, archive.Kept); err != nil {
@@ -79,9 +88,9 @@ func (s *sender) failure() error {
 	return s.failed
 }
 
-// checkSnapshotExists returns ErrDeleted if the store has lost the snapshot, without which the transactions are useless. A
-// rule of the bucket
-// that expires old objects can do that, or an earlier version that prunes the folder.
+// checkSnapshotExists returns ErrDeleted if the store has lost the snapshot, without which the transactions are
+// useless. A lifecycle rule of the bucket can delete the snapshot, and so can an earlier version that prunes the
+// folder.
 func (s *sender) checkSnapshotExists(ctx context.Context) error {
 	a := s.archive
 	key := path.Join(a.name, snapshotDir, snapshot.Name(a.Zxid))
@@ -105,7 +114,7 @@ func uploadPause(first time.Duration, objects int) time.Duration {
 // sendNext waits for transactions and stores them. It returns false at the end.
 func (s *sender) sendNext(ctx context.Context) (more bool, err error) {
 	for {
-		ending := s.isEnding() // first, because the last transactions and the last proof are added before ending is set
+		ending := s.isEnding() // read first: the last transactions and proof are added before ending is set
 		if err := s.sendProof(ctx); err != nil {
 			return false, err
 		}
@@ -126,7 +135,8 @@ func (s *sender) sendNext(ctx context.Context) (more bool, err error) {
 func (s *sender) confirm(proof proofFile) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.newest = proof; s.next.At.Sub(s.proofSentAt) < proofInterval {
+	s.newest = proof
+	if s.next.At.Sub(s.proofSentAt) < proofInterval {
 		s.next = proof
 	}
 	s.notify()

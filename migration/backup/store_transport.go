@@ -13,17 +13,19 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 )
 
-// storeTransport sends the requests to a store. It does what the client library lacks.
+// storeTransport sends the HTTP requests to a store. It adds what the minio library lacks: a path in the endpoint,
+// tracking of progress, and detection of errors in responses with status 200.
 type storeTransport struct {
 	http.RoundTripper
-	// path is the part of the store's address after the host. The library refuses one, so storeTransport inserts it
-	// and signs again.
+	// path is the part of the store's address after the host. The library refuses an address with a path, so
+	// storeTransport inserts the path into each request, and signs the request again.
 	path   string
 	region string
 	creds  *credentials.Credentials
 }
 
-// expectBytes is the size from which a request first asks whether the store accepts it.
+// expectBytes is the size from which a request has the header "Expect: 100-continue", so that the store can refuse it
+// before the body is sent.
 const expectBytes = 1 << 10
 
 func (c *storeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -42,26 +44,26 @@ func (c *storeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Body != nil {
 		r.Body = &progressReader{r.Body, r.Body, progress}
 	}
-	answer, err := c.RoundTripper.RoundTrip(r)
+	response, err := c.RoundTripper.RoundTrip(r)
 	progress.touch()
 	if err != nil {
 		return nil, err
 	}
-	body := bufio.NewReader(&progressReader{answer.Body, answer.Body, progress})
-	if answer.StatusCode == http.StatusOK && r.Method != http.MethodHead {
+	body := bufio.NewReader(&progressReader{response.Body, response.Body, progress})
+	if response.StatusCode == http.StatusOK && r.Method != http.MethodHead {
 		// A store may send status 200 and then an error document, if it fails after it has sent the status.
 		if start, _ := body.Peek(errorPrefixBytes); errorDocument.Match(start) {
-			answer.StatusCode, answer.Status = http.StatusInternalServerError, ""
+			response.StatusCode, response.Status = http.StatusInternalServerError, ""
 		}
 	}
-	answer.Body = struct {
+	response.Body = struct {
 		io.Reader
 		io.Closer
-	}{body, answer.Body}
-	return answer, nil
+	}{body, response.Body}
+	return response, nil
 }
 
-// errorPrefixBytes is how many bytes of an answer shows whether it is an error.
+// errorPrefixBytes is how many bytes of a response are enough to show whether it is an error document.
 const errorPrefixBytes = 128
 
 var errorDocument = regexp.MustCompile(`^\s*(<\?xml[^>]*>)?\s*<Error[\s>]`)

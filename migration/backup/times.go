@@ -13,10 +13,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// FormatTime writes a time in the only notation of backups, in UTC.
+// FormatTime formats a time in UTC, in the notation that all files and messages of backups use.
 func FormatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.999Z07:00") }
 
-// OutsideError says that there is no state as of a time, and for which times there are.
+// OutsideError says that there is no state as of the time At. States exist from First to Last.
 type OutsideError struct {
 	Address         string
 	At, First, Last time.Time
@@ -35,15 +35,16 @@ func (e *OutsideError) Error() string {
 
 // timeline says which times the state of a directory can be restored to.
 type timeline struct {
-	snapshots   []time.Time // of their states
+	snapshots   []time.Time // the time of each snapshot's state
 	first, last time.Time
-	intactUntil time.Time // after an error, the log is good up to here
-	intactZxid  zxid.Zxid // likewise; 0 without a log
-	base        zxid.Zxid // the log begins after it
+	intactUntil time.Time // after an error: the time up to which the log is intact
+	intactZxid  zxid.Zxid // the zxid up to which it is intact; 0 without a log
+	base        zxid.Zxid // the log begins after this zxid
 	nameTime    time.Time // the time in a backup's name, which can be used to ask for its state
 }
 
-// coversTime reports whether the newest state is known to be the state as of until, given that no transaction is later.
+// coversTime reports whether the backup is known to have every write up to until. The caller has found no transaction
+// after until. If the result is true, the newest state is therefore the state as of that time.
 func (t *timeline) coversTime(until time.Time) bool {
 	return !until.After(t.last) || until.Equal(t.nameTime)
 }
@@ -94,8 +95,10 @@ func readTimes(from source, list []snapshot.Info) (times timeline, err error) {
 	return times, err
 }
 
-// savedAt returns the time of a snapshot whose last transaction is in no log. Backups of earlier versions have it only
-// in their names, and data directories only as the time of the file, which is too late in a copy.
+// savedAt returns the time of a snapshot whose last transaction is in no log. A backup has a file with that time.
+// Backups of earlier versions have the time only in their names. A data directory has only the snapshot file's
+// modification time, which is too late if the file was copied. In these two cases, next, the time of the following
+// transaction, is an upper bound.
 func savedAt(dir string, info snapshot.Info, next time.Time) time.Time {
 	text, err := vfs.ReadFile(vfs.OS{}, filepath.Join(dir, snapshotDir, timeName(info.Zxid)), 100)
 	if err == nil {

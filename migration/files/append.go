@@ -23,7 +23,8 @@ type Log struct {
 
 // Append adds a transaction with the bytes that the leader has sent. Only Sync writes it.
 //
-// The first one begins a new file, as in ZooKeeper after a start. An earlier file with its name has no complete transaction.
+// The first transaction begins a new file, as in ZooKeeper after a start. That may overwrite an earlier file with the
+// same name, which is safe because such a file has no complete transaction.
 func (l *Log) Append(zxid int64, entry []byte) error {
 	if l.file == nil {
 		f, err := l.FS.Create(filepath.Join(l.Folder, fmt.Sprintf("log.%x", uint64(zxid))))

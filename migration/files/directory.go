@@ -45,8 +45,8 @@ type Directory struct {
 	// Incomplete accepts that transactions may be missing.
 	Incomplete bool
 
-	// WithoutLog accepts a snapshot that no log continues, as ZooKeeper does. A server has one after it got a snapshot from
-	// another server.
+	// WithoutLog accepts a snapshot that no log continues, as ZooKeeper does. A server is in that state after it has
+	// received a snapshot from another server.
 	WithoutLog bool
 
 	fs        vfs.FS
@@ -59,7 +59,8 @@ type file struct {
 	zxid int64 // of a snapshot: the last transaction that is certainly in it; of a log: the first transaction
 }
 
-// ClosedLog is the name of a text file that keeps ZooKeeper from starting: ZooKeeper takes it for its newest log, and cannot read it.
+// ClosedLog is the name of a text file that keeps ZooKeeper from starting: ZooKeeper mistakes the file for its newest
+// log, and cannot read it.
 const ClosedLog = "log.7fffffffffffffff"
 
 // Find looks for ZooKeeper's files in data and, unless it is "", in logs, the dataLogDir. Both paths can include the
@@ -125,7 +126,8 @@ func (d *Directory) list(folder string) error {
 		return err
 	}
 	for _, name := range names {
-		// ZooKeeper finishes its copy of a leader's tree before it acknowledges anything in it.
+		// Skip unfinished .tmp files too. That loses nothing, because ZooKeeper finishes its copy of a leader's tree
+		// before it acknowledges anything in that tree.
 		if strings.HasPrefix(name, ClosedLog) || strings.HasSuffix(name, ".tmp") {
 			continue
 		}
@@ -180,8 +182,8 @@ func (d *Directory) Check() (Found, error) {
 	return d.Load(func() zookeeper.Receiver { return Discard{} })
 }
 
-// Load passes the newest intact snapshot and all later transactions to a Receiver. It calls begin for a new one if a
-// snapshot turns out to be damaged and it has to start again with an older one.
+// Load passes the newest intact snapshot and all later transactions to a Receiver that begin returns. If a snapshot
+// turns out to be damaged, Load calls begin again, and starts over with an older snapshot.
 func (d *Directory) Load(begin func() zookeeper.Receiver) (Found, error) {
 	var found Found
 	tracker, err := d.choose(&found, begin)
@@ -199,7 +201,8 @@ func (d *Directory) Load(begin func() zookeeper.Receiver) (Found, error) {
 	for _, s := range d.snapshots {
 		newest = max(newest, s.zxid)
 	}
-	if found.Sessions = len(tracker.sessions); newest > found.Zxid && !d.Incomplete {
+	found.Sessions = len(tracker.sessions)
+	if newest > found.Zxid && !d.Incomplete {
 		return found, fmt.Errorf("%w: the log ends at 0x%x, but a snapshot shows that there was 0x%x", ErrMissing, found.Zxid, newest)
 	}
 	return found, nil
@@ -256,7 +259,8 @@ func (d *Directory) replay(after int64, to zookeeper.Receiver, found *Found) err
 	for _, f := range d.logsFrom(after + 1) {
 		highestLogged = max(highestLogged, f.zxid-1)
 		torn, err := d.readLog(f.path, func(_ *logReader, zxid int64, entry []byte) error {
-			if highestLogged = max(highestLogged, zxid); zxid <= last {
+			highestLogged = max(highestLogged, zxid)
+			if zxid <= last {
 				return nil
 			}
 			if zxid != last+1 && (zxid>>32 == last>>32 || int32(zxid) != 1) {
@@ -273,13 +277,14 @@ func (d *Directory) replay(after int64, to zookeeper.Receiver, found *Found) err
 			return err
 		}
 	}
-	if found.Zxid = last; highestLogged < after && !d.Incomplete && !d.WithoutLog {
+	found.Zxid = last
+	if highestLogged < after && !d.Incomplete && !d.WithoutLog {
 		return fmt.Errorf("%w: there is no log of those after 0x%x", ErrMissing, after)
 	}
 	return nil
 }
 
-// logsFrom returns the log that can have a transaction, and all later ones.
+// logsFrom returns the log that can contain the transaction zxid, and all later logs.
 func (d *Directory) logsFrom(zxid int64) []file {
 	logs := d.logs
 	for len(logs) > 1 && logs[1].zxid <= zxid {
@@ -288,7 +293,8 @@ func (d *Directory) logsFrom(zxid int64) []file {
 	return logs
 }
 
-// trackingReceiver passes everything on, and notes which sessions exist, and the newest transaction in a snapshot.
+// trackingReceiver passes everything on to another Receiver. It records which sessions exist, and the newest zxid in
+// the snapshot's znodes.
 type trackingReceiver struct {
 	zookeeper.Receiver
 	sessions map[uint64]bool

@@ -75,10 +75,10 @@ func (l *logReader) run(each func(zxid int64, entry []byte) error) error {
 	}
 }
 
-// nextWithRetries reads an entry again if it seems damaged. A running ZooKeeper may have written it, and later ones, since the
-// buffer was filled with the zeros in its place.
+// nextWithRetries reads an entry again if it seems damaged. If ZooKeeper is still running, the read buffer may hold the
+// zeros that were there before ZooKeeper wrote this entry and later ones.
 func (l *logReader) nextWithRetries() (more bool, err error) {
-	const attemptsMax = 3 // the entry may be missing at the first, and incomplete at the second
+	const attemptsMax = 3 // the entry may be missing at attempt 1, and incomplete at attempt 2
 	for attempt := 1; ; attempt++ {
 		more, err = l.next()
 		if !errors.Is(err, ErrDamaged) || l.file == nil || attempt == attemptsMax {
@@ -112,7 +112,8 @@ func (l *logReader) next() (more bool, err error) {
 		return false, err
 	}
 	b := body.Bytes()
-	if l.entry = b; n == int64(size)+1 {
+	l.entry = b
+	if n == int64(size)+1 {
 		l.entry = b[:size]
 		if uint64(adler32.Checksum(l.entry)) == sum {
 			return true, nil
@@ -135,8 +136,8 @@ func (l *logReader) classifyDamage(sum uint64, b []byte) error {
 	return fmt.Errorf("%w: wrong checksum of a transaction", ErrDamaged)
 }
 
-// beginsWithWhole reports whether b begins with a complete entry. In that case only its length is damaged, and the
-// server may have acknowledged it.
+// beginsWithWhole reports whether b begins with a complete entry that has the checksum sum. In that case only the
+// entry's length field is damaged, and the server may have acknowledged the entry.
 func beginsWithWhole(sum uint64, b []byte) bool {
 	h := adler32.New()
 	for i, v := range b {
@@ -156,7 +157,8 @@ func (l *logReader) expectZeros(first []byte) error {
 			return fmt.Errorf("%w: unexpected data after the end of the log", ErrDamaged)
 		}
 		n, err := l.r.Read(buf)
-		if b = buf[:n]; n == 0 && errors.Is(err, io.EOF) {
+		b = buf[:n]
+		if n == 0 && errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil && !errors.Is(err, io.EOF) {
 			return err
@@ -164,5 +166,6 @@ func (l *logReader) expectZeros(first []byte) error {
 	}
 }
 
-// allZero compares quickly, because ZooKeeper fills its logs with zeros up to a multiple of 64 MB.
+// allZero reports whether b has only zeros. It must be fast, because ZooKeeper pads its logs with zeros up to a
+// multiple of 64 MB.
 func allZero(b []byte) bool { return len(b) == 0 || b[0] == 0 && bytes.Equal(b[1:], b[:len(b)-1]) }

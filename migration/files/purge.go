@@ -1,7 +1,8 @@
 package files
 
-// Purge removes old files by the rules of ZooKeeper's own tool: all but the newest snapshots, and the logs that end before the
-// oldest of these. It returns how many files it has removed. After a crash, Purge can be repeated.
+// Purge removes old files by the rules of ZooKeeper's own tool. It keeps the newest keep snapshots, and removes the
+// older snapshots and the logs that end before the oldest kept snapshot. It returns how many files it has removed.
+// After a crash, Purge can be repeated.
 func (d *Directory) Purge(keep int) (removed int, err error) {
 	if len(d.snapshots) <= keep {
 		return 0, nil
@@ -9,7 +10,7 @@ func (d *Directory) Purge(keep int) (removed int, err error) {
 	oldest, old := d.snapshots[keep-1].zxid, d.snapshots[keep:]
 	for i, next := range d.logs[min(1, len(d.logs)):] {
 		if next.zxid <= oldest {
-			old = append(old[:len(old):len(old)], d.logs[i]) // after the snapshots that need them
+			old = append(old[:len(old):len(old)], d.logs[i]) // remove logs after the snapshots that need them
 		}
 	}
 	return d.remove(old)

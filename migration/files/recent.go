@@ -3,8 +3,8 @@ package files
 // earlierLogs bounds the work of Recent, because a ZooKeeper without autopurge keeps all its logs.
 const earlierLogs = 3
 
-// Recent passes on the transactions of the log that has zxid, of a few logs before it, and of all later ones. It skips
-// what it cannot read; Replay reports that if it matters.
+// Recent calls each for the transactions of the log that contains zxid, of a few logs before it, and of all later logs.
+// It skips what it cannot read; Replay reports such damage if it matters.
 func (d *Directory) Recent(zxid int64, each func(entry []byte)) {
 	first := max(0, len(d.logs)-len(d.logsFrom(zxid))-earlierLogs)
 	for _, f := range d.logs[first:] {

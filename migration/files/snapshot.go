@@ -94,8 +94,9 @@ const (
 	zxidBytes   = 8
 )
 
-// readEnd reads a checksum of everything so far, and a slash. Newer files continue with a digest of the tree and the last zxid, each
-// followed by another checksum. A setting turns each of the two off, and only the length tells which.
+// readEnd reads what follows the tree: a checksum of everything so far, and a slash. Newer files continue with a digest
+// of the tree and with the last zxid, each followed by another checksum. Settings of ZooKeeper can turn either of these
+// two parts off, and only the remaining length shows which parts are present.
 func (s *checksumReader) readEnd() (zxid int64, err error) {
 	const longest = digestBytes + zxidBytes + 3*sealBytes
 	end, err := io.ReadAll(io.LimitReader(s.r, longest+1))

@@ -10,7 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// CopyTail writes a log with all transactions after the zxid after. It returns ErrMissing if the directory does not have that one.
+// CopyTail writes a log with all transactions that follow the zxid after. It returns ErrMissing if no log in the
+// directory has the transaction after itself.
 func (d *Directory) CopyTail(to io.Writer, after int64) error {
 	w, last := bufio.NewWriter(to), int64(0)
 	_, _ = w.Write(appendLogHeader(nil)) // Flush returns the error

@@ -10,8 +10,9 @@ import (
 // UndonePrefix begins the names of files that Undo has hidden from ZooKeeper.
 const UndonePrefix = "undone-"
 
-// Undo hides all files that contain transactions after the zxid last, because an ensemble has removed these. There must be a
-// snapshot of exactly last, which is what remains. After a crash, Undo can be repeated.
+// Undo hides all files that contain transactions after the zxid last, because the ensemble has discarded those
+// transactions. There must be a snapshot of exactly last, because that snapshot is then the newest data. After a crash,
+// Undo can be repeated.
 func (d *Directory) Undo(last int64) error {
 	var later []file
 	for _, s := range d.snapshots {
@@ -32,9 +33,9 @@ func (d *Directory) Undo(last int64) error {
 	return err
 }
 
-// Truncate removes all transactions after the zxid last, because a new leader does not have them, and the snapshots that can
-// contain them. It changes nothing and returns ErrMissing if last is not in a log, or if nothing older is left. After a crash,
-// Truncate can be repeated.
+// Truncate removes all transactions after the zxid last, because a new leader does not have them. It also removes the
+// snapshots that can contain them. It changes nothing and returns ErrMissing if last is in no log, or if the remaining
+// files could not rebuild the tree. After a crash, Truncate can be repeated.
 func (d *Directory) Truncate(last int64) error {
 	isLater := func(f file) bool { return f.zxid > last }
 	older := slices.DeleteFunc(slices.Clone(d.snapshots), isLater)

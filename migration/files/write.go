@@ -13,8 +13,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
-// Write creates a data directory for ZooKeeper. All servers of an ensemble can start with copies of it, and take their epoch from
-// the snapshot. It has no file currentEpoch, which would mark a standalone server's files as those of a member.
+// Write creates a data directory for ZooKeeper. All servers of an ensemble can start with copies of it, and take their
+// epoch from the snapshot. The directory has no file currentEpoch, because that file would make a standalone server's
+// files look like those of an ensemble member.
 func Write(dir string, contents *zookeeper.Contents) error {
 	folder := filepath.Join(dir, "version-2")
 	if err := os.MkdirAll(folder, 0o755); err != nil {

@@ -28,8 +28,8 @@ const (
 	followerPacketBytesMax = 1 << 12
 )
 
-// Conversation is a connection on a quorum port, at either end. Learners, leaders and stand-ins decide what to say there.
-// One goroutine may receive while others send.
+// Conversation is either end of a connection on ZooKeeper's quorum port, over which a leader and a follower talk. It
+// only sends and receives packets; its users implement the protocol. One goroutine may receive while others send.
 type Conversation struct {
 	conn        net.Conn
 	r           *bufio.Reader // reads through timeoutConn
@@ -86,7 +86,7 @@ func (l *Learner) Converse(ctx context.Context, address string) (*Conversation, 
 	return newConversation(conn, l.Timeout, packetBytesMax), nil
 }
 
-// Answer returns the Conversation on a connection that another server has opened. silence is how long that server may send nothing.
+// Answer returns the Conversation on a connection that another server has opened. silence is the read timeout.
 func Answer(conn net.Conn, silence time.Duration) *Conversation {
 	return newConversation(conn, silence, followerPacketBytesMax)
 }
@@ -108,7 +108,7 @@ func (c *Conversation) Receive() (zookeeper.Packet, error) {
 	return zookeeper.ReadPacket(c.r, c.packetLimit)
 }
 
-// expect is Receive in a handshake, where only one kind can follow.
+// expect is Receive for a handshake, in which only one kind of packet is valid. Any other kind is an error.
 func (c *Conversation) expect(kind zookeeper.PacketKind) (packet, error) {
 	p, err := c.Receive()
 	if err == nil && p.Kind != kind {
@@ -125,7 +125,8 @@ func (c *Conversation) ReceiveTree(to zookeeper.Receiver, file io.Writer) error 
 	return zookeeper.ReadSentTree(c.r, to, file)
 }
 
-// SetSilence sets how long the other server may send nothing. At first, this is the Learner's Timeout.
+// SetSilence sets the read timeout, which is how long the other server may send nothing. At first, this is the
+// Learner's Timeout.
 func (c *Conversation) SetSilence(max time.Duration) { c.readTimeout = max }
 
 // Close ends the connection.

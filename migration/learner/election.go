@@ -20,8 +20,8 @@ const (
 	electionPause   = 100 * time.Millisecond
 )
 
-// joinElections exchanges votes with one server until ctx ends. The server only accepts one connection, at any of its
-// addresses.
+// joinElections exchanges votes with one server until ctx ends. It tries the server's addresses one at a time, because
+// the server accepts only one connection from each voter.
 func (v *voter) joinElections(ctx context.Context, addresses []string) {
 	for i := 0; ctx.Err() == nil; i++ {
 		if conn, err := v.dial(ctx, addresses[i%len(addresses)]); err == nil {

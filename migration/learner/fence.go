@@ -61,8 +61,15 @@ func (f *Fence) Prepare(ctx context.Context) error {
 	for i := range f.voters {
 		newVoter := &voter{ready: make(chan *Conversation, 1), done: make(chan outcome, 1), last: f.Last}
 		ensemble := f.Ensemble
-		newVoter.Learner = Learner{Leaders: ensemble.Leaders, Dialer: ensemble.Dialer, User: ensemble.User, Password: ensemble.Password,
-			Timeout: ensemble.Timeout, Number: ensemble.Number + int64(i), voter: newVoter}
+		newVoter.Learner = Learner{
+			Leaders:  ensemble.Leaders,
+			Dialer:   ensemble.Dialer,
+			User:     ensemble.User,
+			Password: ensemble.Password,
+			Timeout:  ensemble.Timeout,
+			Number:   ensemble.Number + int64(i),
+			voter:    newVoter,
+		}
 		newVoter.session = fencing.Session(newVoter.Number)
 		f.voters[i] = newVoter
 		f.all.Go(func() { f.stop(newVoter.followLeaders(f.ctx)) })
@@ -148,7 +155,7 @@ func (f *Fence) evaluate(last outcome, cxid int32) (again bool, err error) {
 		return false, zookeeper.ErrPacket
 	}
 	if txn.Cxid != cxid {
-		return true, nil // the second answer to an earlier request
+		return true, nil // a duplicate reply to an earlier request
 	}
 	if txn.Op != wire.OpError {
 		f.Entries = last.entries

@@ -27,7 +27,8 @@ type kind struct {
 	TTL       int64 `json:"ttl_ms,omitempty"`
 }
 
-// kindOf returns the kind of a znode. One that has been deleted, or whose parent the client may not read, has none.
+// kindOf returns the kind of a znode. It returns the zero kind if the znode has been deleted, or if the client may not
+// read its parent.
 func kindOf(ctx context.Context, c *client.Client, znode string) (kind, error) {
 	mode, ttl, err := c.Kind(ctx, znode)
 	if isOutOfReach(err) || errors.Is(err, client.ErrUnsupported) {
@@ -48,7 +49,8 @@ type listing struct {
 	Lock     *lock   `json:"lock,omitempty"`
 }
 
-// listChildren returns a listing. The kinds take a request for each child, so the browser asks for them only when it sees new ones.
+// listChildren returns a listing. Finding the kinds takes one request for each child, so the browser asks for them only
+// when it sees new children.
 func listChildren(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	dir := r.FormValue("path")
 	page, err := c.ListPage(ctx, dir,

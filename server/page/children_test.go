@@ -44,13 +44,13 @@ func (f fixture) create(path string, o client.CreateOptions) {
 	f.must(f.c.Create(f.Context(), path, nil, o))
 }
 
-func (f fixture) get(url string, answer any) {
+func (f fixture) get(url string, respond any) {
 	f.Helper()
 	w := f.page.ask(f.T, "GET", url, "", "")
 	if w.Code != http.StatusOK {
 		f.Fatalf("%s: status %d: %s", url, w.Code, w.Body)
 	}
-	f.must(nil, json.Unmarshal(w.Body.Bytes(), answer))
+	f.must(nil, json.Unmarshal(w.Body.Bytes(), respond))
 }
 
 func (f fixture) wantLock(path string, holding, waiting int) {

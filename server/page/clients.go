@@ -16,7 +16,7 @@ import (
 
 const (
 	requestTimeout     = 5 * time.Second
-	idleTimeout        = time.Minute // without requests, after which a browser's session ends
+	idleTimeout        = time.Minute // a browser's session ends after this long without requests
 	clientsMax         = 100
 	sessionsPerHostMax = 10 // sessions per address
 )
@@ -80,7 +80,7 @@ func (c *clients) check(ctx context.Context, b Browser, authorization string) er
 	if err == nil {
 		_, _, err = session.Exists(ctx, "/")
 	}
-	if errors.Is(err, client.ErrNoAuth) { // only the access list of the root refuses it
+	if errors.Is(err, client.ErrNoAuth) { // the session works; only the root's ACL denies the read
 		return nil
 	}
 	return err
@@ -121,7 +121,7 @@ func connect(b Browser, authorization string) (*client.Client, error) {
 	session, err := client.Dial(ctx, o)
 	if err == nil && scheme == "digest" {
 		if err = session.AddAuth(ctx, scheme, []byte(login)); err != nil {
-			_ = session.Close(ctx) // err is more useful
+			_ = session.Close(ctx) // the error of AddAuth is more useful
 			return nil, err
 		}
 	}
@@ -134,7 +134,7 @@ func parseLogin(authorization string) (scheme, login string, err error) {
 		return "", "", nil
 	}
 	scheme, login, _ = strings.Cut(authorization, " ")
-	if !strings.Contains(login, ":") { // admin commands take it without base64
+	if !strings.Contains(login, ":") { // the header is in base64, except in the form that the admin commands use
 		var decoded []byte
 		decoded, err = base64.StdEncoding.DecodeString(login)
 		login = string(decoded)

@@ -27,8 +27,8 @@ type server struct {
 
 var errSilent = errors.New("it has not answered a question about itself in time, so it may be frozen or overloaded")
 
-// cluster returns the state of each member, and the verdict that status gives. It waits as long as status does, so that both
-// call the same servers down.
+// cluster responds with the state of each member, and the same verdict as 'zabkeeper status'. It uses that command's
+// timeout, so that both report the same servers as down.
 func (p *Page) cluster(w http.ResponseWriter, r *http.Request) {
 	own := remote.Asker{Dial: p.opt.Status, Timeout: remote.AskTime}.Server(r.Context(), "")
 	if own.Self == nil { // then the members are unknown
@@ -44,10 +44,11 @@ func (p *Page) cluster(w http.ResponseWriter, r *http.Request) {
 		s.Voter = s.Voter || len(all) == 1
 		servers = append(servers, s)
 	}
-	answer(w, map[string]any{"servers": servers, "verdict": withoutZnodes(diagnosis.Diagnose(all))})
+	respond(w, map[string]any{"servers": servers, "verdict": withoutZnodes(diagnosis.Diagnose(all))})
 }
 
-// withoutZnodes removes the names of znodes. Servers tell them to this one because they trust it, but the view is open to anyone.
+// withoutZnodes removes the names of znodes from a verdict. The other servers reveal those names because they trust
+// this server, but anyone may see the page's view of the cluster.
 func withoutZnodes(v diagnosis.Verdict) diagnosis.Verdict {
 	for i := range v.Findings {
 		if f := &v.Findings[i]; f.Code == diagnosis.LargeZnode {
@@ -72,7 +73,7 @@ func describeServer(d *diagnosis.Server) server {
 		s.Voter = !d.Member.Observer
 	}
 	if d.Answered() {
-		s.Connected = new(max(d.Connections-1, 0)) // without the one that has asked
+		s.Connected = new(max(d.Connections-1, 0)) // not counting the connection of this request
 	}
 	s.Why = cmp.Or(d.Unreached, s.Why)
 	if d.OutOfReach {

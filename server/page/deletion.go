@@ -120,8 +120,8 @@ func describeDeletion(ctx context.Context, c *client.Client, r *http.Request) (a
 	return planDeletion(ctx, c, r.FormValue("path"))
 }
 
-// deleteSubtree deletes exactly the znodes whose digest the browser sends, or none. Each is named in the transaction, so it
-// fails if another client adds a child at the last moment, which a recursive delete would delete too.
+// deleteSubtree deletes exactly the znodes whose digest the browser sends, or none of them. The transaction names each
+// znode, so it fails if another client adds a child at the last moment. A recursive delete would remove that child too.
 func deleteSubtree(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	d, err := planDeletion(ctx, c, r.FormValue("path"))
 	if err != nil {

@@ -21,7 +21,7 @@ var files embed.FS
 
 // Options are the settings of a Page.
 type Options struct {
-	// Admit returns the browser behind a request, or why it gets no data of the tree.
+	// Admit returns the browser that has sent a request, or an error if that browser may not see the tree.
 	Admit func(*http.Request) (Browser, error)
 	// Status opens a connection on which the page asks this server about the cluster. The server trusts it as an operator.
 	Status client.Dialer
@@ -57,7 +57,7 @@ func New(o Options) *Page {
 	}
 	p.mux.Handle("GET /", http.FileServerFS(static))
 	p.mux.HandleFunc("GET /api/settings", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, map[string]any{"commands": o.Commands, "write": o.Write})
+		respond(w, map[string]any{"commands": o.Commands, "write": o.Write})
 	})
 	p.mux.HandleFunc("GET /api/cluster", p.cluster)
 	p.mux.HandleFunc("GET /api/top", p.topReport)
@@ -92,7 +92,7 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.mux.ServeHTTP(w, r)
 }
 
-// action handles a request as a client and returns the answer.
+// action handles an HTTP request with the browser's client session, and returns the body of the response.
 type action func(ctx context.Context, c *client.Client, r *http.Request) (any, error)
 
 // asUser runs an action as the user who logged in.
@@ -113,12 +113,12 @@ func (p *Page) asUser(do action) http.HandlerFunc {
 			refuse(w, err)
 			return
 		}
-		answer(w, result)
+		respond(w, result)
 	}
 }
 
-// Guard passes a request on only if admit returns its browser. If logIn is set, the browser must also get a session that the
-// server serves.
+// Guard passes a request on to next only if admit accepts it. If logIn is set, the browser must also be able to open a
+// session and make requests with its login.
 func (p *Page) Guard(admit func(*http.Request) (Browser, error), logIn bool, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b, err := admit(r)
@@ -156,12 +156,12 @@ func (p *Page) ifWritable(do action) action {
 	}
 }
 
-func answer(w http.ResponseWriter, v any) {
+func respond(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(v)
 }
 
-// refuse answers with an error message and the closest HTTP status.
+// refuse responds with an error message and the closest HTTP status.
 func refuse(w http.ResponseWriter, err error) {
 	status := http.StatusServiceUnavailable
 	for _, mapping := range []struct {

@@ -44,8 +44,8 @@ type lock struct {
 	Waiting int     `json:"waiting"`
 }
 
-// describeLock finds the holders of the lock at dir, and gives the listed children their positions in its queue. It returns nil if
-// none of these is in a queue.
+// describeLock finds the holders of the lock at dir, and sets the position of each listed child in the lock's queue. It
+// returns nil if none of the listed children is a contender.
 func describeLock(ctx context.Context, c *client.Client, dir string, listed []child) (*lock, error) {
 	if !slices.ContainsFunc(listed, isContender) {
 		return nil, nil
@@ -78,7 +78,7 @@ func describeLock(ctx context.Context, c *client.Client, dir string, listed []ch
 	return l, nameParticipants(ctx, c, dir, listed, l.Holders)
 }
 
-// participantBytesMax is the most data that can be the name of a participant.
+// participantBytesMax is the longest data of a contender that the page treats as a participant's name.
 const participantBytesMax = 100
 
 // nameParticipants reads the names of the contenders in the lists, with one request.
@@ -97,7 +97,7 @@ func nameParticipants(ctx context.Context, c *client.Client, dir string, lists .
 		return nil
 	}
 	results, err := c.MultiRead(ctx, &reads)
-	for i, result := range results { // one that has failed has no data
+	for i, result := range results { // a failed read has no data
 		if utf8.Valid(result.Data) {
 			contenders[i].Participant = string(result.Data)
 		}

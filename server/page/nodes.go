@@ -12,7 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// errRequest is wrapped for requests that the page would not send.
+// errRequest is wrapped by the errors for malformed requests, which the page's own script never sends.
 var errRequest = errors.New("bad request")
 
 // dataMax is the maximum data of a node with a server's default settings.
@@ -76,9 +76,9 @@ func readStat(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 	return describe(&s), err
 }
 
-// seenVersion returns the version that the browser has seen. If the browser also sends the zxid that
-// created that node, it returns ErrNodeReplaced for another node at its path, whose versions have
-// started again.
+// seenVersion returns the version of a znode that the browser has seen. If the browser also sends the znode's czxid,
+// and the znode has since been deleted and created again, it returns ErrNodeReplaced. The version alone cannot show
+// that, because a new znode starts at version 0 again.
 func seenVersion(ctx context.Context, c *client.Client, r *http.Request) (int32, error) {
 	seen, err := version(r)
 	if err != nil || r.FormValue("czxid") == "" {

@@ -19,7 +19,7 @@ const (
 
 // search looks for the znodes whose names contain a text, level by level.
 type search struct {
-	// Matches have their paths below the start of the search as their names.
+	// Matches are the znodes that were found. The Name of each is its path relative to the start of the search.
 	Matches []child `json:"matches"`
 	Visited int     `json:"visited"`
 	// Stopped is set if the search has reached one of its limits.
@@ -34,7 +34,8 @@ type search struct {
 	denied   wording.Paths
 }
 
-// searchNames searches a subtree, without regard to case. It names what the client may not read.
+// searchNames searches a subtree, without regard to case. The result also lists the znodes that the client may not
+// read.
 func searchNames(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	s := &search{Matches: []child{}, start: r.FormValue("path"), text: strings.ToLower(r.FormValue("name"))}
 	deadline, _ := ctx.Deadline() // every action has one

@@ -33,7 +33,8 @@ func exportSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 		if n.Text != nil {
 			size += len(*n.Text)
 		}
-		if nodes = append(nodes, n); size > exportMax {
+		nodes = append(nodes, n)
+		if size > exportMax {
 			return errExport
 		}
 		return nil
@@ -47,8 +48,8 @@ func exportSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 	}, err
 }
 
-// importSubtree answers with the changes that an import would make. When the browser sends their
-// digest, it makes exactly these, in one transaction.
+// importSubtree responds with the changes that an import would make, and their digest. When the browser repeats the
+// request with that digest, it makes exactly those changes, in one transaction.
 func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (_ any, err error) {
 	query := r.URL.Query()
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, dataMax))

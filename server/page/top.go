@@ -10,28 +10,29 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
-// tokenHeader carries the token from 'zabkeeper top --page-token'.
+// tokenHeader is the HTTP header for the token from 'zabkeeper top --page-token'.
 const tokenHeader = "Zabkeeper-Token"
 
 var errNeedsToken = fmt.Errorf("%w: enter a token from 'zabkeeper top --page-token', or log in as the super user that super_digest defines",
 	top.ErrNotOperator)
 
-// topReport answers with the report that zabkeeper top shows.
+// topReport responds with the report that 'zabkeeper top' shows.
 func (p *Page) topReport(w http.ResponseWriter, r *http.Request) {
 	if a := p.askTop(w, r, top.Request{Op: top.OpReport, Query: top.Query{Path: r.FormValue("path"), Sort: r.FormValue("sort")}}); a != nil {
-		answer(w, a.Report)
+		respond(w, a.Report)
 	}
 }
 
-// owner answers with the client of a session. The page asks for every ephemeral node that it shows, so a refusal is not logged.
+// owner responds with the client that owns a session. The page asks this for every ephemeral znode that it shows, so
+// the server does not log a refusal.
 func (p *Page) owner(w http.ResponseWriter, r *http.Request) {
 	if a := p.askTop(w, r, top.Request{Op: top.OpOwner, Target: r.FormValue("session"), Quiet: true}); a != nil {
-		answer(w, a.Owner)
+		respond(w, a.Owner)
 	}
 }
 
-// askTop asks as the browser, so the server decides whether that is an operator. It needs no session. If it fails, it
-// answers the browser and returns nil.
+// askTop sends a request of 'zabkeeper top' with the browser's identity, so that the server decides whether the browser
+// is an operator. It needs no session. On failure, it writes the error response and returns nil.
 func (p *Page) askTop(w http.ResponseWriter, r *http.Request, q top.Request) *top.Answer {
 	a, err := p.sendTop(r, q)
 	if errors.Is(err, top.ErrNotOperator) && r.Header.Get(tokenHeader) == "" {
@@ -68,7 +69,8 @@ func (p *Page) sendTop(r *http.Request, q top.Request) (*top.Answer, error) {
 	return top.Ask(ctx, nc, q)
 }
 
-// connectForTop returns the browser's own connection. With a token, the page asks for the browser, and the server checks the token.
+// connectForTop returns a connection that has the browser's identity. If the browser has sent a token, it returns the
+// page's own connection instead, and the server checks the token.
 func (p *Page) connectForTop(ctx context.Context, b Browser, token string) (net.Conn, error) {
 	if token == "" {
 		return b.Connect()

@@ -23,8 +23,9 @@ var (
 	errHungUp  = errors.New("it closes the connection without an answer, as a server at its limit of connections does")
 )
 
-// srvr sends the one four-letter word that every server answers. A port for TLS then seems as silent as a frozen server,
-// because it waits for a fifth byte. So halfway through the timeout, srvr checks whether the port wants TLS.
+// srvr sends the word srvr, the only four-letter word that every server answers. A TLS port waits for a fifth byte, so
+// it looks the same as a frozen server. Therefore, halfway through the timeout, srvr checks whether the port requires
+// TLS.
 func (a Asker) srvr(ctx context.Context, address string) (string, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	checked := make(chan struct{})
@@ -40,18 +41,18 @@ func (a Asker) srvr(ctx context.Context, address string) (string, error) {
 			<-checked // so that nothing dials after this call has returned
 		}
 	}()
-	answer, err := a.Word(ctx, address, "srvr")
+	reply, err := a.Word(ctx, address, "srvr")
 	switch {
 	case err != nil && errors.Is(context.Cause(ctx), errOnlyTLS):
 		return "", errOnlyTLS
-	case err == nil && answer == "":
+	case err == nil && reply == "":
 		return "", errHungUp
 	}
-	return answer, err
+	return reply, err
 }
 
-// AcceptsOnlyTLS reports whether a port hangs up on five plain bytes, and answers a handshake. It tries the bytes first, because a
-// frozen server without TLS would later log the handshake as a client's malformed request.
+// AcceptsOnlyTLS reports whether a port hangs up after five plain bytes, but answers a TLS handshake. It sends the
+// plain bytes first, because a frozen server without TLS would later log a handshake as a client's malformed request.
 func (a Asker) AcceptsOnlyTLS(ctx context.Context, address string) bool {
 	nc, err := a.dialer()(ctx, "tcp", address)
 	if err != nil {
@@ -61,8 +62,8 @@ func (a Asker) AcceptsOnlyTLS(ctx context.Context, address string) bool {
 		_ = nc.Close() // nothing was written
 		return false
 	}
-	answer, err := client.Ask(ctx, func(context.Context, string, string) (net.Conn, error) { return nc, nil }, address, "ruok\n")
-	if answer != "" || (err != nil && !hungUp(err)) {
+	reply, err := client.Ask(ctx, func(context.Context, string, string) (net.Conn, error) { return nc, nil }, address, "ruok\n")
+	if reply != "" || (err != nil && !hungUp(err)) {
 		return false
 	}
 	nc, err = a.dialer()(ctx, "tcp", address)
@@ -84,7 +85,7 @@ func SpeaksTLS(ctx context.Context, nc net.Conn) (bool, error) {
 	return false, ctx.Err()
 }
 
-// isAlert reports whether the other end has refused with a message of TLS.
+// isAlert reports whether the other end has refused the handshake with a TLS alert.
 func isAlert(err error) bool {
 	op, isOp := errors.AsType[*net.OpError](err)
 	return isOp && op.Op == "remote error"

@@ -11,8 +11,9 @@ import (
 // A cluster advertises addresses that are valid where it runs. Through a forwarded port, or outside a container, they may lead
 // nowhere, or to another cluster.
 
-// SameCluster reports whether nothing shows that two servers belong to different clusters. A copy has the ID of its original, but
-// none of its addresses.
+// SameCluster reports whether two servers may belong to the same cluster; in doubt it returns true. It also compares
+// the members' addresses, because a cluster that runs on a copy of another's data has the same cluster ID, but none of
+// the same addresses.
 func (s *Self) SameCluster(other *Self) bool {
 	if s.Cluster == "" || other.Cluster == "" {
 		return true
@@ -29,8 +30,9 @@ func (s *Self) SameCluster(other *Self) bool {
 	})
 }
 
-// Member finds a member of the cluster of contact, and returns its answer; nil if it cannot be reached from here. given are further
-// addresses that the user has named. The advertised address comes first, because a given one may be that of a load balancer.
+// Member finds the member with the given number in contact's cluster, and returns its status, or nil if it cannot be
+// reached from here. given are further addresses that the user has named. Member tries the advertised address first,
+// because a given address may belong to a load balancer.
 func (a Asker) Member(ctx context.Context, contact *Self, number uint32, given ...string) *Self {
 	if number == 0 { // such as the leader of a server that has none
 		return nil
@@ -39,15 +41,15 @@ func (a Asker) Member(ctx context.Context, contact *Self, number uint32, given .
 		if address == "" || address == contact.Address {
 			return nil
 		}
-		answer, err := a.Self(ctx, address)
-		if err != nil || answer.Number != number || !contact.SameCluster(answer) {
+		reply, err := a.Self(ctx, address)
+		if err != nil || reply.Number != number || !contact.SameCluster(reply) {
 			return nil
 		}
-		return answer
+		return reply
 	}
 	advertised := contact.advertised(number)
-	if answer := ask(advertised); answer != nil {
-		return answer
+	if reply := ask(advertised); reply != nil {
+		return reply
 	}
 	if number == contact.Number {
 		return contact
@@ -56,29 +58,30 @@ func (a Asker) Member(ctx context.Context, contact *Self, number uint32, given .
 		if address == advertised {
 			continue
 		}
-		if answer := ask(address); answer != nil {
-			return answer
+		if reply := ask(address); reply != nil {
+			return reply
 		}
 	}
 	return nil
 }
 
-// Members calls Member concurrently for each of these members, and returns the answers that it gets.
+// Members calls Member concurrently for each of these members, and returns the replies that it gets.
 func (a Asker) Members(ctx context.Context, contact *Self, members []wire.EnsembleServer, given ...string) []*Self {
-	answers := make([]*Self, len(members))
+	replies := make([]*Self, len(members))
 	var all sync.WaitGroup
 	for i := range members {
-		all.Go(func() { answers[i] = a.Member(ctx, contact, members[i].Number, given...) })
+		all.Go(func() { replies[i] = a.Member(ctx, contact, members[i].Number, given...) })
 	}
 	all.Wait()
-	return slices.DeleteFunc(answers, func(s *Self) bool { return s == nil })
+	return slices.DeleteFunc(replies, func(s *Self) bool { return s == nil })
 }
 
 // advertised returns a member's address for clients, or "" if none is worth trying.
 func (s *Self) advertised(number uint32) string {
 	members := s.Ensemble()
 	for _, m := range members {
-		// Every container has this line by default, so not even the addresses would tell a copy from its original.
+		// Skip a lone server's line with localhost. Every container has that line by default, so SameCluster could not
+		// tell a server on copied data from the original.
 		isDefault := len(members) == 1 && m.Host == "localhost" && m.Number == s.Number
 		if m.Number == number && !isDefault {
 			return m.ClientAddress()

@@ -18,17 +18,19 @@ type Asker struct {
 	Timeout time.Duration // distant servers get more time; see connect
 }
 
-// connect connects to a server, and returns a dialer for that connection, with a context that limits the answer. Looking up the name
-// does not count against the timeout. Connecting may take that long, and so may the answer, plus a few of the round trips that
-// connecting has shown.
+// connect connects to a server. It returns a dialer that yields this connection, and a context that limits the wait for
+// the reply.
+//
+// The DNS lookup does not count against a.Timeout. Connecting may take a.Timeout. The reply may take a.Timeout again,
+// plus three times as long as connecting took, which allows for distant servers.
 func (a Asker) connect(ctx context.Context, address string) (context.Context, context.CancelFunc, client.Dialer) {
 	resolver.Await(ctx, address)
 	began := time.Now()
 	dialCtx, cancelDial := context.WithTimeout(ctx, a.Timeout)
 	defer cancelDial()
 	nc, err := a.dialer()(dialCtx, "tcp", address)
-	answerCtx, cancel := context.WithTimeout(ctx, a.Timeout+3*time.Since(began))
-	return answerCtx, cancel, func(context.Context, string, string) (net.Conn, error) { return nc, err }
+	replyCtx, cancel := context.WithTimeout(ctx, a.Timeout+3*time.Since(began))
+	return replyCtx, cancel, func(context.Context, string, string) (net.Conn, error) { return nc, err }
 }
 
 func (a Asker) dialer() client.Dialer {

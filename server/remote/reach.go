@@ -7,11 +7,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 )
 
-// selfOf returns the answer of a server that has answered the word self.
+// selfOf returns a server's reply to the word self. s.Self must not be nil.
 func selfOf(s *diagnosis.Server) *Self { return &Self{s.Self.ServerStatus, s.Address} }
 
-// judgeAdvertised checks who has answered at the addresses that contact's cluster advertises, and tells the servers that cannot be
-// reached from here from those that are down.
+// judgeAdvertised checks which server has answered at each address that contact's cluster advertises. It also
+// distinguishes the servers that merely cannot be reached from here from the servers that are down.
 func (a Asker) judgeAdvertised(ctx context.Context, contact *Self, servers []diagnosis.Server) {
 	var missed []*diagnosis.Server
 	for i := range servers {
@@ -43,8 +43,9 @@ func (a Asker) judgeAdvertised(ctx context.Context, contact *Self, servers []dia
 	}
 }
 
-// isOutside reports whether a member answers at the address that the user gave, but not at the one that it advertises. Then a failure at
-// the other members' addresses says nothing about them.
+// isOutside reports whether this program runs outside the cluster's network: a member answers at the address that the
+// user gave, but not at the address that it advertises. A failure at another member's advertised address then says
+// nothing about that member.
 func (a Asker) isOutside(ctx context.Context, servers []diagnosis.Server) bool {
 	i := slices.IndexFunc(servers, func(s diagnosis.Server) bool { return !s.Advertised && s.Self != nil && s.Member != nil })
 	if i < 0 {
@@ -55,7 +56,8 @@ func (a Asker) isOutside(ctx context.Context, servers []diagnosis.Server) bool {
 	return advertised != "" && advertised != given.Address && a.Member(ctx, given, given.Number) == given
 }
 
-// knownToRun reports whether the leader has a server in sync or, if no leader has answered, whether a server follows it.
+// knownToRun reports whether other servers confirm that the server with this number is running. Either the leader
+// reports it as in sync, or no leader has answered and another server follows it.
 func knownToRun(number uint32, leader *diagnosis.Server, servers []diagnosis.Server) bool {
 	if leader != nil {
 		return leader.Follower(number) != nil && leader.Doubt(number) == ""
@@ -63,7 +65,7 @@ func knownToRun(number uint32, leader *diagnosis.Server, servers []diagnosis.Ser
 	return diagnosis.Followed(servers) == number
 }
 
-// markUnreached forgets whatever has answered in a member's place.
+// markUnreached marks a member as unreachable, and discards any reply that another server gave at its address.
 func markUnreached(s *diagnosis.Server, why string) {
 	*s = diagnosis.Server{
 		Number:     s.Number,

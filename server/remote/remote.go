@@ -19,14 +19,14 @@ type Cluster interface {
 	Connect(context.Context, client.Options) (*client.Client, error)
 }
 
-// Self is a server's answer to the four-letter word self.
+// Self is a server's reply to the four-letter word self.
 type Self struct {
 	wire.ServerStatus
 	Address string
 }
 
-// Ensemble returns the members with their addresses. A server that was started without a node table is the only one, and
-// its clients know it by the address at which it answered.
+// Ensemble returns the members with their addresses. A server that was started without a node table is the only member,
+// and its client host is the host at which it answered.
 func (s *Self) Ensemble() []wire.EnsembleServer {
 	if len(s.Elsewhere) > 0 {
 		return s.ensembleElsewhere()
@@ -41,11 +41,12 @@ func (s *Self) Ensemble() []wire.EnsembleServer {
 	return []wire.EnsembleServer{own}
 }
 
-// ensembleElsewhere returns the members where the server's settings have them, so that no command for a copy reaches its original.
-// It lacks those that the settings omit.
+// ensembleElsewhere returns the members at the addresses in the server's settings instead of the stored addresses. If
+// the cluster runs on a copy of another cluster's data, this keeps commands from reaching the original. Members that
+// the settings omit are left out.
 func (s *Self) ensembleElsewhere() []wire.EnsembleServer {
 	members := (&wire.ServerStatus{Members: s.Elsewhere}).Ensemble()
-	host, _, _ := net.SplitHostPort(s.Address) // it has answered there
+	host, _, _ := net.SplitHostPort(s.Address) // valid, because the server has answered there
 	stored := map[uint32]wire.EnsembleServer{}
 	for _, m := range s.ServerStatus.Ensemble() {
 		stored[m.Number] = m
@@ -60,7 +61,7 @@ func (s *Self) ensembleElsewhere() []wire.EnsembleServer {
 	return members
 }
 
-// Name is for messages about the server.
+// Name returns how messages refer to the server: by its number if it has one, and otherwise by its address.
 func (s *Self) Name() string {
 	if s.Number == 0 {
 		return s.Address
@@ -84,7 +85,7 @@ func Close(c *client.Client) {
 // OperatorFrameBytesMax is high, so that only the servers limit the length of requests.
 const OperatorFrameBytesMax = 1 << 30
 
-// NotOperator adds to a refusal who may manage a cluster.
+// NotOperator adds advice on how to get admin rights to an error that refuses an operator's request.
 func NotOperator(refusal error) error {
 	return fmt.Errorf("%w: run this on a server's machine as root or as the server's user and not through a tunnel, log in as the super user with --auth, or add this machine's address to operators", refusal)
 }

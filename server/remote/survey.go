@@ -23,7 +23,7 @@ import (
 // Server asks one server, which may be a ZooKeeper, about its state.
 func (a Asker) Server(ctx context.Context, address string) diagnosis.Server {
 	s := diagnosis.Server{Address: address}
-	answer, err := a.srvr(ctx, address)
+	reply, err := a.srvr(ctx, address)
 	if err != nil {
 		failure := failureOf(err)
 		s.Failure = &failure
@@ -37,10 +37,10 @@ func (a Asker) Server(ctx context.Context, address string) diagnosis.Server {
 	asked := time.Now()
 	s.Self = a.self(ctx, address)
 	if s.Self == nil {
-		parseSrvr(answer, &s)
+		parseSrvr(reply, &s)
 		return s
 	}
-	parseSrvr(cmp.Or(s.Self.Srvr, answer), &s)
+	parseSrvr(cmp.Or(s.Self.Srvr, reply), &s)
 	if s.Self.Srvr == "" {
 		preferSelf(&s)
 	}
@@ -53,7 +53,8 @@ func (a Asker) Server(ctx context.Context, address string) diagnosis.Server {
 	return s
 }
 
-// preferSelf corrects the role of a server before 0.10.0, if a load balancer has passed srvr to another server than self.
+// preferSelf takes the role from the reply to self if the reply to srvr contradicts it. A server before 0.10.0 needs
+// two requests for these, and a load balancer may pass them to different servers.
 func preferSelf(s *diagnosis.Server) {
 	own := role.Role(s.Self.Mode)
 	if own.Leads() && s.Role.Follows() || own.Follows() && s.Role.Leads() {
@@ -62,7 +63,7 @@ func preferSelf(s *diagnosis.Server) {
 	}
 }
 
-// self returns nil if there is no answer. ZooKeeper does not know the question.
+// self sends the word self, and returns nil if there is no valid reply. ZooKeeper does not know that word.
 func (a Asker) self(ctx context.Context, address string) *diagnosis.Self {
 	text, err := a.Word(ctx, address, "self")
 	if err != nil {
@@ -75,33 +76,35 @@ func (a Asker) self(ctx context.Context, address string) *diagnosis.Self {
 	return &self
 }
 
-// parseSrvr reads the answer to srvr. A server without a leader answers with one sentence instead. A malformed number is 0.
-func parseSrvr(answer string, s *diagnosis.Server) {
-	s.Role = role.Role(client.Line(answer, "Mode: "))
+// parseSrvr parses the reply to srvr. A server without a leader replies with one sentence instead of the usual lines. A
+// malformed number is read as 0.
+func parseSrvr(reply string, s *diagnosis.Server) {
+	s.Role = role.Role(client.Line(reply, "Mode: "))
 	if s.Role == "" {
 		s.Role = diagnosis.NotServing
-		firstLine, _, _ := strings.Cut(answer, "\n")
+		firstLine, _, _ := strings.Cut(reply, "\n")
 		s.Problem = fmt.Sprintf("%.200s", firstLine) // it may be another program
 		return
 	}
-	s.Waits = client.Line(answer, "Waiting: ")
-	s.Problem = client.Line(answer, "Warning: ")
-	s.Version = client.Line(answer, "Zookeeper version: ")
-	s.Connections, _ = strconv.Atoi(client.Line(answer, "Connections: "))
-	s.Znodes, _ = strconv.Atoi(client.Line(answer, "Node count: "))
-	s.Received, _ = strconv.ParseInt(client.Line(answer, "Received: "), 10, 64)
-	if zxid, err := strconv.ParseUint(client.Line(answer, "Zxid: "), 0, 64); err == nil { // an earlier stand-in has none
+	s.Waits = client.Line(reply, "Waiting: ")
+	s.Problem = client.Line(reply, "Warning: ")
+	s.Version = client.Line(reply, "Zookeeper version: ")
+	s.Connections, _ = strconv.Atoi(client.Line(reply, "Connections: "))
+	s.Znodes, _ = strconv.Atoi(client.Line(reply, "Node count: "))
+	s.Received, _ = strconv.ParseInt(client.Line(reply, "Received: "), 10, 64)
+	if zxid, err := strconv.ParseUint(client.Line(reply, "Zxid: "), 0, 64); err == nil { // missing in old stand-ins for ZooKeeper
 		s.Zxid = fmt.Sprintf("0x%x", zxid)
 	}
 }
 
-// Servers asks servers concurrently, and returns them with their answers. It keeps a number or a member's line that the
+// Servers asks servers concurrently, and returns them with their replies. It keeps a number or a member's line that the
 // caller has already filled in.
 func (a Asker) Servers(ctx context.Context, servers []diagnosis.Server) []diagnosis.Server {
 	return a.addGuests(ctx, a.askAll(ctx, servers))
 }
 
-// addGuests asks the leader's guests if it has access rules, because guests serve clients too, and each needs the rules itself.
+// addGuests asks the leader's guests, which are servers that follow it without being members. It does so only if the
+// leader has access rules: guests serve clients too, so each of them needs its own copy of the rules.
 func (a Asker) addGuests(ctx context.Context, servers []diagnosis.Server) []diagnosis.Server {
 	leader := diagnosis.Leader(servers)
 	if leader == nil || leader.Self == nil || leader.Self.Clients.Access == "" || leader.Guests != nil {
@@ -154,8 +157,9 @@ func isBalanced(before, now *diagnosis.Server) bool {
 	return before.Self.Number != now.Self.Number && selfOf(before).SameCluster(selfOf(now))
 }
 
-// bypassBalancer asks a known server at its own address, so that its row keeps describing one server. If that address is of no use
-// here, the row becomes that of the other server, which has answered in its place.
+// bypassBalancer asks a known server at its own address, so that its row in the result keeps describing the same
+// server. other is the server that has answered in its place. If the known server's address does not work from here,
+// bypassBalancer returns other.
 func (a Asker) bypassBalancer(ctx context.Context, known *diagnosis.Server, other diagnosis.Server) diagnosis.Server {
 	own := a.Member(ctx, selfOf(&other), known.Self.Number)
 	if own == nil {
@@ -168,8 +172,8 @@ func (a Asker) bypassBalancer(ctx context.Context, known *diagnosis.Server, othe
 	return s
 }
 
-// WithOthers returns the servers that were asked, and after them the other members of their cluster, which it asks.
-// A server without an address gets that of its line.
+// WithOthers asks the remaining members of the cluster to which the servers in asked belong. It returns asked, followed
+// by those members. A server without an address gets the client address from its server line.
 func (a Asker) WithOthers(ctx context.Context, asked []diagnosis.Server) []diagnosis.Server {
 	given := map[uint32]bool{} // behind a balancer, a given address may now lead to a member that has a row already
 	for _, s := range asked {
@@ -201,8 +205,9 @@ func (a Asker) WithOthers(ctx context.Context, asked []diagnosis.Server) []diagn
 	return a.addGuests(ctx, all)
 }
 
-// contactOf returns the answer of the leader, or else of the first server that names members, or else an empty one. A server that is
-// cut off may have missed a change.
+// contactOf returns the reply from which to take the list of members. It prefers the leader's, because a server that is
+// cut off may have missed a change. Otherwise it takes the first reply that lists members, or an empty reply if there
+// is none.
 func contactOf(servers []diagnosis.Server) *Self {
 	if leader := diagnosis.Leader(servers); leader != nil {
 		servers = append([]diagnosis.Server{*leader}, servers...)

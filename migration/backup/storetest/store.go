@@ -18,8 +18,8 @@ import (
 	"time"
 )
 
-// Store is as much of an S3-compatible store as backups need, in memory. The exported fields may be read while no client
-// uses it.
+// Store is an in-memory store with the parts of the S3 API that backups need. The exported fields may be read while no
+// client uses the store.
 type Store struct {
 	Objects  map[string][]byte // by bucket and key
 	Puts     int               // objects that were stored
@@ -34,7 +34,7 @@ type Store struct {
 // Failure answers a request instead of the store if it returns true. It may wait.
 type Failure func(http.ResponseWriter, *http.Request) bool
 
-// Fail changes how the store fails; nil ends that.
+// Fail sets how the store fails. With nil, it works normally again.
 func (s *Store) Fail(how Failure) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

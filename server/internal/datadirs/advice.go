@@ -40,7 +40,7 @@ func (s *search) reportMisplaced(log string) {
 	}
 }
 
-// missing refuses a start without the log.
+// missing returns the error that refuses a start because the server's log does not exist.
 func (s *search) missing(log string) error {
 	elsewhere := s.aboutWanted()
 	if elsewhere == "" {
@@ -50,13 +50,15 @@ func (s *search) missing(log string) error {
 		log, elsewhere, datadir.StartAgain(s.Data))
 }
 
-// lost refuses a log that is not the one which the server had.
+// lost returns the error that refuses a start because the log cannot be the one that this data directory last ran with:
+// it belongs to another server, is corrupt, or lacks records.
 func (s *search) lost(log string, why error) error {
 	return fmt.Errorf("the log in %s cannot be used: %w. Bring back the log with which %s ran last.%s If it is lost: %s",
 		log, why, s.Data, s.aboutWanted(), datadir.StartAgain(s.Data))
 }
 
-// continuedBy refuses a copy of a data directory whose log has been used since.
+// continuedBy returns the error that refuses a start from an outdated copy of a data directory. Since the copy was
+// made, another data directory (user) has written to the log.
 func (s *search) continuedBy(user, log string) error {
 	otherwise := s.aboutWanted()
 	if otherwise == "" {
@@ -67,7 +69,8 @@ func (s *search) continuedBy(user, log string) error {
 		"or stop it and copy the directory again with 'cp -RLp', which includes the log.%s", s.Data, log, user, otherwise)
 }
 
-// sharedWith refuses a copy of a data directory that links to a folder of its original.
+// sharedWith returns the error that refuses a start from a copy of a data directory in which the link called name still
+// leads to a folder of the original (owner).
 func (s *search) sharedWith(owner, name string) error {
 	link := filepath.Join(s.Data, name)
 	folder := resolved(link)
@@ -80,7 +83,8 @@ func (s *search) sharedWith(owner, name string) error {
 		"To give this copy its own files, run '%s'. If it replaces that directory for good, run '%s'", link, folder, owner, copyAll, unlinkAll)
 }
 
-// twoLogs refuses to choose between the linked log and that in dataLogDir. It offers a command only if that loses no write.
+// twoLogs returns the error that refuses to choose between the linked log and the log in dataLogDir. It suggests a
+// command only if that command loses no write.
 func (s *search) twoLogs(how string) error {
 	linked, named := resolved(s.link), s.wanted()
 	advice := "move the first one away"
@@ -110,7 +114,8 @@ func (s *search) copyCommand(link, folder string) string {
 	return remedy.Command(s.Data, replace, link, resolved(folder), unusedName(link+".copy"))
 }
 
-// aboutWanted returns sentences on a log in dataLogDir that is not proven to be current; "" if there is none.
+// aboutWanted returns advice about a second log in dataLogDir that is not proven to be current, or "" if there is no
+// such log.
 func (s *search) aboutWanted() string {
 	wanted := s.wanted()
 	if !s.hasSecondLog() || s.isUsedByAnother(wanted) {

@@ -55,7 +55,7 @@ func (s *search) hasThisServer(other string) bool {
 	return !files.Same(other, s.Data)
 }
 
-// checkAlternatives keeps a server from serving an empty tree in silence while its data is in another default directory.
+// checkAlternatives keeps a server from silently serving an empty tree while its data is in another default directory.
 func (s *search) checkAlternatives() error {
 	const fix = "name the right directory with --data or the setting data (dataDir in a zoo.cfg)"
 	for _, other := range s.Alternatives {

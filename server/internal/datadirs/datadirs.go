@@ -14,12 +14,12 @@
 // The evidence is the records themselves, and stamps. A stamp is a small file in a data directory and in each linked folder. It names
 // the data directory that used the folder last, and counts that directory's starts. A run lasts from a server's start to its exit.
 //
-// A copy passes for a move if its original has been renamed since, or has the same path in another
-// container. After a crash, another copy's snapshot passes for the server's own if their epochs and
-// members agree, and the marks of their starts are missing.
+// Two limits remain. A copy of a data directory is mistaken for a move if the original has since been renamed, or has
+// the same path in another container. After a crash, a snapshot from another copy is mistaken for the server's own if
+// the two have the same epochs and members, and the marks of their starts are missing.
 //
-// Contract: Find only reads, so 'config check' predicts a start, also beside a running server. Open changes only the link and the
-// stamps. Neither moves or deletes a record.
+// Contract: Find only reads, so 'config check' can predict a start even while a server is running. Open changes only
+// the link and the stamps. Neither of them moves or deletes a record.
 package datadirs
 
 import (
@@ -37,16 +37,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Settings are the places that an operator has named. All paths are absolute.
+// Settings are the directories that an operator has named. All paths are absolute.
 type Settings struct {
 	Server zxid.ServerID
 	Data   string
 	LogDir string // dataLogDir; "" for none
-	// ZooCfg says that the settings could name a dataLogDir, so that its absence asks for a log in Data.
+	// ZooCfg says that the settings are a zoo.cfg, which can name a dataLogDir. An empty LogDir then means that the
+	// operator wants the log in Data.
 	ZooCfg bool
 	// Alternatives are the other data directories that the operator may have meant.
 	Alternatives []Alternative
-	// Restores says that the caller is the restore that has marked Data.
+	// Restores says that the caller is the restore that has marked Data as being restored, so the mark is no error.
 	Restores bool
 }
 
@@ -58,7 +59,7 @@ type Found struct {
 	Relink bool
 	// LogDir is the dataLogDir that is in effect.
 	LogDir string
-	// LockFile keeps two running servers from sharing Target; "" without one.
+	// LockFile keeps two running servers from sharing Target. It is "" if there is no Target.
 	LockFile string
 	// Caveats say where the server does not do what its settings seem to ask for. They hold as long as it runs.
 	Caveats []string
@@ -72,7 +73,7 @@ type search struct {
 	found Found
 	link  string         // the path of "log" in the data directory
 	dir   *datadir.Dir   // nil for a new server, and if the directory cannot be read
-	stamp dirowner.Stamp // that of the data directory
+	stamp dirowner.Stamp // the data directory's stamp
 	ends  map[string]disk.LogEnd
 }
 
@@ -136,7 +137,8 @@ func (s *search) checkRestoring() error {
 	return datadir.CheckRestoring(vfs.OS{}, s.Data)
 }
 
-// checkNames returns an error if something else has a name that the server needs.
+// checkNames returns an error if a name that the server needs in its data directory is taken by a file instead of a
+// directory, or the other way round.
 func (s *search) checkNames() error {
 	for _, name := range []string{"log", "snap", "meta", "lock", "format"} {
 		file := filepath.Join(s.Data, name)

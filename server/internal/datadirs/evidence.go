@@ -14,7 +14,8 @@ import (
 // hasHadLog reports whether the server may have logged a record, which it does only after it has accepted an epoch.
 func (s *search) hasHadLog() bool { return s.dir != nil && s.dir.Meta().Accepted > 0 }
 
-// end reads a whole log, so a start calls it only if there are two, or if the stamps disagree.
+// end returns where a log ends. It reads the whole log, so a start calls it only if there are two logs, or if their
+// stamps (see the package comment) disagree.
 func (s *search) end(log string) disk.LogEnd {
 	log = resolved(log)
 	if _, read := s.ends[log]; !read {
@@ -35,7 +36,9 @@ const (
 )
 
 // ageOf compares a log with the data directory's last run. The error says why using the log could lose writes.
-// Records count before stamps, because an operator may have moved the records without their stamp.
+//
+// It trusts the log's records more than its stamp, the small file that counts the server's starts, because an operator
+// may have moved the records without the stamp.
 func (s *search) ageOf(log string) (age, error) {
 	end, meta := s.end(log), s.dir.Meta()
 	epoch, start := end.Last.Zxid.Epoch(), dirowner.Read(log).Start
@@ -78,7 +81,8 @@ func (s *search) is(log string, want age) bool {
 	return got == want
 }
 
-// isUnrelated reports whether a log has never been this server's. Only stamps tell the members of one cluster apart.
+// isUnrelated reports whether a log has never been this server's. The records show only whether it belongs to another
+// cluster, so the stamps are needed to recognize the log of another member.
 func (s *search) isUnrelated(log string) bool {
 	if dirowner.Read(log).IsUnrelatedTo(s.stamp) || errors.Is(s.end(log).Err, wal.ErrForeign) {
 		return true

@@ -14,7 +14,7 @@ import (
 // inLogDir is the path of the log in a dataLogDir.
 var inLogDir = filepath.Join("zabkeeper", "log")
 
-// wanted returns where the settings put a new log; "" for the data directory.
+// wanted returns where the settings put a new log, or "" if that is inside the data directory.
 func (s *search) wanted() string {
 	if s.LogDir == "" || files.Same(s.LogDir, s.Data) || isBelow(s.LogDir, s.link) {
 		return ""
@@ -47,7 +47,7 @@ func (s *search) findLog() error {
 	return nil
 }
 
-// chooseLog decides whether the link must change (rule 1).
+// chooseLog decides whether the link must change, following the package comment (rule 1).
 func (s *search) chooseLog() error {
 	wanted := s.wanted()
 	if s.found.Target == "" && !exists(s.link) && !s.hasHadLog() || s.hasUselessLink() {
@@ -137,7 +137,8 @@ func (s *search) chooseNewLog(wanted string) error {
 	return nil
 }
 
-// hasUselessLink recognizes the link that 0.2.0 and 0.3.0 made for a relative dataLogDir. It leads nowhere, so they did not start.
+// hasUselessLink recognizes the link that 0.2.0 and 0.3.0 made for a relative dataLogDir. That link leads nowhere, so
+// those versions failed to start, and never logged a record.
 func (s *search) hasUselessLink() bool {
 	text, _ := os.Readlink(s.link)
 	return strings.HasSuffix(text, inLogDir) && !filepath.IsAbs(text) && !exists(s.link) && isNew(s.Data)
@@ -169,13 +170,13 @@ func (s *search) lockFile() string {
 	switch {
 	case s.found.Target == "":
 		return ""
-	case s.LogDir != "" && files.Same(s.link, s.LogDir): // the link was made for ZooKeeper, so use only its target, not the target's parent
+	case s.LogDir != "" && files.Same(s.link, s.LogDir): // the link was made for ZooKeeper; stay out of its target's parent
 		return filepath.Join(s.found.Target, "lock")
 	}
 	return filepath.Join(filepath.Dir(s.found.Target), "lock")
 }
 
-// checkLog returns an error if a log is another server's (rule 2), or outdated (rule 3).
+// checkLog returns an error if a log belongs to another server, or is outdated (rules 2 and 3 of the package comment).
 func (s *search) checkLog(log string) error {
 	if s.dir == nil {
 		return nil // a new server has no records to lose, and the node refuses a directory that it cannot read
@@ -185,7 +186,8 @@ func (s *search) checkLog(log string) error {
 		return s.lost(log, fmt.Errorf("it is that of another server, whose data directory was %s", stamp.Directory))
 	}
 	if stamp.Start < s.stamp.Start && !s.found.Relink && s.hasHadLog() {
-		// The log's stamp has missed a start. That is only a suspicion, so read the records before refusing.
+		// The log's stamp, which counts the server's starts, has missed a start. That is only a suspicion, so read the
+		// records before refusing.
 		if age, why := s.ageOf(log); age == behind {
 			return s.lost(log, why)
 		}

@@ -12,7 +12,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// Open carries out what Find decides. The server holds the lock while it runs; it is nil if the log is in the data directory.
+// Open carries out what Find decides. The server must hold the returned lock while it runs. The lock is nil if the log
+// is in the data directory.
 func Open(s Settings) (found Found, lock io.Closer, err error) {
 	if !isNew(s.Data) {
 		// A server that still runs here could add a record after Find has compared the logs.
@@ -61,7 +62,7 @@ func relink(data, target string) error {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	for dir := target; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		_ = vfs.OS{}.SyncDir(filepath.Dir(dir)) // a parent that cannot be read or synced has existed before
+		_ = vfs.OS{}.SyncDir(filepath.Dir(dir)) // if this fails, the parent was not just created
 	}
 	temporary := link + ".new-link"
 	_ = os.Remove(temporary) // a crash may have left it
@@ -74,13 +75,14 @@ func relink(data, target string) error {
 	return vfs.OS{}.SyncDir(data)
 }
 
-// CountStart raises the count in the stamps, so that a later start recognizes earlier copies of the log as outdated. Call it when the
-// start has succeeded, before the first record.
+// CountStart raises the count of starts in the stamps (see the package comment), so that a later start recognizes
+// earlier copies of the log as outdated. Call it when the start has succeeded, before the first record is logged.
 func CountStart(data string) error { return stamp(data, filepath.Join(data, "log"), 1) }
 
-var writeStamps = dirowner.Write // a test cannot fill a disk without root
+var writeStamps = dirowner.Write // tests replace it, because they cannot fill a disk without root
 
-// stamp records that the linked folders belong to the data directory. A directory that has never had a link needs no stamps.
+// stamp writes the stamps, which record that the linked folders belong to the data directory, and adds starts to their
+// count. A directory that has never had a link needs no stamps.
 func stamp(data, log string, starts uint64) error {
 	if isNew(data) == holdsLog(log) {
 		// This is a log without its data directory, or the reverse. The node will refuse to start, and the stamps must still

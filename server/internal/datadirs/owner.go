@@ -8,7 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/files"
 )
 
-// otherOwner returns the other data directory that has used a folder last, and still has it under that name; "" for none.
+// otherOwner returns the data directory that has used a folder last, if that is another server's directory and its
+// entry called name still leads to the folder. Otherwise it returns "".
 func (s *search) otherOwner(folder, name string) string {
 	if owner := dirowner.Read(folder).Directory; s.isOtherUser(owner, folder, name) {
 		return owner
@@ -16,7 +17,7 @@ func (s *search) otherOwner(folder, name string) string {
 	return ""
 }
 
-// isOtherUser reports whether dir is another data directory that has a folder under this name.
+// isOtherUser reports whether dir is another data directory whose entry called name leads to folder.
 func (s *search) isOtherUser(dir, folder, name string) bool {
 	return dir != "" && !files.Same(dir, s.Data) && !isNew(dir) && files.Same(filepath.Join(dir, name), folder)
 }
@@ -25,8 +26,9 @@ func (s *search) isUsedByAnother(log string) bool {
 	return isLocked(filepath.Join(filepath.Dir(log), "lock")) || s.otherOwner(log, "log") != ""
 }
 
-// checkOwner applies rule 2 to a linked log. Settings that name the log can give it to a current copy of its data directory, because
-// that is how operators move only dataDir.
+// checkOwner enforces that a linked log belongs to the data directory that used it last
+// (rule 2 of the package comment). There is one exception: an up-to-date copy of that directory may take the log over
+// if its settings name the log, because that is how operators move dataDir alone.
 func (s *search) checkOwner(log string) error {
 	stamp := dirowner.Read(log)
 	owner := s.otherOwner(log, "log")
@@ -35,7 +37,8 @@ func (s *search) checkOwner(log string) error {
 	isAhead := isSuspect && !files.Same(stamp.Directory, s.Data) && s.is(log, ahead)
 	switch {
 	case owner != "" && (isAhead || isRunning(owner)):
-		// The owner has moved on since this copy was made, so this directory may lack the owner's later promises to leaders.
+		// The owner has run since this copy was made, so this directory may lack the epochs that the owner has since
+		// promised to leaders.
 		return s.continuedBy("the server of "+owner, log)
 	case owner != "" && !isNamed:
 		// Only a copied link leads to the log. A start would append to the original's log, which no setting asks for.
@@ -64,7 +67,8 @@ func (s *search) checkOwner(log string) error {
 	return nil
 }
 
-// checkSnapshots applies rule 2 to the snapshots, which only an operator links.
+// checkSnapshots enforces that a linked folder of snapshots belongs to the data directory that used it last. Only an
+// operator creates such a link.
 func (s *search) checkSnapshots() error {
 	link := filepath.Join(s.Data, "snap")
 	target := linkTarget(link)

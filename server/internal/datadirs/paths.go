@@ -16,7 +16,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// exists follows links. What this user may not see counts as existing, so that the node reports the missing permission.
+// exists reports whether a path exists, following links. A path that this user may not access counts as existing, so
+// that the node reports the missing permission.
 func exists(name string) bool {
 	_, err := os.Stat(name)
 	return err == nil || errors.Is(err, fs.ErrPermission)
@@ -34,8 +35,8 @@ func holdsLog(dir string) bool {
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "log.") && datadir.IsOwn(e.Name()) })
 }
 
-// mayLink reports whether this process may create symbolic links. Windows allows that only to
-// administrators, or in Developer Mode. The trial leaves the server's directories alone.
+// mayLink reports whether this process may create symbolic links. Windows allows that only to administrators, or in
+// Developer Mode. The test link is created in the temporary directory, so the server's directories are not touched.
 var mayLink = sync.OnceValue(func() bool {
 	if runtime.GOOS != "windows" {
 		return true
@@ -75,7 +76,7 @@ func isBelow(path, dir string) bool {
 	return true
 }
 
-// passesThrough reports whether a path begins with another, as they are written.
+// passesThrough reports whether path is dir or lies below it. It compares the text of the paths, and follows no links.
 func passesThrough(path, dir string) bool {
 	rest, err := filepath.Rel(dir, path)
 	return err == nil && filepath.IsLocal(rest)

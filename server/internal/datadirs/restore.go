@@ -15,8 +15,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// CheckEmpty returns an error if a restore must not fill the directories, because they have data. What an interrupted restore has
-// left is no data. It only reads.
+// CheckEmpty returns an error if the directories have data, so that a restore must not fill them. The files of an
+// interrupted restore do not count as data. CheckEmpty only reads.
 func CheckEmpty(settings Settings) error {
 	found, err := newSearch(settings).findData()
 	if err != nil {
@@ -56,7 +56,7 @@ func (s *search) findData() (string, error) {
 	return "", err
 }
 
-// isOperators reports whether a name in a data directory is one that a restore leaves alone.
+// isOperators reports whether a name in a data directory belongs to the operator, so that a restore leaves it alone.
 func isOperators(name string) bool {
 	return name == "myid" || name == "lost+found" || strings.HasPrefix(name, "saved-")
 }
@@ -81,7 +81,8 @@ func folders(data string) []string {
 	return all
 }
 
-// HandOver gives a restored data directory to a user, with what the restore has written into it and into its linked folders.
+// HandOver changes the owner of a restored data directory, and of the files that the restore has written into it and
+// into its linked folders.
 func HandOver(data string, user, group int) error {
 	var names []string
 	err := filepath.WalkDir(resolved(data), func(name string, e fs.DirEntry, err error) error {
@@ -98,7 +99,7 @@ func HandOver(data string, user, group int) error {
 	for _, folder := range folders(data)[1:] {
 		names = append(names, serverFilesIn(folder)...)
 		if strings.HasSuffix(folder, string(filepath.Separator)+inLogDir) {
-			names = append(names, serverFilesIn(filepath.Dir(folder))...) // it has the log's lock
+			names = append(names, serverFilesIn(filepath.Dir(folder))...) // the log's lock file is there
 		}
 	}
 	for _, name := range names {
@@ -107,7 +108,7 @@ func HandOver(data string, user, group int) error {
 	return err
 }
 
-// serverFilesIn returns a linked folder and the files that a server writes there. It may have other programs' files, too.
+// serverFilesIn returns a linked folder and the server's files in it. It leaves out the files of other programs.
 func serverFilesIn(folder string) []string {
 	entries, err := os.ReadDir(folder)
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 // memoryBytesMax is how much a Spool keeps before it creates its file.
 const memoryBytesMax = 256 << 10
 
-// Without room on disk, a Spool keeps up to a share of the machine's memory. The collector lets the
-// heap grow to twice that.
+// Without space on disk, a Spool uses up to 1/memoryShare of the machine's memory. The garbage collector lets the heap
+// grow to twice that.
 const (
 	memoryShare        = 3
 	assumedMemoryBytes = 8 << 30 // if the system does not tell
@@ -32,13 +32,13 @@ var ErrNoRoom = errors.New("the input fits neither into a temporary file nor int
 // Spool is a reader that keeps what it has read. Create it with New, and close it.
 type Spool struct {
 	source io.Reader
-	err    error // that has ended source
+	err    error // the error that has ended source
 
 	memory    bytes.Buffer
 	triedFile bool
 	file      *os.File // has what follows memory; nil for none
 	fileBytes int64
-	overflow  [][]byte // has the rest, once the file has failed; one buffer would be copied as it grows
+	overflow  [][]byte // the rest, if the file has failed; in chunks, to avoid copying a growing buffer
 	room      int64    // how many more bytes overflow may take
 }
 
@@ -47,7 +47,8 @@ func New(source io.Reader) *Spool {
 	return &Spool{source: source, room: cmp.Or(resources.Memory().Bytes, assumedMemoryBytes) / memoryShare}
 }
 
-// Read repeats an error, so that each reading ends like the first.
+// Read reads from the source, and keeps what it has read. After an error it always returns the same error, so that each
+// pass over the stream ends like the first.
 func (s *Spool) Read(p []byte) (n int, _ error) {
 	if s.err != nil {
 		return 0, s.err

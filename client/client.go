@@ -39,7 +39,7 @@ type Client struct {
 	hasOnState bool              // the program has set OnState
 	servers    []string          // in the order they are tried
 
-	rotations map[string]*resolver.Rotation // for each of servers, the order of its name's addresses
+	rotations map[string]*resolver.Rotation // for each server, which of its DNS addresses to try next
 
 	requests   sync.Pool   // finished requests, for reuse
 	chrootSeen atomic.Bool // the chroot has existed
@@ -63,9 +63,9 @@ type Client struct {
 	xid         int32     // of the last request that was sent
 	batchSent   time.Time // when the writer took the last batch
 
-	lastAnswer time.Time   // when a server last answered a caller's request, or sent a part of a long answer
-	expiry     *time.Timer // for Options.AnswerTimeout; nil before its first use
-	expiryDue  time.Time   // when that timer fires; zero if it is not set
+	lastReply time.Time   // when the last reply to a caller's request, or a part of a long reply, arrived
+	expiry    *time.Timer // for Options.AnswerTimeout; nil before its first use
+	expiryDue time.Time   // when that timer fires; zero if it is not set
 
 	gotReply        bool // the server has answered a caller's request on this connection; only run's goroutine uses it
 	hasReplyLimit   bool // Options.ReplyBytesMax is set, so callers' requests wait until the server knows the limit
@@ -106,16 +106,24 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 
 func newClient(o Options) (*Client, error) {
 	hasReplyLimit, hasOnState := o.ReplyBytesMax > 0, o.OnState != nil
-	hasDialer := o.Dialer != nil // which may not use the name service at all
+	hasDialer := o.Dialer != nil // a custom dialer may not use DNS at all
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
 	c := &Client{
-		opt: o, onState: o.OnState, servers: slices.Clone(o.Servers), timeout: o.SessionTimeout, hasReplyLimit: hasReplyLimit,
-		hasOnState: hasOnState, sessionNumber: 1,
-		done: make(chan struct{}), connected: make(chan struct{}), wake: make(chan struct{}, 1),
-		slots: make(chan struct{}, outstandingMax), watchGate: make(chan struct{}, 1),
+		opt:           o,
+		onState:       o.OnState,
+		servers:       slices.Clone(o.Servers),
+		timeout:       o.SessionTimeout,
+		hasReplyLimit: hasReplyLimit,
+		hasOnState:    hasOnState,
+		sessionNumber: 1,
+		done:          make(chan struct{}),
+		connected:     make(chan struct{}),
+		wake:          make(chan struct{}, 1),
+		slots:         make(chan struct{}, outstandingMax),
+		watchGate:     make(chan struct{}, 1),
 	}
 	if o.SASL != nil {
 		c.logins = []SASL{*o.SASL}
@@ -193,7 +201,7 @@ func (c *Client) Close(ctx context.Context) error {
 	return c.checkSessionEnded(err)
 }
 
-// closeSession asks the servers to end the current session, whichever one ctx is pinned to.
+// closeSession asks the servers to end the current session, even if ctx is pinned to an earlier one (see PinSession).
 func (c *Client) closeSession(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(c.unpin(ctx), c.SessionTimeout())
 	defer cancel()
@@ -203,7 +211,7 @@ func (c *Client) closeSession(ctx context.Context) error {
 			if err == nil {
 				c.final = ErrClosed
 			}
-			// ErrSessionExpired means that an earlier attempt succeeded, but its answer was lost.
+			// ErrSessionExpired means that an earlier attempt succeeded, but its reply was lost.
 			c.closed = err == nil || errors.Is(err, ErrSessionExpired)
 		}
 		if err := c.doAndReport(ctx, "close", "", req); !errors.Is(err, ErrConnectionLoss) {

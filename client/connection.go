@@ -68,9 +68,13 @@ func silenceMax(timeout time.Duration) time.Duration { return timeout * 2 / 3 }
 // connectRequest returns the connect request. The caller holds c.mu.
 func (c *Client) connectRequest() wire.ConnectRequest {
 	connectRequest := wire.ConnectRequest{
-		LastZxidSeen: c.lastZxid, TimeoutMs: int32(c.opt.SessionTimeout.Milliseconds()),
-		SessionID: c.sessionID, Password: bytes.Clone(c.password[:]), HasReadOnly: true, ReadOnly: c.opt.ReadOnly,
-		Operator: c.opt.Operator,
+		LastZxidSeen: c.lastZxid,
+		TimeoutMs:    int32(c.opt.SessionTimeout.Milliseconds()),
+		SessionID:    c.sessionID,
+		Password:     bytes.Clone(c.password[:]),
+		HasReadOnly:  true,
+		ReadOnly:     c.opt.ReadOnly,
+		Operator:     c.opt.Operator,
 	}
 	if c.readOnlySession {
 		// No other server knows this session, and it owns nothing.
@@ -84,15 +88,15 @@ func (c *Client) connect(server string, timeout time.Duration) (*connection, err
 	c.mu.Lock()
 	connectRequest := c.connectRequest()
 	c.mu.Unlock()
-	conn, answer, err := c.open(server, &connectRequest, timeout)
+	conn, reply, err := c.open(server, &connectRequest, timeout)
 	if err != nil {
 		return nil, err
 	}
-	conn.readOnly, conn.timeout = answer.ReadOnly, time.Duration(answer.TimeoutMs)*time.Millisecond
+	conn.readOnly, conn.timeout = reply.ReadOnly, time.Duration(reply.TimeoutMs)*time.Millisecond
 	conn.ioTimeout = silenceMax(conn.timeout)
 	conn.in.Reset(conn)
 	c.mu.Lock()
-	c.sessionID, c.password, c.timeout, c.readOnlySession = answer.SessionID, answer.Password, conn.timeout, answer.ReadOnly
+	c.sessionID, c.password, c.timeout, c.readOnlySession = reply.SessionID, reply.Password, conn.timeout, reply.ReadOnly
 	c.extensionsAsked, c.extensionsKnown, c.extensions, c.pendingPings = false, false, 0, 0
 	c.gotReply = false
 	if connectRequest.SessionID == 0 {
@@ -115,10 +119,16 @@ func (c *Client) open(server string, connectRequest *wire.ConnectRequest, timeou
 	if err != nil {
 		return nil, nil, err
 	}
-	conn := &connection{nc: nc, server: server, opened: time.Now(), ioTimeout: timeout,
-		detach: context.AfterFunc(c.ctx, func() { hangUp(nc) }), stopVouching: localauth.For(nc)}
+	conn := &connection{
+		nc:           nc,
+		server:       server,
+		opened:       time.Now(),
+		ioTimeout:    timeout,
+		detach:       context.AfterFunc(c.ctx, func() { hangUp(nc) }),
+		stopVouching: localauth.For(nc),
+	}
 	conn.in = bufio.NewReaderSize(conn, 64<<10)
-	answer, err := c.handshake(conn, connectRequest)
+	reply, err := c.handshake(conn, connectRequest)
 	if err != nil {
 		conn.close()
 		if c.mayNeedTLS(nc, err) {
@@ -126,10 +136,11 @@ func (c *Client) open(server string, connectRequest *wire.ConnectRequest, timeou
 		}
 		return nil, nil, fmt.Errorf("%s: %w", server, errortext.InWords(err))
 	}
-	return conn, answer, nil
+	return conn, reply, nil
 }
 
-// dial calls Options.Dialer. If that resolves a name as DefaultDialer does, it begins with the address whose turn it is.
+// dial calls Options.Dialer. The context tells DefaultDialer which of the name's DNS addresses to try first, so that
+// successive attempts rotate through them.
 func (c *Client) dial(ctx context.Context, network, server string) (net.Conn, error) {
 	return c.opt.Dialer(resolver.WithRotation(ctx, c.rotations[server]), network, server)
 }
@@ -145,13 +156,13 @@ func (c *Client) handshake(conn *connection, connectRequest *wire.ConnectRequest
 	if err != nil {
 		return nil, err
 	}
-	var answer wire.ConnectResponse
+	var reply wire.ConnectResponse
 	r := wire.NewReader(body)
-	switch answer.Decode(&r); {
+	switch reply.Decode(&r); {
 	case !r.OK():
 		return nil, fmt.Errorf("%w: malformed connect response of %d bytes", ErrProtocol, len(body))
-	case answer.SessionID != 0 && answer.TimeoutMs > 0:
-		return &answer, nil
+	case reply.SessionID != 0 && reply.TimeoutMs > 0:
+		return &reply, nil
 	case connectRequest.SessionID == 0:
 		return nil, fmt.Errorf("%w: the server refused a new session", ErrProtocol)
 	}
@@ -231,7 +242,7 @@ func (c *Client) write(conn *connection, broken <-chan struct{}) {
 
 func (c *Client) read(conn *connection) error {
 	for {
-		body, err := readFrameInParts(conn.in, c.opt.ReplyBytesMax, c.noteAnswerPart)
+		body, err := readFrameInParts(conn.in, c.opt.ReplyBytesMax, c.noteReplyPart)
 		if err != nil {
 			return err
 		}
@@ -241,7 +252,8 @@ func (c *Client) read(conn *connection) error {
 	}
 }
 
-// errFrameLength is also what the first bytes of another protocol cause.
+// errFrameLength reports an invalid frame length. That is also the usual result if the other end speaks another
+// protocol.
 var errFrameLength = fmt.Errorf("%w: frame length", ErrProtocol)
 
 // readFrame returns the payload of the next frame in newly allocated memory. It
@@ -288,7 +300,8 @@ func (c *Client) receive(body []byte) error {
 	switch h.Xid {
 	case wire.XidPing:
 		c.watches.noteReply(h.Zxid)
-		if c.pendingPings--; c.pendingPings == 0 {
+		c.pendingPings--
+		if c.pendingPings == 0 {
 			c.lease.record(c.pingSent, c.timeout)
 		}
 		return nil
@@ -323,7 +336,7 @@ func (c *Client) receive(body []byte) error {
 	c.lease.record(req.sent, c.timeout)
 	if req.phase != phaseNew {
 		c.gotReply = true
-		c.lastAnswer = time.Now()
+		c.lastReply = time.Now()
 	}
 	c.finish(req, r.Rest(), h.Err.Err())
 	return c.final

@@ -95,7 +95,8 @@ func (e *OpError) Error() string {
 	return s
 }
 
-// missingParent returns the parent for whose lack a create has failed, or "". A missing chroot has an error of its own.
+// missingParent returns the parent's path if a create has failed because the parent does not exist, and otherwise "". A
+// missing chroot has its own error.
 func (e *OpError) missingParent() string {
 	lastSlash := strings.LastIndexByte(e.Path, '/')
 	if e.Op != "create" || e.Err != error(ErrNoNode) || lastSlash <= 0 { //nolint:errorlint // a wrapped code has its own text
@@ -107,6 +108,6 @@ func (e *OpError) missingParent() string {
 // Unwrap returns the cause.
 func (e *OpError) Unwrap() error { return e.Err }
 
-// Describe returns a readable message for err, also for the protocol's error codes. Event.Err and the results of recipes can
-// be such a code, so that they compare with ==.
+// Describe returns a readable message for err, including the protocol's error codes. Event.Err and the errors of
+// recipes can be bare error codes, so that programs can compare them with ==.
 func Describe(err error) string { return errortext.Describe(err) }

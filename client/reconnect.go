@@ -44,7 +44,8 @@ func (c *Client) run() {
 		} else if errors.Is(err, ErrNotServing) && c.sessionIsGone(&disconnected, server, limit) {
 			err = fmt.Errorf("%s has older data than the session has seen: %w", server, errortext.InWords(ErrSessionExpired))
 		}
-		if renewed := errors.Is(err, ErrSessionExpired) && c.renew(server); !renewed && c.endIfFinal(server, err) {
+		renewed := errors.Is(err, ErrSessionExpired) && c.renew(server)
+		if !renewed && c.endIfFinal(server, err) {
 			return
 		}
 		c.setState(StateConnecting, server, err)
@@ -73,7 +74,8 @@ func (t *connectTimeouts) record(took, limit time.Duration, err error, servers i
 		return
 	}
 	t.timedOut = t.timedOut || took >= limit
-	if t.attempts++; t.attempts < servers {
+	t.attempts++
+	if t.attempts < servers {
 		return
 	}
 	if t.timedOut {
@@ -116,7 +118,7 @@ func (c *Client) endIfFinal(server string, err error) bool {
 	c.watches.end(final, watchData, watchExist, watchChild, watchPersistent, watchRecursive)
 	expired := errors.Is(final, ErrSessionExpired) && !c.closing
 	c.mu.Unlock()
-	if expired && c.opt.Logger != nil { // every later call reports it, so the default logger is spared
+	if expired && c.opt.Logger != nil { // later calls return the error, so skip the default logger
 		c.warn("the ZooKeeper session expired; the client has ended", "session", formatSession(c.SessionID()))
 	}
 	c.setState(finalState(final), server, err)

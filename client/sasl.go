@@ -116,9 +116,9 @@ func (c *Client) saslRequest(conn *connection, xid int32, token []byte) ([]byte,
 }
 
 func tokenIn(r wire.Reader) ([]byte, error) {
-	var answer wire.SASLToken
-	if answer.Decode(&r); !r.OK() {
+	var reply wire.SASLToken
+	if reply.Decode(&r); !r.OK() {
 		return nil, fmt.Errorf("%w: malformed reply to a sasl request", ErrProtocol)
 	}
-	return answer.Token, nil
+	return reply.Token, nil
 }

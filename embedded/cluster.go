@@ -43,8 +43,13 @@ func StartCluster(t TB, size int) *Cluster {
 	address := func(i int) string { return fmt.Sprintf("127.0.0.1:%d", ports[i]) }
 	members := make([]engine.Member, size)
 	for i := range members {
-		members[i] = engine.Member{ID: zxid.ServerID(i + 1), Voter: true, ServerAddress: address(3 * i), LeaderAddress: address(3*i + 1),
-			Row: fmt.Sprintf("%s:%d:participant;%s", address(3*i+1), ports[3*i], address(3*i+2))}
+		members[i] = engine.Member{
+			ID:            zxid.ServerID(i + 1),
+			Voter:         true,
+			ServerAddress: address(3 * i),
+			LeaderAddress: address(3*i + 1),
+			Row:           fmt.Sprintf("%s:%d:participant;%s", address(3*i+1), ports[3*i], address(3*i+2)),
+		}
 	}
 	c := &Cluster{t: t, nodes: make([]*node.Node, size), held: make([][]net.Listener, size)}
 	for i, m := range members {
@@ -74,7 +79,8 @@ func (c *Cluster) Addresses() []string {
 	return addresses
 }
 
-// Stop stops a server, unless it is stopped. It warns neither its clients nor the other servers, and keeps its data.
+// Stop stops a server, unless it is stopped already. The server warns neither its clients nor the other servers, and
+// keeps its data.
 func (c *Cluster) Stop(server int) {
 	c.t.Helper()
 	c.checkNumber(server)
@@ -141,8 +147,8 @@ func (c *Cluster) Leader() (server int) {
 	return server
 }
 
-// Expire ends a session as if it had timed out, and waits until all servers that serve clients have done so. It needs a leader. The
-// argument is Client.SessionID, or Stat.EphemeralOwner of one of the session's znodes.
+// Expire ends a session as if it had timed out, and waits until the session has ended on all servers that serve
+// clients. It needs a leader. The argument is Client.SessionID, or Stat.EphemeralOwner of one of the session's znodes.
 func (c *Cluster) Expire(session int64) {
 	c.t.Helper()
 	has := func(n *node.Node) (found bool) {

@@ -82,8 +82,8 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
-// stablePath returns a name that still leads to dir after the program has changed its working directory. A server stops if the name of its
-// directory leads elsewhere.
+// stablePath returns a path that still leads to dir after the program has changed its working directory. That matters
+// because a server stops if the path of its directory leads elsewhere.
 func stablePath(dir string) (string, error) {
 	if !ospath.IsRelative(dir) {
 		return dir, nil
@@ -97,20 +97,34 @@ const historyBytes = 8 << 20
 // nodeOptions returns the options of a server that is alone.
 func nodeOptions(disk vfs.FS, dir, address string) node.Options {
 	return node.Options{
-		ID: 1, Members: []engine.Member{{ID: 1, Voter: true}},
-		DataDir: dir, FS: disk, SegmentBytes: segmentBytes, ClientAddress: address,
-		Limits:   clients.Limits{MinSessionMs: sessionMinMs, MaxSessionMs: sessionMaxMs, HistoryBytes: historyBytes},
-		Reaping:  replica.Reaping{Interval: reapIntervalMs, PerMinute: reapPerMinute},
-		Settings: tree.SettingExtendedTypes, FourLetterWords: []string{"*"},
-		Operators: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")},
-		Version:   "3.9.4-zabkeeper-embedded", Program: "embedded", Log: zerolog.Nop(),
+		ID:            1,
+		Members:       []engine.Member{{ID: 1, Voter: true}},
+		DataDir:       dir,
+		FS:            disk,
+		SegmentBytes:  segmentBytes,
+		ClientAddress: address,
+		Limits: clients.Limits{
+			MinSessionMs: sessionMinMs,
+			MaxSessionMs: sessionMaxMs,
+			HistoryBytes: historyBytes,
+		},
+		Reaping:         replica.Reaping{Interval: reapIntervalMs, PerMinute: reapPerMinute},
+		Settings:        tree.SettingExtendedTypes,
+		FourLetterWords: []string{"*"},
+		Operators: []netip.Prefix{
+			netip.MustParsePrefix("127.0.0.0/8"),
+			netip.MustParsePrefix("::1/128"),
+		},
+		Version: "3.9.4-zabkeeper-embedded",
+		Program: "embedded",
+		Log:     zerolog.Nop(),
 	}
 }
 
 // Address returns where clients connect.
 func (s *Server) Address() string { return s.node.ClientAddr().String() }
 
-// Close stops the server. Each client first gets the answers to the requests that the server has accepted.
+// Close stops the server. Each client first gets the replies to the requests that the server has accepted.
 func (s *Server) Close() error {
 	s.node.Drain()
 	return s.node.Close()

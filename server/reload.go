@@ -23,7 +23,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
-// reloadRequests are the signals, and the programs that wait for their results.
+// reloadRequests collects the SIGHUP signals that ask for a reload, and the programs that wait for its result.
 type reloadRequests struct {
 	hangup  chan os.Signal
 	callers reload.Callers
@@ -33,7 +33,7 @@ type reloadRequests struct {
 func (q *reloadRequests) open() {
 	q.hangup = make(chan os.Signal, 1)
 	signal.Notify(q.hangup, syscall.SIGHUP)
-	_ = q.callers.Listen() // without it, callers say that the result is unknown
+	_ = q.callers.Listen() // if this fails, callers report that the result is unknown
 }
 
 func (q *reloadRequests) close() {
@@ -54,7 +54,7 @@ type reloader struct {
 	// Why a file could not be opened at the last try; "" if it could.
 	logFailure, settingsFailure string
 
-	last atomic.Pointer[backlog] // for other goroutines; never nil
+	last atomic.Pointer[backlog] // what the last reload left undone, for other goroutines; never nil
 }
 
 // newReloader returns the reloader of a server that has not started yet.
@@ -73,7 +73,7 @@ func newReloader(p *Plan, log zerolog.Logger) *reloader {
 	return r
 }
 
-// retryEvery is how often a file is tried again that a reload could not open.
+// retryEvery is how often the reloader tries again to open a file that a reload could not open.
 const retryEvery = time.Second
 
 // run reloads at each signal until ctx ends.
@@ -104,7 +104,7 @@ func (r *reloader) reload() reload.Result {
 	if r.logFailure != "" {
 		result.Warnings = append(result.Warnings, logStaysOpen+": "+r.logFailure)
 	}
-	// Programs get empty lists, and not missing ones.
+	// Use empty lists instead of nil, so that programs that read the result always find a list.
 	result.Applied = append([]string{}, result.Applied...)
 	result.RestartPending = append([]string{}, r.state().RestartPending...)
 	return result
@@ -225,7 +225,8 @@ func (p *Plan) openKeys() error {
 	return files.apply(new(node.Options), p.Table)
 }
 
-// refuse leaves a file with mistakes to the next signal, because an operator may save it several times while correcting it.
+// refuse records and reports a failed reload. A file that cannot be read is retried automatically. A file with mistakes
+// is read again only at the next signal, because an operator may save it several times while correcting it.
 func (r *reloader) refuse(err error) reload.Result {
 	left := *r.last.Load()
 	left.Mistake = true

@@ -67,11 +67,9 @@ func (l *Lock) Acquire(ctx context.Context) (*Held, error) {
 // returned, the error also wraps Held.Err, even if work returned nil. The error of work that was
 // stopped through ctx is never wrapped.
 //
-// A deadline of ctx also ends the work. To limit only the wait, use Acquire and Held.Context.
-//
-// As its last step, work may delete the lock's path, or a subtree with it, through the lock's client.
-// That ends the lock, but if work then returns nil, so does Do. Make that call with
-// context.WithoutCancel of work's context, because the deletion can cancel the latter before its reply arrives.
+// As its last step, work may delete the lock's path, or a subtree that contains it, through the lock's client. That
+// ends the lock, but if work then returns nil, so does Do. Pass context.WithoutCancel of work's context to the
+// deletion, because the loss of the lock can cancel work's context before the reply arrives.
 func (l *Lock) Do(ctx context.Context, work func(ctx context.Context, token int64) error) error {
 	return l.whileHeld(ctx, func(working context.Context, held *Held) error {
 		cleanedUp, stop := l.watchCleanup(held)
@@ -87,8 +85,8 @@ func (l *Lock) Do(ctx context.Context, work func(ctx context.Context, token int6
 	})
 }
 
-// watchCleanup returns a function that reports whether the lock's client has deleted the lock's path, and has begun that while
-// the lock was held.
+// watchCleanup detects that work deletes the lock's own path. cleanedUp reports whether the lock's client was asked to
+// delete both the path and the holder's znode, and the latter while the lock was still held.
 func (l *Lock) watchCleanup(held *Held) (cleanedUp func() bool, stop func()) {
 	var holderDeleted, pathDeleted atomic.Bool
 	stopHolder := l.c.BeforeDelete(held.Path(), func() {

@@ -71,8 +71,8 @@ func (p *copyPlan) planMove(zk *client.Client, canCheck bool) (guarded bool, err
 	return guarded, nil
 }
 
-// moveBytes returns what the znode adds to the request of a move, or to its reply. It is closer
-// than size, because a move that seems too large is refused.
+// moveBytes returns how many bytes the znode adds to the request of a move, or to its reply. The estimate is tighter
+// than that of size, because a move that seems too large is refused.
 func (n *copiedNode) moveBytes(chroot string) int {
 	const bytesOfPair, bytesOfEntry = 70, 12 // without the texts
 	total := bytesOfPair + len(n.Data) + 2*len(chroot) + len(n.from) + len(n.to)

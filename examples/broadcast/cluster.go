@@ -43,7 +43,7 @@ func (c *cluster) start(id zxid.ServerID) {
 	c.network.listen(id)
 }
 
-// crash loses everything of a server that is not durable.
+// crash stops a server, which loses everything that is not durable.
 func (c *cluster) crash(id zxid.ServerID) {
 	m := c.machines[id-1]
 	m.server = nil

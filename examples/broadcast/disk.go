@@ -35,7 +35,7 @@ func (d *disk) sync() (durable []uint64) {
 			d.promised, d.promisedTo = op.Epoch, op.To
 		case zab.PersistMark:
 			d.members = op.Zxid
-		case zab.PersistBarrier, zab.PersistInstall: // one writes nothing, and the other is for snapshots
+		case zab.PersistBarrier, zab.PersistInstall: // a barrier writes nothing; install is for snapshots
 		}
 		durable = append(durable, op.Seq)
 	}

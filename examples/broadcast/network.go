@@ -43,7 +43,7 @@ func newNetwork(observe func([]packet)) *network {
 
 func (n *network) listen(id zxid.ServerID) { n.inboxes[id] = nil }
 
-// isolate loses all that a server sends until it crashes.
+// isolate drops everything that a server sends, until that server crashes.
 func (n *network) isolate(id zxid.ServerID) { n.isolated = id }
 
 // crash closes a server's port and its links, as the operating system does.

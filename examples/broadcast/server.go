@@ -51,7 +51,7 @@ func newServer(id zxid.ServerID, table []zab.Member, n *network, d *disk, random
 	return s
 }
 
-// directoryOf identifies a server's data directory. A real one gets a random identity, so that a
+// directoryOf returns the identity of a server's data directory. A real directory gets a random identity, so that a
 // server that has lost its disk also loses its vote.
 func directoryOf(id zxid.ServerID) zab.Incarnation { return zab.Incarnation{byte(id)} }
 
@@ -60,7 +60,7 @@ func (s *server) propose(item string) {
 	s.zab.Propose(func(record []byte) []byte { return append(record, item...) })
 }
 
-// step is one turn of the server's loop: first the inputs, and then the work that they cause.
+// step is one iteration of the server's loop: first the inputs, and then the work that they cause.
 func (s *server) step(now zab.Millis) {
 	s.zab.Tick(now)
 	s.election.Tick(now)
@@ -118,7 +118,8 @@ func (s *server) broadcast() {
 	}
 }
 
-// reportToElection says how a suggestion has turned out, so that a broken server does not win again.
+// reportToElection tells the election how its suggestion of a leader has turned out, so that a broken server does not
+// win again.
 func (s *server) reportToElection(event zab.Event) {
 	switch event.Kind {
 	case zab.Established:
@@ -137,9 +138,9 @@ var electionRoles = map[zab.Role]election.Role{
 	zab.Leading:   election.Leading,
 }
 
-// elect describes this server to the election, and does what that asks for. It reports whether it
-// has passed a suggestion on to Zab. A wrong one only costs time, because Zab lets a server lead
-// only after a majority has promised its epoch.
+// elect tells the election this server's state, and does what the election asks for. It reports whether it has passed a
+// suggested leader on to Zab. A wrong suggestion only costs time, because Zab lets a server lead only after a majority
+// has promised its epoch.
 func (s *server) elect() (suggested bool) {
 	leader, epoch := s.zab.Leader()
 	s.election.SetLocal(election.Local{

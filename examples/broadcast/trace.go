@@ -84,7 +84,7 @@ var zabMeanings = map[zab.Kind]string{
 	zab.Commit:       "a majority has it; apply it",
 }
 
-// describe returns a message without a meaning for a packet that is not worth a line.
+// describe returns the message in a packet. Its meaning is empty if the packet is not worth printing.
 func describe(p packet) message {
 	if p.kind == electionMessage {
 		return message{p.election.Last, p.election.Kind.String(), electionMeanings[p.election.Kind]}

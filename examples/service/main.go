@@ -31,7 +31,7 @@ func main() {
 }
 
 func run(ctx context.Context, options client.Options, address string, out *log.Logger) error {
-	c, err := client.DialService(ctx, options) // an expiry costs it the registration and the leadership
+	c, err := client.DialService(ctx, options) // an expiry ends its registration and leadership
 	if err != nil {
 		return err
 	}

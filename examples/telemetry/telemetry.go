@@ -25,7 +25,7 @@ func Instrument(options *client.Options, tracer trace.Tracer, meter metric.Meter
 	options.OnRequest = func(ctx context.Context, r client.RequestInfo) {
 		operation := attribute.String("db.operation.name", r.Op)
 		failed := attribute.Bool("failed", r.Err != nil)
-		durations.Record(ctx, r.Duration.Seconds(), metric.WithAttributes(operation, failed)) // paths are too many for a metric
+		durations.Record(ctx, r.Duration.Seconds(), metric.WithAttributes(operation, failed)) // no path: too many values
 
 		_, span := tracer.Start(ctx, r.Op, // ctx is the caller's, so this is a child of its span
 			trace.WithSpanKind(trace.SpanKindClient),

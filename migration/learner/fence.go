@@ -151,7 +151,7 @@ func (f *Fence) reconfigure(cxid int32, change []byte) error {
 // evaluate checks the outcome of a request. again is true if the request must be repeated.
 func (f *Fence) evaluate(last outcome, cxid int32) (again bool, err error) {
 	var txn zookeeper.Transaction
-	if !txn.Decode(last.answer.Data) {
+	if !txn.Decode(last.reply.Data) {
 		return false, zookeeper.ErrPacket
 	}
 	if txn.Cxid != cxid {

@@ -49,7 +49,8 @@ const (
 	packetOverheadBytes = 64 // in memory, without data
 	// pingInterval is well below any syncLimit.
 	pingInterval = 300 * time.Millisecond
-	// endPingInterval is for the time when clients wait for the ZooKeeper servers.
+	// endPingInterval applies at the end of the migration, while clients wait for the ZooKeeper servers to confirm the
+	// last transaction.
 	endPingInterval = 5 * time.Millisecond
 	// observerTimeout is how long an observer may be silent. It must have time to load a copy.
 	observerTimeout = 5 * time.Minute
@@ -61,7 +62,7 @@ type observer struct {
 	wake chan struct{}
 
 	// Protected by the leader's lock:
-	next    int   // the transaction to send next, counted from the first that the leader had
+	next    int   // the index of the next transaction to send, counting those dropped from recent
 	applied int64 // it has applied all transactions up to this one, and perhaps more
 }
 
@@ -101,8 +102,9 @@ func (l *Leader) Serve(ctx context.Context, listener net.Listener) {
 	}
 }
 
-// Broadcast sends a transaction to all observers. While the cluster hands over to them, end is the transaction with
-// which that began, and otherwise 0. They get no transaction after end, so that all have the same.
+// Broadcast sends a transaction to all observers. end is normally 0. While the cluster moves its clients to the
+// observers, end is the transaction that began that move. The observers get no transaction after end, so that they all
+// have the same history.
 //
 // If transactions are missing, or a new epoch begins, the observers must join again: a ZooKeeper server only learns its
 // leader's epoch when it joins.
@@ -135,8 +137,8 @@ func (l *Leader) Last() int64 {
 	return l.last
 }
 
-// Missing returns the servers of the ensemble that may not have applied everything up to zxid. The Leader only learns how far a
-// server has got when that server applies a transaction that creates a session.
+// Missing returns the servers of the ensemble that may not have applied everything up to zxid. The Leader learns a
+// server's progress only when that server applies a transaction that creates a session.
 func (l *Leader) Missing(zxid int64) (missing []wire.EnsembleServer) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -172,8 +174,8 @@ func (l *Leader) Release(version int64) {
 	l.disconnect()
 }
 
-// answerVotes answers a ZooKeeper server that is looking for a leader. Before Release, the answer is that this Leader
-// leads; afterwards it contains the new configuration.
+// answerVotes answers a ZooKeeper server that is looking for a leader. Before Release, the reply says that this Leader
+// leads. Afterwards, it contains the new configuration.
 func (l *Leader) answerVotes(conversation *Conversation) {
 	if _, err := zookeeper.ReadIntroduction(conversation.r); err != nil {
 		return
@@ -190,11 +192,11 @@ func (l *Leader) answerVotes(conversation *Conversation) {
 		l.mu.Lock()
 		last, released := l.last, l.released
 		l.mu.Unlock()
-		answer := zookeeper.Vote{State: zookeeper.Leading, Zxid: last, Round: vote.Round, Epoch: last >> 32, Rest: wire.AppendInt(nil, 0)}
+		reply := zookeeper.Vote{State: zookeeper.Leading, Zxid: last, Round: vote.Round, Epoch: last >> 32, Rest: wire.AppendInt(nil, 0)}
 		if released != nil { // version 2 has a configuration
-			answer.Rest = wire.AppendBuffer(wire.AppendInt(nil, 2), released)
+			reply.Rest = wire.AppendBuffer(wire.AppendInt(nil, 2), released)
 		}
-		if _, err := conversation.conn.Write(answer.Append(nil)); err != nil {
+		if _, err := conversation.conn.Write(reply.Append(nil)); err != nil {
 			return
 		}
 	}
@@ -246,8 +248,9 @@ func (l *Leader) lead(o *observer, number int64) error {
 		if p.Kind != zookeeper.Ping {
 			continue
 		}
-		// The answer to a ping names the sessions that the server has created since the last one. The number of a
-		// session is the zxid of its creation, unless the session is from ZooKeeper. Those numbers are much higher.
+		// The reply to a ping names the sessions that the server has created since the last ping. A session's id is the
+		// zxid of its creation, so it shows how far the server has got. The ids of sessions that came from ZooKeeper
+		// are much higher, and confirm ignores them.
 		r := wire.NewReader(p.Data)
 		for r.OK() && len(r.Rest()) > 0 {
 			session := r.Long()
@@ -303,7 +306,8 @@ func (l *Leader) sendCopy(o *observer, number int64) (at int64, err error) {
 	err = l.Copy(&tree, func(zxid int64) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if handingOver = l.end != 0; !handingOver {
+		handingOver = l.end != 0
+		if !handingOver {
 			at, o.next, l.observers[number] = zxid, l.dropped+len(l.recent), o
 		}
 	})

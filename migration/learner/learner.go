@@ -58,8 +58,8 @@ type Learner struct {
 	joined   atomic.Pointer[string]
 }
 
-// Proposed returns the leader's newest transaction, committed or not, according to its last ping; 0 before that. The
-// difference to the copy is its lag.
+// Proposed returns the leader's newest transaction, committed or not, according to its last ping; 0 before the first
+// ping. The difference between this and the copy's last transaction is the copy's lag.
 func (l *Learner) Proposed() int64 { return l.proposed.Load() }
 
 // Joined returns the address of the leader that this Learner follows, or "".
@@ -100,7 +100,7 @@ func (l *Learner) Follow(ctx context.Context, last int64, to Receiver) error {
 	return fmt.Errorf("%w: %w", ErrNoLeader, errors.Join(failed...))
 }
 
-// join introduces this server to the server at address, and waits for an answer that only a leader sends.
+// join introduces this server to the server at address, and waits for a reply that only a leader sends.
 func (l *Learner) join(ctx context.Context, address string) (*Conversation, error) {
 	conversation, err := l.Converse(ctx, address)
 	if err != nil {
@@ -121,7 +121,7 @@ func (l *Learner) join(ctx context.Context, address string) (*Conversation, erro
 	return conversation, nil
 }
 
-// ErrHungUp is returned if a server closes the connection without an answer.
+// ErrHungUp is returned if a server closes the connection without a reply.
 var ErrHungUp = errors.New("the server closed the connection; it may require TLS (sslQuorum, see --quorum-ca) " +
 	"or a login (quorum.auth.enableSasl, see --quorum-auth)")
 
@@ -186,7 +186,7 @@ func (f *follower) synchronize(last int64) error {
 	case err != nil:
 		return err
 	case p.Kind == zookeeper.Truncate && last>>32 == f.epoch:
-		return nil // a leader reports commits a little before it counts them itself, and now sends the last ones again
+		return nil // not a loss: the leader sends commits shortly before it counts them, and will resend them
 	case p.Kind == zookeeper.Truncate:
 		return ErrStartAgain
 	case p.Kind == zookeeper.Diff && last != 0:
@@ -222,7 +222,7 @@ func (f *follower) handle(p packet) error {
 		return err
 	case zookeeper.Proposal:
 		f.pending[p.Zxid] = p.Data
-		if f.voter != nil && f.joined { // even if it is not up to date yet, or the leader closes the connection
+		if f.voter != nil && f.joined { // even before it is up to date, or the leader closes the connection
 			return f.send(packet{Kind: zookeeper.Acknowledge, Zxid: p.Zxid})
 		}
 	case zookeeper.Commit, zookeeper.CommitAndActivate:
@@ -234,12 +234,12 @@ func (f *follower) handle(p packet) error {
 		return f.to.Transaction(p.Zxid, zookeeper.Outcome(data))
 	case zookeeper.Inform:
 		return f.to.Transaction(p.Zxid, zookeeper.Outcome(p.Data))
-	case zookeeper.InformAndActivate: // a change of the members, after the number of the suggested leader
+	case zookeeper.InformAndActivate: // a change of the members; it begins with the suggested leader's number
 		if len(p.Data) < 8 {
 			return zookeeper.ErrPacket
 		}
 		return f.to.Transaction(p.Zxid, zookeeper.Outcome(p.Data[8:]))
-	default: // answers to requests that this package does not send
+	default: // replies to requests that this package does not send
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
-// voter is one of the servers that replace the ensemble's voters.
+// voter is one of the two servers with which a Fence replaces the ensemble's voters.
 type voter struct {
 	Learner
 	Discard // it needs only the transactions
@@ -21,12 +21,12 @@ type voter struct {
 	last    int64              // the zxid of the last transaction that the voter has
 	entries []Entry            // the transactions that it has received
 	synced  bool               // the current leader has reported that the voter is up to date
-	answer  Entry              // to the request, if it arrived before that report
+	reply   Entry              // the reply to the request, if it arrived before that report
 }
 
 // outcome is the transaction that answers a request, and all transactions that the voter has by then.
 type outcome struct {
-	answer  Entry
+	reply   Entry
 	entries []Entry
 }
 
@@ -64,8 +64,8 @@ func (v *voter) requestChange(link *Conversation, cxid int32, change []byte) {
 // upToDate is called when the leader on this link reports that the voter is up to date.
 func (v *voter) upToDate(link *Conversation) {
 	v.synced = true
-	if v.answer.Data != nil {
-		v.report(v.answer)
+	if v.reply.Data != nil {
+		v.report(v.reply)
 	}
 	select {
 	case <-v.ready: // drop an earlier link
@@ -83,17 +83,18 @@ func (v *voter) Transaction(zxid int64, data []byte) error {
 	var txn zookeeper.Transaction
 	if txn.Decode(data) && txn.Session == uint64(v.session) && txn.Cxid >= fencing.AnnounceCxid {
 		// Until the voter is up to date, more transactions from a new leader's log may follow.
-		if v.answer = e; v.synced {
+		v.reply = e
+		if v.synced {
 			v.report(e)
 		}
 	}
 	return nil
 }
 
-func (v *voter) report(answer Entry) {
-	v.answer = Entry{}
+func (v *voter) report(reply Entry) {
+	v.reply = Entry{}
 	select {
-	case v.done <- outcome{answer, v.entries}:
-	default: // the request was sent twice, and the first answer counts
+	case v.done <- outcome{reply, v.entries}:
+	default: // the request was sent twice, and the first reply counts
 	}
 }

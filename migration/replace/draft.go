@@ -16,7 +16,8 @@ import (
 // incomingPrefix begins the names of drafts.
 const incomingPrefix = "incoming-"
 
-// draft is a temporary file in ZooKeeper's snapshot folder, with a name that ZooKeeper ignores. Its user must call keep or discard.
+// draft is a temporary file in ZooKeeper's snapshot folder, with a name that ZooKeeper ignores. The code that creates a
+// draft must call keep or discard.
 type draft struct {
 	vfs.File
 	fs   vfs.FS

@@ -24,7 +24,8 @@ const (
 	currentEpochFile  = "currentEpoch"
 )
 
-// readEpochFile returns the content of one of these files. ZooKeeper before 3.4.7 may have none.
+// readEpochFile returns the content of one of these files. ZooKeeper before 3.4.7 may lack the file, so a missing file
+// yields the epoch otherwise.
 func (o *Options) readEpochFile(name string, otherwise zxid.Epoch) ([]byte, error) {
 	text, err := vfs.ReadFile(o.fs(), filepath.Join(folder(o.Data), name), math.MaxInt32)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -58,8 +59,9 @@ func (s *server) send(link zab.LinkID, after zxid.Zxid) {
 // tailBytesMax is the longest log that a server sends instead of the tree, because the receiver reads the whole log into memory.
 const tailBytesMax = 64 << 20
 
-// writeTail writes the transactions after the zxid after. It returns false if that does not help. Two logs that end in the same epoch
-// are copies of one leader's, so that the longer one continues the other.
+// writeTail writes the transactions that follow the zxid after. It returns false if the receiver needs the whole tree
+// instead. The transactions suffice if both logs end in the same epoch: both are then copies of one leader's log, so
+// the longer log continues the shorter.
 func (s *server) writeTail(f *draft, after zxid.Zxid) bool {
 	if after >= s.last || after.Epoch() != s.last.Epoch() {
 		return false
@@ -103,7 +105,8 @@ func (in *incoming) Write(p []byte) (int, error) {
 // Abort implements peer.SnapshotSink.
 func (in *incoming) Abort() { _ = in.discard() }
 
-// Finish implements peer.SnapshotSink. It reads the history before that replaces the server's own.
+// Finish implements peer.SnapshotSink. It reads and verifies the received history before that history replaces the
+// server's own.
 func (in *incoming) Finish() error {
 	defer in.links.silences.excuseSender()()
 	var begin [4]byte
@@ -135,7 +138,8 @@ func (in *incoming) Finish() error {
 	return nil
 }
 
-// finishTail adds the transactions that this server lacks. If its tree still differs from the other one's, it asks for that.
+// finishTail adds the received transactions that this server lacks. If this server's tree then still differs from the
+// sender's, it asks for the whole tree.
 func (in *incoming) finishTail() error {
 	var all []standin.Transaction
 	err := files.ReadTail(in.reader(), func(z int64, entry []byte) {
@@ -166,11 +170,12 @@ func (in *incoming) finishTail() error {
 	return nil
 }
 
-// extend adds transactions to this server's history, and reports whether that is then the wanted one.
+// extend adds transactions to this server's history, and reports whether the result is the history that want describes.
 func (s *server) extend(all []standin.Transaction, want *standin.Disk) (same bool, err error) {
 	last := s.last
 	for _, t := range all {
-		if last++; t.Zxid != last {
+		last++
+		if t.Zxid != last {
 			return false, nil
 		}
 	}

@@ -12,8 +12,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
-// borrower is a server that has connected to this one's port for followers. It gets transactions that it lacks, if the core
-// lends them.
+// borrower is a server that has connected to this stand-in's port for followers. If this stand-in has a newer history
+// than all ZooKeepers, it leads temporarily to pass that history on ("lends" it), and the borrower gets the
+// transactions that it lacks.
 type borrower struct {
 	*learner.Conversation
 	sends chan standin.Send
@@ -65,7 +66,7 @@ func (s *server) lend() {
 		if b == nil {
 			continue
 		}
-		if out.Close { // at once, because a slowly read tree would hold up writes
+		if out.Close { // at once, because a tree that is read slowly would hold up writes
 			_ = b.Close()
 			continue
 		}

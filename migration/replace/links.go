@@ -20,13 +20,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// What stand-ins send each other on leader_port. Servers that have no stand-in ignore it.
+// These are the kinds of messages that stand-ins send each other on leader_port. Servers that are no longer stand-ins
+// ignore them.
 const (
 	statusKind zab.Kind = leaderport.StandInStatus // a standin.Status as JSON
 	fetchKind  zab.Kind = leaderport.StandInFetch  // asks for the history
 )
 
-// eventsMax bounds the events that wait for the stand-in. With more, post blocks.
+// eventsMax bounds the events that wait for the stand-in. When the queue is full, post blocks.
 const eventsMax = 100
 
 // links are the connections to the other stand-ins. It implements peer.Handler: the goroutines of the transport only pass
@@ -65,7 +66,7 @@ func (l *links) open(e *Ensemble, newDraft func() (*draft, error)) (err error) {
 	return err
 }
 
-// post passes an event to the stand-in, unless that has ended.
+// post passes an event to the stand-in's goroutine, unless the stand-in has ended.
 func (l *links) post(event func(*server)) {
 	select {
 	case l.events <- event:
@@ -127,7 +128,7 @@ func fetchMessage(after zxid.Zxid) zab.Message {
 	return zab.Message{Kind: fetchKind, Payload: binary.BigEndian.AppendUint64(nil, uint64(after))}
 }
 
-// fetchedAfter decodes a fetchMessage. It returns 0 for that of an earlier version, which has no zxid.
+// fetchedAfter decodes a fetchMessage. It returns 0 for the message of an earlier version, which has no zxid.
 func fetchedAfter(m *zab.Message) zxid.Zxid {
 	if len(m.Payload) != 8 {
 		return 0
@@ -143,7 +144,7 @@ func (l *links) Refused(id zxid.ServerID) {
 	l.post(func(*server) { l.problems[id] = linkProblem{text: "is not running"} })
 }
 
-// greet accepts the members of the ensemble. They must agree about who these are.
+// greet accepts connections from the members of the ensemble. Both servers must have the same list of members.
 func (l *links) greet(h *peer.Hello) (replace bool, err error) {
 	if l.ensemble.addressesOf(h.Server) == nil {
 		return false, fmt.Errorf("server %d is not a member of the ensemble", h.Server)
@@ -163,17 +164,18 @@ func (l *links) greet(h *peer.Hello) (replace bool, err error) {
 	return err == nil, err
 }
 
-// handleMemberMismatch handles another server's zoo.cfg with other members. The server that has started last ends, and says why. One that has
-// followed a ZooKeeper stays, because the ensemble may need it. Both stay if the ensemble has changed its members, because then
-// zoo.cfg changes on one server after the other.
+// handleMemberMismatch handles another server whose zoo.cfg has different members. Normally, the server that has
+// started last exits, and says why. A server that has followed a ZooKeeper keeps running, because the ensemble may need
+// it. Both servers keep running if the ensemble has changed its members, because zoo.cfg then changes on one server
+// after the other.
 func (s *server) handleMemberMismatch(mismatch error) {
 	if !s.hasFollowed && !wasReconfigured(s.storedMembers) {
 		s.links.fail(mismatch)
 	}
 }
 
-// PeerHello implements peer.Handler. A server that already belongs to the new cluster says so here, at an address of the
-// ensemble.
+// PeerHello implements peer.Handler. The hello shows whether a server at one of the ensemble's addresses already
+// belongs to the new cluster.
 func (l *links) PeerHello(hello peer.Hello) {
 	if hello.Refused == nil {
 		l.post(func(s *server) { s.elections.dropZooKeeper(hello.Server) })
@@ -184,7 +186,7 @@ func (l *links) PeerHello(hello peer.Hello) {
 	}
 	problem := problemOf(hello.Refused)
 	l.post(func(*server) {
-		// Each of two servers greets the other one. The hello that is accepted must not hide the one that is refused.
+		// Two servers greet each other in both directions. A hello that is accepted must not hide one that was refused.
 		if hello.Refused == nil && l.problems[hello.Server].refused {
 			return
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/peerlogin"
 )
 
-// loginLog logs each kind of failed login once a minute, so that strangers can neither flood the log nor hide that
-// this server's own password is wrong.
+// loginLog logs each kind of failed login at most once a minute. So unauthenticated callers can neither flood the log
+// nor crowd out the message that this server's own password is wrong.
 type loginLog struct {
 	ownRefused    zerolog.Logger
 	callerRefused zerolog.Logger

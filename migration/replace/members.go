@@ -20,15 +20,16 @@ const membersPath = "/zookeeper/config"
 var errMembers = errors.New("the ensemble has changed its members, so zabkeeper cannot continue without ZooKeeper. Undo that change, put " +
 	"ZooKeeper back, or replace the server lines in this server's zoo.cfg, or in its dynamicConfigFile, and start it again. The members are")
 
-// wasReconfigured reports whether the ensemble has changed its members while it ran. Before that, the content of membersPath may be older
-// than zoo.cfg.
+// wasReconfigured reports whether the ensemble has changed its members while it ran. text is the content of
+// membersPath. Until such a change, that content may be older than zoo.cfg.
 func wasReconfigured(text string) bool {
 	_, version, has := strings.Cut(text, "version=")
 	return has && strings.TrimSpace(version) != "0"
 }
 
-// checkMembers returns an error if the ensemble has changed its members to others than these: a majority of outdated members
-// could found a second cluster while the ensemble still runs. text is the content of membersPath.
+// checkMembers returns an error if the ensemble has been reconfigured, and its members now differ from the given ones.
+// A majority of the outdated members could otherwise bootstrap a second cluster while the ensemble still runs. text is
+// the content of membersPath.
 func checkMembers(text string, members []zab.Member, numbering standin.Numbering) error {
 	if !wasReconfigured(text) {
 		return nil
@@ -74,8 +75,9 @@ func (s *server) checkMembersAreCurrent() error {
 	return checkVoters(s.leaderMembers, s.ensemble.Members, s.ensemble.Numbering)
 }
 
-// checkVoters returns an error if a leader counts other votes than those of the members. It accepts any server as a follower, so that
-// proves nothing. text has the leader's server lines.
+// checkVoters returns an error if a leader's voters differ from the voters among members. text has the leader's server
+// lines. The check is needed because a leader accepts any server as a follower, so being accepted does not prove that
+// the lists agree.
 func checkVoters(text string, members []zab.Member, numbering standin.Numbering) error {
 	lines, err := wire.ParseEnsemble(text)
 	if err != nil || len(lines) == 0 {
@@ -93,7 +95,8 @@ func checkVoters(text string, members []zab.Member, numbering standin.Numbering)
 		}
 	}
 	slices.Sort(theirs)
-	if slices.Sort(ours); slices.Equal(theirs, ours) {
+	slices.Sort(ours)
+	if slices.Equal(theirs, ours) {
 		return nil
 	}
 	return fmt.Errorf("stop no ZooKeeper: the leader counts the votes of servers %v, but this server's zoo.cfg has the voters %v. "+

@@ -1,8 +1,11 @@
-// Package replace lets a server take the place of a ZooKeeper: it continues with ZooKeeper's data directory, in the same
-// directory, and fences (closes) ZooKeeper's files, so that ZooKeeper cannot start with them by accident.
+// Package replace lets a server take the place of a ZooKeeper. The server continues with ZooKeeper's data, in the same
+// directory. It fences (closes) ZooKeeper's files, so that ZooKeeper cannot start with them by accident. In an
+// ensemble, the server first runs as a "stand-in", which speaks ZooKeeper's protocol to the other members; see package
+// standin.
 //
-// ZooKeeper's files stay as they are, for the way back. Everything can be repeated after a crash: a server's own data
-// directory only exists when its first snapshot is complete and ZooKeeper's files are closed.
+// ZooKeeper's files stay as they are, so that an operator can go back. Every step can be repeated after a crash,
+// because a server's own data directory exists only once its first snapshot is complete and ZooKeeper's files are
+// fenced.
 package replace
 
 import (
@@ -91,8 +94,8 @@ func (p Place) isUnfenced() bool {
 	return exists(filepath.Join(p.Data, replacedFile)) && exists(p.logs()) && !exists(p.fenceFile()) && !p.epochIsFenced()
 }
 
-// discardEarlierRun removes what an earlier run has left in this server's own directory, if an operator has gone back to ZooKeeper and
-// removed its identity since.
+// discardEarlierRun removes what an earlier run has left in this server's own directory. That applies if an operator
+// has since gone back to ZooKeeper, and has removed this server's identity file.
 func (o *Options) discardEarlierRun() error {
 	if !o.isUnfenced() {
 		return nil
@@ -100,8 +103,9 @@ func (o *Options) discardEarlierRun() error {
 	return datadir.Discard(o.Disk.FS, o.Disk.Dir)
 }
 
-// NoteFounding records in ZooKeeper's file currentEpoch that this server has a data directory of its own. If that is lost later, the
-// server joins the others like one with an empty disk (rule founders-begin-once).
+// NoteFounding records in ZooKeeper's file currentEpoch that the cluster is bootstrapped, and that this server has a
+// data directory of its own. If that directory is lost later, the server joins the others as a server with an empty
+// disk does (rule founders-begin-once).
 func (p Place) NoteFounding() error {
 	var d standin.Disk
 	if _, err := d.ReadCurrentEpoch(p.currentEpoch()); err != nil || d.Founding == nil || !exists(filepath.Join(p.Data, datadir.IdentityFile)) {
@@ -111,7 +115,7 @@ func (p Place) NoteFounding() error {
 	return vfs.WriteFile(folderOwnerFS{vfs.OS{}, folder(p.Data)}, file, d.JoinedFile())
 }
 
-// currentEpoch returns the content of that file; nil if it cannot be read.
+// currentEpoch returns the content of ZooKeeper's file currentEpoch, or nil if it cannot be read.
 func (p Place) currentEpoch() []byte {
 	text, _ := os.ReadFile(filepath.Join(folder(p.Data), currentEpochFile))
 	return text

@@ -81,7 +81,7 @@ func TestLargeZnodeAfterTheStart(t *testing.T) {
 		set := zookeeper.Change{Op: wire.OpSetData, Path: []byte("/"), Data: make([]byte, size)}
 		entry := zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Zxid: int64(z)}, []zookeeper.Change{set})
 		require.NoError(t, f.append([]standin.Transaction{{Zxid: z, Data: entry}}, 0))
-		if err := f.rehearse(); (err != nil) != (size > 1) {
+		if err := f.dryRun(); (err != nil) != (size > 1) {
 			t.Errorf("with %d bytes: %v", size, err)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 // waitingReportEvery is how often Ensemble.Waiting is called.
 const waitingReportEvery = time.Second
 
-// reportSituation says what to do next, and logs that if it has changed.
+// reportSituation reports what the operator should do next, and logs that advice if it has changed.
 func (s *server) reportSituation() {
 	if time.Since(s.lastReportAt) < waitingReportEvery {
 		return

@@ -7,14 +7,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// silences measures how long nothing has arrived on each link. Stand-ins of all versions repeat their status every
-// second, and the transport reports the progress of a history. So a silent link is dead, although the kernel would keep
-// it for a quarter of an hour.
+// silences measures how long nothing has arrived on each link to another stand-in. Stand-ins of all versions repeat
+// their status every second, and the transport reports progress while a history is being sent. So a silent link is
+// dead, although the kernel would keep it open for a quarter of an hour.
 type silences struct {
 	// byLink grows with ticks instead of the clock, so that a pause of this server does not count against the others.
 	// Only the stand-in's goroutine uses it.
 	byLink map[zab.LinkID]time.Duration
-	// storing is above 0 while this server writes or verifies a history. The sender has to wait, and so has its status.
+	// storing is above 0 while this server writes or verifies a received history. The sender is blocked during that
+	// time, and cannot send its status.
 	storing atomic.Int32
 }
 
@@ -24,7 +25,8 @@ func (s *silences) excuseSender() (done func()) {
 	return func() { s.storing.Add(-1) }
 }
 
-// closeSilentLinks is called at each tick. The server with the lower number then connects again.
+// closeSilentLinks closes the links that have been silent for too long. It is called at each tick. Of the two servers,
+// the one with the lower number then connects again.
 func (s *server) closeSilentLinks() {
 	silences := &s.links.silences
 	if history := s.links.expected.Load(); history != nil && silences.storing.Load() > 0 {

@@ -14,22 +14,23 @@ import (
 
 // saving is a snapshot for ZooKeeper that is being written while this server follows one.
 //
-// It gets its name only when all its transactions are committed: if a new leader lacks the last ones, ZooKeeper removes them from
-// its log, but not from its snapshots (rule snapshots-are-committed).
+// The file gets its final name only when all its transactions are committed. If a new leader lacks the last
+// transactions, ZooKeeper removes them from its log, but not from its snapshots (rule snapshots-are-committed).
 type saving struct {
 	file  *draft
 	last  zxid.Zxid
 	stop  context.CancelFunc
 	ended chan struct{}
-	err   error // when it has ended
+	err   error // valid once ended is closed
 }
 
 const (
-	pieceNodes = 200     // how many znodes a snapshot copies at a time; transactions wait during that
-	syncEvery  = 1 << 20 // bytes between syncs of a snapshot, because a sync of the log has to wait for them
+	pieceNodes = 200     // how many znodes a snapshot copies at a time, while transactions wait
+	syncEvery  = 1 << 20 // bytes between syncs of a snapshot; a sync of the log waits for them
 )
 
-// considerSnapshot begins a snapshot if the log has grown enough since the last one, or completes that one. The caller holds historyMu.
+// considerSnapshot begins a snapshot if the log has grown enough since the last one. If a snapshot is in progress, it
+// completes that snapshot when possible. The caller holds historyMu.
 func (s *server) considerSnapshot(committed zxid.Zxid) error {
 	if snapshot := s.saving; snapshot != nil {
 		select {
@@ -42,13 +43,13 @@ func (s *server) considerSnapshot(committed zxid.Zxid) error {
 		}
 		return nil
 	}
-	if s.saveAfter == 0 { // servers should not write them at the same time
+	if s.saveAfter == 0 { // random, so that the servers do not write snapshots at the same time
 		s.saveAfter = s.SnapshotRecords/2 + rand.IntN(s.SnapshotRecords/2+1)
 	}
 	if s.saveAfter == 0 || s.logged.records < s.saveAfter && s.logged.bytes < max(s.SnapshotBytes, s.state.Tree.DataBytes()) {
 		return nil
 	}
-	if err := s.log.Close(); err != nil { // the next transaction begins another file, so that this one can be removed some day
+	if err := s.log.Close(); err != nil { // start a new log file, so that the old one can be purged later
 		return err
 	}
 	s.logged, s.saveAfter = logged{}, 0
@@ -85,7 +86,8 @@ func (s *server) writeSnapshot(ctx context.Context, snapshot *saving, image *tre
 			if _, err := to.Write(piece); err != nil {
 				return 0, err
 			}
-			if unsynced += len(piece); unsynced >= syncEvery {
+			unsynced += len(piece)
+			if unsynced >= syncEvery {
 				unsynced = 0
 				if err := snapshot.file.Sync(); err != nil {
 					return 0, err

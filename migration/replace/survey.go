@@ -23,9 +23,9 @@ const dataBytesMax = 15 << 20
 // Survey is what a server would find in ZooKeeper's files.
 type Survey struct {
 	files.Found
-	// Schemes has, for each scheme in an access list, a znode that has or had such a list.
+	// Schemes maps each scheme that occurs in an ACL to one znode that has or had such an ACL.
 	Schemes map[string]string
-	// LongLists has the znodes whose children ZooKeeper's clients could not list any more, and the bytes of those lists.
+	// LongLists maps the znodes whose lists of children would be too long for clients to the bytes of those lists.
 	LongLists map[string]int
 }
 
@@ -50,7 +50,8 @@ const reportEvery = 500_000
 
 // Node implements zookeeper.Receiver.
 func (r *reader) Node(n *wire.MirrorNode) error {
-	if r.nodes++; r.nodes%reportEvery == 0 {
+	r.nodes++
+	if r.nodes%reportEvery == 0 {
 		r.log.Info().Int("znodes", r.nodes).Msg("reading ZooKeeper's data")
 	}
 	if string(n.Path) == membersPath {

@@ -22,7 +22,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// carryOut does a piece of disk work, in the order that Work demands. It runs in a background goroutine.
+// carryOut does a piece of disk work, in the order that standin.Work demands. It runs in a background goroutine.
 func (s *server) carryOut(w *standin.Work) error {
 	var err error
 	switch {
@@ -182,21 +182,22 @@ func (s *server) replaceState(state *replica.State, last zxid.Zxid) {
 type Summary struct {
 	Last   zxid.Zxid
 	Znodes int
-	// Networks has at least all addresses and networks in access lists. It is never changed.
+	// Networks has at least all addresses and networks that occur in ACLs. The slice is never modified.
 	Networks []netip.Prefix
 }
 
-// schemeIP is how a transaction spells that scheme.
+// schemeIP is the encoding of the ACL scheme "ip" in a transaction.
 var schemeIP = wire.AppendString(nil, "ip")
 
-// announce tells rehearsals and Changed about the tree. A tree can have many access lists, so announce only scans them if
-// networksMayDiffer is set. The caller holds historyMu.
+// announce publishes the tree's new state to the dry runs and to Ensemble.Changed. A tree can have many ACLs, so
+// announce scans them only if networksMayDiffer is set. The caller holds historyMu.
 func (s *server) announce(networksMayDiffer bool) {
 	n := &requirements{bytes: s.state.Tree.DataBytes() + nodeBytes*int64(s.state.Tree.NodeCount())}
 	if s.survey != nil {
 		n.unusable = s.survey.verdict()
 	}
-	if s.requirements.Store(n); s.ensemble.Changed == nil {
+	s.requirements.Store(n)
+	if s.ensemble.Changed == nil {
 		return
 	}
 	if networksMayDiffer {

@@ -18,11 +18,12 @@ type Options struct {
 	Numbering
 	// Incarnation is that of the data directory that this server will have in the new cluster.
 	Incarnation zab.Incarnation
-	Cluster     [16]byte // the id of the new cluster, if this server founds it
-	// Settle is how long a majority waits for the other voters, so that they become founders, too.
+	Cluster     [16]byte // the id of the new cluster, if this server bootstraps it
+	// Settle is how long a majority waits for the other voters, so that they too become founders: members with a vote
+	// from the bootstrap on.
 	Settle clock.Millis
-	// Patience is how long a leader that has a majority waits for followers that still copy its history, so that they become
-	// founders, too.
+	// Patience is how long a leader that has a majority waits for followers that are still copying its history, so that
+	// they too become founders.
 	Patience clock.Millis
 }
 
@@ -50,7 +51,7 @@ const (
 	Committed
 )
 
-// Status is what a stand-in tells the others. It only contains what is on its disk.
+// Status is what a stand-in tells the other stand-ins. It reports only what is already on that server's disk.
 type Status struct {
 	Role        Role
 	Leader      zxid.ServerID // that it follows
@@ -70,7 +71,8 @@ type Work struct {
 	Copy zxid.ServerID
 	// Disk is what the disk has afterwards: the files acceptedEpoch and currentEpoch, written in this order.
 	Disk Disk
-	// Snapshot says that the snapshot of the last packet of this kind replaces the history. Earlier logs stay until it is in place.
+	// Snapshot says that the tree from the last Snapshot packet replaces the history. Earlier logs stay until that tree
+	// is on disk.
 	Snapshot bool
 	// Truncate says that the transactions after Disk.Last are removed, and snapshots that may have them.
 	Truncate bool
@@ -78,10 +80,10 @@ type Work struct {
 	Append []Transaction
 	// Committed is the last transaction that was certainly committed when this work began. A leader may still remove later ones.
 	Committed zxid.Zxid
-	// Joined says that this server joins a cluster of others (Disk.JoinedFile).
+	// Joined says that this server joins a cluster that other servers have bootstrapped (Disk.JoinedFile).
 	Joined bool
 
-	step    Step     // that this server has reached afterwards
+	step    Step     // the step that this server has reached once the work is done
 	attempt uint64   // identifies the connection to the ZooKeeper that asked for it
 	answers []Packet // sent to that ZooKeeper when the work is done
 }
@@ -96,10 +98,10 @@ type Core struct {
 	waitingSince   clock.Millis // when this server began to wait for the others; 0 if it does not wait
 	joined         bool         // see Joined
 	workInProgress bool         // the caller is carrying out the first piece of work
-	// outdated says that the ensemble has other members than Options.
+	// outdated says that the ensemble's members differ from those in Options.
 	outdated bool
 
-	// While ZooKeepers run, too:
+	// These fields are for the time in which some servers still run ZooKeeper.
 	votes        map[zxid.ServerID]receivedVote // received since this server began to look for a leader
 	ranZooKeeper map[zxid.ServerID]bool         // the servers that have voted as ZooKeepers; true while they are connected
 	lookingSince clock.Millis                   // when this server began to look for a leader
@@ -118,8 +120,13 @@ type Core struct {
 
 // New returns the Core of a server that has started with this disk.
 func New(o Options, d Disk) *Core {
-	c := &Core{options: o, self: Status{Disk: d, Incarnation: o.Incarnation}, peers: make(map[zxid.ServerID]*Status),
-		votes: make(map[zxid.ServerID]receivedVote), ranZooKeeper: make(map[zxid.ServerID]bool)}
+	c := &Core{
+		options:      o,
+		self:         Status{Disk: d, Incarnation: o.Incarnation},
+		peers:        make(map[zxid.ServerID]*Status),
+		votes:        make(map[zxid.ServerID]receivedVote),
+		ranZooKeeper: make(map[zxid.ServerID]bool),
+	}
 	c.vote = c.question()
 	return c
 }
@@ -127,28 +134,29 @@ func New(o Options, d Disk) *Core {
 // Status returns what to tell the other stand-ins: after each change, and regularly.
 func (c *Core) Status() Status {
 	s := c.self
-	if s.Role == Following && c.link != nil { // the history grows with each write, and the others need it only when that ends
+	if s.Role == Following && c.link != nil { // the history changes with each write, and matters to others only afterwards
 		s.Disk.Last, s.Disk.Digest, s.Behind = 0, 0, c.Leader() == 0
 	}
 	return s
 }
 
-// Work returns the next piece of disk work, or nil. Its caller answers with Done or Failed.
+// Work returns the next piece of disk work, or nil. The caller reports the result with Done or Failed.
 func (c *Core) Work() *Work {
 	if len(c.work) == 0 {
 		return nil
 	}
-	if !c.workInProgress { // otherwise, its caller reads it already
+	if !c.workInProgress { // otherwise the caller is already reading it
 		c.workInProgress, c.work[0].Committed = true, c.committed
 	}
 	return &c.work[0]
 }
 
-// Joined reports whether a server that has Ended joins the cluster of others with a new data directory. Otherwise it is a
-// founder, and its disk has the record.
+// Joined reports whether a server that has Ended joins, with a new data directory, a cluster that others have
+// bootstrapped. Otherwise the server took part in the bootstrap, and its disk has the bootstrap record (Founding).
 func (c *Core) Joined() bool { return c.joined }
 
-// Hear handles the status of another stand-in. Those of one server must arrive in order. It ignores an invalid one.
+// Hear handles the status of another stand-in. The statuses of one server must arrive in order. Hear ignores an invalid
+// status.
 func (c *Core) Hear(from zxid.ServerID, s *Status) {
 	if f := s.Disk.Founding; f != nil && !f.valid() {
 		return
@@ -165,7 +173,7 @@ func (c *Core) Lost(id zxid.ServerID) {
 
 // Tick advances the clock.
 func (c *Core) Tick(now clock.Millis) {
-	if c.now == 0 { // it has read its data before that
+	if c.now == 0 { // first tick: the time spent reading its data does not count
 		c.lookingSince = now
 	}
 	c.now = now
@@ -191,7 +199,7 @@ func (c *Core) Done(digest uint64) {
 	c.act()
 }
 
-// Missing reports that a Truncate has changed nothing, because the log does not have the transaction that should be its last one.
+// Missing reports that a Truncate has changed nothing, because the log lacks the transaction at which it should be cut.
 // This server then asks the leader for a copy.
 func (c *Core) Missing() {
 	epoch := c.self.Epoch
@@ -200,16 +208,17 @@ func (c *Core) Missing() {
 	c.act()
 }
 
-// Failed reports that the history of another server could not be copied, and what this server has now: perhaps a part of that. It also
-// reports work that was not begun because of an Obstacle.
+// Failed reports that the history of another server could not be copied. last and digest describe what this server has
+// now, which may include a part of that history. Failed is also for work that was not begun because of an Obstacle.
 func (c *Core) Failed(last zxid.Zxid, digest uint64) {
 	c.self.Disk.Last, c.self.Disk.Digest = last, digest
 	c.becomeLooking()
 	c.act()
 }
 
-// detectFoundedCluster looks for a stand-in that has already left for the new cluster, and then does the same.
-func (c *Core) detectFoundedCluster() {
+// detectBootstrappedCluster looks for a stand-in that has already left for the new cluster. If there is one, this
+// server leaves too.
+func (c *Core) detectBootstrappedCluster() {
 	for _, m := range c.options.Members {
 		if s := c.peers[m.ID]; s != nil && s.Role == Ended && s.Disk.Founding != nil {
 			c.Exists(s.Disk.Founding.Cluster())
@@ -218,8 +227,8 @@ func (c *Core) detectFoundedCluster() {
 	}
 }
 
-// Exists reports that another server belongs to a cluster. If this server helped to found it, it continues with its own
-// history, and otherwise it joins.
+// Exists reports that another server belongs to a cluster. If this server helped to bootstrap that cluster, it
+// continues with its own history. Otherwise it joins the cluster.
 func (c *Core) Exists(cluster [16]byte) {
 	if len(c.work) > 0 || c.self.Role == Ended {
 		return
@@ -234,9 +243,9 @@ func (c *Core) Exists(cluster [16]byte) {
 	c.queueWork(Work{Disk: next, Joined: true})
 }
 
-// Outdated says whether the ensemble has changed its members to others than those of Options. This server then still follows a
-// ZooKeeper that leads, because that one counts the majority. But it neither lends its history nor takes part in a founding: what
-// it takes for a majority may be none (rule count-current-members).
+// Outdated says whether the ensemble's members now differ from those in Options. If so, this server still follows a
+// ZooKeeper that leads, because that ZooKeeper counts the majority. But it neither lends its history nor takes part in
+// a bootstrap, because a majority of its outdated members may not be a real majority (rule count-current-members).
 func (c *Core) Outdated(outdated bool) { c.outdated = outdated }
 
 // queueWork queues disk work. Status shows it only when it is done.
@@ -249,7 +258,8 @@ func (c *Core) act() {
 	}
 	switch c.self.Role {
 	case Looking:
-		if c.detectFoundedCluster(); len(c.work) == 0 && c.self.Role == Looking && !c.maybePromise() {
+		c.detectBootstrappedCluster()
+		if len(c.work) == 0 && c.self.Role == Looking && !c.maybePromise() {
 			if c.seekZooKeeperLeader() {
 				c.waitingSince = 0
 			} else {
@@ -263,7 +273,7 @@ func (c *Core) act() {
 		case c.link.endedAt != 0:
 			c.becomeLooking()
 		default:
-			c.maybePromise() // to stand-ins that found a cluster: a majority has left this ZooKeeper
+			c.maybePromise() // if stand-ins are bootstrapping, a majority has left this ZooKeeper
 		}
 	case Leading:
 		if c.self.Step == Committed || !c.maybePromise() { // to a leader of a later epoch
@@ -291,7 +301,8 @@ func (c *Core) becomeLooking() {
 	}
 }
 
-// quorum reports whether the voters for which has is true are a majority. The Status of those that are not connected stand-ins is nil.
+// quorum reports whether the voters for which has returns true are a majority. has gets a nil Status for a voter that
+// is not a connected stand-in.
 func (c *Core) quorum(has func(zxid.ServerID, *Status) bool) bool {
 	var count quorum.Count
 	for _, m := range c.options.Members {
@@ -356,8 +367,8 @@ func (c *Core) maybeLead() {
 	c.queueWork(Work{Disk: promised, step: Promised})
 }
 
-// founderWait returns how long to wait for voters that could become founders, too. Those that run ZooKeeper only have a moment to say
-// that they lead.
+// founderWait returns how long to wait for more voters that could take part in the bootstrap. A voter that is known to
+// run ZooKeeper gets only a moment, in which it can say that it leads.
 func (c *Core) founderWait() (wait clock.Millis) {
 	for _, m := range c.options.Members {
 		s := c.peers[m.ID]
@@ -367,7 +378,7 @@ func (c *Core) founderWait() (wait clock.Millis) {
 			if _, ranZooKeeper := c.ranZooKeeper[m.ID]; !ranZooKeeper || s != nil {
 				return c.options.Settle
 			}
-			wait = max(wait, answerTimeout)
+			wait = max(wait, replyTimeout)
 		}
 	}
 	return wait
@@ -393,7 +404,7 @@ func (c *Core) follow() {
 			next.Last, next.Digest = leader.Disk.Last, leader.Disk.Digest
 			c.queueWork(Work{Copy: c.self.Leader, Disk: next})
 		}
-		next.Current, next.Founding = leader.Epoch, leader.Disk.Founding // also undoes a founding that did not succeed
+		next.Current, next.Founding = leader.Epoch, leader.Disk.Founding // also undoes a bootstrap that did not succeed
 		c.queueWork(Work{Disk: next, step: Accepted})
 	case c.self.Step == Accepted && leader.Step >= Founded:
 		next.Founding = leader.Disk.Founding
@@ -403,14 +414,14 @@ func (c *Core) follow() {
 	}
 }
 
-// lead takes each step after a majority has taken the one before.
+// lead takes each step of the bootstrap once a majority has taken the step before.
 func (c *Core) lead() {
 	majority, behind := c.majorityFollows()
 	if c.waitingSince == 0 {
 		c.waitingSince = c.now
 	}
 	if c.self.Step == Committed {
-		if behind == 0 || c.now-c.waitingSince > c.options.Settle { // they know, or will learn it from the new cluster
+		if behind == 0 || c.now-c.waitingSince > c.options.Settle { // followers that lag will learn it from the new cluster
 			c.self.Role = Ended
 		}
 		return
@@ -435,7 +446,7 @@ func (c *Core) lead() {
 			return // they are copying the history, and become founders when they have it
 		}
 		if next.Founding == nil {
-			next.Founding = c.foundingRecord()
+			next.Founding = c.bootstrapRecord()
 		}
 		c.queueWork(Work{Disk: next, step: Founded})
 	case Founded:
@@ -450,8 +461,9 @@ func (c *Core) follows(s *Status) bool {
 	return s.Role == Following && s.Leader == c.options.Self && s.Epoch == c.self.Epoch
 }
 
-// majorityFollows reports whether a majority, with this server, has got as far as this one, and how many followers have not. The
-// cluster exists once a majority of its founders have the record (rule founders-have-the-history).
+// majorityFollows reports whether a majority, including this server, has reached this server's step, and how many
+// followers have not. At the step Founded, only the servers that the bootstrap record names (the founders) count: the
+// cluster exists once a majority has the record (rule founders-have-the-history).
 func (c *Core) majorityFollows() (majority bool, behind int) {
 	counts := func(zxid.ServerID) bool { return true }
 	if c.self.Step == Founded {
@@ -472,7 +484,8 @@ func (c *Core) majorityFollows() (majority bool, behind int) {
 	return majority, behind
 }
 
-// lags reports whether a voter's history was newer than this server's when it promised. An observer can have an epoch that no voter has.
+// lags reports whether a voter's history was newer than this server's when that voter promised. It ignores observers,
+// because an observer can have an epoch that no voter has.
 func (c *Core) lags() bool {
 	for id, s := range c.peers {
 		if c.isVoter(id) && c.follows(s) && s.Step == Promised && s.Disk.newer(&c.self.Disk) {
@@ -482,8 +495,9 @@ func (c *Core) lags() bool {
 	return false
 }
 
-// foundingRecord returns the founding record: the members, and the data directories of those that have the whole history.
-func (c *Core) foundingRecord() *Founding {
+// bootstrapRecord returns the record with which the cluster begins. It lists the members, and the data directories of
+// the members that have the whole history.
+func (c *Core) bootstrapRecord() *Founding {
 	cfg := zab.Configuration{Cluster: c.options.Cluster, Members: slices.Clone(c.options.Members), Table: c.options.Table}
 	for i := range cfg.Members {
 		m := &cfg.Members[i]

@@ -20,7 +20,8 @@ type Disk struct {
 	Founding *Founding  // nil until ZooKeeper's files are fenced
 }
 
-// Founding is the record with which a cluster begins.
+// Founding is the bootstrap record: the first record of a new cluster. The servers whose data directories it names are
+// the founders.
 type Founding struct {
 	Epoch  zxid.Epoch
 	Config []byte // a zab.Configuration with the founders' data directories
@@ -39,14 +40,14 @@ func (f *Founding) Cluster() (id [16]byte) {
 
 func (f *Founding) valid() bool { return f.Epoch > 0 && f.Cluster() != [16]byte{} }
 
-// isFounder reports whether a server is a founder.
+// isFounder reports whether the record names a server's data directory, so that the server has a vote from the start.
 func (f *Founding) isFounder(id zxid.ServerID) bool {
 	cfg, err := zab.DecodeConfiguration(f.Config)
 	return err == nil && cfg.Member(id) != nil && cfg.Member(id).Incarnation != zab.Incarnation{}
 }
 
-// end returns the epoch and the last zxid, which ZooKeepers compare in elections. The founding record is the first transaction
-// of its epoch.
+// end returns the epoch and the last zxid, which ZooKeepers compare in elections. The bootstrap record counts as the
+// first transaction of its epoch.
 func (d *Disk) end() (zxid.Epoch, zxid.Zxid) {
 	if d.Founding != nil {
 		return d.Current, d.Founding.Zxid() + 1
@@ -65,9 +66,9 @@ func (d *Disk) newer(o *Disk) bool {
 	return d.Last > o.Last
 }
 
-// A ZooKeeper of an ensemble refuses to start if the first line of its file currentEpoch is not a
-// number, and prints that line (design note "A server continues with the files of ZooKeeper", rule
-// close-while-founding).
+// These texts fence ZooKeeper's files. A ZooKeeper of an ensemble refuses to start if the first line of its file
+// currentEpoch is not a number, and prints that line
+// (design note "A server continues with the files of ZooKeeper", rule close-while-founding).
 const (
 	closedLine = "zabkeeper has taken the place of this ZooKeeper; the rest of this file says how to go back"
 	closedText = `
@@ -88,8 +89,8 @@ func (d *Disk) CurrentEpochFile() []byte {
 	return fencedEpochFile(d.Current, foundingKey+fmt.Sprintf("%d %x", d.Founding.Epoch, d.Founding.Config))
 }
 
-// JoinedFile is CurrentEpochFile for a server that no longer needs this history: its own directory exists, or it joins a
-// cluster that others have founded.
+// JoinedFile is CurrentEpochFile for a server that no longer needs this history: its own directory exists, or it joins
+// a cluster that others have bootstrapped.
 func (d *Disk) JoinedFile() []byte { return fencedEpochFile(d.Current, joinedKey) }
 
 func fencedEpochFile(current zxid.Epoch, key string) []byte {

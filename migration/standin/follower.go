@@ -42,7 +42,7 @@ type Transaction struct {
 	Data []byte
 }
 
-// Target is the ZooKeeper to whose quorum port there should be a connection. Each Attempt is another connection.
+// Target is the ZooKeeper to whose quorum port the caller should be connected. A new Attempt means a new connection.
 type Target struct {
 	Server  zxid.ServerID // 0 for none
 	Attempt uint64
@@ -51,15 +51,15 @@ type Target struct {
 // link is the connection to a ZooKeeper that leads, or has been elected.
 type link struct {
 	Target
-	vote         Vote         // with which it was elected
+	vote         Vote         // the vote with which it was elected
 	endedAt      clock.Millis // when the connection ended; 0 while it is open
-	epoch        zxid.Epoch   // that it has offered; 0 before
+	epoch        zxid.Epoch   // the epoch that it has offered; 0 before that
 	joined       bool         // it has sent NewLeader, and expects acknowledgements from now on
-	deferredAcks []Packet     // acknowledgements of uncommitted proposals, held back until then
+	deferredAcks []Packet     // acknowledgements of uncommitted proposals, held back until joined
 	ready        bool         // this server is up to date
 }
 
-// Target returns the connection that there should be.
+// Target returns the connection that the caller should have open.
 func (c *Core) Target() Target {
 	if c.link == nil || c.link.endedAt != 0 {
 		return Target{}
@@ -75,7 +75,7 @@ func (c *Core) Leader() zxid.ServerID {
 	return c.link.Server
 }
 
-// Packets returns what to send to the Target now, once.
+// Packets returns the packets to send to the Target now, and empties the queue.
 func (c *Core) Packets() []Packet {
 	out := c.outbox
 	c.outbox = nil
@@ -141,13 +141,13 @@ func (c *Core) Receive(attempt uint64, p Packet) {
 	c.act()
 }
 
-// onEpochOffer promises a new epoch to a ZooKeeper. If this server may have promised the same epoch to another leader, it
-// follows, but its promise is not counted (rule keep-promises-of-zookeeper).
+// onEpochOffer promises a new epoch to a ZooKeeper. If this server may already have promised the same epoch to another
+// leader, it still follows, but tells the ZooKeeper not to count its promise (rule keep-promises-of-zookeeper).
 func (c *Core) onEpochOffer(epoch zxid.Epoch) {
 	planned := c.plannedDisk()
 	if epoch < planned.Accepted || c.self.Role != Looking || len(c.work) > 0 {
 		c.hangUp()
-		c.link.endedAt += voteTTL // if this leader needs more followers, it must notice that it has too few
+		c.link.endedAt += voteTTL // stay away, so that a leader that needs this follower gives up
 		return
 	}
 	current, last := planned.end()
@@ -172,10 +172,11 @@ func (c *Core) handle(leader *link, packet *Packet) bool {
 	case Ping:
 		c.send(Packet{Kind: Ping, Zxid: packet.Zxid, Data: []byte{}})
 	case Diff:
-		return planned.Founding == nil && leader.epoch != c.missingEpoch // no ZooKeeper has the record, so it must be removed
+		return planned.Founding == nil && leader.epoch != c.missingEpoch // a bootstrap record must go: ZooKeepers lack it
 	case Truncate, Snapshot:
-		// If all of the log is from this leader, it stays (rule keep-what-was-counted): the leader may have counted its end already,
-		// and sends that again.
+		// If the log already ends in this leader's epoch, do not shorten it (rule keep-what-was-counted). The leader
+		// may have counted this server's acknowledgements of the last transactions already, and will send those
+		// transactions again.
 		if last := zxid.Zxid(packet.Zxid); planned.Last.Epoch() != leader.epoch || last > planned.Last {
 			planned.Last, planned.Founding = last, nil
 			c.queueWork(Work{Truncate: packet.Kind == Truncate, Snapshot: packet.Kind == Snapshot, Disk: planned})
@@ -206,7 +207,7 @@ func (c *Core) handle(leader *link, packet *Packet) bool {
 		if leader.ready { // before that, a majority may not have what the leader sends (rule snapshots-are-committed)
 			c.committed = zxid.Zxid(packet.Zxid)
 		}
-	default: // all of the log counts, whether it is committed or not
+	default: // the whole log counts, whether it is committed or not
 	}
 	return true
 }
@@ -241,7 +242,7 @@ func (c *Core) onProposal(leader *link, planned Disk, packet *Packet) bool {
 	return true
 }
 
-// reply does disk work, and then answers the ZooKeeper that asked for it.
+// reply queues disk work, and the replies that the ZooKeeper gets when that work is done.
 func (c *Core) reply(w Work, answers ...Packet) {
 	w.attempt, w.answers = c.link.Attempt, answers
 	c.queueWork(w)

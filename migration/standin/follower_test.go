@@ -150,10 +150,10 @@ func TestLenderKeepsRules(t *testing.T) {
 	lending := func() *Core {
 		c := started(Disk{Accepted: 5, Current: 5, Last: zxid.New(5, 7)})
 		c.Tick(1)
-		c.Tick(1 + answerTimeout)
+		c.Tick(1 + replyTimeout)
 		c.HearVote(1, Vote{Leader: 1, Epoch: 4, Round: 3})
 		c.HearVote(1, c.Vote())
-		c.Tick(1 + answerTimeout + joinAfter)
+		c.Tick(1 + replyTimeout + joinAfter)
 		if c.Status().Role != Lending {
 			t.Fatalf("it does not lead: %+v, vote %+v", c.Status(), c.Vote())
 		}
@@ -196,11 +196,11 @@ func TestRecordAndZooKeeper(t *testing.T) {
 	}
 	c := started(closed)
 	c.Tick(1)
-	c.Tick(1 + answerTimeout)
+	c.Tick(1 + replyTimeout)
 	for id := range zxid.ServerID(3) {
 		c.HearVote(id+1, Vote{Leader: 1, Epoch: 4, Round: 3})
 	}
-	if c.Tick(1 + answerTimeout + joinAfter); c.Vote() != c.question() {
+	if c.Tick(1 + replyTimeout + joinAfter); c.Vote() != c.question() {
 		t.Errorf("it wants to lead a ZooKeeper: %+v", c.Vote())
 	}
 	if s := c.Situation(); !strings.HasPrefix(s.Next, "start zabkeeper on server 3") {

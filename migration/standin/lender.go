@@ -9,13 +9,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// A server lends its history if it is newer than that of every ZooKeeper, and the stand-ins are not a majority: it leads for one
-// epoch in which it proposes nothing. Afterwards, the ZooKeepers have everything, and one of them leads (rule lend-the-history).
+// If a stand-in's history is newer than that of every ZooKeeper, and the stand-ins are not a majority, it "lends" its
+// history: it leads for one epoch, in which it proposes nothing. Afterwards, the ZooKeepers have everything, and one of
+// them leads (rule lend-the-history).
 
 const (
-	// lendTimeout is how long a server waits for the next answer.
+	// lendTimeout is how long a server waits for the next reply.
 	lendTimeout clock.Millis = 5000
-	// applyTime is how long ZooKeepers have to take into memory what is on their disks.
+	// applyTime is how long the ZooKeepers get to apply the history on their disks to their trees.
 	applyTime clock.Millis = 100
 )
 
@@ -32,7 +33,7 @@ type loan struct {
 	epoch          zxid.Epoch // 0 before a majority has connected
 	borrowers      []*borrower
 	lastProgressAt clock.Millis // when something has last happened
-	completedAt    clock.Millis // when all that had the history had applied it; 0 before
+	completedAt    clock.Millis // when all borrowers that had the history had applied it; 0 before that
 }
 
 // borrower is a server that gets the history.
@@ -58,7 +59,7 @@ const (
 	applied         // it has acknowledged that it is up to date
 )
 
-// Sends returns what to send to the borrowers now, once.
+// Sends returns what to send to the borrowers now, and empties the queue.
 func (c *Core) Sends() []Send {
 	out := c.sends
 	c.sends = nil
@@ -112,7 +113,7 @@ func (c *Core) handleBorrower(link uint64, packet *Packet) bool {
 	return true
 }
 
-// majorityReached reports whether a majority, with this server, has got so far that hasReached is true.
+// majorityReached reports whether this server and the borrowers for which hasReached is true are a majority.
 func (c *Core) majorityReached(hasReached func(*borrower) bool) bool {
 	return c.quorum(func(id zxid.ServerID, _ *Status) bool {
 		return id == c.options.Self || slices.ContainsFunc(c.loan.borrowers, func(b *borrower) bool { return b.id == id && hasReached(b) })
@@ -161,7 +162,8 @@ func (c *Core) advance(b *borrower, promised bool) {
 		s.Packets = []Packet{{Kind: LeaderInfo, Zxid: int64(zxid.New(c.loan.epoch, 0)), Data: binary.BigEndian.AppendUint32(nil, zookeeper.ProtocolVersion)}}
 	case b.stage == answered && promised:
 		b.stage = copying
-		if s.Copy = b.last != last; !s.Copy {
+		s.Copy = b.last != last
+		if !s.Copy {
 			s.Packets = []Packet{{Kind: Diff, Zxid: int64(last)}}
 		}
 		s.Packets = append(s.Packets, Packet{Kind: NewLeader, Zxid: int64(zxid.New(c.loan.epoch, 0))})

@@ -6,7 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Numbering translates the numbers of servers in all that ZooKeepers send and receive. They can have a server 0, but here 0 means none.
+// Numbering translates the server numbers in all messages from and to ZooKeepers. An ensemble can have a server 0, but
+// in zabkeeper, 0 means no server.
 type Numbering struct {
 	Zero zxid.ServerID // the server that ZooKeepers call 0; 0 if there is none
 }

@@ -40,7 +40,8 @@ func (c *Core) Situation() (situation Situation) {
 	return situation
 }
 
-// advice names a ZooKeeper to replace only if this server's vote counts, and all that run zabkeeper could go on without ZooKeeper.
+// advice returns what the operator should do next. It names a ZooKeeper to replace only if all replaced voters follow
+// the leader, and every replaced server could continue without ZooKeeper.
 func (c *Core) advice(situation *Situation, next zxid.ServerID) string {
 	behind := zxid.ServerID(0)
 	for _, id := range situation.Replaced {
@@ -90,7 +91,7 @@ func (c *Core) statusOf(id zxid.ServerID) *Status {
 	return c.peers[id]
 }
 
-// counts reports whether a server is the ZooKeeper that this one follows, or helps it to a majority.
+// counts reports whether a server counts toward the majority of the ZooKeeper that this server follows.
 func (c *Core) counts(id zxid.ServerID) bool {
 	if s := c.statusOf(id); s != nil {
 		return s.Role == Following && s.Leader == c.Leader() && !s.Behind
@@ -108,7 +109,8 @@ func (c *Core) toleratesOneFailure() bool {
 	return true
 }
 
-// waitsFor returns the missing founders of a record that may already have founded a cluster.
+// waitsFor returns the unreachable servers that this server's bootstrap record names. They may know whether that record
+// has already started a cluster.
 func (c *Core) waitsFor() (founders []zxid.ServerID) {
 	f := c.self.Disk.Founding
 	if f == nil || c.self.Role == Ended {
@@ -122,10 +124,12 @@ func (c *Core) waitsFor() (founders []zxid.ServerID) {
 	return founders
 }
 
-// Obstacle says why this server could not start without ZooKeeper; "" if it could. It then takes no part in a founding, so that
-// ZooKeeper can still be put back. If its files are fenced already, it has to go on.
+// Obstacle records why this server could not start without ZooKeeper; "" if it could. With an obstacle, the server
+// takes no part in a bootstrap, so that ZooKeeper can still be put back. If its files are fenced already, it has to
+// continue, and the obstacle is ignored.
 func (c *Core) Obstacle(why string) {
-	if c.self.Obstacle = why; c.self.Disk.Founding != nil {
+	c.self.Obstacle = why
+	if c.self.Disk.Founding != nil {
 		c.self.Obstacle = ""
 	}
 }

@@ -26,14 +26,15 @@ const (
 )
 
 const (
-	// voteCollectionTime is how long a server collects votes before it gives its own. Each change makes all ZooKeepers wait longer.
+	// voteCollectionTime is how long a server collects votes before it sends its own. It avoids changing its vote,
+	// because each change makes all ZooKeepers wait longer.
 	voteCollectionTime clock.Millis = 100
 	// joinAfter is how long a ZooKeeper waits for better votes before it leads.
 	joinAfter clock.Millis = 200
 	// retryAfter is the time between two connections to a ZooKeeper.
 	retryAfter clock.Millis = 100
-	// answerTimeout is how long a ZooKeeper has to say that it leads, before stand-ins found a cluster without it.
-	answerTimeout clock.Millis = 300
+	// replyTimeout is how long a ZooKeeper has to say that it leads, before stand-ins bootstrap a cluster without it.
+	replyTimeout clock.Millis = 300
 	// voteTTL is how long a vote counts. ZooKeepers repeat theirs when they are asked, which is once a second.
 	voteTTL clock.Millis = 3500
 )
@@ -44,16 +45,17 @@ type receivedVote struct {
 	at clock.Millis
 }
 
-// Question returns a vote that every ZooKeeper answers with its own, and that none counts. It is the first one on each connection,
-// because a ZooKeeper that is not looking for a leader answers no other vote.
+// Question returns a vote that every ZooKeeper answers with its own vote, and that no ZooKeeper counts. It is the first
+// vote on each connection, because a ZooKeeper that is not looking for a leader answers no other vote.
 func Question(self zxid.ServerID) Vote {
 	return Vote{State: VoteLooking, Leader: self, Zxid: -1, Epoch: -1}
 }
 
 func (c *Core) question() Vote { return Question(c.options.Self) }
 
-// Vote returns what to tell the ZooKeepers: on a new connection, after each change, once a second while it is looking, and as the
-// answer to each that is looking while this server is not.
+// Vote returns the vote to send to the ZooKeepers. The caller sends it on a new connection, after each change, and once
+// a second while this server is looking for a leader. While this server is not looking, the caller also sends it in
+// reply to each ZooKeeper that is.
 func (c *Core) Vote() Vote { return c.vote }
 
 // HearVote handles the vote of a ZooKeeper.
@@ -115,8 +117,9 @@ func (c *Core) leaderVote() Vote {
 	return Vote{}
 }
 
-// elect returns the vote for the best server that could lead, or the zero Vote if there is none yet. A ZooKeeper must have all
-// that this server has. If none does, the newest stand-in lends its history.
+// elect returns the vote for the best server that could lead, or the zero Vote if there is none yet. A ZooKeeper
+// qualifies only if its history is at least as new as this server's. If no ZooKeeper qualifies, the vote goes to the
+// newest stand-in, which then lends its history.
 func (c *Core) elect() (best Vote) {
 	if c.now-c.lookingSince < voteCollectionTime {
 		return best
@@ -136,10 +139,11 @@ func (c *Core) elect() (best Vote) {
 			best = v.Vote
 		}
 	}
-	if best.Leader != 0 || c.outdated || c.now-c.lookingSince < answerTimeout || !c.hasLookingMajority(func(v Vote) bool { return v.State == VoteLooking }) {
+	if best.Leader != 0 || c.outdated || c.now-c.lookingSince < replyTimeout || !c.hasLookingMajority(func(v Vote) bool { return v.State == VoteLooking }) {
 		return best
 	}
-	// A ZooKeeper cannot store a founding record, so a server that has one waits for stand-ins.
+	// A ZooKeeper cannot store a bootstrap record, so a server that has one cannot lend its history, and waits for
+	// stand-ins.
 	if c.self.Disk.Founding == nil {
 		best = own
 	}
@@ -184,7 +188,7 @@ func (c *Core) offerHistory() {
 	c.vote.State = VoteLeading
 }
 
-// isLooking reports whether a server is a stand-in that would help to found a cluster now.
+// isLooking reports whether a server is a stand-in that would help to bootstrap a cluster now.
 func isLooking(_ zxid.ServerID, s *Status) bool {
 	return s != nil && s.Role == Looking && s.Obstacle == ""
 }

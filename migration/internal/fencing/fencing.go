@@ -16,7 +16,8 @@ const (
 // serverShift is the position of a server's number in the IDs of its sessions.
 const serverShift = 56
 
-// Session returns the session in which a server requests these changes. ZooKeeper's own IDs contain the time instead of 1.
+// Session returns the ID of the session in which a server requests these changes. It cannot collide with ZooKeeper's
+// own IDs, which have the time where this ID has 1.
 func Session(server int64) int64 { return server<<serverShift | 1 }
 
 // Attempt is what a log shows of the last attempt to end its ensemble. A zxid is 0 if the log has no such transaction.

@@ -89,8 +89,8 @@ func dialOther(ctx context.Context, address, ownAddress string) (net.Conn, error
 	own, err := resolver.ListenAddress(ctx, ownAddress)
 	remoteAddr, _ := conn.RemoteAddr().(*net.TCPAddr)
 	local := addressOf(conn.RemoteAddr()).IsLoopback() || addressOf(conn.RemoteAddr()) == addressOf(conn.LocalAddr())
-	if err == nil && remoteAddr != nil && remoteAddr.Port == own.Port &&
-		(remoteAddr.IP.Equal(own.IP) || local && (own.IP == nil || own.IP.IsUnspecified())) {
+	samePort := err == nil && remoteAddr != nil && remoteAddr.Port == own.Port
+	if samePort && (remoteAddr.IP.Equal(own.IP) || local && (own.IP == nil || own.IP.IsUnspecified())) {
 		_ = conn.Close()
 		return nil, errors.New("that is this server's own port")
 	}

@@ -154,7 +154,7 @@ func (r *reloader) reloadSettings() reload.Result {
 	result := reload.Result{Outcome: reload.OK, Warnings: newWarnings(r.plan, next, nextPolicy.Rules)}
 	left := backlogOf(r.plan, next)
 	r.applyPolicy(c, nextPolicy, &result, left)
-	r.tryKeys(next, &result, left) // only now, because a revoked password must not wait for a certificate
+	r.tryKeys(next, &result, left) // last, so that a bad certificate does not delay revoking a password
 	if r.setLogLevel(c.Log.Level) {
 		result.Applied = append(result.Applied, "log.level")
 	}

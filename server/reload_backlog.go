@@ -71,7 +71,9 @@ func changesRowSettings(started, next *config.Table, own uint32) bool {
 		if b == nil {
 			return false
 		}
-		return a.Weight != b.Weight || a.Group != b.Group || a.ID == own && (a.ClientPort != b.ClientPort || a.Priority != b.Priority)
+		changesVote := a.Weight != b.Weight || a.Group != b.Group
+		changesOwnSettings := a.ID == own && (a.ClientPort != b.ClientPort || a.Priority != b.Priority)
+		return changesVote || changesOwnSettings
 	})
 }
 

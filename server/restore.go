@@ -81,7 +81,7 @@ func (p *Plan) Restore(fill func(dial func(context.Context) (*client.Client, err
 	if err != nil {
 		return withChownAdvice(err, data)
 	}
-	err = chown() // already now, so that the server's user can read the files of a killed restore
+	err = chown() // also first, so that the server's user can read the files of a killed restore
 	if err == nil {
 		err = p.restoreMarked(fill)
 	}

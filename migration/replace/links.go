@@ -20,7 +20,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// These are the kinds of messages that stand-ins send each other on leader_port. Servers that are no longer stand-ins
+// These are the kinds of messages that stand-ins send each other on leader_port. Servers that are not stand-ins
 // ignore them.
 const (
 	statusKind zab.Kind = leaderport.StandInStatus // a standin.Status as JSON

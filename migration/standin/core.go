@@ -356,8 +356,9 @@ func (c *Core) maybeLead() {
 	if c.waitingSince == 0 {
 		c.waitingSince = c.now
 	}
-	if c.now-c.waitingSince < c.founderWait() || newest != c.options.Self || !c.isVoter(c.options.Self) || c.self.Obstacle != "" ||
-		highest >= zxid.EpochMax {
+	hasWaited := c.now-c.waitingSince >= c.founderWait()
+	mayLead := newest == c.options.Self && c.isVoter(c.options.Self) && c.self.Obstacle == ""
+	if !hasWaited || !mayLead || highest >= zxid.EpochMax {
 		return
 	}
 	c.becomeLooking()

@@ -139,7 +139,9 @@ func (c *Core) elect() (best Vote) {
 			best = v.Vote
 		}
 	}
-	if best.Leader != 0 || c.outdated || c.now-c.lookingSince < replyTimeout || !c.hasLookingMajority(func(v Vote) bool { return v.State == VoteLooking }) {
+	tooEarly := c.now-c.lookingSince < replyTimeout
+	looks := func(v Vote) bool { return v.State == VoteLooking }
+	if best.Leader != 0 || c.outdated || tooEarly || !c.hasLookingMajority(looks) {
 		return best
 	}
 	// A ZooKeeper cannot store a bootstrap record, so a server that has one cannot lend its history, and waits for

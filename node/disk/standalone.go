@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -52,6 +53,10 @@ func (d *Disk) checkAlone(state *replica.State, rec *zab.Recovered) (setAside st
 	switch {
 	case !unused && owner == d.opt.Server:
 		return "", nil
+	case cfg.AwaitsVoters() && alone:
+		return "", fmt.Errorf("%w: %s was restored for server %d, but this is server %d. Correct the number of this server. "+
+			"Or move the directory's content away, and restore again with this server's settings before you start it",
+			datadir.ErrWrongServer, d.opt.Dir, owner, d.opt.Server)
 	case !unused && znodes > 0:
 		return "", &UsedError{Dir: d.opt.Dir, Znodes: znodes, Was: owner, Is: d.opt.Server}
 	case !unused:

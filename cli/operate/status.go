@@ -320,6 +320,9 @@ func statusFailure(servers []diagnosis.Server) error {
 		}
 		return nil
 	}
+	if slices.ContainsFunc(servers, func(s diagnosis.Server) bool { return s.AwaitsVoters() }) {
+		return console.Exit(console.StatusFailed, errors.New("the restored cluster waits for its other voters"))
+	}
 	followed := diagnosis.Followed(servers)
 	if followed != 0 && slices.ContainsFunc(servers, func(s diagnosis.Server) bool { return s.Number == followed && s.Role == diagnosis.Unknown }) {
 		return console.Exit(console.StatusFailed, fmt.Errorf("server %d leads, but cannot be reached from here", followed))

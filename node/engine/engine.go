@@ -178,6 +178,8 @@ type Engine struct {
 	// the log names them.
 	missing       []zxid.ServerID
 	missingLogged bool
+	// servingUnlogged is set while the line "serving clients" waits for the voters of a restored cluster.
+	servingUnlogged bool
 
 	// While the machine lacks disk space, file descriptors or memory:
 	diskFullLoggedAt time.Duration // when a full disk was last logged

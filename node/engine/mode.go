@@ -3,6 +3,7 @@ package engine
 import (
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/state"
+	"github.com/zabkeeper/zabkeeper/zab"
 )
 
 // updateMode starts serving clients, keeps them waiting for a leader, or stops serving them, as the replica's state
@@ -30,6 +31,10 @@ func (e *Engine) updateMode() {
 func (e *Engine) changeMode(mode state.Mode) {
 	if mode == state.ReadOnly {
 		e.opt.Log.Warn().Stringer("zxid", e.state.Applied()).Msg("no leader for a while: serving read-only clients")
+	}
+	if mode == state.ReadWrite && e.servingUnlogged {
+		e.servingUnlogged = false
+		e.opt.Log.Info().Stringer("zxid", e.state.Applied()).Msg(eventLogging[zab.ServingStarted].text)
 	}
 	if servesCopy(mode) {
 		e.opt.Log.Warn().Str("why", e.replica.State().Tree.Mirror().Waits()).Msg("this cluster is not in charge of its tree")

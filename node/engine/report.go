@@ -55,6 +55,12 @@ func (e *Engine) logEvent(event *zab.Event) {
 	if event.Snapshot {
 		logging.level = zerolog.InfoLevel
 	}
+	if event.Kind == zab.ServingStarted {
+		e.servingUnlogged = e.replica.Core().Configuration().AwaitsVoters()
+		if e.servingUnlogged {
+			logging.text = "not serving yet; a restored cluster waits until all its voters have the data"
+		}
+	}
 	if event.Kind == zab.ServingStarted && (e.members.removed || e.members.vote.moved) {
 		logging.text = "up to date, without a vote and without clients"
 	}

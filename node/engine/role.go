@@ -14,6 +14,8 @@ type Role struct {
 	Leader zxid.ServerID
 	Epoch  zxid.Epoch
 	Why    string // why it does not serve clients; "" if it does
+
+	AwaitsVoters bool // it has the data of a restored cluster, which some voters still lack
 }
 
 // Role returns the server's role after the last step. Any goroutine may call it.
@@ -26,6 +28,7 @@ func (e *Engine) noteRole() {
 	r.Leader, r.Epoch = core.Leader()
 	if e.state.Mode() == state.Closed {
 		r.Why = e.Why()
+		r.AwaitsVoters = core.Configuration().AwaitsVoters() && core.Serving()
 	}
 	if old := e.role.Load(); old == nil || *old != r {
 		changed := r // a copy, so that r stays on the stack in the steps that change nothing

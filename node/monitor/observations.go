@@ -89,7 +89,11 @@ func (m *Monitor) observeService(found *observations) {
 			found.add(diagnosis.TreeIncomplete, "%s", m.mirrorWaits())
 		}
 	default:
-		found.add(diagnosis.NoService, "%s", cmp.Or(status.Role.Why, "it has no leader, or is still catching up"))
+		code := diagnosis.NoService
+		if status.Role.AwaitsVoters {
+			code = diagnosis.VotersMissing
+		}
+		found.add(code, "%s", cmp.Or(status.Role.Why, "it has no leader, or is still catching up"))
 	}
 	for _, text := range m.failedDials() {
 		found.add(diagnosis.NoService, "it %s", text)

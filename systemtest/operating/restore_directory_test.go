@@ -113,7 +113,9 @@ func TestRestoredServerAwaitsItsVoters(t *testing.T) {
 	old, empty, restored := c.Servers[0], c.Servers[1], c.Servers[2]
 	c.restore(restored, saved(empty))
 	require.NoError(t, os.Rename(saved(old), old.Data))
+	linesBefore := map[*processes.Server]int{}
 	for _, s := range []*processes.Server{old, restored, empty} {
+		linesBefore[s] = strings.Count(s.ReadLog(), "serving clients")
 		c.Start(s)
 	}
 
@@ -124,11 +126,30 @@ func TestRestoredServerAwaitsItsVoters(t *testing.T) {
 	for _, s := range []*processes.Server{restored, empty} {
 		require.ErrorIs(t, createOnce(t.Context(), s.Client, "/too-early"), context.DeadlineExceeded)
 		require.True(t, s.Running())
+		require.Equal(t, linesBefore[s], strings.Count(s.ReadLog(), "serving clients"))
 	}
+	require.Contains(t, statusOf(restored), `"voters_missing"`)
+	require.NotContains(t, statusOf(restored), `"no_leader"`)
 
 	old.Kill()
 	require.NoError(t, os.Rename(old.Data, saved(old)))
+	c.StartAll()
+	for _, s := range c.Servers {
+		processes.Eventually(t, "the log says that the server serves clients", func() bool {
+			return strings.Count(s.ReadLog(), "serving clients") > linesBefore[s]
+		})
+	}
 	c.wantRecovered()
+}
+
+func TestRestoreForAnotherServer(t *testing.T) {
+	t.Parallel()
+	c := loseCluster(t, processes.New(t, 3))
+	s := c.Servers[0]
+	processes.Must(t, processes.Binary, "backup", "restore", "--data", s.Data, "--id", "2", c.backups)
+	c.Start(s)
+	s.Wait()
+	require.Contains(t, s.LastLines(1), "was restored for server 2, but this is server 1")
 }
 
 func TestInterruptedRestoreKeepsTheServersDown(t *testing.T) {

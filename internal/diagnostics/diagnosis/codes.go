@@ -13,6 +13,7 @@ type Code string
 const (
 	DiskFull           Code = "disk_full"
 	DiskStuck          Code = "disk_stuck"
+	VotersMissing      Code = "voters_missing"
 	NoLeader           Code = "no_leader"
 	WritesWait         Code = "writes_wait"
 	MemoryFull         Code = "memory_full"
@@ -83,6 +84,8 @@ var Catalogue = []Entry{
 		"Enlarge the disk, or remove other programs' files from it. Delete nothing in the data directory."},
 	{DiskStuck, Critical, "a-disk-is-stuck", "A disk is stuck.",
 		"Look for I/O errors in dmesg, and for a frozen or detached volume. Stop no other server until the disk works."},
+	{VotersMissing, Critical, "a-server-does-not-serve-clients", "The restored cluster serves no clients until all its voters have the data.",
+		"Start the other voters with the same node table and empty data directories. If one is lost, delete its row everywhere, and restart the servers."},
 	{NoLeader, Critical, "there-is-no-leader", "There is no leader, so nothing can be written.",
 		"Start the servers that are stopped, and check that they reach each other. Never wipe a data directory now."},
 	{WritesWait, Critical, "a-disk-is-stuck", "Writes are not being committed.",

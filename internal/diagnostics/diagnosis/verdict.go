@@ -140,7 +140,7 @@ func splitClusterFindings(servers []Server) (findings []Finding) {
 func noLeaderFindings(servers []Server) []Finding {
 	answered := 0
 	for i := range servers {
-		if servers[i].Role.Follows() {
+		if servers[i].Role.Follows() || servers[i].AwaitsVoters() {
 			return nil
 		}
 		if servers[i].Answered() {
@@ -152,6 +152,11 @@ func noLeaderFindings(servers []Server) []Finding {
 	}
 	evidence := fmt.Sprintf("%d of %s answered, and none of them has a leader", answered, wording.Plural(len(servers), "server"))
 	return []Finding{Find(NoLeader, evidence)}
+}
+
+// AwaitsVoters reports whether the server belongs to a restored cluster that has a leader, but serves no clients yet.
+func (s *Server) AwaitsVoters() bool {
+	return slices.ContainsFunc(s.observations(), func(o Observation) bool { return o.Code == VotersMissing })
 }
 
 // serverFindings prefers what a server says about itself to what its leader suspects.

@@ -54,6 +54,12 @@ func TestDiagnose(t *testing.T) {
 			s[2].Role = NotServing
 			observe(&s[2], NoService)
 		}, "critical: no_leader@0 no_answer@1 no_answer@2 not_serving@3"},
+		{"a restored cluster", func(s []Server) {
+			makeSilent(&s[0])
+			makeSilent(&s[1])
+			s[2].Role = NotServing
+			observe(&s[2], VotersMissing)
+		}, "critical: voters_missing@3 no_answer@1 no_answer@2"},
 		{"a member that was started alone", func(s []Server) {
 			s[0].Self.Cluster = "a"
 			s[2].Self.Cluster = "b"

@@ -8,7 +8,7 @@ import (
 // Forbidden identifies the step of a write that the access rules refuse, or that a dry-run rule (trial = true) would
 // refuse.
 type Forbidden struct {
-	Index int32 // in a multi
+	Index int32 // the index of the refused step, if the write is a multi
 	// MayExist is set if the write creates just this znode, and the client is allowed to know whether it exists. If it
 	// exists, the client must get NodeExists, because libraries create each parent of their subtree and tolerate no
 	// other error.
@@ -16,10 +16,11 @@ type Forbidden struct {
 }
 
 // CheckAccess checks a client's well-formed write against the access rules, and returns the first step that the guard
-// refuses, or nil. The guard's recorded refusal says whether it came only from a dry-run rule; Index is not set in that
-// case. The guard must not hold an earlier refusal. Apply itself never consults a guard.
+// refuses, or nil. The guard records the refusal, including whether it came only from a dry-run rule. In that case
+// Index is not set. The guard must not hold an earlier refusal. Apply itself never consults a guard.
 func CheckAccess(guard *access.Guard, code wire.OpCode, body []byte) *Forbidden {
-	var step Step // Transaction.Steps would move it to the heap
+	// The steps are decoded here into a local variable, because Transaction.Steps would allocate one on the heap.
+	var step Step
 	var forbidden Forbidden
 	switch operationOf(code).access {
 	case accessElsewhere:
@@ -59,8 +60,8 @@ const (
 func (s stepSet) has(index int) bool { return s>>uint(index)&1 != 0 }
 
 // Restrict completes CheckAccess for a transaction with Format3. ClickHouse sends a createIfNotExists for each ancestor
-// of its subtree, and only Apply knows which of them exist. So Restrict marks, in the transaction, the steps that the
-// client may not create: they fail unless their znode already exists.
+// of its subtree, and only Apply knows which of them exist. So Restrict marks the steps whose znode the client may not
+// create. A marked step fails unless its znode already exists.
 func (txn *Transaction) Restrict(guard *access.Guard) {
 	for index, s := range txn.restrictable {
 		if guard.Forbids(s.Path, access.Create) {

@@ -10,7 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// acl is one interned ACL. Its raw form is normalized: valid, without duplicates, and with auth expanded.
+// acl is one interned ACL. Its raw form is normalized: it is valid, has no duplicates, and has the client's identities
+// in place of each entry with the scheme "auth".
 type acl struct {
 	id        uint32
 	imageMark uint16 // equals Tree.imageMark if the running image has already written it
@@ -268,8 +269,8 @@ func isIncludedInAuth(id identity) bool {
 	return id.code != codeIP && id.code != codeSuper && id.code != codeOther
 }
 
-// appendNormalized appends list, which checkACL accepted, with auth expanded and without exact
-// duplicates. It refuses a list that becomes longer than a client could have sent.
+// appendNormalized appends an ACL that checkACL has accepted. It expands the entries with the scheme "auth" to the
+// client's identities, and drops exact duplicates. It refuses a list that becomes longer than a client could have sent.
 func appendNormalized(dst []byte, list wire.ACLs, ids Identities, entriesMax int) ([]byte, wire.ErrorCode) {
 	start, count := len(dst), 0
 	dst = wire.AppendInt(dst, 0)

@@ -19,13 +19,13 @@ type change struct {
 	undoable      bool // inside a multi: record how to undo each step
 	watched       bool // collect events, because there are watches
 	keptInHistory bool // add the events to the history
-	replayed      bool // no client waits for the result
+	replayed      bool // the server is replaying its log, so no client waits for the result
 
 	cost            int // cost of the transaction so far
 	parentPathBytes int // total path length of missing parents, see parentPathBytesMax
 	deleted         int // znodes that recursive deletions removed
 
-	rules formats.Rules // those of the release that wrote the transaction
+	rules formats.Rules // the rules of the release that wrote the transaction
 }
 
 // Apply applies the transaction of record z and fills res, which the caller owns and reuses. Watches in w fire through
@@ -84,7 +84,8 @@ func (t *Tree) apply(c *change, txn *Transaction, res *Result) wire.ErrorCode {
 		return t.attachSession(c, txn.Body, res)
 	case OpCloseSession:
 		return t.closeSession(c, res)
-	case OpSetFormat: // even if the operator's session has ended: earlier releases stop at this record anyway
+	// The format is set even if the operator's session has ended, because earlier releases stop at this record anyway.
+	case OpSetFormat:
 		t.format3 = true
 		return wire.OK
 	}
@@ -237,7 +238,7 @@ func (t *Tree) updateChildrenStat(parent *znode, created int64, pzxid zxid.Zxid)
 	t.endChange(parent)
 }
 
-// setCreated sets the number of children that a node of the tree ever had.
+// setCreated sets the counter of all children that were ever created below n. The node must be attached to the tree.
 func (t *Tree) setCreated(n *znode, created int64) {
 	extra := n.ensureExtra()
 	if (created > 0) == (extra.created > 0) {
@@ -265,7 +266,8 @@ func (t *Tree) setData(c *change, req *Step, res *OpResult) wire.ErrorCode {
 		return wire.ErrBadVersion
 	}
 	c.cost += (len(req.Data) + n.dataBytes()) >> 10
-	if c.undoable { // spares a single write the work of filling in the record
+	// recordUndo makes the same check. Checking here too saves a write outside a multi from building the undo record.
+	if c.undoable {
 		c.recordUndo(t, undo{kind: undoSetData, node: n, data: n.data(), revision: r})
 	}
 	t.changeData(c, n, req.Path, req.Data, r.version+1)
@@ -289,7 +291,8 @@ func (t *Tree) changeData(c *change, n *znode, path, data []byte, version int32)
 // findWritable finds a node by path, and checks the path and the client's permission.
 func (t *Tree) findWritable(c *change, path []byte, want wire.Perms) (*znode, wire.ErrorCode) {
 	n := t.nodes.findBytes(path)
-	if n == nil { // only then check the path, because an existing node's path is valid
+	// An existing node's path is valid, so the path is checked only if there is no node.
+	if n == nil {
 		if code := wire.CheckPath(path); code != wire.OK {
 			return nil, code
 		}
@@ -341,8 +344,8 @@ func (t *Tree) check(c *change, req *Step) wire.ErrorCode {
 	return code
 }
 
-// checkNotExists fails if the znode exists. It needs no permission, because it reveals no more than the operation
-// exists does.
+// checkNotExists fails if the znode exists. It needs no permission, because it reveals no more than an "exists" request
+// does.
 func (t *Tree) checkNotExists(c *change, path []byte) wire.ErrorCode {
 	c.cost++
 	if code := wire.CheckPath(path); code != wire.OK {
@@ -367,8 +370,8 @@ func (t *Tree) checkCzxid(c *change, req *Step) wire.ErrorCode {
 	return wire.OK
 }
 
-// reap deletes a container or TTL node if it is still idle. For a container that never had children, it trusts the
-// leader's decision, because only the leader knows how long such containers are kept.
+// reap deletes a container or TTL node if it is still due for deletion. For a container that never had children, it
+// trusts the leader's decision, because only the leader knows how long such containers are kept.
 func (t *Tree) reap(c *change, path []byte) wire.ErrorCode {
 	n := t.nodes.findBytes(path)
 	switch {

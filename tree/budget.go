@@ -10,14 +10,14 @@ import (
 // for each znode visited and for each identity or ACL entry compared, which takes 0.05 to 0.2 µs.
 // It depends only on the state and the transaction, so all servers refuse the same transactions.
 const (
-	// TransactionCostMax is the limit for a transaction, checked before each of its operations. Closing
-	// a session always fits, because the number of its ephemeral znodes is bounded accordingly.
+	// TransactionCostMax limits the cost of a transaction, and is checked before each of its operations. Closing a
+	// session never exceeds it, because the limit on a session's ephemeral znodes is low enough.
 	TransactionCostMax = 250_000
 	// ReadCostMax and ReadBytesMax bound one read, unless its Reader raises them.
 	ReadCostMax  = 250_000
 	ReadBytesMax = 16 << 20
-	// KeeperReadBytesMax replaces ReadBytesMax for ClickHouse, which reads all entries of a table's queue at once if the server
-	// has multiRead.
+	// KeeperReadBytesMax replaces ReadBytesMax for ClickHouse, which reads all entries of a table's queue at once if
+	// the server supports multiRead.
 	KeeperReadBytesMax = 48 << 20
 	// ACLEntriesMax bounds one ACL.
 	ACLEntriesMax = 1000

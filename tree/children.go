@@ -2,8 +2,8 @@ package tree
 
 import "github.com/zabkeeper/zabkeeper/internal/invariant"
 
-// childList holds a node's children sorted by name. Searches are logarithmic, and a child takes four
-// bytes and a little slack.
+// childList holds a node's children sorted by name. A search takes logarithmic time, and each child takes four bytes
+// plus a little spare capacity.
 type childList struct {
 	dir              string // the parent's path and a slash: the prefix of every child's path
 	parent           *znode
@@ -47,7 +47,8 @@ func (l *childList) locate(name string) (chunk, at int, found bool) {
 
 // insert returns false if there is a child with the same name.
 func (l *childList) insert(n *znode) bool {
-	if end := len(l.chunks) - 1; end >= 0 && l.last().name() < n.name() { // usual for numbered names
+	// Numbered names usually sort after all existing children, so try the end of the list first.
+	if end := len(l.chunks) - 1; end >= 0 && l.last().name() < n.name() {
 		l.chunks.insert(end, len(l.chunks[end]), n.id)
 	} else if chunk, at, found := l.locate(n.name()); !found {
 		l.chunks.insert(chunk, at, n.id)
@@ -65,7 +66,7 @@ func (l *childList) remove(n *znode) {
 	l.count--
 }
 
-// after returns the first child after name, or nil.
+// after returns the first child whose name sorts after the given name, or nil.
 func (l *childList) after(name string) (next *znode) {
 	l.from(name, func(n *znode) bool {
 		if n.name() != name {
@@ -83,7 +84,8 @@ func (l *childList) last() *znode {
 	return l.at(end, len(l.chunks[end])-1)
 }
 
-// from iterates over the children that are not before name, until yield returns false; l may be nil.
+// from iterates over the children, beginning at the given name or the next higher one, until yield returns false. l may
+// be nil.
 func (l *childList) from(name string, yield func(*znode) bool) {
 	if l != nil {
 		chunk, at, _ := l.locate(name)

@@ -18,7 +18,9 @@ func (l *chunked[T]) insert(chunk, at int, v T) {
 	switch {
 	case len(c) < chunkMax:
 		(*l)[chunk] = slices.Insert(c, at, v)
-	case at == len(c): // ascending elements fill chunks completely
+	// The element goes after a full chunk. Begin a new chunk instead of splitting this one, so that elements that
+	// arrive in ascending order fill their chunks completely.
+	case at == len(c):
 		*l = slices.Insert(*l, chunk+1, append(make([]T, 0, chunkMax), v))
 	default:
 		cut := chunkMax / 2

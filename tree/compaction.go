@@ -8,7 +8,7 @@ const (
 	// unusedBytesTolerated is how much unused text a store tolerates in total before it repacks any block. So a queue of small
 	// znodes, whose blocks empty one after the other, is never copied.
 	unusedBytesTolerated = 512 << 10
-	// blockSlackBytes is how much of a block's memory may be unused in any case.
+	// blockSlackBytes is how much unused memory a block may always have without being repacked.
 	blockSlackBytes = 32 << 10
 )
 

@@ -6,8 +6,8 @@ import (
 )
 
 // ContinueWatches sets the watches of a connection that a sidecar has moved to this server. req lists the watches that
-// the connection had at req.RelativeZxid, with the exists watches included in req.Data. The result is a cursor on all
-// events for these watches since then; the tree must still have those events.
+// the connection had at req.RelativeZxid; req.Data also includes the watches that "exists" requests have set. The
+// result is a cursor on all events for these watches since then. The tree must still have those events.
 //
 // A one-shot watch that has fired since is not set again. A data watch on a missing znode is always set, because only
 // the cursor can tell whether the znode existed in between. ContinueWatches needs the same locks as MissedEvents.

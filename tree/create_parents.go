@@ -7,9 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// parentPathBytesMax bounds the total path length of the parents that one transaction creates, to
-// what a client could have sent in a multi of plain creates. Otherwise the memory would grow with
-// the square of the path's length.
+// parentPathBytesMax limits the total length of the paths of the parents that one transaction creates. The limit is
+// what a client could have sent in a multi of plain creates. Without it, the memory would grow with the square of the
+// path's length.
 const parentPathBytesMax = wire.FrameBytesMax
 
 // checkCreateParents checks the whole path in advance, because the parents are created before the node itself.
@@ -92,7 +92,7 @@ func (t *Tree) nearestAncestor(c *change, path []byte, lastSlash int) (*znode, i
 	return t.root, 0, wire.OK
 }
 
-// nextSlash returns where the component that starts at from ends.
+// nextSlash returns the index of the first slash at or after the given index. There must be one.
 func nextSlash(path []byte, from int) int {
 	return from + bytes.IndexByte(path[from:], '/')
 }

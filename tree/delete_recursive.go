@@ -8,8 +8,8 @@ import (
 )
 
 // lowerLimit lowers the limit of a recursive deletion from a 0.1.0 client to DeleteLimitMax, because servers of 0.2.0
-// refuse a higher one. It must run before the transaction is logged. It also patches the encoded request: decoded must
-// end with the step's record, whose last field is the limit.
+// refuse a higher one. It must run before the transaction is logged. It also patches the encoded request. For that, the
+// argument 'decoded' must be the request's bytes up to the end of this step's record, whose last field is the limit.
 func (s *Step) lowerLimit(decoded []byte) {
 	if s.Op == wire.OpDeleteRecursive && s.Limit > wire.DeleteLimitMax && s.Limit <= wire.DeleteLimitAsked {
 		s.Limit = wire.DeleteLimitMax
@@ -34,7 +34,8 @@ func (t *Tree) deleteRecursive(c *change, req *Step, res *OpResult) wire.ErrorCo
 	if code := checkDeleteRecursive(req, limitMax); code != wire.OK {
 		return code
 	}
-	budget := TransactionCostMax - c.cost // a budget for the removal alone, enough for DeleteLimitMax nodes
+	// This budget covers only the removal of the nodes. A full budget is enough for DeleteLimitMax nodes.
+	budget := TransactionCostMax - c.cost
 	top, code := t.findRemovable(c, req)
 	if code != wire.OK {
 		return code
@@ -55,7 +56,9 @@ func (t *Tree) deleteRecursive(c *change, req *Step, res *OpResult) wire.ErrorCo
 		if budget -= n.changeCost(); budget < 0 && !c.rules.Unbounded || c.exhausted() {
 			return wire.ErrLimitExceeded
 		}
-		if n.childCount() == 0 && req.Op != wire.OpRemoveRecursive { // ClickHouse Keeper also checks the ACL of a leaf
+		// A leaf needs no permission check, except in OpRemoveRecursive, because ClickHouse Keeper checks a leaf's ACL
+		// too.
+		if n.childCount() == 0 && req.Op != wire.OpRemoveRecursive {
 			continue
 		}
 		if !t.allowed(c, n, wire.PermDelete) {

@@ -2,8 +2,8 @@ package tree
 
 import "github.com/zabkeeper/zabkeeper/zab/zxid"
 
-// Servers record their digest, a checksum of the whole state, at every 128th zxid, so that an operator can compare
-// them. The oldest are dropped.
+// Servers record their digest, a checksum of the whole state, at every 128th zxid, so that an operator can compare the
+// servers. Each server keeps only the newest digestsMax digests.
 const (
 	digestEvery = 128
 	digestsMax  = 1024
@@ -34,8 +34,7 @@ func (l *digestLog) note(z zxid.Zxid, digest uint64) {
 	l.next = (l.next + 1) % digestsMax
 }
 
-// NotedDigests returns the digests at the last multiples of 128, the oldest
-// first.
+// NotedDigests returns the digests that were recorded at every 128th zxid, the oldest first.
 func (t *Tree) NotedDigests() []NotedDigest {
 	l := &t.digests
 	return append(append(make([]NotedDigest, 0, len(l.noted)), l.noted[l.next:]...), l.noted[:l.next]...)

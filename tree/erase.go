@@ -59,7 +59,8 @@ func appendErased(dst []byte, op wire.OpCode, record []byte) []byte {
 	dst = append(dst, beforeACL...)
 	dst = wire.AppendInt(dst, int32(list.Len()))
 	for e := range list.All {
-		if string(e.Scheme) == schemeAuth && len(e.ID) > 0 { // null stays null, so that a sidecar still recognizes the write's receipt
+		// A null or empty ID is left as it is, so that a sidecar still recognizes the write's receipt.
+		if string(e.Scheme) == schemeAuth && len(e.ID) > 0 {
 			e.ID = []byte{}
 		}
 		dst = e.Append(dst)
@@ -67,5 +68,6 @@ func appendErased(dst []byte, op wire.OpCode, record []byte) []byte {
 	return append(dst, r.Rest()...)
 }
 
-// consumed returns the bytes that a wire.Reader has read between two calls of Rest, which returned before and after.
+// consumed returns the bytes that a wire.Reader has read between two calls of Rest. The arguments are the results of
+// the earlier and the later call.
 func consumed(before, after []byte) []byte { return before[:len(before)-len(after)] }

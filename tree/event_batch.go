@@ -34,7 +34,7 @@ type batchedEvent struct {
 	kind       wire.EventType
 }
 
-const batchedEventBytes = 24 + 4 // with one entry in a watcher group
+const batchedEventBytes = 24 + 4 // the size of a batchedEvent, plus one entry in a watcher group
 
 // Bytes returns the memory of the batch.
 func (b *EventBatch) Bytes() int { return cap(b.frames) + cap(b.events)*batchedEventBytes }
@@ -53,9 +53,9 @@ func (b *EventBatch) All() iter.Seq2[wire.EventType, int] {
 // Events is one watcher's cursor on a batch. It needs no lock on the tree.
 type Events struct {
 	Batch *EventBatch
-	// Bytes is at least the length of the watcher's events.
+	// Bytes is an upper bound on the total length of the watcher's events.
 	Bytes int
-	// Guard applies the access rules in Append; nil for none.
+	// Guard applies the access rules in Append. It is nil if there are no rules.
 	Guard *access.Guard
 
 	lists eventLists // the remaining events of each group that the watcher belongs to

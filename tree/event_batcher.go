@@ -31,7 +31,7 @@ type batcher struct {
 	order       []*subscriber
 
 	parent         string          // the parent of the last event's path
-	ancestorGroups []*watcherGroup // the recursive watchers of parent and its ancestors
+	ancestorGroups []*watcherGroup // the groups that watch that parent or one of its ancestors recursively
 	recipients     []*watcherGroup // the groups that get the next event
 }
 

@@ -215,8 +215,8 @@ func (h *eventHistory) closeChunk() {
 // oldestChunk returns the number of the oldest chunk that the history still has.
 func (h *eventHistory) oldestChunk() uint32 { return h.open.number - uint32(len(h.full)) }
 
-// eventRange selects the events that come after the zxid since and are not older than fromClock, a time of the
-// historyClock.
+// eventRange selects the events whose zxid is greater than the field 'since', and that are not older than fromClock,
+// which is a reading of the historyClock.
 type eventRange struct {
 	since     zxid.Zxid
 	fromClock int64

@@ -7,7 +7,7 @@ import "github.com/zabkeeper/zabkeeper/wire"
 // no total includes it, and it never changes. Everyone may read it.
 var extensionsNode = virtualNode(wire.PathExtensions, wire.AppendExtensions(nil))
 
-// virtualNodes has the nodes that are not part of any tree.
+// virtualNodes stores the nodes that are not part of any tree.
 var virtualNodes nodeStore
 
 func virtualNode(path string, data []byte) *znode {

@@ -7,7 +7,7 @@ import (
 )
 
 // Growth is how many bytes a transaction would add to Tree.Bytes if it were applied now and succeeded, by kind of data.
-// It errs on the high side, and does not subtract what the transaction deletes; Tree.Enlarges does that.
+// It errs on the high side. Unlike Tree.Enlarges, it does not subtract what the transaction deletes.
 type Growth struct {
 	Ordinary  int64
 	Ephemeral int64 // ephemeral znodes
@@ -64,7 +64,8 @@ func (t *Tree) Growth(txn *Transaction) (g Growth) {
 			added = creationGrowth(s, n)
 		case addsNodeAndParents:
 			added = creationGrowth(s, n)
-			if sum == &g.Ephemeral { // its parents outlive the session
+			// The parents of an ephemeral znode outlive the session, so they do not count as ephemeral.
+			if sum == &g.Ephemeral {
 				g.Small += t.parentsGrowth(s.Path)
 			} else {
 				*sum += t.parentsGrowth(s.Path)
@@ -109,9 +110,9 @@ func (g *Growth) kindOf(s *Step, n *znode, session uint64) *int64 {
 // creationGrowth returns the bytes that a create adds, not counting its parents. n is the znode at the step's path, or
 // nil.
 //
-// Many clients create a znode only to make sure that it exists, and expect the error NodeExists, so that alone does not
-// count as growth. But an earlier transaction may delete the znode first, so any data beyond the present length does
-// count.
+// Many clients create a znode only to make sure that it exists, and expect the error NodeExists. So creating an
+// existing znode does not in itself count as growth. But an earlier transaction may delete the znode before this one is
+// applied, so the step's data does count as far as it is longer than the znode's present data.
 func creationGrowth(s *Step, n *znode) int64 {
 	if n != nil && !s.Flags.Sequential() {
 		return dataGrowth(s, n)
@@ -132,7 +133,7 @@ func (t *Tree) parentsGrowth(path []byte) int64 {
 	var c change
 	last := bytes.LastIndexByte(path, '/')
 	_, existing, _ := t.nearestAncestor(&c, path, last)
-	if c.parentPathBytes == 0 || c.parentPathBytes > parentPathBytesMax { // none is missing, or the operation will fail
+	if c.parentPathBytes == 0 || c.parentPathBytes > parentPathBytesMax { // no parent is missing, or the operation will fail
 		return 0
 	}
 	parents := int64(bytes.Count(path[existing:last], []byte("/")))

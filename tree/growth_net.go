@@ -28,7 +28,9 @@ func (t *Tree) Enlarges(txn *Transaction) bool {
 			net.addACL(s.ACL)
 		case freesNode:
 			net.delete(s.Path)
-		case mayFreeNode: // count nothing as freed, but a later create at this path may succeed
+		// The step may leave the znode in place, so nothing counts as freed. But the path is marked as changed, because
+		// a later create at this path may succeed.
+		case mayFreeNode:
 			net.changed[string(s.Path)] = net.find(s.Path)
 		case freesSubtree:
 			net.deleteRecursive(s.Path)
@@ -110,7 +112,8 @@ func (b *netGrowth) create(s *Step) {
 	if s.Flags.Ephemeral() || s.Flags.TTL() {
 		created.otherBytes = ownerBytes
 	}
-	if s.Flags.Sequential() { // its name is unknown
+	// The final name of a sequential znode is unknown, so only the length of its number is counted.
+	if s.Flags.Sequential() {
 		created.dataBytes += sequenceDigits
 	} else {
 		b.changed[string(s.Path)] = created

@@ -11,9 +11,9 @@ type Identity struct{ Scheme, ID string }
 // Super is the super user's identity, to which every ACL grants all permissions.
 var Super = Identity{Scheme: schemeSuper}
 
-// SchemeAnyUser is the scheme of a SASL user whose permissions a client has in addition to its own, such as the user
-// whose permissions all SASL users share. The client does not get that user's identity: an ACL entry with the scheme
-// "auth" does not expand to it.
+// SchemeAnyUser marks an identity that gives a client the permissions of a SASL user, in addition to its own. An
+// example is the user whose permissions all SASL users share. The client does not become that user: an ACL entry with
+// the scheme "auth" does not expand to this identity.
 const SchemeAnyUser = "sasl:any"
 
 const (
@@ -26,7 +26,8 @@ const (
 	schemeAuth   = "auth"
 )
 
-// schemeNames maps codes to schemes. Code 0 stands for any other scheme, whose name follows.
+// schemeNames maps codes to schemes. Code 0 stands for any other scheme; in the encoding, that scheme's name follows
+// the code.
 var schemeNames = [...]string{1: schemeIP, 2: schemeDigest, 3: schemeSASL, 4: schemeX509, 5: schemeSuper}
 
 const (

@@ -25,9 +25,10 @@ func (c *Core) maybeBootstrap() {
 	c.lead.bootstrapConfig = c.bootstrapConfig()
 }
 
-// allBootstrapVoters reports whether has is true for the links of all other voters of the cluster that this leader is
-// bootstrapping (rule found-together). A majority is not enough. A server that reported an empty log, but has not
-// promised this epoch, may since have joined another cluster, and may now hold the only copy of that cluster's data.
+// allBootstrapVoters reports whether the function 'has' returns true for the link of every other voter of the cluster
+// that this leader is bootstrapping (rule found-together). A majority is not enough. A server that reported an empty
+// log, but has not promised this epoch, may since have joined another cluster, and may now hold the only copy of that
+// cluster's data.
 func (c *Core) allBootstrapVoters(has func(*link) bool) bool {
 	cfg := c.lead.bootstrapConfig
 	for _, m := range cfg.Members {

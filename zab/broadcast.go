@@ -35,7 +35,8 @@ func (c *Core) CanPropose() bool {
 // followers can commit without the leader's disk, so a leader that kept proposing would use ever more memory.
 func (c *Core) Congested() bool { return c.unsynced >= c.opt.WindowBytes || c.backlogFull() }
 
-// Propose orders one transaction and returns its zxid; fill appends its bytes.
+// Propose orders one transaction and returns its zxid. It calls the function 'fill' to append the transaction's bytes
+// to the record.
 func (c *Core) Propose(fill func(dst []byte) []byte) zxid.Zxid {
 	invariant.Hold(c.CanPropose(), "zab: a server proposes while it does not serve")
 	c.propose(c.last+1, record.Transaction, fill)
@@ -115,7 +116,7 @@ func (c *Core) acknowledge() {
 // keeps the order of messages, and has no cursor between the offer of an epoch and the reply.
 func (c *Core) onAcknowledge(l *link, z zxid.Zxid) {
 	if !l.hasCursor() || z > l.sent {
-		return // for an older cursor, or invalid
+		return // the acknowledgment belongs to an older cursor, or is invalid
 	}
 	l.matched = max(l.matched, z)
 	l.freeWindow(z)

@@ -67,8 +67,8 @@ type Configuration struct {
 // noTable is Configuration.Table of a cluster that was bootstrapped without a table.
 const noTable = 1<<64 - 1
 
-// RestoredTable is Configuration.Table of a cluster that a restore has written into a single data directory. Earlier
-// versions take it for the hash of an ordinary table that differs from theirs.
+// RestoredTable is the value of Configuration.Table in a cluster that a restore has written into a single data
+// directory. Earlier versions mistake it for the hash of an ordinary table that differs from theirs.
 const RestoredTable = 1<<64 - 2
 
 // AwaitsVoters reports whether the cluster was restored, and has yet to get the other voters of its node table. Until then it must
@@ -190,7 +190,7 @@ func (c *Configuration) countsVote(id zxid.ServerID, inc Incarnation) bool {
 	return m != nil && m.Voter && m.Incarnation == inc
 }
 
-// Quorum reports whether the voters for which has is true are a quorum.
+// Quorum reports whether the voters for which the function 'has' returns true are a quorum.
 func (c *Configuration) Quorum(has func(*Member) bool) bool {
 	var count quorum.Count
 	for i := range c.Members {

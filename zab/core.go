@@ -129,7 +129,7 @@ type Core struct {
 	// succeeded. Each of them doubles the time that the next attempt gets.
 	leadTimeouts int
 
-	// These fields serve to make the members match the node table (table.go).
+	// These fields are used to make the members match the node table (table.go).
 	nextYieldAt    clock.Millis // earliest time to transfer leadership for a node table again
 	membersAtStart []Member     // the members when this server was started; nil while it does not know them
 }
@@ -192,7 +192,7 @@ func (c *Core) Tick(now clock.Millis) {
 	}
 }
 
-// Step handles a message received on a link. It drops messages of links that are no longer in use.
+// Step handles a message received on a link. It drops messages from links that are no longer in use.
 func (c *Core) Step(id LinkID, m *Message) {
 	l := c.link(id)
 	if l == nil {

@@ -24,9 +24,9 @@ type cursor struct {
 	// only if no proposal has gone out since the commit point moved.
 	commitSent zxid.Zxid
 
-	limit     zxid.Zxid // donor: the last record to send; 0 for no limit
+	limit     zxid.Zxid // the last record that a donor sends; 0 means no limit
 	shortcut  zxid.Zxid // what Options.Shortcut returned when the cursor was opened
-	reading   bool      // a LogRead for the records after sent is under way
+	reading   bool      // a LogRead for the records after cursor.sent is under way
 	serveFrom zxid.Zxid // from stage upToDate on: what was committed when that stage began
 	lag       lag       // how long the other server takes to acknowledge
 

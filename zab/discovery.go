@@ -78,11 +78,11 @@ func (c *Core) highestAccepted() zxid.Epoch {
 	return e
 }
 
-// The next epoch is above what the other servers claim to have accepted, and there are only 2^31 epochs. So a claim is
-// plausible only up to a limit above this server's own accepted epoch. For a voter, the limit is 1/2048 of the
-// remaining epochs. That is more than any series of failed elections uses, and one false claim cannot use up all
-// epochs. For other servers it is nonVoterAheadMax, so that a server that was removed while it tried to lead can follow
-// again.
+// The leader chooses an epoch above those that the other servers claim to have accepted, and there are only 2^31
+// epochs. So the leader believes a claim only if it exceeds the leader's own accepted epoch by no more than a limit.
+// For a voter, the limit is 1/2048 of the remaining epochs. That is more than any series of failed elections uses, and
+// one false claim cannot use up all epochs. For other servers the limit is at most nonVoterAheadMax, which still lets a
+// server that was removed while it tried to lead follow again.
 const (
 	voterAheadDivisor = 2048
 	nonVoterAheadMax  = 1 << 10
@@ -299,7 +299,7 @@ func (c *Core) restartDiscovery() {
 }
 
 // abandonEpoch forgets the leader's epoch and everything that was asked, answered or sent in it. It sets each link back
-// to stage furthest, unless the link is at an earlier stage.
+// to the stage given in the argument 'furthest', unless the link is at an earlier stage.
 func (c *Core) abandonEpoch(furthest stage) {
 	c.enter(Discovery)
 	c.epoch = 0

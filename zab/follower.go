@@ -28,7 +28,7 @@ type followership struct {
 	// redialUntil, a Goodbye only makes this server dial again. After that, it makes this server look for another
 	// leader.
 	redialUntil clock.Millis
-	redialAt    clock.Millis // when to dial again if there is no link; 0 for never
+	redialAt    clock.Millis // when to dial again if there is no link; 0 means never
 
 	redialUnanswered bool // this server has dialled again at once after losing a link, and no message has arrived since
 
@@ -85,9 +85,9 @@ func (c *Core) linkToLeader(l *link) {
 	c.sendInfo(l)
 }
 
-// DialFailed reports that the leader's port could not be reached. refused means that the host
-// answered but the process does not run: then this server abandons the leader at once
-// (rule leader-lives-by-its-word). After any other failure it dials again.
+// DialFailed reports that the leader's port could not be reached. The argument 'refused' means that the host answered,
+// but the leader's process is not running. This server then abandons the leader at once
+// (rule leader-lives-by-its-word), unless it has only just begun to follow it. After any other failure it dials again.
 func (c *Core) DialFailed(id zxid.ServerID, refused bool) {
 	if c.role != Following || id != c.leader {
 		return

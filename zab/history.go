@@ -63,7 +63,7 @@ func (h *history) at(z zxid.Zxid) (record.Record, bool) {
 // holds reports whether all records after z are in memory.
 func (h *history) holds(z zxid.Zxid) bool { return z >= h.after }
 
-// truncate drops the records after last.
+// truncate drops the records that follow the given zxid.
 func (h *history) truncate(last zxid.Zxid) {
 	i := h.index(last)
 	for _, r := range h.records[i:] {
@@ -76,7 +76,7 @@ func (h *history) truncate(last zxid.Zxid) {
 	}
 }
 
-// trim drops the oldest records, none after z, until at most bytesMax bytes are left.
+// trim drops the oldest records until at most bytesMax bytes are left. It never drops a record that comes after z.
 func (h *history) trim(z zxid.Zxid, bytesMax int) {
 	for h.bytes > bytesMax && h.head < len(h.records) && h.records[h.head].Zxid <= z {
 		r := &h.records[h.head]
@@ -87,7 +87,7 @@ func (h *history) trim(z zxid.Zxid, bytesMax int) {
 	}
 }
 
-// between returns the records that follow after, up to and including last.
+// between returns the records whose zxids are greater than the argument 'after', and not greater than 'last'.
 func (h *history) between(after, last zxid.Zxid) []record.Record {
 	return h.records[h.index(after):h.index(last)]
 }

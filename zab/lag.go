@@ -72,7 +72,8 @@ type lag struct {
 	last    clock.Millis // how long the previously timed record took
 }
 
-// note updates the measurement: the records up to due should arrive, and those up to arrived have done so.
+// note updates the measurement. The argument 'due' is the last record that should have reached the stage, and 'arrived'
+// is the last one that has reached it.
 func (g *lag) note(now clock.Millis, arrived, due zxid.Zxid) {
 	switch {
 	case arrived >= due:

@@ -36,7 +36,7 @@ type leadership struct {
 	renewing bool
 
 	renewAbove       zxid.Epoch   // every further epoch must be higher than this; see RenewAbove
-	nextStuckRenewal clock.Millis // earliest time of the next renewal for a stuck follower
+	nextStuckRenewal clock.Millis // the earliest time at which a stuck follower may cause another renewal
 
 	// reads are the rounds of ReadIndex that wait for a quorum's confirmation, in the order of their arrival. They
 	// get their ping and their index only in phase Broadcast.
@@ -104,7 +104,7 @@ func (c *Core) acceptLink(l *link) {
 }
 
 // duplicatesVoter reports whether an operator is running the same voter twice: the configuration counts the vote of the
-// link old, and the new link l comes from another data directory.
+// existing link, and the new link l comes from another data directory.
 func (c *Core) duplicatesVoter(l, old *link) bool {
 	if l.incarnation == old.incarnation {
 		return false
@@ -283,8 +283,8 @@ func (c *Core) answeredRecently(m *Member) bool {
 	return ok && c.now-at <= c.timeoutFor(c.opt.Timing.Quorum, m.ID)
 }
 
-// ping sends a round of pings, and changes nothing else. Reads rely on that: their index must be of the epoch in
-// which their ping was sent (rule confirm-before-reading).
+// ping sends a round of pings, and changes nothing else. Reads rely on that, because the index of a read must belong to
+// the epoch in which its ping was sent (rule confirm-before-reading).
 func (c *Core) ping() {
 	c.lead.nextPing = clock.NextBeat(c.now, c.opt.Timing.Ping)
 	c.lead.pingSeq++

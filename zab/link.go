@@ -56,8 +56,8 @@ type exchange struct {
 //	abandonEpoch    later stages    -> introduced       another epoch is needed
 //	                any stage       -> connected        the same, in a renewal: the follower introduces itself again
 //
-// Before promised, the leader sends no records, so the reply describes the follower's log as it is. A follower's own
-// link has a stage only while the follower sends its history to the leader (onHistoryPull).
+// Before the stage 'promised', the leader sends no records, so the reply describes the follower's log as it is. A
+// follower's own link has a stage only while the follower sends its history to the leader (onHistoryPull).
 type stage uint8
 
 const (

@@ -65,8 +65,8 @@ func (c *Core) appendProposal(m *Message, limit zxid.Zxid) bool {
 	return true
 }
 
-// mayAppend reports whether r, which another server has sent, may be the next record of this log. limit is the last
-// record that the sender can have.
+// mayAppend reports whether r, which another server has sent, may be the next record of this log. The argument 'limit'
+// is the last record that the sender can have.
 func (c *Core) mayAppend(r *record.Record, limit zxid.Zxid) bool {
 	if !r.Zxid.Follows(c.last) {
 		return false // rule no-gaps

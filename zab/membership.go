@@ -81,8 +81,8 @@ func (ms *membership) votes(id zxid.ServerID) bool {
 	return ms.any(func(cfg *Configuration) bool { return cfg.voter(id) })
 }
 
-// any reports whether matches is true for a configuration in force. It runs for every batch
-// and does not allocate.
+// any reports whether the function 'matches' returns true for a configuration in force. It runs for every batch and
+// does not allocate.
 func (ms *membership) any(matches func(*Configuration) bool) bool {
 	later := ms.later()
 	n := len(later)

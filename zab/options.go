@@ -15,7 +15,7 @@ type Timing struct {
 	Quorum    clock.Millis // a leader steps down after this long without pongs from a quorum; below Follow
 	Peer      clock.Millis // a leader no longer counts on a follower that is silent for this long
 	Establish clock.Millis // a new leader must make progress within this time
-	Progress  clock.Millis // and again within this time after each sign of progress
+	Progress  clock.Millis // after each sign of progress, a new leader has this long for the next one
 	Disk      clock.Millis // a disk that completes nothing for this long is stuck
 	// SyncLimit caps how far the timeouts for a silent server or a slow disk can grow. It is also how long a follower
 	// may be silent without losing its link, and how long it may lag without losing its clients. InitLimit caps the
@@ -46,10 +46,11 @@ type Options struct {
 	// the table's addresses are complete. Complete and AtAddress are called within the Core's methods, so they must not
 	// wait for a lock or write to a log.
 	Complete func(*Member) string
-	// AtAddress reports whether the server with this data directory runs at a member's address; nil if every server does.
+	// AtAddress reports whether the server with this data directory runs at a member's address. If AtAddress is nil,
+	// every server is assumed to do so.
 	AtAddress func(*Member, Incarnation) bool
 	// Shortcut lets the caller prefer a snapshot to a long log. It is called for a server that is empty, or whose log
-	// cannot be continued, and returns the oldest snapshot that is worth sending. The argument shared is always 0.
+	// cannot be continued, and returns the oldest snapshot that is worth sending. The argument 'shared' is always 0.
 	//
 	// If the result is not 0, an empty server gets a snapshot even if the log has all records. The result must not be
 	// later than the last delivered record. Like Complete, Shortcut must not block. If it is nil, the log is always
@@ -59,8 +60,8 @@ type Options struct {
 	//
 	// Deprecated: A server that has a history gets the log whether or not it has clients.
 	HasClients func() bool
-	// MayServe reports whether a follower with this Message.Format may serve clients; nil if all may. Like Complete, it
-	// must not block.
+	// MayServe reports whether a follower with this Message.Format may serve clients. If MayServe is nil, all followers
+	// may. Like Complete, it must not block.
 	MayServe func(format uint8) bool
 	Timing   Timing
 	Random   *rand.Rand

@@ -16,7 +16,7 @@ const (
 	PersistTruncate                    // drop every record after Zxid (rule truncate-before-append)
 	PersistPromise                     // store, in both copies, that Epoch is promised to server To (rule two-copies-of-a-promise)
 	PersistBarrier                     // nothing to write; it completes when all earlier operations are durable
-	PersistMark                        // note that the configuration in record Zxid is committed, and its cluster
+	PersistMark                        // store that the configuration in record Zxid is committed, and the id of its cluster
 	PersistInstall                     // install the snapshot from Link (rule install-all-or-nothing)
 )
 
@@ -45,7 +45,7 @@ func (q *persistQueue) has(seq uint64) bool { return len(q.ops) > 0 && q.ops[0].
 // pop removes the oldest operation.
 func (q *persistQueue) pop() PersistOp {
 	op := q.ops[0]
-	q.ops[0] = PersistOp{} // or the array would keep its records alive
+	q.ops[0] = PersistOp{} // otherwise the array would keep the operation's records alive
 	q.ops = q.ops[1:]
 	return op
 }

@@ -10,7 +10,7 @@ import (
 // pendingRead is one server's round of reads: the reads that share one call of ReadIndex. It waits until a quorum
 // confirms that this server still leads.
 type pendingRead struct {
-	link    LinkID    // 0 for this server itself
+	link    LinkID    // the link of the server that asked; 0 means this server itself
 	round   uint64    // as the asking server numbers it
 	index   zxid.Zxid // the read index: what may have been committed when the ping was sent
 	pingSeq uint64    // the ping that a quorum must answer; 0 before it is sent
@@ -121,7 +121,7 @@ func (c *Core) sendReads() {
 func (c *Core) confirmedSeq() uint64 {
 	seq := c.lead.pingSeq
 	for seq > 0 && !c.quorumAnswered(seq) {
-		// Try the next lower ping that is the newest one that some follower has answered.
+		// Go back to the highest earlier ping that is some follower's latest answer.
 		var older uint64
 		for _, l := range c.lead.links {
 			if l.pongSeq < seq {

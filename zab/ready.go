@@ -14,8 +14,8 @@ type Outbound struct {
 	M    Message
 }
 
-// LogRead asks for up to MaxBytes of records after After, which are no longer in memory. The caller
-// answers with Core.LogRead.
+// LogRead asks for records that are no longer in memory: those that follow the zxid in the field After, up to a size of
+// MaxBytes. The caller answers with Core.LogRead.
 type LogRead struct {
 	Link     LinkID
 	After    zxid.Zxid

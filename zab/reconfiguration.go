@@ -103,8 +103,8 @@ func (c *Core) directoryOf(m *Member, cfg *Configuration) Incarnation {
 	return Incarnation{}
 }
 
-// canAcknowledgeSoon reports whether a voter of next can acknowledge soon: it is this server, or it is
-// connected and nearly up to date.
+// canAcknowledgeSoon reports whether m, a voter of the next configuration, can acknowledge soon: it is this server, or
+// it is connected and nearly up to date.
 func (c *Core) canAcknowledgeSoon(next *Configuration, m *Member) bool {
 	if m.ID == c.opt.Self {
 		return c.hasVoteIn(next)
@@ -125,8 +125,8 @@ func (c *Core) leaving() bool {
 	return cfg != nil && !c.hasVoteIn(cfg)
 }
 
-// HandOver transfers leadership to the follower to, or to the follower with the most records if to is 0. It returns
-// false if that follower cannot take over; this server then keeps leading.
+// HandOver transfers leadership to the given follower. If the argument 'to' is 0, it chooses the follower with the most
+// records. It returns false if that follower cannot take over; this server then keeps leading.
 func (c *Core) HandOver(to zxid.ServerID, reason string) bool {
 	if c.role != Leading || c.phase != Broadcast || c.members.pending() {
 		return false
@@ -149,7 +149,8 @@ func (c *Core) HandOver(to zxid.ServerID, reason string) bool {
 }
 
 // successor returns the best follower to transfer leadership to, or nil if none can take over. Like an election, it
-// prefers the most records, and then the highest server number. If wanted is not 0, it considers only that server.
+// prefers the most records, and then the highest server number. If the argument 'wanted' is not 0, it considers only
+// that server.
 func (c *Core) successor(wanted zxid.ServerID) (best *link) {
 	for _, l := range slices.Backward(c.lead.links) {
 		if wanted != 0 && l.peer != wanted {

@@ -79,7 +79,9 @@ func (c *Core) expectsSnapshot(id LinkID, s *Snapshot) bool {
 		return false // a snapshot comes only after the offer of an epoch
 	}
 	if c.installing > 0 {
-		return false // a correct sender waits for a reply, which waits for that installation
+		// A correct sender sends no second snapshot before it has a reply, and this server replies only after it has
+		// installed the first one.
+		return false
 	}
 	if s.Zxid < c.delivered {
 		return false // it would undo what clients have seen

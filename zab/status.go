@@ -87,7 +87,8 @@ func (c *Core) IsFollower(id LinkID) bool { return c.role == Leading && c.lead.l
 // Linked reports whether this follower has a connection to its leader.
 func (c *Core) Linked() bool { return c.role == Following && c.follow.link != nil }
 
-// LeaderAdoptsNothing reports whether the leader under which this server serves obeys rule renewal-adopts-nothing.
+// LeaderAdoptsNothing reports whether this server's leader, which may be this server, obeys rule
+// renewal-adopts-nothing.
 func (c *Core) LeaderAdoptsNothing() bool {
 	if c.role == Leading {
 		return !c.opt.RenewalAdopts

@@ -155,11 +155,12 @@ type TableRequest struct {
 	// Elsewhere lists the voters that run with another table, if the rest are not a quorum. Awaits lists the servers
 	// that must be up to date before the change. Only a leader fills in these fields.
 	Elsewhere, Awaits []zxid.ServerID
-	// TooFew is set if the table lacks so many voters that no quorum can ever be started with it.
+	// TooFew is set if the table omits so many of the present voters that those it lists are not a quorum. Such a table
+	// can never take effect.
 	TooFew bool
 }
 
-// TableRequest returns what this server's node table asks for; nil for nothing.
+// TableRequest returns the change that this server's node table asks for, or nil if it asks for none.
 func (c *Core) TableRequest() *TableRequest {
 	if c.members.committed.c == nil {
 		return nil

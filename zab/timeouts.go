@@ -15,8 +15,8 @@ import (
 const (
 	// roundTripsExtra is how many round trips a timeout grows by: enough to connect with TLS, or to repeat a lost packet.
 	roundTripsExtra = 3
-	// stallsMax is for how many timeouts a replication link may be silent while the other server's election heartbeats
-	// still arrive. TCP needs that long if it loses the same packet three times.
+	// stallsMax is the number of timeouts that a replication link may stay silent while the other server's election
+	// heartbeats still arrive. TCP needs that long if it loses the same packet three times.
 	stallsMax = 3
 )
 
@@ -93,7 +93,7 @@ func (c *Core) discountPause(gap clock.Millis) {
 // advances is progress for a new leader (rule bytes-are-life).
 func (c *Core) noteFollowerActivity(l *link, m *Message) {
 	if m.Kind == Ping {
-		return // from another leader
+		return // only leaders send pings, so the sender is not a follower
 	}
 	l.lastReceivedAt = c.now
 	c.lead.lastReplyAt[l.incarnation] = c.now

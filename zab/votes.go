@@ -47,8 +47,8 @@ func (c *Core) peerHasVote(l *link) bool {
 	return len(configs) == 0
 }
 
-// quorumOfLinks reports whether this leader and the links for which has is true are a quorum of every configuration in
-// force (rule quorum-of-promises). To bootstrap a cluster, all voters are needed.
+// quorumOfLinks counts this leader and the links for which the function 'has' returns true. It reports whether they are
+// a quorum of every configuration in force (rule quorum-of-promises). To bootstrap a cluster, all voters are needed.
 func (c *Core) quorumOfLinks(has func(*link) bool) bool {
 	if c.lead.bootstrapConfig != nil {
 		return c.allBootstrapVoters(has)

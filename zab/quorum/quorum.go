@@ -74,10 +74,10 @@ func (c *Count) Quorum() bool {
 
 func (g *group) agrees() bool { return g.yes > g.all/2 }
 
-// Joint returns the last committed record during a change of the members. change is the record with the new
-// configuration. Earlier records need a quorum of the old voters; change and later records need quorums of both the old
-// and the new voters (rule two-majorities). before is the position that a quorum of the old voters has reached, and
-// after is the same for the new voters.
+// Joint returns the last committed record during a change of the members. The argument 'change' is the record with the
+// new configuration. Earlier records need a quorum of the old voters; that record and later ones need quorums of both
+// the old and the new voters (rule two-majorities). The argument 'before' is the position that a quorum of the old
+// voters has reached, and 'after' is the position that a quorum of the new voters has reached.
 func Joint(before, after, change zxid.Zxid) zxid.Zxid {
 	switch {
 	case before < change:

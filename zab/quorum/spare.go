@@ -7,11 +7,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Spare returns how many of the voters for which has is true may fail, in the worst case, while the rest of them remain
-// a quorum. It is negative if they are not a quorum now.
+// Spare considers the voters for which the function 'has' returns true. It returns how many of them may fail, in the
+// worst case, while the rest remain a quorum. The result is negative if they are not a quorum now.
 func Spare(voters []Voter, has func(zxid.ServerID) bool) int {
 	groups := map[uint16]group{}
-	weights := map[uint16][]int{} // by group: of the voters for which has is true
+	weights := map[uint16][]int{} // for each group, the weights of the voters that 'has' accepts
 	for _, v := range voters {
 		g := groups[v.Group]
 		g.all += v.count()

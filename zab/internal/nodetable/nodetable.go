@@ -52,7 +52,7 @@ type Situation struct {
 	Members []Row
 	// Completed is set if one of those addresses is more complete than the one in the configuration.
 	Completed bool
-	// Follows is the hash of the node table that the members were last changed to match. Version 0.2.0 stores 0.
+	// Follows is the hash of the node table that caused the last change of the members. Version 0.2.0 stores 0.
 	Follows uint64
 	// Unchanged is set if the members have not changed since the cluster was bootstrapped.
 	Unchanged bool
@@ -171,7 +171,7 @@ func (s *Situation) newQuorumHasTable(wanted []Row) bool {
 	})
 }
 
-// Wanted returns the members that the node table asks for. If an earlier version has changed the members since the
+// Wanted returns the members that the node table asks for. If an earlier release has changed the members since the
 // cluster was bootstrapped, it is not known which table they match. In that case the table can only add servers or
 // change their addresses.
 func (s *Situation) Wanted() []Row {
@@ -185,7 +185,9 @@ func (s *Situation) Wanted() []Row {
 			wanted = slices.Insert(wanted, i, member)
 			continue
 		}
-		if member.Voter == wanted[i].Voter { // the address includes the role, so keep both if the role differs
+		// An address includes the server's role. So if the table gives the member another role, the member keeps its
+		// old address along with its old role.
+		if member.Voter == wanted[i].Voter {
 			member.Address = wanted[i].Address
 		}
 		wanted[i] = member
@@ -217,7 +219,7 @@ type Request struct {
 	TooFew                 bool
 }
 
-// Request returns what this server's node table asks for; nil for nothing.
+// Request returns the change that this server's node table asks for, or nil if it asks for none.
 func (s *Situation) Request() *Request {
 	if !s.wantsChange() {
 		return nil
@@ -288,7 +290,7 @@ func find(rows []Row, id zxid.ServerID) *Row {
 	return nil
 }
 
-// isQuorum reports whether the voters for which has is true are a quorum.
+// isQuorum reports whether the voters for which the function 'has' returns true are a quorum.
 func isQuorum(rows []Row, has func(zxid.ServerID) bool) bool {
 	var count quorum.Count
 	for _, row := range rows {

@@ -18,8 +18,8 @@ import (
 var mutatingCommands = []string{"import", "backup restore", "migrate", "follow", "node add", "node remove", "node replace",
 	"top end", "top slow", "top release", "chat", "bench", "fault"}
 
-// checkTarget runs before every command, and guards against writes to another cluster or znode than was meant. args are the
-// command's arguments, and line is the whole command line.
+// checkTarget runs before every command, and guards against writes to the wrong cluster or znode. 'args' holds the
+// command's arguments, and 'line' holds the whole command line.
 func checkTarget(env *cluster.Environment, c *cobra.Command, args, line []string) error {
 	var empty emptyname.Finding
 	switch name := strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" "); {
@@ -28,7 +28,8 @@ func checkTarget(env *cluster.Environment, c *cobra.Command, args, line []string
 		empty = emptyTarget(c, args)
 	case name == "node invite", name == "lead":
 		empty = emptyTarget(c, args)
-	case (name == "lock" || name == "elect") && len(args) > 1: // without a command to run, they only list
+	// Without a command to run, 'lock' and 'elect' only list the participants, so they need no check.
+	case (name == "lock" || name == "elect") && len(args) > 1:
 		empty = cmp.Or(emptyname.InFlagsOrEnvironment(c), emptyname.InPath(args[0]))
 	case name == "create", name == "cli" && !slices.Contains(line, "zkCli.sh"):
 		return checkContainerFlag(line)
@@ -36,8 +37,8 @@ func checkTarget(env *cluster.Environment, c *cobra.Command, args, line []string
 	return empty.WarnOrRefuse(env.Stderr)
 }
 
-// emptyTarget looks for an empty name, as an unset shell variable leaves it, in a command whose arguments may include
-// the address of the cluster.
+// emptyTarget looks for an empty name, which an unset shell variable can cause. It is for commands whose arguments may
+// include the address of the cluster.
 func emptyTarget(c *cobra.Command, args []string) emptyname.Finding {
 	switch {
 	case slices.Contains(args, ""):

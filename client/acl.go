@@ -75,7 +75,7 @@ func ReadACL() []ACL { return []ACL{wire.WorldAnyone(PermRead)} }
 // CreatorACL lets the authenticated creator do everything.
 func CreatorACL() []ACL { return []ACL{{Perms: PermAll, ID: ID{Scheme: "auth"}}} }
 
-// DefaultACL returns the ACL of the znodes that the client creates without one.
+// DefaultACL returns the ACL of the znodes that the client creates when the caller gives no ACL.
 func (c *Client) DefaultACL() []ACL {
 	if c.opt.DefaultACL == nil {
 		return OpenACL()
@@ -90,8 +90,7 @@ func (c *Client) GetACL(ctx context.Context, path string) ([]ACL, Stat, error) {
 	return res.ACL.List(), res.Stat, err
 }
 
-// SetACL replaces the ACL of a znode if the ACL's version (Stat.Aversion) equals
-// version.
+// SetACL replaces the ACL of a znode if the ACL has the given version (Stat.Aversion).
 func (c *Client) SetACL(ctx context.Context, path string, acl []ACL, version int32) (Stat, error) {
 	var stat Stat
 	err := c.pathCall(ctx, "setAcl", path, wire.OpSetACL, nil, func(full, dst []byte) []byte {

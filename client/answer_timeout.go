@@ -37,7 +37,7 @@ func (c *Client) noteReplyPart() {
 	c.lastReply = time.Now()
 }
 
-// expireBy makes sure that expireRequests runs no later than due. The caller holds c.mu.
+// expireBy makes sure that expireRequests runs no later than the given time. The caller holds c.mu.
 func (c *Client) expireBy(due time.Time) {
 	if !c.expiryDue.IsZero() && !due.Before(c.expiryDue) {
 		return
@@ -71,7 +71,8 @@ func (c *Client) expireRequests() {
 		return overdue
 	})
 	for _, req := range slices.Concat(c.sent.items[c.sent.head:], c.authSent.items[c.authSent.head:]) {
-		if req.phase == phaseSent && isOverdue(req) { // it stays in its fifo, as in abandon
+		// An overdue request stays in its fifo, as in the method abandon, because its reply may still arrive.
+		if req.phase == phaseSent && isOverdue(req) {
 			req.phase, req.timedOut = phaseAbandoned, true
 			req.done <- struct{}{}
 		}

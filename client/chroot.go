@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// Chroot returns the path that the client prepends to every other, or "" for none.
+// Chroot returns the path that the client prepends to all other paths, or "" if there is none.
 func (c *Client) Chroot() string { return c.opt.Chroot }
 
 // missingChrootError is an ErrNoNode with a better message.
@@ -21,7 +21,8 @@ func (missingChrootError) Unwrap() error { return ErrNoNode }
 // check costs one request, so the client stops checking once it has seen the chroot.
 func (c *Client) explainMissingChroot(ctx context.Context, path string, creates bool, err error) error {
 	if path == "/" && !creates {
-		return err // a program that looks for its chroot may compare the cause with ==
+		// Return the bare error, because a program that checks whether its chroot exists may compare the cause with ==.
+		return err
 	}
 	if c.opt.Chroot == "" || !errors.Is(err, ErrNoNode) || c.chrootSeen.Load() {
 		return err

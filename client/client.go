@@ -24,7 +24,8 @@ const outstandingMax = 10_000
 // requestsAtOnce is how many requests a call keeps in flight if it needs one for each znode.
 const requestsAtOnce = 64
 
-// Client is one session, or one after the other with Options.RenewSession. Dial opens it and Close ends it.
+// Client holds one session, or a series of sessions if Options.RenewSession is set. Dial creates a client, and Close
+// ends it.
 type Client struct {
 	opt  Options
 	ctx  context.Context // canceled to stop the client's goroutines
@@ -49,7 +50,7 @@ type Client struct {
 	state       State
 	conn        *connection // nil between connections
 	server      string
-	lastErr     error        // of the last attempt to connect
+	lastErr     error        // the error of the last attempt to connect
 	final       error        // why the client ended; set once and never cleared
 	closing     bool         // Close was called
 	closed      bool         // a server has answered Close's request
@@ -60,7 +61,7 @@ type Client struct {
 	credentials []credential // from Options.Digest and AddAuth; sent again on every connection
 	logins      []SASL       // from Options.SASL and AddAuth; repeated on every connection
 	watches     registry
-	xid         int32     // of the last request that was sent
+	xid         int32     // the xid of the last request that was sent
 	batchSent   time.Time // when the writer took the last batch
 
 	lastReply time.Time   // when the last reply to a caller's request, or a part of a long reply, arrived
@@ -73,7 +74,7 @@ type Client struct {
 	extensionsKnown bool // the server of this connection has listed its extensions
 	extensions      Extensions
 
-	writableServer  string // a server with a leader, found while connected to one without
+	writableServer  string // a server with a leader, found while the client was on a read-only server
 	readOnlySession bool   // the session was opened on a read-only server, and no other server knows it
 	sessionID       int64
 	password        [wire.PasswordBytes]byte
@@ -160,7 +161,8 @@ func (c *Client) start(ctx context.Context) (_ *Client, err error) {
 	switch {
 	case c.lastErr == nil:
 		err = errortext.InWords(err)
-	case errors.Is(err, ErrAuthFailed) && errors.Is(c.lastErr, ErrAuthFailed): // the last attempt says it all
+	// The last attempt's error already reports the refused login, and has more detail.
+	case errors.Is(err, ErrAuthFailed) && errors.Is(c.lastErr, ErrAuthFailed):
 		err = c.lastErr
 	default:
 		err = fmt.Errorf("%w: %w", errortext.InWords(err), errortext.InWords(c.lastErr))
@@ -180,7 +182,7 @@ func (c *Client) start(ctx context.Context) (_ *Client, err error) {
 //	defer c.Close(context.WithoutCancel(ctx))
 func (c *Client) Close(ctx context.Context) error {
 	c.mu.Lock()
-	if c.closing || c.final != nil { // ended, or another Close is in progress
+	if c.closing || c.final != nil { // the client has ended, or another Close is in progress
 		c.mu.Unlock()
 		select {
 		case <-c.done:

@@ -29,7 +29,7 @@ type connection struct {
 	nc           net.Conn
 	in           *bufio.Reader
 	server       string
-	timeout      time.Duration // of the session, as granted
+	timeout      time.Duration // the session timeout that the server granted
 	readOnly     bool          // the server has no leader
 	detach       func() bool   // stops the client's context from closing nc
 	stopVouching func()        // withdraws the proof that a local program has opened nc; see package localauth
@@ -111,7 +111,7 @@ func (c *Client) connect(server string, timeout time.Duration) (*connection, err
 	return conn, nil
 }
 
-// open connects to a server and exchanges the connect records. Each of the two steps may take as long as timeout.
+// open connects to a server and exchanges the connect records. Each of the two steps may take up to the given timeout.
 func (c *Client) open(server string, connectRequest *wire.ConnectRequest, timeout time.Duration) (*connection, *wire.ConnectResponse, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
@@ -233,7 +233,8 @@ func (c *Client) write(conn *connection, broken <-chan struct{}) {
 			}
 		}
 		if conn.send(out) != nil {
-			hangUp(conn.nc) // the reader notices
+			// Closing the socket makes the reading goroutine fail, which ends the connection.
+			hangUp(conn.nc)
 			return
 		}
 		ping.Reset(idle)
@@ -262,7 +263,7 @@ func readFrame(in *bufio.Reader, limit int) ([]byte, error) {
 	return readFrameInParts(in, limit, func() {})
 }
 
-// readFrameInParts is readFrame, and calls arrived after each part of a long frame.
+// readFrameInParts is like readFrame, but calls the function 'arrived' after each part of a long frame.
 func readFrameInParts(in *bufio.Reader, limit int, arrived func()) ([]byte, error) {
 	var head [wire.FrameHeaderBytes]byte
 	if _, err := io.ReadFull(in, head[:]); err != nil {

@@ -12,10 +12,9 @@ const (
 	DeleteLimitMax     = wire.DeleteLimitMax
 )
 
-// DeleteRecursive deletes a znode and everything below it in one transaction, if
-// the znode's version matches and the subtree has at most limit znodes (0 for
-// DeleteLimitDefault; DeleteLimitMax is the highest). It returns how many znodes it
-// deleted, or ErrUnsupported if the server does not have the extension.
+// DeleteRecursive deletes a znode and everything below it in one transaction, if the znode's version matches and the
+// subtree has at most 'limit' znodes. A limit of 0 means DeleteLimitDefault, and the highest limit is DeleteLimitMax.
+// It returns how many znodes it deleted, or ErrUnsupported if the server does not have the extension.
 func (c *Client) DeleteRecursive(ctx context.Context, path string, version int32, limit int) (int, error) {
 	full, err := c.full("deleteRecursive", path)
 	if err != nil {

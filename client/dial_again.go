@@ -9,7 +9,8 @@ import (
 // login that the first session must not get. The new client does not call Options.OnState.
 func (c *Client) DialAgain(ctx context.Context) (*Client, error) {
 	o := c.opt
-	o.TLS = nil // the dialer has it already
+	// The Dialer in these options already applies TLS, so it must not be wrapped a second time.
+	o.TLS = nil
 	o.OnState = func(StateChange) {}
 	if !c.hasReplyLimit {
 		o.ReplyBytesMax = 0

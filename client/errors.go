@@ -89,7 +89,8 @@ func (e *OpError) Error() string {
 		return s + ": parent " + parent + " does not exist; create it first, or set CreateOptions.Parents"
 	}
 	s += ": " + Describe(e.Err)
-	if e.Op == "create" && errors.Is(e.Err, ErrUnsupported) { // not part of Err, which programs compare with ==
+	// This advice is added here rather than to Err, because programs compare Err with ==.
+	if e.Op == "create" && errors.Is(e.Err, ErrUnsupported) {
 		s += "; set Options.StepwiseParents to create the parents one by one"
 	}
 	return s

@@ -19,7 +19,7 @@ type Extensions = wire.Extensions
 // The extensions, for Extensions.Has.
 const (
 	ExtLinearizable    Extensions = 1 << 0 // Client.Linearizable
-	ExtListPage        Extensions = 1 << 1 // Client.ListPage does not read the whole list
+	ExtListPage        Extensions = 1 << 1 // Client.ListPage (without it, ListPage reads the whole list)
 	ExtDeleteRecursive Extensions = 1 << 2 // Client.DeleteRecursive
 	ExtCreateParents   Extensions = 1 << 3 // CreateOptions.Parents
 	ExtCheckNotExists  Extensions = 1 << 4 // Ops.CheckNotExists

@@ -48,7 +48,7 @@ func (l *lease) record(sent time.Time, timeout time.Duration) {
 }
 
 // provenLifetime returns until when the session is guaranteed to live, given that the leader has answered a request
-// that was sent at the time sent.
+// that was sent at the given time.
 func (l *lease) provenLifetime(sent time.Time, timeout time.Duration) time.Time {
 	for _, e := range slices.Backward(l.exchanges) {
 		if !e.answered.After(sent.Add(-reportDelay(timeout))) {
@@ -99,7 +99,8 @@ func (c *Client) Confirm(ctx context.Context, path string) (until time.Time, err
 	}))
 }
 
-// confirmBy calls do, which sends req to the leader, and returns until when the reply proves the session to be alive.
+// confirmBy calls the function 'do', which sends req to the leader, and returns until when the reply proves the session
+// to be alive.
 func (c *Client) confirmBy(req *request, do func() error) (time.Time, error) {
 	var until time.Time
 	req.onFinish = func([]byte, error) { until = c.lease.provenLifetime(req.sent, c.timeout) }
@@ -118,8 +119,9 @@ func (c *Client) extendLease(until time.Time, err error) (time.Time, error) {
 	return until, err
 }
 
-// leaveIfSilent closes the connection if no byte arrives on it for a quarter of the session timeout, until stop is called. The
-// usual limit, silenceMax, is short enough to save the session, but too long to save a lock.
+// leaveIfSilent closes the connection if no byte arrives on it for a quarter of the session timeout. It keeps checking
+// until the returned function is called. The usual limit, silenceMax, is short enough to save the session, but too long
+// to save a lock.
 func (c *Client) leaveIfSilent() (stop func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,7 +134,8 @@ func (c *Client) leaveIfSilent() (stop func()) {
 	timer = time.AfterFunc(limit, func() {
 		left := limit - conn.silence()
 		if left <= 0 {
-			hangUp(conn.nc) // the reader notices
+			// Closing the socket makes the reading goroutine fail, which ends the connection.
+			hangUp(conn.nc)
 			return
 		}
 		c.mu.Lock()

@@ -96,7 +96,8 @@ func (o *Reads) Children(path string) *Reads {
 	return o
 }
 
-// Result is the result of one operation. Only the fields that apply to it are set.
+// Result is the result of one operation. Only the fields that apply to it are set. The comment on each field names the
+// operations that set it.
 type Result struct {
 	Path     string   // Create
 	Stat     Stat     // Create, Set, Get
@@ -111,7 +112,8 @@ type Result struct {
 func (c *Client) Multi(ctx context.Context, o *Ops) ([]Result, error) {
 	if o.sender != nil && o.sender != c {
 		results, err := o.sender.Multi(ctx, o)
-		_ = c.Sync(ctx, "/") // its failure must not hide the transaction's outcome
+		// Ignore an error of Sync, because it must not hide the transaction's outcome.
+		_ = c.Sync(ctx, "/")
 		return results, err
 	}
 	req := c.newRequest(wire.OpMulti)

@@ -45,7 +45,7 @@ func (c *Client) reportRequest(ctx context.Context, name, path string, start tim
 	})
 }
 
-// doAndReport is do for a request whose reply has no body, and reports it.
+// doAndReport sends a request whose reply has no body, and reports the request to Options.OnRequest.
 func (c *Client) doAndReport(ctx context.Context, name, path string, req *request) error {
 	start := c.startRequest()
 	_, err := c.do(ctx, req)

@@ -30,19 +30,18 @@ type Options struct {
 	Servers []string
 	// Chroot is prepended to every path. ParseConnectString extracts it.
 	Chroot string
-	// SASL logs a user in on every connection before anything else is sent; nil
-	// for no login. If a server refuses the login, the client ends with
-	// ErrAuthFailed.
+	// SASL logs a user in on every connection before anything else is sent. Nil means no login. If a server refuses the
+	// login, the client ends with ErrAuthFailed.
 	SASL *SASL
-	// Digest logs a user in with the scheme "digest" on every connection; nil for no login. It sends the password in
-	// plain text, so use it with TLS. Servers accept any password: a wrong password only yields a different identity,
-	// whose requests get ErrNoAuth.
+	// Digest logs a user in with the scheme "digest" on every connection. Nil means no login. The client sends the
+	// password in plain text, so use it with TLS. Servers accept any password: a wrong password only yields a different
+	// identity, whose requests get ErrNoAuth.
 	Digest *Digest
-	// TLS encrypts the connections that Dialer opens; nil for none. Unless it has a ServerName, each server's
-	// certificate must be valid for the host in Servers.
+	// TLS encrypts the connections that Dialer opens. Nil means no encryption. Unless it has a ServerName, each
+	// server's certificate must be valid for the host in Servers.
 	TLS *tls.Config
-	// DefaultACL is the ACL of the znodes that are created without one, including those of package recipes;
-	// nil is OpenACL. CreatorACL admits only those who log in as this client does.
+	// DefaultACL is the ACL of the znodes that are created without one, including those of package recipes. Nil means
+	// OpenACL. CreatorACL admits only those who log in as this client does.
 	DefaultACL []ACL
 	// ReadOnly also accepts servers that have no leader but are configured to
 	// serve reads; they may lag behind. A session that has been on a server with a
@@ -63,8 +62,8 @@ type Options struct {
 	// RetryReads repeats a read or a Sync on the next connection if the connection was lost before the reply arrived.
 	// The read then fails with ErrConnectionLoss only if that happens five times. Writes are never repeated.
 	RetryReads bool
-	// AnswerTimeout limits how long each request waits for a connection and for its reply; 0 is no limit. It also
-	// applies to each request of a call that sends many, such as DeleteAll. When it runs out, the call fails with
+	// AnswerTimeout limits how long each request waits for a connection and for its reply. 0 means no limit. The limit
+	// also applies to each request of a call that sends many, such as DeleteAll. When it runs out, the call fails with
 	// context.DeadlineExceeded.
 	//
 	// The time starts again whenever the reply to an earlier request arrives, and with each 64 KiB of a long reply.
@@ -78,8 +77,8 @@ type Options struct {
 	// go to slog's default logger, unless OnState is set. A warning about a mistake in the options goes to the default
 	// logger even if OnState is set.
 	Logger *slog.Logger
-	// Dialer opens connections; nil is DefaultDialer. It gets the addresses of Servers as they are. To fail over between
-	// the addresses of one name, it must pass its context on to DefaultDialer.
+	// Dialer opens connections. Nil means DefaultDialer. A Dialer gets the addresses of Servers as they are. To fail
+	// over between the addresses of one name, it must pass its context on to DefaultDialer.
 	Dialer Dialer
 	// OnState is called for every change of the session's state, one call at a
 	// time. It must return quickly and must not call the client.
@@ -89,15 +88,14 @@ type Options struct {
 	// and must not call the client. It does not see what the client sends by itself, such as pings, or the logins and
 	// watches of a new connection. Nor does it see a call with an invalid path, or one that ends with ErrUnsupported.
 	OnRequest func(context.Context, RequestInfo)
-	// FrameBytesMax limits the size of requests. It should match jute.maxbuffer on
-	// the servers. 0 is ZooKeeper's default, 1 MiB less one byte.
+	// FrameBytesMax limits the size of requests. It should match jute.maxbuffer on the servers. 0 means ZooKeeper's
+	// default, 1 MiB less one byte.
 	FrameBytesMax int
-	// ReplyBytesMax limits the size of replies; 0 is 64 MiB. A server with
-	// ExtReplyLimit answers ErrReplyTooLarge instead of a longer reply; with any
-	// other server, a longer reply breaks the connection. Setting a limit costs
+	// ReplyBytesMax limits the size of replies. 0 means 64 MiB. A server with ExtReplyLimit answers ErrReplyTooLarge
+	// instead of a longer reply; with any other server, a longer reply breaks the connection. Setting a limit costs
 	// every new connection one round trip.
 	ReplyBytesMax int
-	// WatchEventsMax is how many undelivered events a Watch buffers; 0 is 1024.
+	// WatchEventsMax is how many undelivered events a Watch buffers. 0 means 1024.
 	WatchEventsMax int
 }
 

@@ -5,9 +5,9 @@ import (
 	"sync"
 )
 
-// BeforeDelete calls notify whenever this client is asked to delete the znode at path, either directly or as part of a
-// subtree, until stop is called. With it, a program can distinguish its own deletions from those of other clients.
-// notify must return quickly and must not call the client.
+// BeforeDelete registers the callback 'notify'. The client calls it whenever it is asked to delete the znode at path,
+// either directly or as part of a subtree. So a program can distinguish its own deletions from those of other clients.
+// The callback must return quickly and must not call the client. The returned function unregisters it.
 func (c *Client) BeforeDelete(path string, notify func()) (stop func()) {
 	d := &c.deletions
 	d.mu.Lock()

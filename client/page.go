@@ -16,7 +16,7 @@ import (
 type PageOptions struct {
 	Prefix string // only names with this prefix
 	After  string // only names that sort after this one
-	Limit  int    // children per page; 0 for as many as fit into a reply
+	Limit  int    // children per page; 0 means as many as fit into a reply
 	Stats  bool   // include the Stat of every child
 }
 
@@ -71,7 +71,8 @@ func (c *Client) listPage(ctx context.Context, path string, o PageOptions, req *
 	for e := range res.Entries.All {
 		page.Children = append(page.Children, Child{Name: string(e.Name), HasStat: e.HasStat, Stat: e.Stat})
 	}
-	if page.More && len(page.Children) == 0 { // the caller would ask forever
+	// An empty page with More set would make the caller ask for the same page forever.
+	if page.More && len(page.Children) == 0 {
 		return Page{}, &OpError{"list", path, ErrProtocol}
 	}
 	return page, nil
@@ -128,7 +129,8 @@ func (c *Client) withStats(ctx context.Context, path string, children []Child) (
 		if errors.Is(err, ErrNoAuth) {
 			return nil
 		}
-		if !child.HasStat { // it was deleted, and must not look unreadable
+		// The child was deleted in the meantime. Drop it, because a child without a Stat would look unreadable.
+		if !child.HasStat {
 			*child = Child{}
 		}
 		return err
@@ -136,10 +138,9 @@ func (c *Client) withStats(ctx context.Context, path string, children []Child) (
 	return slices.DeleteFunc(children, func(child Child) bool { return child.Name == "" }), err
 }
 
-// AllChildren iterates over a znode's children. It fetches a page of Limit children
-// when the loop gets there. A child that exists during the whole iteration is listed
-// exactly once; one that is created or deleted in the meantime may be missing. An
-// error ends the loop.
+// AllChildren iterates over a znode's children. It fetches each page, of up to PageOptions.Limit children, only when
+// the loop needs it. A child that exists during the whole iteration is listed exactly once; one that is created or
+// deleted in the meantime may be missing. An error ends the loop.
 func (c *Client) AllChildren(ctx context.Context, path string, o PageOptions) iter.Seq2[Child, error] {
 	return func(yield func(Child, error) bool) {
 		for {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// EnsurePath creates a znode and its parents, as far as they are missing, with one request for each. The new znodes are
+// EnsurePath creates a znode and its parents if they are missing, with one request for each. The new znodes are
 // persistent, and have no data and the client's default ACL. It works with any server.
 //
 // It creates a missing chroot, but not the chroot's parents. If another client deletes a parent in the meantime, it

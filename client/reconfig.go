@@ -7,7 +7,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// AnyConfig as Reconfig.IfConfig skips the check of the current configuration.
+// AnyConfig is the value of Reconfig.IfConfig that skips the check of the current configuration.
 const AnyConfig int64 = -1
 
 // Reconfig is a change of the ensemble's membership. Use either Members, the complete

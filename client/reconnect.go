@@ -56,8 +56,9 @@ func (c *Client) run() {
 	}
 }
 
-// connectTimeouts determines how long an attempt to connect may take. The first round is short, so that the client tries every server before its
-// session expires. Later rounds get longer if servers are slow.
+// connectTimeouts determines how long an attempt to connect may take. A round is one attempt for each server. The
+// attempts of the first round are short, so that the client tries every server before its session expires. Later rounds
+// get longer if servers are slow.
 type connectTimeouts struct {
 	minimum  time.Duration // the lower bound that earlier attempts have shown to be necessary
 	timedOut bool          // an attempt of this round has timed out
@@ -118,7 +119,9 @@ func (c *Client) endIfFinal(server string, err error) bool {
 	c.watches.end(final, watchData, watchExist, watchChild, watchPersistent, watchRecursive)
 	expired := errors.Is(final, ErrSessionExpired) && !c.closing
 	c.mu.Unlock()
-	if expired && c.opt.Logger != nil { // later calls return the error, so skip the default logger
+	// Warn only if the program has set a Logger. The default logger is not needed, because later calls return the
+	// error.
+	if expired && c.opt.Logger != nil {
 		c.warn("the ZooKeeper session expired; the client has ended", "session", formatSession(c.SessionID()))
 	}
 	c.setState(finalState(final), server, err)

@@ -12,15 +12,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// request is one frame to send, and its reply. Client.mu guards phase. The other
-// fields belong to the caller until the request is queued, and again once done is
-// signalled.
+// request is one frame to send, and its reply. Client.mu guards the field 'phase'. The other fields belong to the
+// caller until the request is queued, and again once the channel 'done' is signaled.
 type request struct {
 	op       wire.OpCode
 	xid      int32
-	frame    []byte // length, header and body; send fills in the xid
+	frame    []byte // length, header and body; Client.send fills in the xid
 	phase    phase
-	session  int       // the Client.sessionNumber of the only session in which it may be sent; 0 for any
+	session  int       // the Client.sessionNumber of the only session in which it may be sent; 0 means any session
 	began    time.Time // when it was first queued, if Options.AnswerTimeout is set
 	timedOut bool      // it was sent, and that timeout has ended the wait for it
 	sent     time.Time

@@ -7,8 +7,8 @@ import "context"
 // a write: one that fails with ErrConnectionLoss may or may not have been carried out.
 //
 // A renewed session has lost what the old one held: its ephemeral znodes, and with them its locks and claims, and the
-// watches of GetW, ExistsW and ChildrenW. The recipes tell their callers, or restore what they keep. Logins and the watches
-// of AddWatch stay. The client ends only by Close, or if a server refuses its login.
+// watches of GetW, ExistsW and ChildrenW. Each recipe either reports the loss to its caller, or restores its znodes and
+// watches. Logins and the watches of AddWatch stay. The client ends only by Close, or if a server refuses its login.
 //
 // Package environment fills o from the variables that zabkeeper's commands read.
 func DialService(ctx context.Context, o Options) (*Client, error) {

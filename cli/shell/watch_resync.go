@@ -27,7 +27,8 @@ func (w *watcher) resync(ctx context.Context) error {
 	for _, n := range found {
 		exist[n.path] = true
 		previous, known := w.nodes[n.path]
-		unchanged := known && previous.mzxid == n.stat.Mzxid && previous.czxid == n.stat.Czxid // a restore can set a node back
+		// Test for equality, not for order, because a restore can give a node lower zxids than it had.
+		unchanged := known && previous.mzxid == n.stat.Mzxid && previous.czxid == n.stat.Czxid
 		if !unchanged && !n.denied {
 			changed = append(changed, n)
 			values.planned = append(values.planned, n.path)
@@ -77,7 +78,7 @@ func (w *watcher) list(ctx context.Context) (found []*node, _ error) {
 	if err := walk(w.path); err != nil || len(w.denied) == 0 {
 		return found, err
 	}
-	// The children of an unreadable node cannot be listed, but those that are known can be asked for.
+	// The children of an unreadable node cannot be listed, but the watcher can read those that it already knows.
 	for _, path := range slices.Sorted(maps.Keys(w.nodes)) {
 		if path == w.path || !w.denied[parent(path)] {
 			continue
@@ -110,7 +111,8 @@ func (w *watcher) compare(n *node, now value) error {
 			return err
 		}
 	}
-	if deleted { // later events report what happened to the node that the listing found
+	// The node was deleted after the listing found it. Later watch events report what happened to it.
+	if deleted {
 		return nil
 	}
 	w.nodes[n.path] = nodeState{now.stat.Czxid, now.stat.Mzxid, now.stat.Version, true}

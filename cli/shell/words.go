@@ -20,9 +20,10 @@ func cutWord(line string) (word, rest string) {
 
 var errOpenQuote = errors.New("a quotation mark is not closed")
 
-// splitWords splits a line into at most limit words (0: all) and the rest.
-// Spaces and tabs separate words, unless they are between quotation marks. The marks are removed from words that begin
-// with one, and from paths and flags. In other words, such as {"a":1}, they are data, as in ZooKeeper's shell.
+// splitWords splits a line into words, and returns the unsplit rest once it has 'limit' words. A limit of 0 means no
+// limit. Spaces and tabs separate words, unless they are between quotation marks. The marks are removed from words that
+// begin with one, and from paths and flags. In any other word, such as {"a":1}, the marks are data, as in ZooKeeper's
+// shell.
 func splitWords(line string, limit int) (words []string, rest string, err error) {
 	for {
 		line = strings.TrimLeft(line, " \t")

@@ -115,7 +115,7 @@ func (sh *shell) data(ctx context.Context, in *input) ([]byte, error) {
 	return []byte(text), nil
 }
 
-// createOptions returns what the flags and the ACL of a create say.
+// createOptions converts the flags and the ACL argument of a create command into options.
 func (sh *shell) createOptions(in *input) (o client.CreateOptions, err error) {
 	sequential, ephemeral, container := in.bool("sequential"), in.bool("ephemeral"), in.bool("container")
 	ttl := in.int("ttl")
@@ -169,7 +169,8 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	ctx, cancel := sh.withTimeout(ctx) // only now, because the input may take long
+	// The timeout starts only now, because reading the input may take long.
+	ctx, cancel := sh.withTimeout(ctx)
 	defer cancel()
 	path, err := sh.client.Create(ctx, in.args[0], data, o)
 	err = sh.explainMissingParent(in, err)
@@ -223,7 +224,8 @@ func (sh *shell) setData(ctx context.Context, in *input) ([]byte, error) {
 	if err != nil || !in.bool("base64") {
 		return data, err
 	}
-	data, err = base64.RawStdEncoding.DecodeString(strings.TrimRight(string(data), "=\r\n")) // Java needs no padding
+	// Padding is optional, as it is for the Java decoder of ZooKeeper's shell.
+	data, err = base64.RawStdEncoding.DecodeString(strings.TrimRight(string(data), "=\r\n"))
 	if err != nil {
 		return nil, &usageError{"the data is not in base64; encode it, or leave out -b"}
 	}
@@ -235,7 +237,8 @@ func runSet(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	ctx, cancel := sh.withTimeout(ctx) // only now, because the input may take long
+	// The timeout starts only now, because reading the input may take long.
+	ctx, cancel := sh.withTimeout(ctx)
 	defer cancel()
 	stat, err := sh.client.Set(ctx, in.args[0], data, in.version())
 	return withStat(in, "", map[string]any{"path": in.args[0], "version": stat.Version}, stat), err

@@ -35,7 +35,8 @@ func ZooKeeperFlags(args []string) []string {
 		case "-" + linkFileFlag:
 			out = append(out, "--"+linkFileFlag, value)
 			i++
-		case "--auth", "--sasl", "--server", "--cluster", "-c", "--ca", "--cert", "--key", "--timeout", "--session-timeout": // their values are not commands
+		// These flags take a value. Copy it too, so that it is not mistaken for the command.
+		case "--auth", "--sasl", "--server", "--cluster", "-c", "--ca", "--cert", "--key", "--timeout", "--session-timeout":
 			out = append(out, args[i:min(i+2, len(args))]...)
 			i++
 		case "-" + linkWaitFlag:

@@ -25,8 +25,8 @@ type link struct {
 	active    bool // the program was started as zkCli.sh
 	waits     bool // -waitforconnection
 	waitLimit time.Duration
-	dir, file string // of --config and -client-configuration
-	// frameBytesMax is jute.maxbuffer; 0 for the default.
+	dir, file string // the values of --config and -client-configuration
+	// frameBytesMax is jute.maxbuffer. 0 means the default.
 	frameBytesMax int
 }
 
@@ -48,13 +48,15 @@ func (l *link) addFlags(f *pflag.FlagSet) {
 	}
 }
 
-// waitLimit returns how long -waitforconnection waits. ZooKeeper's shell takes its -timeout, which is 30 s by default.
+// waitLimit returns how long -waitforconnection waits. ZooKeeper's shell waits as long as its flag -timeout says, which
+// is 30 s by default.
 func (sh *shell) waitLimit(f *pflag.FlagSet) time.Duration {
 	switch {
 	case f.Changed("timeout"):
 		return sh.timeout
 	case f.Changed("session-timeout"):
-		return max(sh.sessionTimeout, sh.timeout) // never less than without --session-timeout
+		// Setting --session-timeout never makes the wait shorter than the timeout of a command.
+		return max(sh.sessionTimeout, sh.timeout)
 	}
 	return 30 * time.Second
 }
@@ -106,7 +108,8 @@ func (sh *shell) useZooKeepersSettings() error {
 			AnyHost: c.AnyHost, VersionMin: c.TLS.Version(), Ciphers: c.TLS.CipherSuites(), ByAddress: true}
 	}
 	sh.flags.Defaults = defaults
-	if os.Getenv(cluster.FrameVariable) == "" && c.FrameBytes > zooKeeperFrameBytes { // ZooKeeper's client does not limit its requests
+	// ZooKeeper's client does not limit the size of its requests, so jute.maxbuffer can only raise our limit.
+	if os.Getenv(cluster.FrameVariable) == "" && c.FrameBytes > zooKeeperFrameBytes {
 		sh.link.frameBytesMax = c.FrameBytes
 	}
 	return nil
@@ -127,7 +130,8 @@ func (sh *shell) parseAsZooKeeper(c *command, words []string) (*input, error) {
 	return in, err
 }
 
-// olderForm removes the additional argument of an older form from in. It returns tooMany if the arguments are not in an older form.
+// olderForm removes the additional argument of an older form from the parsed input. It returns the error tooMany if the
+// arguments are not in an older form.
 func (sh *shell) olderForm(c *command, in *input, tooMany error) error {
 	last := in.args[c.maxArgs]
 	switch c.name {
@@ -140,8 +144,10 @@ func (sh *shell) olderForm(c *command, in *input, tooMany error) error {
 		if !slices.Contains([]string{"true", "false", "watch", "1"}, strings.ToLower(last)) {
 			return tooMany
 		}
-		if sh.mode != oneCommand { // with one command, ZooKeeper's shell ends before any event
-			_ = in.flags.Set("watch", "true") // ZooKeeper's shell watches with any word
+		// If ZooKeeper's shell runs a single command, it exits before any event can arrive, so no watch is needed.
+		if sh.mode != oneCommand {
+			// ZooKeeper's shell sets a watch whatever the last word is, even if it is "false".
+			_ = in.flags.Set("watch", "true")
 		}
 	default:
 		return tooMany

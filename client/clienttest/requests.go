@@ -25,7 +25,8 @@ func (c *conn) handle(body []byte) bool {
 		request.Path = string(path.Buffer())
 	}
 	action := Answer
-	if request.Path != wire.PathExtensions { // the client asks this by itself, not the program under test
+	// The client library sends the query for extensions by itself, so the test does not decide about it.
+	if request.Path != wire.PathExtensions {
 		action = decide(request)
 	}
 	s.mu.Lock()

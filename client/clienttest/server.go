@@ -47,7 +47,7 @@ type Server struct {
 	goroutines       sync.WaitGroup
 	lastID           tree.WatcherID
 	forgedExtensions []byte
-	grantedTimeoutMs int32 // the session timeout to grant; 0 for the requested one
+	grantedTimeoutMs int32 // the session timeout to grant; 0 means the one that the client requests
 }
 
 // settings apply to all transactions: they disable ACL checks, and let ACLs name the clients of any server.
@@ -231,7 +231,7 @@ type conn struct {
 	ids      []wire.ID
 	out      [][]byte
 	wake     chan struct{}
-	closing  bool // close the connection once out has been written
+	closing  bool // close the connection once the queued output has been written
 	ignoring bool // answer no more requests; see Ignore
 	login    sasl.Conversation
 }

@@ -85,7 +85,8 @@ func addEncryption(o *client.Options, v envvars.Values) error {
 		return fmt.Errorf("%w: check ZABKEEPER_CA and ZABKEEPER_CERT: %w", client.ErrOptions, err)
 	}
 	o.Dialer = manager.Dial
-	resolver.Prefetch(o.Servers...) // as the client does without a Dialer
+	// Resolve the names ahead of time. The client does that itself only if no Dialer is set.
+	resolver.Prefetch(o.Servers...)
 	return nil
 }
 

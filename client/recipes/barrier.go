@@ -44,11 +44,11 @@ type DoubleBarrier struct {
 	path    string
 	count   int
 	options LockOptions
-	ownName string // of this participant's znode
+	ownName string // the name of this participant's znode
 }
 
-// NewDoubleBarrier returns the barrier at path for count participants. It only uses
-// the option Identifier.
+// NewDoubleBarrier returns the barrier at path for the given number of participants. It only uses the option
+// Identifier.
 func NewDoubleBarrier(c *client.Client, path string, count int, o LockOptions) *DoubleBarrier {
 	return &DoubleBarrier{c: c, path: path, count: count, options: o}
 }
@@ -160,7 +160,9 @@ func (b *DoubleBarrier) leave(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(members, b.ownName) { // our session expired; new members may belong to the next round
+	// If our znode is missing, our session has expired. New members may then belong to the next round, so wait only for
+	// those that entered before the barrier opened.
+	if !slices.Contains(members, b.ownName) {
 		if _, members, err = b.barrierState(ctx); err != nil {
 			return err
 		}

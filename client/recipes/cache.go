@@ -68,8 +68,9 @@ func (cache *Cache) Children(path string) []Node {
 	return nodes
 }
 
-// Run fills the cache and keeps it up to date. After every change, and for every znode that it finds at the start, it calls
-// changed, which may be nil. Run returns when ctx or the client ends, with the reason. Only one Run may be in progress.
+// Run fills the cache and keeps it up to date. After every change, and for every znode that it finds at the start, it
+// calls the function 'changed', which may be nil. Run returns when ctx or the client ends, with the reason. Only one
+// Run may be in progress.
 func (cache *Cache) Run(ctx context.Context, changed func(Change)) error {
 	if changed == nil {
 		changed = func(Change) {}
@@ -96,7 +97,8 @@ func (cache *Cache) Run(ctx context.Context, changed func(Change)) error {
 	})
 }
 
-// follow reads the znodes that events name. It returns nil if events are missing.
+// follow reads each znode that a watch event reports as changed. It returns nil if events were lost, so that the caller
+// reloads the subtree.
 func (cache *Cache) follow(ctx context.Context, events <-chan client.Event, changed func(Change)) error {
 	for {
 		var paths []string

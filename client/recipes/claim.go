@@ -105,7 +105,7 @@ type claimZnode struct {
 	c        *client.Client
 	path     string
 	entry    string
-	id       string // the data; new for every attempt, because workers may share a session
+	id       string // the znode's data; it is new for every attempt, because workers may share a session
 	mayExist bool   // a create has succeeded, or its outcome is unknown
 
 	mu           sync.Mutex // keeps a release from overtaking the acknowledgement
@@ -176,9 +176,9 @@ func (z *claimZnode) findOwn(ctx context.Context) (client.Stat, error) {
 	return stat, err
 }
 
-// ifOwn calls write if the znode belongs to this attempt. write must begin its transaction with guard, which makes the
-// transaction fail if the znode has been replaced in the meantime. ZooKeeper has no such condition, so with ZooKeeper
-// the guard adds nothing.
+// ifOwn calls the function 'write' if the znode belongs to this attempt. That function must begin its transaction by
+// calling 'guard', which makes the transaction fail if the znode has been replaced in the meantime. ZooKeeper has no
+// such condition, so with ZooKeeper the guard adds nothing.
 func (z *claimZnode) ifOwn(ctx context.Context, write func(guard func(*client.Ops) *client.Ops) error) error {
 	if err := syncPath(ctx, z.c, z.path); err != nil {
 		return err

@@ -20,8 +20,8 @@ const positionInterval = time.Second
 type contender struct {
 	*Lock
 	id             string // new for every attempt, so that the znode of an older attempt is not mistaken for this one's
-	name           string // of its znode; empty before the znode exists
-	outcomeUnknown bool   // the reply to a create was lost, so it may have a znode other than name
+	name           string // the name of its znode; empty before the znode exists
+	outcomeUnknown bool   // the reply to a create was lost, so the contender may own a znode whose name it does not know
 	pathCreatedIn  string // the existing znode below which it has created the lock's path; "" if the path existed
 
 	// Only for a lease of a semaphore:
@@ -61,7 +61,9 @@ func (q *contender) enter(ctx context.Context) error {
 		if err == nil {
 			q.name = wire.Base(path)
 			q.pathCreatedIn = request.pathCreatedIn
-			deleteIdlePaths(ctx, q.c, q.pathCreatedIn) // also here, because leave does not run if the session ends
+			// The method leave also deletes idle paths, but it cannot do so once the session has ended. So do it here
+			// too.
+			deleteIdlePaths(ctx, q.c, q.pathCreatedIn)
 			return nil
 		}
 		q.outcomeUnknown = q.outcomeUnknown || mayHaveHappened(err)
@@ -113,7 +115,7 @@ func (q *contender) leave(ctx context.Context) error {
 	return err
 }
 
-// failIfBlocked returns ErrTaken unless nothing ahead blocks the contender.
+// failIfBlocked returns ErrTaken if a participant ahead in the queue blocks the contender.
 func (q *contender) failIfBlocked(ctx context.Context) error {
 	ahead, err := q.blockers(ctx)
 	if err == nil && len(ahead) > 0 {
@@ -134,7 +136,9 @@ func (q *contender) blockers(ctx context.Context) ([]member, error) {
 	_, number, _ := sequence(q.name)
 	queue := contendersOf(names, q.blockedBy...)
 	before, _ := slices.BinarySearchFunc(queue, number, func(m member, n int64) int { return cmp.Compare(m.number, n) })
-	if q.head != "" { // the semaphore has counted the other leases
+	// This contender is a semaphore's lease. Other leases do not block it, because the semaphore has already counted
+	// them and found one free.
+	if q.head != "" {
 		return slices.DeleteFunc(queue[:before], member.isLease), nil
 	}
 	leases, err := plainLeases(ctx, q.c, q.path, names)

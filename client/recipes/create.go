@@ -20,7 +20,7 @@ type createRequest struct {
 	dirData []byte // the data of dir, if it has to be created
 	guard   string // a znode that must exist, or ""
 
-	pathCreatedIn string // set by do: the existing znode below which it has created parents, or ""
+	pathCreatedIn string // set by the method do: the existing znode below which it created parents, or ""
 }
 
 // do sends the create and returns the path of the first znode. It does not repeat a request whose outcome is unknown.
@@ -70,7 +70,7 @@ func (r *createRequest) do(ctx context.Context, c *client.Client) (path string, 
 			return "", fmt.Errorf("%w: %w", ErrLost, err)
 		case errors.Is(err, client.ErrNodeExists) && failed >= 0 && failed < first: // another client has created a parent
 			missing = nil
-		case errors.Is(err, client.ErrNoNode) && next != "": // next is "" if even the chroot's parent is missing
+		case errors.Is(err, client.ErrNoNode) && next != "": // 'next' is "" if even the chroot's parent is missing
 			missing = slices.Insert(missing, 0, next)
 		default:
 			return "", err

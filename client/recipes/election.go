@@ -17,10 +17,10 @@ func NewElection(c *client.Client, path string, o LockOptions) *Election {
 	return &Election{newLock(c, path, o, allInfixes, infixLock, infixCuratorLock, infixCuratorLatch)}
 }
 
-// Run waits until this participant is the leader, calls lead, and resigns when lead
-// returns. The context passed to lead is canceled when leadership is lost; context.Cause
-// says why. token is the fencing token. Run returns lead's error, or why this participant
-// could not become the leader. Unlike Lock.Do, it adds no error for a loss, which is the usual end of a term.
+// Run waits until this participant is the leader, calls the function 'lead', and resigns when that returns. The
+// function's context is canceled when leadership is lost; context.Cause says why. Its argument 'token' is the fencing
+// token. Run returns the function's error, or why this participant could not become the leader. Unlike Lock.Do, it adds
+// no error for a loss, which is the usual end of a term.
 func (e *Election) Run(ctx context.Context, lead func(ctx context.Context, token int64) error) error {
 	return e.lock.whileHeld(ctx, func(ctx context.Context, held *Held) error { return lead(ctx, held.Token()) })
 }
@@ -34,9 +34,9 @@ type Leader struct {
 	Token      int64 // its fencing token
 }
 
-// Observe calls changed with the leader, at once and whenever another participant or none leads. It does not take
-// part in the election. It may skip leaders that follow each other quickly, and lags behind like every read: only a
-// Held proves leadership. Observe returns when ctx or the client ends, with the reason.
+// Observe calls the function 'changed' with the current leader, and again whenever the leader changes or there is no
+// longer one. It does not take part in the election. It may skip leaders that follow each other quickly, and lags
+// behind like every read: only a Held proves leadership. Observe returns when ctx or the client ends, with the reason.
 func (e *Election) Observe(ctx context.Context, changed func(Leader)) error {
 	last := Leader{Token: -1}
 	return retryInNewSession(ctx, e.lock.c, func(ctx context.Context) error {
@@ -56,7 +56,8 @@ func (e *Election) Observe(ctx context.Context, changed func(Leader)) error {
 	})
 }
 
-// leader returns the leader, and watches for its end. Without one, it watches for a participant.
+// leader returns the current leader, and a watch that fires when the leader's znode changes or is deleted. If there is
+// no leader, the watch fires when a participant joins.
 func (e *Election) leader(ctx context.Context) (Leader, watch, error) {
 	c, path := e.lock.c, e.lock.path
 	for {

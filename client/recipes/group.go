@@ -94,15 +94,17 @@ func (g *Group) List(ctx context.Context) ([]Member, error) {
 	return g.describe(ctx, names)
 }
 
-// Members is List, and also returns a channel that receives an event when the membership
-// changes, and is then closed. Until then, every call returns the same channel.
+// Members is like List, but also returns a channel that receives an event when the membership changes, and is then
+// closed. Until then, every call returns the same channel.
 func (g *Group) Members(ctx context.Context) ([]Member, <-chan client.Event, error) {
 	var names []string
 	var err error
 	if g.watching() {
 		names, err = children(ctx, g.c, g.path)
 	}
-	if err == nil && !g.watching() { // check again: a change's event arrives before the reply that shows it
+	// Check the watch again. If the list just read contains a change, the event for that change has arrived before it,
+	// and a new watch is needed.
+	if err == nil && !g.watching() {
 		names, g.membersWatch, err = childrenW(ctx, g.c, g.path)
 	}
 	if err != nil {

@@ -7,9 +7,9 @@ import (
 
 var errReleased = errors.New("the lock was released")
 
-// Context returns a context for work that is done under the lock. It is canceled when ctx ends, when end is called,
-// and when Lost is closed. In the last case context.Cause returns Err. If the lock is lost or released already, the
-// context is canceled from the start. A later Release does not cancel it.
+// Context returns a context for work that is done under the lock. It is canceled when ctx ends, when the returned
+// function 'end' is called, and when Lost is closed. In the last case context.Cause returns Err. If the lock is lost or
+// released already, the context is canceled from the start. A later Release does not cancel it.
 //
 // For the lock's client, the context is also pinned to the lock's session (Client.PinSession). Other clients can use
 // the context in any of their sessions. If the context is still live after Release, it is no longer pinned.

@@ -28,8 +28,9 @@ const (
 	markWithData = client.PermRead | client.PermWrite // the data is the recipe's own, such as the number of a semaphore
 )
 
-// markedACL returns acl with an extra entry as a mark. The entry grants nothing new, because it repeats some permissions of
-// an earlier one. If no entry has enough permissions for that, the ACL gets no mark, and paths with it are never deleted.
+// markedACL returns acl with an extra entry as a mark. The entry grants nothing new, because it repeats some
+// permissions of an earlier one. If no entry has enough permissions for that, the ACL gets no mark, and paths with it
+// are never deleted.
 func markedACL(acl []client.ACL, mark client.Perms) []client.ACL {
 	i := slices.IndexFunc(acl, func(entry client.ACL) bool { return isStrictSuperset(entry.Perms, mark) })
 	if i < 0 {
@@ -136,7 +137,8 @@ func usedOnlyByRecipes(stat client.Stat) bool {
 	if stat.Version != 0 || stat.Aversion != 0 || stat.EphemeralOwner != 0 {
 		return false
 	}
-	if stat.Cversion == 0 { // recipes create a parent with its first child, so this is a copied znode
+	// Recipes create a parent together with its first child. This znode has never had a child, so it is a copy.
+	if stat.Cversion == 0 {
 		return false
 	}
 	// Recipes delete an idle path only as a whole. So if a znode has children, and another of its children was deleted,

@@ -18,7 +18,7 @@ const infixLease = "-lease" + infixLock
 // isLease reports whether a member of a lock's queue is a lease.
 func (m member) isLease() bool { return strings.Contains(m.name, infixLease) }
 
-// isPlainID reports whether a name is only an ID, like that of a lease of kazoo.
+// isPlainID reports whether a name is only an ID, as the names of kazoo's leases are.
 func isPlainID(name string) bool {
 	return len(name) == idLength && strings.Trim(name, "0123456789abcdef") == ""
 }

@@ -60,16 +60,16 @@ func (l *Lock) Acquire(ctx context.Context) (*Held, error) {
 	return l.acquire(ctx, (*contender).waitForTurn)
 }
 
-// Do acquires the lock, calls work, and releases the lock when work returns. The context passed
-// to work is canceled when the lock is lost; context.Cause says why. It is also pinned to the
-// lock's session (Client.PinSession). token is the fencing token.
-// Do returns work's error, or why it could not acquire the lock. If the lock was lost before work
-// returned, the error also wraps Held.Err, even if work returned nil. The error of work that was
-// stopped through ctx is never wrapped.
+// Do acquires the lock, calls the function 'work', and releases the lock when that returns. The function's context is
+// canceled when the lock is lost; context.Cause says why. It is also pinned to the lock's session (Client.PinSession).
+// The argument 'token' is the fencing token. Do returns the function's error, or why it could not acquire the lock. If
+// the lock was lost before the function returned, the error also wraps Held.Err, even if the function returned nil. If
+// the function was stopped through ctx, Do returns its error unwrapped.
 //
-// As its last step, work may delete the lock's path, or a subtree that contains it, through the lock's client. That
-// ends the lock, but if work then returns nil, so does Do. Pass context.WithoutCancel of work's context to the
-// deletion, because the loss of the lock can cancel work's context before the reply arrives.
+// As its last step, the function may delete the lock's path, or a subtree that contains it, through the lock's client.
+// That ends the lock, but if the function then returns nil, so does Do. Wrap the function's context in
+// context.WithoutCancel for the deletion, because the loss of the lock can cancel that context before the reply
+// arrives.
 func (l *Lock) Do(ctx context.Context, work func(ctx context.Context, token int64) error) error {
 	return l.whileHeld(ctx, func(working context.Context, held *Held) error {
 		cleanedUp, stop := l.watchCleanup(held)
@@ -79,14 +79,17 @@ func (l *Lock) Do(ctx context.Context, work func(ctx context.Context, token int6
 			return nil
 		}
 		if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
-			return err // a program that shuts down may have closed its client already
+			// Do not report a loss here. A program that is shutting down may have closed its client, which also ends
+			// the lock.
+			return err
 		}
 		return l.withLoss(err, held.Err())
 	})
 }
 
-// watchCleanup detects that work deletes the lock's own path. cleanedUp reports whether the lock's client was asked to
-// delete both the path and the holder's znode, and the latter while the lock was still held.
+// watchCleanup detects whether the holder deletes the lock's own path. The returned function cleanedUp reports whether
+// the lock's client was asked to delete both the path and the holder's znode. The request for the holder's znode counts
+// only if the lock was still held at that time.
 func (l *Lock) watchCleanup(held *Held) (cleanedUp func() bool, stop func()) {
 	var holderDeleted, pathDeleted atomic.Bool
 	stopHolder := l.c.BeforeDelete(held.Path(), func() {
@@ -104,7 +107,7 @@ func (l *Lock) watchCleanup(held *Held) (cleanedUp func() bool, stop func()) {
 	}
 }
 
-// whileHeld acquires the lock, calls work with the context that Do describes, and releases the lock.
+// whileHeld acquires the lock, calls the function 'work' with the context that Do describes, and releases the lock.
 func (l *Lock) whileHeld(ctx context.Context, work func(context.Context, *Held) error) error {
 	held, err := l.Acquire(ctx)
 	if err != nil {
@@ -116,7 +119,7 @@ func (l *Lock) whileHeld(ctx context.Context, work func(context.Context, *Held) 
 	return work(working, held)
 }
 
-// withLoss adds why the lock was lost, if it was, to the result of work.
+// withLoss combines the result of the work with the reason why the lock was lost, if it was lost.
 func (l *Lock) withLoss(result, loss error) error {
 	switch {
 	case loss == nil || errors.Is(result, loss):

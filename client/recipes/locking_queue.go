@@ -15,11 +15,13 @@ import (
 // at most one claim at a time. If the claim is released or its session ends, the entry goes to the next worker. So each entry is
 // done at least once, and the work must be safe to repeat. A worker that has lost its claim cannot acknowledge.
 //
-// Limits: kazoo's consume and release check their claim first, and delete it in a second request. If another client deletes
-// that claim in between, they can remove the claim of the next worker, and consume also removes its entry. With ZooKeeper's
-// servers, Ack and Release have the same gap. Only zabkeeper can make a deletion depend on who created the znode.
+// Limits: kazoo's methods consume() and release() check their claim first, and delete it in a second request. If
+// another client deletes that claim in between, they can remove the claim of the next worker, and consume() also
+// removes its entry. With ZooKeeper's servers, Ack and Release have the same gap. Only zabkeeper can make a deletion
+// depend on who created the znode.
 //
-// The znodes entries and taken below the queue's path are persistent and never removed, because kazoo creates them only once.
+// The znodes "entries" and "taken" below the queue's path are persistent and never removed, because kazoo creates them
+// only once.
 type LockingQueue struct {
 	c       *client.Client
 	entries *Queue
@@ -86,7 +88,7 @@ func (q *LockingQueue) claimFirstFree(ctx context.Context) (*Claim, error) {
 	}
 }
 
-// isFree reports whether name is an entry without a claim. taken is sorted.
+// isFree reports whether name is an entry without a claim. The list 'taken' must be sorted.
 func isFree(name string, taken []string) bool {
 	_, isTaken := slices.BinarySearch(taken, name)
 	return isEntry(name) && !isTaken

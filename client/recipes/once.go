@@ -16,7 +16,7 @@ var ErrUnknown = errors.New("the outcome is unknown")
 // onceSuffix is appended to a recipe's path for the markers of its writes.
 const onceSuffix = "-__once__"
 
-// once is a write that happens exactly once, even if replies are lost. It is a multi that also creates a marker, an
+// A once is a write that happens exactly once, even if replies are lost. It is a multi that also creates a marker, an
 // ephemeral znode with a unique name. If the marker exists, the write has happened. The markers are not below the
 // recipe's path, because kazoo would mistake them for entries there.
 //
@@ -32,7 +32,8 @@ func newOnce(c *client.Client, path string) *once {
 	return &once{c: c, dir: dir, marker: dir + "/" + newID()}
 }
 
-// do carries out the operations that add appends. If they fail, do may be called again with different operations.
+// do carries out the operations that the function 'add' appends. If they fail, the caller may call this method again
+// with different operations.
 func (o *once) do(ctx context.Context, add func(*client.Ops)) error {
 	outcomeUnknown := false // the reply to an attempt was lost
 	createDir := false      // the last attempt has found that the markers' parent is missing
@@ -69,9 +70,9 @@ func refusedAsWhole(results []client.Result, err error) bool {
 	return results == nil || errors.Is(err, client.ErrMarshalling)
 }
 
-// resolveOutcome finds out whether a write that was sent has happened, although ctx may have ended: a caller that gives up
-// must not lose the entry that it has just taken from a queue. It returns nil if the write has happened, and otherwise an
-// error with cause.
+// resolveOutcome finds out whether a write that was sent has happened, although ctx may have ended: a caller that gives
+// up must not lose the entry that it has just taken from a queue. It returns nil if the write has happened, and
+// otherwise an error that wraps the given cause.
 func (o *once) resolveOutcome(ctx context.Context, cause error) error {
 	defer o.removeMarker(ctx)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), o.c.SessionTimeout()/2)

@@ -78,7 +78,7 @@ func (q *Queue) take(ctx context.Context) ([]byte, error) {
 	}
 }
 
-// list returns a page of the entries that follow the one named after. They are sorted by priority, and then by number.
+// list returns a page of the entries that sort after the given name. They are sorted by priority, and then by number.
 func (q *Queue) list(ctx context.Context, after string) (page client.Page, err error) {
 	err = retryWhileUnknown(func() error {
 		page, err = q.c.ListPage(ctx, q.path, client.PageOptions{Prefix: entryPrefix, After: after, Limit: takePage})

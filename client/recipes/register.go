@@ -53,7 +53,8 @@ func removeOwn(ctx context.Context, c *client.Client, path string) error {
 		}
 		_, stat, err := read(ctx, c, path)
 		if err == nil && stat.EphemeralOwner != 0 && stat.EphemeralOwner == c.SessionID() {
-			err = c.Delete(ctx, path, stat.Version) // not repeated blindly: another session may be waiting for the path
+			// After a lost reply, the loop checks the owner again, because another session may have taken the path.
+			err = c.Delete(ctx, path, stat.Version)
 		}
 		switch {
 		case errors.Is(err, client.ErrNoNode):

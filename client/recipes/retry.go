@@ -43,7 +43,7 @@ func clearNotSent(err error, sent bool) error {
 }
 
 // retryInNewSession calls f with a context that is pinned to the current session. If that session expires and the
-// client continues with a new one, f starts over.
+// client continues with a new one, it calls f again.
 func retryInNewSession(ctx context.Context, c *client.Client, f func(context.Context) error) error {
 	for {
 		pinned, renews := c.PinSession(ctx)

@@ -74,15 +74,15 @@ type Room struct {
 
 	mu      sync.Mutex
 	current *client.Client
-	ready   chan struct{} // closed when current is set, replaced when it is cleared
+	ready   chan struct{} // closed when the field 'current' is set, and replaced when that is cleared
 
 	// Only used by the goroutine that follows the room.
 	last int64           // number of the newest message delivered
 	seen map[string]bool // IDs of the messages delivered
 }
 
-// JoinRoom enters a room under the name self and follows it until Leave. It calls dial
-// whenever it needs a new session.
+// JoinRoom enters a room under the user name 'self', and follows it until Leave. It calls the function 'dial' whenever
+// it needs a new session.
 func JoinRoom(room, self string, dial func(context.Context) (*client.Client, error), events RoomEvents) (*Room, error) {
 	if room == "" || room == "." || room == ".." || strings.ContainsFunc(room,
 		func(r rune) bool { return r == '/' || r < ' ' || r == 0x7f || r == 0xfffd }) {
@@ -332,7 +332,7 @@ func (r *Room) deliver(ctx context.Context, c *client.Client, names []string) er
 	all.Wait()
 	for i, name := range names {
 		prefix, number, ok := sequence(name)
-		// not a message, delivered already, or deleted by an operator
+		// Skip a znode that is not a message, that was delivered already, or that an operator has deleted.
 		if !ok || number <= r.last || errors.Is(errs[i], client.ErrNoNode) {
 			continue
 		}

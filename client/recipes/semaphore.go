@@ -54,7 +54,8 @@ func (s *Semaphore) TryAcquire(ctx context.Context) (*Held, error) {
 func (s *Semaphore) acquire(ctx context.Context, try bool) (held *Held, err error) {
 	o := s.o
 	o.Curator = false
-	if o.Waiting != nil { // even the head of the queue waits for one holder
+	// Add one to the position, because even the head of the queue waits for one holder to release a lease.
+	if o.Waiting != nil {
 		o.Waiting = func(ahead int) { s.o.Waiting(ahead + 1) }
 	}
 	wait := (*contender).waitForTurn
@@ -111,7 +112,8 @@ func (s *Semaphore) checkLeaseCount(ctx context.Context) error {
 
 // deleteIfUnused deletes the semaphore's znode if it is old and idle, and reports whether it did.
 func (s *Semaphore) deleteIfUnused(ctx context.Context, stat client.Stat) bool {
-	if stat.Ctime == 0 { // a server for tests has no clock
+	// The server of package clienttest has no clock, so the znode's age is unknown.
+	if stat.Ctime == 0 {
 		return false
 	}
 	if time.Since(time.UnixMilli(stat.Ctime)) < leaseCountRetention {
@@ -133,7 +135,9 @@ func (s *Semaphore) waitWhileFree(ctx context.Context, waiter *contender) error 
 		if err := s.checkLeaseAvailable(ctx, ahead); err != nil {
 			return err
 		}
-		briefly, cancel := context.WithTimeout(ctx, positionInterval) // the head may have begun to wait for a lock
+		// Wait only briefly, and then check again. The head of the queue may have begun to wait for a lock at the same
+		// path, and then stays in the queue for long.
+		briefly, cancel := context.WithTimeout(ctx, positionInterval)
 		err = untilGone(briefly, s.c, child(waiter.path, ahead[len(ahead)-1].name))
 		timedOut := briefly.Err() != nil && ctx.Err() == nil
 		cancel()
@@ -174,7 +178,8 @@ func (s *Semaphore) participants(ctx context.Context) ([]member, error) {
 // awaitFree waits for a free lease. Only the head of the queue gets here. The previous
 // head created its lease before it left the queue, so this one sees all leases.
 func (s *Semaphore) awaitFree(ctx context.Context, try bool) error {
-	if err := s.checkLeaseCount(ctx); err != nil { // again: the previous head may have created the semaphore
+	// Check the number of leases again, because the previous head may have created the semaphore in the meantime.
+	if err := s.checkLeaseCount(ctx); err != nil {
 		return err
 	}
 	for {

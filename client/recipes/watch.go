@@ -47,8 +47,8 @@ func existsW(ctx context.Context, c *client.Client, path string) (stat client.St
 	return stat, exists, w, err
 }
 
-// orCreation calls read, which sets a watch on path. If path does not exist, orCreation watches for its creation
-// instead.
+// orCreation calls the function 'read', which sets a watch on path. If path does not exist, orCreation watches for its
+// creation instead.
 func orCreation(ctx context.Context, c *client.Client, path string, read func() (watch, error)) (w watch, exists bool, err error) {
 	for {
 		if w, err = read(); !errors.Is(err, client.ErrNoNode) {

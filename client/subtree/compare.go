@@ -15,15 +15,15 @@ type Change struct {
 	Create  bool     `json:"create"`
 	Before  []byte   `json:"before"`
 	After   []byte   `json:"after"`
-	Version int32    `json:"version"`          // of the node before the change
-	Access  []string `json:"access,omitempty"` // of a node to create; empty for everyone
+	Version int32    `json:"version"`          // the node's version before the change
+	Access  []string `json:"access,omitempty"` // the ACL of a node to create; empty means the open ACL
 	acl     []client.ACL
 	node    *input
 	session *client.Client // the import's second session, or nil
 }
 
-// forEachBatch calls find for each batch of the input, and passes the resulting changes to fn. If find fails, fn still
-// gets the changes that were found before the error.
+// forEachBatch calls the function 'find' for each batch of the input, and passes the resulting changes to fn. If 'find'
+// fails, fn still gets the changes that were found before the error.
 func forEachBatch(r *reader, fn func([]*Change) error, find func([]*input) ([]*Change, error)) error {
 	for {
 		batch, inputErr := r.batch()
@@ -68,7 +68,9 @@ func compareData(root string, n *input, read *client.Result) (*Change, error) {
 		return nil, read.Err
 	case before == nil && len(after) == 0: // exports of versions up to 0.4.0 have empty data in place of none
 		return nil, nil
-	case n.Path == "/" && len(before) == 0 && len(after) == 0: // the top znode is often the root, or was only created to receive the import
+	// Empty data and no data count as equal for the top znode, because that is often the root, or was created only to
+	// receive the import.
+	case n.Path == "/" && len(before) == 0 && len(after) == 0:
 		return nil, nil
 	}
 	return &Change{Path: join(root, n.Path), Before: before, After: after, Version: read.Stat.Version, node: n}, nil

@@ -35,12 +35,12 @@ type Copied struct {
 }
 
 // Copy copies znodes within one cluster, with their data, ACLs, kinds and sequence counters. paths[0] is copied to the
-// path to, which must not exist. The other paths must be below paths[0], in depth-first order. Copy leaves out the
-// znodes that are ephemeral or were deleted, and calls denied for those that the client may not read. It changes
-// nothing if the servers hide the password hashes in an ACL from this client.
+// path in the argument 'to', which must not exist. The other paths must be below paths[0], in depth-first order. Copy
+// leaves out the znodes that are ephemeral or were deleted, and calls the function 'denied' for those that the client
+// may not read. It changes nothing if the servers hide the password hashes in an ACL from this client.
 //
 // A large copy takes several transactions. Parents may get a temporary ACL entry, which Copy removes even after ctx has
-// ended. If the client has no login, Copy may open a second session, as an [Import] does. The parameter opening is
+// ended. If the client has no login, Copy may open a second session, as an [Import] does. The parameter 'opening' is
 // unused, because Copy never gives permissions to everyone.
 func Copy(ctx context.Context, zk *client.Client, paths []string, to string, denied, opening func(path string)) (Copied, error) {
 	return CopyWithCounters(ctx, zk, paths, to, denied, Counters{})
@@ -84,7 +84,7 @@ func CopyWithCounters(
 	return done, err
 }
 
-// planCounters decides how far to raise each sequence counter, with at most stepsMax steps in all; 0 is the default
+// planCounters decides how far to raise each sequence counter, with at most stepsMax steps in all. 0 means the default
 // limit. The steps that keep queues in order come first.
 func (p *copyPlan) planCounters(stepsMax int64) error {
 	steps, costliest := p.planNeededCounters()
@@ -163,8 +163,8 @@ func createBatch(ctx context.Context, zk *client.Client, ops *client.Ops) error 
 }
 
 // raiseCounters raises the sequence counters of the copies. If the servers refuse that, it fails only if a queue would
-// be out of order. If the raise was only meant to match the original's counter, it records the lower value in the plan,
-// for a warning.
+// be out of order. Otherwise the only aim was to match the original's counter, so it records the lower value in the
+// plan, which leads to a warning.
 func (p *copyPlan) raiseCounters(ctx context.Context, zk *client.Client) error {
 	return parallel.UntilError(len(p.nodes), concurrencyMax, func(i int) error {
 		n := p.nodes[i]

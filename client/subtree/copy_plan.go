@@ -32,8 +32,8 @@ type copiedNode struct {
 	counter int64
 }
 
-// planCopy reads the znodes. It calls denied for those that the client may not read, and leaves
-// them out if that returns nil.
+// planCopy reads the znodes. It calls the function 'denied' for those that the client may not read, and leaves them out
+// if that returns nil.
 func planCopy(ctx context.Context, zk *client.Client, paths []string, to string, denied func(path string) error) (*copyPlan, error) {
 	nodes, errs := make([]copiedNode, len(paths)), make([]error, len(paths))
 	err := parallel.UntilError(len(paths), concurrencyMax, func(i int) error {
@@ -94,7 +94,8 @@ func (p *copyPlan) add(n *copiedNode, ancestors []*copiedNode) {
 
 func (n *copiedNode) addCreate(ops *client.Ops, acl []client.ACL) {
 	o := client.CreateOptions{Mode: n.Mode, TTL: n.TTL, ACL: acl}
-	if n.Mode == client.ModeEphemeral { // the user named it explicitly, so the copy must outlive this session
+	// An ephemeral znode is copied only if the user named it explicitly. Its copy must outlive this session.
+	if n.Mode == client.ModeEphemeral {
 		o.Mode = client.ModePersistent
 	}
 	ops.Create(n.to, n.Data, o)

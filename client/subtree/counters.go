@@ -28,7 +28,7 @@ func sequenceOf(name string) (number int64, ok bool) {
 const stepsUnnoticed = 1000
 
 // hasNumberFarAbove reports whether an import would mistake one of the names for a sequential one, and raise the
-// parent's sequence counter far beyond counter because of it.
+// parent's sequence counter far beyond its current value because of it.
 func hasNumberFarAbove(names []string, counter int64) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		number, ok := sequenceOf(name)
@@ -44,7 +44,7 @@ func counterOf(stat *client.Stat) int64 {
 // fillerName is the name of the child that raiseCounter creates and deletes.
 const fillerName = ".counter"
 
-// addFillers adds the operations that raise a node's counter by steps.
+// addFillers adds the operations that raise a node's counter by the given number of steps.
 func addFillers(ops *client.Ops, parent string, steps int64) {
 	child := path.Join(parent, fillerName)
 	for range steps {
@@ -52,9 +52,9 @@ func addFillers(ops *client.Ops, parent string, steps int64) {
 	}
 }
 
-// raiseCounter raises a node's sequence counter to at least next. No request sets that counter, but every create adds
-// one to it. So raiseCounter creates and deletes a child within the same transaction, as often as needed. Only watches
-// notice these children.
+// raiseCounter raises a node's sequence counter to at least the value 'next'. No request sets that counter, but every
+// create adds one to it. So raiseCounter creates and deletes a child within the same transaction, as often as needed.
+// Only watches notice these children.
 func raiseCounter(ctx context.Context, zk *client.Client, parent string, next int64) error {
 	const (
 		bytesOfPair = 80 // without the paths
@@ -77,7 +77,8 @@ func raiseCounter(ctx context.Context, zk *client.Client, parent string, next in
 		for ; left > 0 && len(batches) < inFlight; left -= pairsMax {
 			batches = append(batches, min(left, pairsMax))
 		}
-		if err := forEachWithRetry(batches, func(pairs int64) error { // a transaction that is repeated only leaves a gap in the numbers
+		// Retrying is safe, because a repeated transaction only leaves a gap in the numbers.
+		if err := forEachWithRetry(batches, func(pairs int64) error {
 			var ops client.Ops
 			addFillers(&ops, parent, pairs)
 			_, err := zk.Multi(ctx, &ops)
@@ -91,7 +92,8 @@ func raiseCounter(ctx context.Context, zk *client.Client, parent string, next in
 	}
 }
 
-// quietStepsMax is how many steps need no announcement. They take a fraction of a second.
+// quietStepsMax is how many steps (see raiseCounter) may be taken without telling the user. That many take a fraction
+// of a second.
 const quietStepsMax = 10_000
 
 func announceSteps(announce func(message string), steps int64) {
@@ -149,8 +151,8 @@ func (c *Counters) record(root string, n *Node) {
 	c.sequentialNodes++
 }
 
-// Raise raises the counters above the nodes that were recorded, those that need the fewest steps first. If it cannot raise
-// one, it calls warn and goes on.
+// Raise raises the counters above the numbers of the recorded nodes, beginning with the counters that need the fewest
+// steps. If it cannot raise one, it calls the function 'warn' and goes on.
 func (c *Counters) Raise(ctx context.Context, zk *client.Client, warn func(error)) error {
 	zk = cmp.Or(c.session, zk)
 	parents := slices.Sorted(maps.Keys(c.next))

@@ -12,8 +12,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
-// Export calls fn for each node of the subtree at root, parents first. It calls denied for nodes
-// that the client may not read, and leaves out what is below them.
+// Export calls fn for each node of the subtree at root, parents first. It calls the function 'denied' for nodes that
+// the client may not read, and leaves out what is below them.
 func Export(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) error {
 	return export(ctx, zk, root, denied, func(n *exported) error {
 		if n.ephemeral {
@@ -24,7 +24,7 @@ func Export(ctx context.Context, zk *client.Client, root string, fn func(*Node) 
 }
 
 // ExportWithWarning is Export, and also returns a warning for people if an import will set sequence counters back, or
-// will store hidden digests; otherwise "".
+// will store hidden digests. Otherwise the warning is "".
 func ExportWithWarning(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) (string, error) {
 	gaps, err := ExportWithGaps(ctx, zk, root, fn, denied)
 	return strings.TrimSpace(gaps.Digests + "\n" + gaps.Counters), err
@@ -32,9 +32,9 @@ func ExportWithWarning(ctx context.Context, zk *client.Client, root string, fn f
 
 // Gaps are messages for people about what an export lacks. Each is "" if it does not apply.
 type Gaps struct {
-	Digests    string // servers have hidden them, so an import locks their users out
-	Counters   string // an import will set them back
-	Ephemerals string // they are left out on purpose
+	Digests    string // the servers have hidden password hashes, so an import locks their users out
+	Counters   string // an import will set sequence counters back
+	Ephemerals string // ephemeral nodes are left out on purpose
 }
 
 // ExportWithGaps is Export, and also returns what the export lacks.
@@ -66,7 +66,7 @@ type exported struct {
 	Node
 	ephemeral  bool
 	acl        []client.ACL
-	nextNumber int64 // of its next sequential child
+	nextNumber int64 // the number of its next sequential child
 	children   []string
 }
 

@@ -16,9 +16,9 @@ import (
 // ErrExposure means that an import would store a protected value where everyone can read it.
 var ErrExposure = errors.New("everyone could read protected values")
 
-// Import imports one export into a tree that is protected and in use. Call CompareBatches, and make
-// its changes with Apply or in a transaction. Then raise the Counters, and call Finish, also after
-// an error. Existing nodes keep their ACLs.
+// Import imports one export into a tree that is protected and in use. Call CompareBatches, and make its changes with
+// Apply or in a transaction. Then raise the Counters, and call Finish, also after an error. Existing nodes keep their
+// ACLs.
 //
 // A new parent whose ACL would refuse its children gets a temporary entry for the client's login.
 // If the client has none, the import continues in a second session with a random login, until Finish.
@@ -233,7 +233,7 @@ func (im *Import) Finish(ctx context.Context) error {
 	return im.grants.revoke(ctx, im.Client)
 }
 
-// Incomplete returns an ErrNoAuth that names the nodes that were left out, or nil for none.
+// Incomplete returns an ErrNoAuth that names the nodes that were left out, or nil if none were.
 func (im *Import) Incomplete() error {
 	if im.refusals.paths.Len() == 0 {
 		return nil

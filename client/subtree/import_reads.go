@@ -9,7 +9,7 @@ import (
 // comparison is how the tree differs from one node of the input.
 type comparison struct {
 	change *Change      // nil if the data is the same
-	acl    []client.ACL // of the existing node; nil if it is missing
+	acl    []client.ACL // the existing node's ACL; nil if the node is missing
 	err    error
 }
 
@@ -49,7 +49,7 @@ func (im *Import) compareNodes(ctx context.Context, batch []*input) []comparison
 	return found
 }
 
-// smallBytesMax keeps the data of a whole batch within one reply.
+// smallBytesMax is the largest data that is read with a MultiRead. It keeps the data of a whole batch within one reply.
 const smallBytesMax = 2 << 10
 
 // readTogether fills in the results for these paths, and reports whether it has succeeded.

@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
-// Apply is like the function Apply, and calls made for each change that it has made. It continues after a refusal,
-// after a lost connection, and if a node was deleted since its comparison.
+// Apply is like the function Apply, and calls the function 'made' for each change that it has made. It continues after
+// a refusal, after a lost connection, and if a node was deleted since its comparison.
 func (im *Import) Apply(ctx context.Context, changes []*Change, made func(*Change)) error {
 	for {
 		changes = im.refusals.withoutHopeless(changes)
@@ -35,7 +35,9 @@ func (im *Import) send(ctx context.Context, changes []*Change) (int, error) {
 	if im.DryRun {
 		return im.dryRun.Apply(ctx, im.session(), changes)
 	}
-	return Apply(ctx, im.Client, changes) // not im.session(): the changes name it, and callbacks read with im.Client
+	// Pass im.Client rather than im.session(). Each change already names the session that sends it, and im.Client must
+	// be synced afterwards, because the callbacks read with it.
+	return Apply(ctx, im.Client, changes)
 }
 
 // settle deals with a change that has failed with err. It returns nil if the import can go on.

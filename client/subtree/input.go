@@ -25,7 +25,7 @@ const nodeBytesMax = 6 * 16 << 20
 
 var errTooLong = errors.New("it is longer than any server accepts")
 
-// limitedReader fails with errTooLong once it has read up to the offset end.
+// limitedReader fails with errTooLong once it has read up to the offset in its field 'end'.
 type limitedReader struct {
 	io.Reader
 	read, end int64
@@ -57,7 +57,8 @@ func (n *input) hasACL() bool { return len(n.ACL) > 0 }
 
 func (n *input) parseACL() (acl []client.ACL, _ error) {
 	if !n.hasACL() {
-		return client.OpenACL(), nil // and not the client's default
+		// A node that was exported without an ACL had the open ACL, so the client's default ACL must not apply.
+		return client.OpenACL(), nil
 	}
 	for _, text := range n.ACL {
 		entry, err := wire.ParseACL(text)
@@ -140,7 +141,8 @@ func (r *reader) lookAhead(onlyForACLs bool, fn func([]*input) error) error {
 	ahead := newReader(r.spool.Again())
 	ahead.next = r.next
 	for needed && !ahead.failed {
-		batch, _ := ahead.batch() // batch reports an error again after the rewind
+		// Ignore an error in the input here. The method batch reports it again after the rewind.
+		batch, _ := ahead.batch()
 		if len(batch) == 0 {
 			break
 		}

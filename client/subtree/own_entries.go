@@ -17,8 +17,8 @@ type ownEntries struct {
 	known map[client.ID]bool
 }
 
-// without returns a parent's current ACL without this client's temporary entries, which follow the entries of the final
-// ACL.
+// without returns a parent's current ACL, minus this client's temporary entries. Those always come after the entries of
+// the final ACL.
 func (o *ownEntries) without(ctx context.Context, zk *client.Client, p parent, current []client.ACL) ([]client.ACL, error) {
 	if p.takesEveryonesChildren() || len(current) <= len(p.acl) || !slices.Equal(current[:len(p.acl)], p.acl) {
 		return current, nil
@@ -59,7 +59,8 @@ func (o *ownEntries) has(ctx context.Context, zk *client.Client, parent string, 
 		refusal, err = tryChildren(ctx, zk, place, []client.ACL{entry})
 		own = refusal == nil
 	}
-	if err != nil || errors.Is(refusal, client.ErrQuotaExceeded) { // not cached: another parent may be below its quota
+	// Do not cache this answer, because the test may succeed below another parent, whose quota is not exhausted.
+	if err != nil || errors.Is(refusal, client.ErrQuotaExceeded) {
 		return false, err
 	}
 	if o.known == nil {

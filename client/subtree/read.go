@@ -118,7 +118,8 @@ func modeOf(stat *client.Stat) client.CreateMode {
 func (r Reader) readKind(ctx context.Context, path string, z *Znode) (err error) {
 	z.Mode, z.TTL, err = r.Client.Kind(ctx, path)
 	z.KindUnknown = err != nil
-	if errors.Is(err, client.ErrUnsupported) || errors.Is(err, client.ErrNoAuth) { // the client may not read the parent
+	// The kind stays unknown if the server cannot report it, or if the client may not read the parent.
+	if errors.Is(err, client.ErrUnsupported) || errors.Is(err, client.ErrNoAuth) {
 		return nil
 	}
 	return err

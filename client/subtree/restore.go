@@ -103,7 +103,8 @@ func (s *Saved) Restore(ctx context.Context, zk *client.Client, dryRun bool, onA
 	return r.reapableErr
 }
 
-// forEachWithRetry calls do for all of a list, several at a time, and again if it loses its connection. It returns one of the errors.
+// forEachWithRetry calls the function 'do' for each element of a list, several at a time, and repeats a call that loses
+// its connection. It returns one of the errors.
 func forEachWithRetry[T any](list []T, do func(T) error) error {
 	errs := make([]error, len(list))
 	parallel.For(len(list), concurrencyMax, func(i int) {

@@ -21,7 +21,7 @@ type nodeDiff struct {
 	unknownKind bool        // the server cannot report the kind
 	reapable    bool        // the kinds differ, and the servers may delete the current node when it is empty
 	stat        client.Stat // of the current node
-	childNames  []string    // of the current node's children, sorted
+	childNames  []string    // the names of the current node's children, sorted
 	childDiffs  []*nodeDiff // one for each saved child
 }
 
@@ -149,7 +149,7 @@ const optionalRaiseMax = 1_000_000
 type counterPlan struct {
 	before  int64 // what it must be before the missing children are created, each of which adds one
 	after   int64 // what it must be in the end
-	reached bool  // after equals the saved counter
+	reached bool  // the field 'after' equals the saved counter
 }
 
 func (d *nodeDiff) planCounter() counterPlan {
@@ -171,7 +171,9 @@ func (d *nodeDiff) planCounter() counterPlan {
 		p.after = needed
 	}
 	p.before = p.after - missing
-	if needed > 0 && missing > batchNodesMax { // raise fully first, or producers could take the missing names
+	// If many children are missing, raise the counter all the way before creating them. Otherwise other clients could
+	// get their names for new sequential children in the meantime.
+	if needed > 0 && missing > batchNodesMax {
 		p.before = p.after
 	}
 	return p

@@ -18,8 +18,8 @@ func Describe(err error) string {
 	return err.Error()
 }
 
-// InWords returns an error with the text of Describe, for one that becomes part of a message and may be a code. Do not return
-// its result by itself where programs can compare the error with ==.
+// InWords wraps err so that its text is that of Describe. Use it when an error that may be a bare code becomes part of
+// a longer message. Do not return its result directly where programs may compare the error with ==.
 func InWords(err error) error { return describedError{err} }
 
 type describedError struct{ error }

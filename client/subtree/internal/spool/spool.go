@@ -32,14 +32,14 @@ var ErrNoRoom = errors.New("the input fits neither into a temporary file nor int
 // Spool is a reader that keeps what it has read. Create it with New, and close it.
 type Spool struct {
 	source io.Reader
-	err    error // the error that has ended source
+	err    error // the error that has ended the source
 
 	memory    bytes.Buffer
 	triedFile bool
-	file      *os.File // has what follows memory; nil for none
+	file      *os.File // holds what did not fit into the buffer above; nil if there is no file
 	fileBytes int64
 	overflow  [][]byte // the rest, if the file has failed; in chunks, to avoid copying a growing buffer
-	room      int64    // how many more bytes overflow may take
+	room      int64    // how many more bytes may go into 'overflow'
 }
 
 // New returns a Spool that reads source.
@@ -66,7 +66,8 @@ func (s *Spool) keep(p []byte) {
 		s.triedFile = true
 		if file, err := os.CreateTemp("", "zabkeeper-input-"); err == nil {
 			s.file = file
-			_ = os.Remove(file.Name()) // on Windows, Close does it
+			// Windows cannot remove an open file. There, Close removes it.
+			_ = os.Remove(file.Name())
 		}
 	}
 	if !s.triedFile {
@@ -74,7 +75,8 @@ func (s *Spool) keep(p []byte) {
 		return
 	}
 	if s.file != nil && len(s.overflow) == 0 {
-		n, _ := s.file.Write(p) // overflow takes the rest
+		// If the write fails, the unwritten bytes go into s.overflow below.
+		n, _ := s.file.Write(p)
 		s.fileBytes += int64(n)
 		p = p[n:]
 	}

@@ -28,7 +28,7 @@ func HasPort(arg string) bool {
 	return hostPort.MatchString(first)
 }
 
-// IsPath reports whether an argument begins as a path to a file or folder, or as a URL of a store.
+// IsPath reports whether an argument begins like the path of a file or folder, or like the URL of a backup store.
 func IsPath(arg string) bool {
 	return filepath.IsAbs(arg) || pathLike.MatchString(filepath.ToSlash(arg))
 }

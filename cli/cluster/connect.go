@@ -40,7 +40,8 @@ func WholeCluster(env *Environment, args []string) (*Cluster, error) {
 		err = fmt.Errorf("%s: remove the path from the address, because this command works on whole clusters", c)
 	}
 	if err == nil {
-		c.Patient = true // keep retrying: the code that copies the tree decides when to give up
+		// The client keeps retrying, because the code that copies the tree decides when to give up.
+		c.Patient = true
 	}
 	return c, err
 }

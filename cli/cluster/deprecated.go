@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// Except for Dial, the functions in this file get no Cluster, so they connect with
-// client.DefaultDialer. Commands use the methods of Cluster.
+// Except for Dial, the functions in this file have no Cluster to take a dialer from, so they connect with
+// client.DefaultDialer. Commands use the methods of Cluster instead.
 
 // shareDialer makes dial the default dialer of the whole process, unless f.Isolated is set.
 func (f *Flags) shareDialer(dial client.Dialer) {
@@ -34,7 +34,8 @@ func Operate(ctx context.Context, address, command string) (string, error) {
 	return new(Cluster).Asker().Operate(ctx, address, command)
 }
 
-// AskServers queries the server at each address in servers, and fills in its status. timeout is as for Word.
+// AskServers queries each server in the list at its address, and fills in its status. The timeout has the same meaning
+// as in Word.
 //
 // Deprecated: Use the methods of Cluster.
 func AskServers(ctx context.Context, servers []ServerStatus, timeout time.Duration) {

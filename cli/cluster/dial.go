@@ -33,7 +33,7 @@ const refusalGrace = 500 * time.Millisecond
 type Cluster struct {
 	Servers []string // host:port
 	Chroot  string
-	// Dialer encrypts the connections to this cluster; nil for client.DefaultDialer.
+	// Dialer opens encrypted connections to this cluster. If it is nil, client.DefaultDialer is used.
 	Dialer client.Dialer
 	// Patient makes Dial keep trying until its context ends, even if every server refuses connections.
 	Patient bool
@@ -48,8 +48,8 @@ type Cluster struct {
 	warnings            io.Writer // may be nil
 }
 
-// Old returns the ZooKeeper ensemble at address, which a migration copies into c. The result uses c's TLS settings, but
-// not its login.
+// Old returns the ZooKeeper ensemble at the given address, which a migration copies into c. The result uses the TLS
+// settings of c, but not its login.
 func (c *Cluster) Old(ctx context.Context, address string) (*Cluster, error) {
 	servers, chroot, err := parse(address)
 	if err != nil {
@@ -111,7 +111,7 @@ type UnreachableError struct {
 // Error names the servers and the reason for each.
 func (e *UnreachableError) Error() string { return e.describe("reach") }
 
-// describe begins with "cannot" and the verb.
+// describe returns the error's text, which begins with "cannot" and the given verb.
 func (e *UnreachableError) describe(verb string) string {
 	var text string
 	if same := slices.Compact(slices.Sorted(maps.Values(e.reasons))); len(same) == 1 {
@@ -135,7 +135,8 @@ func (e *UnreachableError) adviceForOwnServer() string {
 	return "; that is this machine's server: start it, or name another one with --server"
 }
 
-// FrameVariable raises the limit on a command's requests, for servers with a higher one than usual.
+// FrameVariable names the environment variable that raises the size limit of a command's requests. It is for servers
+// that accept larger requests than usual.
 const FrameVariable = "ZABKEEPER_FRAME_BYTES_MAX"
 
 // Dial starts a session and logs in. It gives up when ctx ends, or earlier if every server refuses
@@ -143,11 +144,12 @@ const FrameVariable = "ZABKEEPER_FRAME_BYTES_MAX"
 func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, error) {
 	o.Servers, o.Chroot = c.Servers, c.Chroot
 	o.Dialer = c.sessionDialer(o)
-	if o.Logger == nil && c.warnings != nil { // Find has already warned about the address, and OnState sees all other events
+	// The client need not log: Find has already warned about the address, and OnState sees all other events.
+	if o.Logger == nil && c.warnings != nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	if o.FrameBytesMax == 0 {
-		o.FrameBytesMax, _ = strconv.Atoi(os.Getenv(FrameVariable)) // 0 for the default
+		o.FrameBytesMax, _ = strconv.Atoi(os.Getenv(FrameVariable)) // 0 means the default
 	}
 	if c.scheme == "sasl" {
 		user, password, _ := strings.Cut(c.credentials, ":")
@@ -218,8 +220,9 @@ func (a *connectAttempts) record(ctx context.Context, s client.StateChange) {
 	a.giveUp() // this has no effect after the first connection
 }
 
-// errOtherPort means that a port is not for clients. The client port of a server without a leader, or with too many
-// clients, also closes connections. Only a four-letter word can tell these cases apart.
+// errOtherPort means that a port is not a client port. A closed connection does not prove that, because a client port
+// also closes connections if its server has no leader or too many clients. Only a four-letter word can tell these cases
+// apart.
 var errOtherPort = errors.New("this port serves no clients, or needs --tls")
 
 // wordTimeout is how long a nearby client port may take to answer a four-letter word.

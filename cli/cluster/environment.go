@@ -21,7 +21,7 @@ func (e *Environment) SayTime(format string, args ...any) {
 }
 
 // Connecting adds the connection flags (--server, --cluster and so on) to each command, or to its subcommands if it has
-// any. It returns commands.
+// any. It returns the commands that it was given.
 func (e *Environment) Connecting(commands ...*cobra.Command) []*cobra.Command {
 	e.Cluster.warnings = e.Stderr
 	for _, c := range commands {

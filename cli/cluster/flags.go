@@ -57,8 +57,8 @@ others; see 'zabkeeper help clusters'.`
 	})
 })
 
-// SummarizeFlags replaces the flags of this package by one sentence in the help texts of root and
-// all commands below it.
+// SummarizeFlags replaces the flags of this package with one sentence in the help texts of the root command and of all
+// commands below it.
 func SummarizeFlags(root *cobra.Command) {
 	addTemplateFunction()
 	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), ".LocalFlags.FlagUsages", "ownFlags .LocalFlags", 1))
@@ -103,7 +103,7 @@ type Flags struct {
 	Defaults Defaults
 	// Isolated makes the TLS settings apply only to the clusters that Find returns. If it is false, Find also sets
 	// client.DefaultDialer, so that all later connections of the process are encrypted. zabkeeper's own commands set
-	// it.
+	// Isolated to true.
 	Isolated bool
 
 	server, name, auth string
@@ -169,15 +169,17 @@ func (f *Flags) AddNames(c *cobra.Command) {
 	_ = c.RegisterFlagCompletionFunc("cluster", complete) // the flag exists
 }
 
-// Find returns the cluster at address, or the one that the flags name if address is empty or only
-// a path. The certificates of this machine's server, once found, also apply to the clusters of later calls.
+// Find returns the cluster at the given address. If the address is empty or only a path, it returns the cluster that
+// the flags name. Once Find has loaded the certificates of this machine's server, they also apply to the clusters that
+// later calls return.
 func (f *Flags) Find(address string) (*Cluster, error) {
 	p, err := f.namedProfile()
 	if err != nil {
 		return nil, err
 	}
 	subPath := ""
-	if strings.HasPrefix(address, "/") { // below the root of the cluster that the flags name
+	// An address that is only a path names a subtree of the cluster that the flags name.
+	if strings.HasPrefix(address, "/") {
 		subPath, address = strings.TrimSuffix(address, "/"), ""
 	}
 	given := cmp.Or(address, f.server, p.Servers, envvars.Read().Servers)
@@ -211,7 +213,8 @@ func (f *Flags) namedProfile() (profile, error) {
 	switch {
 	case f.name == "":
 		return profile{}, nil
-	case strings.Contains(f.name, ":"): // 'balance --cluster' takes addresses, too
+	// In 'zabkeeper balance', --cluster may give addresses instead of a name.
+	case strings.Contains(f.name, ":"):
 		return profile{Servers: f.name}, nil
 	}
 	return loadProfile(f.name)

@@ -5,7 +5,8 @@ import (
 	"io"
 )
 
-// autodetectNotice tells the user which server Find has chosen if the user named none. It omits the usual localhost:2181.
+// autodetectNotice tells the user which server Find has chosen if the user named none. It stays silent if that server
+// is the usual localhost:2181.
 type autodetectNotice struct {
 	address string
 	out     io.Writer // nil unless the command changes something

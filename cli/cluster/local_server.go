@@ -20,7 +20,7 @@ import (
 // InstalledSettings is the file from which the package's service starts the server.
 const InstalledSettings = "/etc/zabkeeper/server.toml"
 
-// chartCertificates is what the servers of the Helm chart get as --tls.
+// chartCertificates is the directory that the Helm chart passes to its servers with --tls.
 const chartCertificates = "/etc/zabkeeper-tls"
 
 // defaultPort is client.DefaultPort as a number.
@@ -76,11 +76,12 @@ func acceptsSoon(address string) bool {
 	}
 }
 
-// chooseOwnServer returns this machine's server. listening has the addresses at which programs listen on the default port.
+// chooseOwnServer returns this machine's server. The argument 'listening' holds the addresses at which programs listen
+// on the default port.
 //
-// A server at localhost comes first, because scripts rely on that default. The settings come next, because they also
-// name a server that is down. The only address that listens on the default port comes last, so that users who cannot
-// read the settings still find a running server.
+// A server at localhost has priority, because scripts rely on that default. Next comes the server in the settings file,
+// which names it even while it is down. Last, if exactly one address listens on the default port, that address is
+// chosen, so that users who cannot read the settings still find a running server.
 func chooseOwnServer(settings string, listening []netip.Addr) ownServer {
 	localhost := ownServer{address: defaultAddress}
 	installed, isInstalled := readOwnServer(settings)
@@ -114,7 +115,8 @@ func (s *ownServer) mayListenAtLocalhost(listening []netip.Addr) bool {
 	return host == "localhost" || slices.ContainsFunc(listening, netip.Addr.IsUnspecified)
 }
 
-// readOwnServer returns false if the settings are missing, cannot be read, or would start no server.
+// readOwnServer returns the server that a settings file describes. It returns false if the file is missing, cannot be
+// read, or would start no server.
 func readOwnServer(settings string) (ownServer, bool) {
 	flags := server.Flags{Settings: settings}
 	if _, err := os.Stat(chartCertificates); err == nil && settings == InstalledSettings {

@@ -14,8 +14,8 @@ const (
 	outageReportEvery = 30 * time.Second
 )
 
-// ReportOutages returns an Options.OnState for a command that outlasts outages. While the client cannot reconnect, it
-// writes the reason to w.
+// ReportOutages returns a callback for client.Options.OnState, for commands that keep running during an outage. While
+// the client cannot reconnect, the callback writes the reason to w.
 func ReportOutages(w io.Writer) func(client.StateChange) {
 	var connected, reported bool
 	var nextReport time.Time

@@ -42,7 +42,7 @@ func profileFile() (string, error) {
 	return filepath.Join(dir, "zabkeeper", "clusters.toml"), nil
 }
 
-// Names returns the names of the clusters in clusters.toml; none if it cannot be read.
+// Names returns the names of the clusters in clusters.toml, or nil if that file cannot be read.
 func Names() []string {
 	file, err := profileFile()
 	if err != nil {
@@ -55,7 +55,7 @@ func Names() []string {
 	return slices.Sorted(maps.Keys(profiles))
 }
 
-// loadProfile returns the entry of the file for the cluster called name.
+// loadProfile returns the entry of clusters.toml that has the given name.
 func loadProfile(name string) (profile, error) {
 	file, err := profileFile()
 	if err != nil {
@@ -113,7 +113,8 @@ func hasLogin(text string, line int) bool {
 
 // checkPrivate returns an error if other users of the machine can read the file.
 func checkPrivate(file string) error {
-	if runtime.GOOS == "windows" { // it has access lists instead of modes, and home folders are private
+	// Windows has access lists instead of file modes, and its home folders are private.
+	if runtime.GOOS == "windows" {
 		return nil
 	}
 	info, err := os.Stat(file)

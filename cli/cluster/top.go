@@ -58,7 +58,7 @@ func (c *Cluster) askTop(ctx context.Context, server string, r top.Request, time
 	return top.Ask(ctx, nc, r)
 }
 
-// hedgeDelay is how long a server may take before the next one is asked, too.
+// hedgeDelay is how long checkInTurn waits for one server's reply before it also asks the next server.
 const hedgeDelay = 250 * time.Millisecond
 
 // checkResult is a server's reply to top.OpCheck.
@@ -100,7 +100,8 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 	// Usually every server but the local one refuses the check. Quiet tells them not to log these refusals.
 	check := top.Request{Op: top.OpCheck, Login: r.Login, Quiet: true}
 	if r.Op == top.OpTrace {
-		check.Op = top.OpTrace // a server that is too old to trace then refuses the check, too
+		// With this operation, a server that is too old to support tracing already refuses the check.
+		check.Op = top.OpTrace
 	}
 	results := c.checkInTurn(ctx, check, max(AskTime, r.Timeout()))
 	reasons, refusing, unsupported := map[string]string{}, "", false

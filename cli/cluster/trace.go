@@ -15,9 +15,9 @@ import (
 // traceTimeout is how long one server waits for the messages of another. A server that hangs slows the trace down to this pace.
 const traceTimeout = time.Second
 
-// Trace fetches the recorded messages of all servers through the server via. If via is "", it uses the first server
-// that accepts this user as an operator. It returns the server that it has asked, or "" if it found none. With quiet,
-// no server logs a refusal.
+// Trace fetches the recorded messages of all servers through one server, whose address is the argument 'via'. If that
+// is "", Trace uses the first server that accepts this user as an operator. It returns the server that it has asked, or
+// "" if it found none. If 'quiet' is true, no server logs a refusal.
 func (c *Cluster) Trace(ctx context.Context, via string, r *tracing.Request, quiet bool) (_ []tracing.Batch, asked string, err error) {
 	request := top.Request{
 		Op:        top.OpTrace,

@@ -1,5 +1,5 @@
 // Package console has what every command needs to talk to the person or program that runs it:
-// streams, exit statuses, output formats, colours, and suggestions for mistyped words.
+// streams, exit statuses, output formats, colors, and suggestions for mistyped words.
 //
 // It writes only to the streams it is given, never to those of the process, so that tests can
 // run commands as users do.
@@ -68,10 +68,10 @@ func InputWaits(in io.Reader) bool {
 	return f != nil && !terminal && unreadBytes(f) > 0
 }
 
-// Colours tells whether to colour text.
+// Colours tells whether to color text.
 type Colours bool
 
-// ColoursFor returns true for a terminal, unless $NO_COLOR is set.
+// ColoursFor returns true for a terminal, unless $NO_COLOR is set or $TERM is "dumb".
 func ColoursFor(w io.Writer) Colours {
 	_, terminal := Terminal(w)
 	return Colours(terminal && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb")

@@ -31,7 +31,7 @@ func (f *Format) AddTo(c *cobra.Command) {
 	Complete(c, "output", Text, JSON, YAML)
 }
 
-// Complete makes command lines complete the values of a flag.
+// Complete registers the values that shell completion offers for a flag.
 func Complete[T ~string](c *cobra.Command, flag string, values ...T) {
 	var words []string
 	for _, v := range values {
@@ -71,16 +71,18 @@ func (f Format) Write(w io.Writer, v any) error {
 			return err
 		}
 	}
-	_, err = w.Write(wording.PrintableJSON(out)) // in YAML, toYAML has quoted the strings that need it
+	// PrintableJSON escapes unprintable characters. That is also safe for YAML, because toYAML has quoted every string
+	// that contains one.
+	_, err = w.Write(wording.PrintableJSON(out))
 	return err
 }
 
-// Table aligns the columns of rows, in which tabs separate them, and returns the lines.
+// Table aligns rows whose cells are separated by tabs, and returns the resulting lines.
 func Table(rows []string) []string {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprint(w, strings.Join(rows, "\n"))
-	_ = w.Flush() // to memory
+	_ = w.Flush() // a write to memory cannot fail
 	lines := strings.Split(text.String(), "\n")
 	for i := range lines {
 		lines[i] = strings.TrimRight(lines[i], " ") // trailing spaces would wrap on a narrow terminal

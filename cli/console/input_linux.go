@@ -9,7 +9,8 @@ import (
 func unreadBytes(f *os.File) int64 {
 	var n int
 	if raw, err := f.SyscallConn(); err == nil {
-		_ = raw.Control(func(fd uintptr) { n, _ = unix.IoctlGetInt(int(fd), unix.TIOCINQ) }) // 0 if the file does not support that
+		// n stays 0 if the file does not support this ioctl.
+		_ = raw.Control(func(fd uintptr) { n, _ = unix.IoctlGetInt(int(fd), unix.TIOCINQ) })
 	}
 	return int64(n)
 }

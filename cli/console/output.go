@@ -32,8 +32,8 @@ func (o *Output) Lost() error {
 	return nil
 }
 
-// Direct returns the stream behind an Output, and any other stream as it is. A child process needs it to inherit the
-// file or terminal instead of a pipe.
+// Direct returns the stream behind an Output, and returns any other stream unchanged. Pass its result to a child
+// process, so that the child inherits the file or terminal itself instead of a pipe.
 func Direct(w io.Writer) io.Writer {
 	if o, ok := w.(*Output); ok {
 		return o.w

@@ -12,7 +12,7 @@ import (
 // ProgressLine is a line of a terminal that shows the progress of a command.
 type ProgressLine struct {
 	w     io.Writer
-	width func() int // of the terminal, 0 if unknown
+	width func() int // returns the terminal's width, or 0 if that is unknown
 	shown bool
 }
 
@@ -44,7 +44,7 @@ func (p *ProgressLine) Clear() {
 	}
 }
 
-// ShowProgress keeps one line of a terminal up to date until done is called. If out is not a
+// ShowProgress keeps one line of a terminal up to date until the returned function is called. If the writer is not a
 // terminal, it shows nothing.
 func ShowProgress(out io.Writer, text func() string) (done func()) {
 	line := NewProgressLine(out)

@@ -22,7 +22,7 @@ func DidYouMean(word string, known []string) string {
 	return ""
 }
 
-// wantedValues tells what to write for a flag, by pflag's name for its type.
+// wantedValues maps pflag's name for a flag's type to advice on what the user should write.
 var wantedValues = map[string]string{
 	"int": "give a whole number", "uint32": "give a whole number", "float64": "give a number",
 	"bool": "give true or false", "duration": "give a time such as 500ms, 10s or 5m",
@@ -37,7 +37,7 @@ var (
 	wrongCount    = regexp.MustCompile(`^(accepts|requires) .*arg\(s\), (only )?received (\d+)$`)
 )
 
-// UsageMistake rewords an error of cobra about the command line of c.
+// UsageMistake rewords an error that cobra has reported for the command line of c.
 func UsageMistake(c *cobra.Command, err error) error {
 	if set := exclusive.FindStringSubmatch(err.Error()); set != nil {
 		return fmt.Errorf("--%s cannot be combined with --%s", set[1], set[2])
@@ -59,7 +59,7 @@ func UsageMistake(c *cobra.Command, err error) error {
 	return err
 }
 
-// FlagMistake rewords an error of pflag about one of flags.
+// FlagMistake rewords an error that pflag has reported for a flag of the given set.
 func FlagMistake(err error, flags *pflag.FlagSet) error {
 	var unknown *pflag.NotExistError
 	var invalid *pflag.InvalidValueError
@@ -110,5 +110,5 @@ func Failed(err error) error {
 // PlainWords returns the text of err, with an explanation for operating system errors that tell users too little.
 func PlainWords(err error) string { return wording.Explain(err) }
 
-// ListenOnAll names the setting for servers that do not have the address at which others reach them.
+// ListenOnAll names the setting that a server needs if others reach it at an address that its machine does not have.
 const ListenOnAll = wording.ListenOnAll

@@ -73,7 +73,8 @@ Exit status: the command's own (128+N if signal N ended it), or
 // command ends by itself.
 func (l *lockedCommand) whileElected(ctx context.Context) error {
 	l.isElection = true
-	if l.holder.IsSuccessor() { // an earlier holder process (see runLocked) has connected and has checked --grace
+	// An earlier holder process (see runLocked) has already connected, and has checked --grace.
+	if l.holder.IsSuccessor() {
 		l.cluster.Patient = true // retry even if all servers refuse connections
 		l.graceWarned = true
 	}

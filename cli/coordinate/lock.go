@@ -31,7 +31,7 @@ import (
 // first mean the same as in timeout(1) and env(1).
 const (
 	statusLost      = 123 // the lock was lost, and the command was stopped
-	statusTaken     = 124 // --try or --timeout
+	statusTaken     = 124 // the lock was not free (--try or --timeout)
 	statusLockError = 125 // the lock could not be requested
 )
 
@@ -52,7 +52,8 @@ type lockFlags struct {
 }
 
 func (f *lockFlags) add(cmd *cobra.Command) {
-	if sessionholder.IsCurrent() { // its supervisor has printed the warnings
+	// A holder process skips the check of its flags, because its supervisor has already printed the warnings.
+	if sessionholder.IsCurrent() {
 		flagcheck.Skip(cmd)
 	}
 	flags := cmd.Flags()
@@ -147,8 +148,9 @@ func withoutDashes(args []string) []string {
 	return args
 }
 
-// runLocked calls run in this process, unless job control (Ctrl-Z) could stop it. In that case this process only supervises a copy
-// of itself, the holder process, which calls run and holds the lock. See package sessionholder.
+// runLocked calls the function 'run' in this process, unless job control (Ctrl-Z) could stop the process. In that case
+// this process only supervises a copy of itself, the holder process, which calls the function and holds the lock. See
+// package sessionholder.
 func runLocked(cmd *cobra.Command, env *cluster.Environment, f *lockFlags, args []string, run func(*lockedCommand, context.Context) error) error {
 	h := sessionholder.Current()
 	if h == nil && process.CanReexec && sessionholder.IsNeeded() {
@@ -209,8 +211,8 @@ func (l *lockedCommand) runOnce(ctx context.Context) error {
 	return console.Exit(status, err)
 }
 
-// catchSignals redirects the signals that would end this process to l.signals, until stop is called. Such a signal
-// cancels the wait for the lock, or is forwarded to the command if that is already running.
+// catchSignals redirects the signals that would end this process to l.signals, until the returned function is called.
+// Such a signal cancels the wait for the lock, or is forwarded to the command if that is already running.
 func (l *lockedCommand) catchSignals() (stop func()) {
 	l.signals = make(chan os.Signal, 4)
 	sessionholder.Catch(l.signals, sessionholder.EndSignals...)
@@ -223,7 +225,7 @@ func (l *lockedCommand) catchSignals() (stop func()) {
 	}
 }
 
-// waitContext returns a context that ends at a signal and after --timeout.
+// waitContext returns a context that ends when a signal arrives or --timeout has passed.
 func (l *lockedCommand) waitContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	if l.flags.timeout > 0 {
@@ -246,7 +248,9 @@ func (l *lockedCommand) acquire(ctx context.Context) (*client.Client, *recipes.H
 	ctx, stopWaiting := l.waitContext(ctx)
 	c, held, err := l.queue(ctx)
 	stopWaiting()
-	if err == nil && l.stopSignal != nil { // the signal came together with the lock, and no command would receive it
+	// If a signal arrived just as the lock was granted, give the lock up. Otherwise the signal would be lost, because
+	// no command is running yet that could receive it.
+	if err == nil && l.stopSignal != nil {
 		cluster.Close(c)
 		return nil, nil, context.Canceled
 	}
@@ -295,7 +299,8 @@ func (l *lockedCommand) dial(ctx context.Context) (*client.Client, error) {
 }
 
 func (l *lockedCommand) acquireWith(ctx context.Context, c *client.Client) (*recipes.Held, error) {
-	checkCommand := sync.OnceFunc(func() { // only a warning, because the lock's current holder may be installing the command
+	// A command that cannot be found only causes a warning, because the lock's current holder may be installing it.
+	checkCommand := sync.OnceFunc(func() {
 		if _, err := exec.LookPath(l.args[0]); err != nil {
 			l.notify("warning: %s cannot be run at present; check its name", l.args[0])
 		}
@@ -325,7 +330,7 @@ func (l *lockedCommand) acquireWith(ctx context.Context, c *client.Client) (*rec
 	return acquirer.Acquire(ctx)
 }
 
-// withExitStatus adds the exit status to an error from acquire.
+// withExitStatus adds the exit status to an error that l.acquire has returned.
 func (l *lockedCommand) withExitStatus(err error) error {
 	var unreachable *cluster.UnreachableError
 	switch {

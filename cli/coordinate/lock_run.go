@@ -62,7 +62,8 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 			return
 		}
 		cmd, j, err = l.start(held, l.args)
-		if errors.Is(err, syscall.ENOEXEC) { // a script without "#!", which shells and flock also run
+		// ENOEXEC means a script without "#!". Run it with /bin/sh, as shells and flock do.
+		if errors.Is(err, syscall.ENOEXEC) {
 			cmd, j, err = l.start(held, append([]string{"/bin/sh", cmd.Path}, l.args[1:]...))
 		}
 	})
@@ -99,7 +100,8 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 		case <-held.Lost():
 			if l.end(j, held, timeout, fmt.Sprintf("%s is lost (%s); stopping the command", l.path, client.Describe(held.Err()))) {
 				result := <-done
-				// If a forwarded signal has killed the command, elect exits. If the command caught it, as in a reload, elect stands again.
+				// If a forwarded signal has killed the command, 'zabkeeper elect' exits. If the command caught the
+				// signal, for example to reload its settings, 'zabkeeper elect' stands for election again.
 				if s, killed := fatalSignal(result); killed && forwarded[s] {
 					l.stopSignal = s
 				}
@@ -118,7 +120,9 @@ func (l *lockedCommand) start(held *recipes.Held, args []string) (*exec.Cmd, *jo
 	cmd.Stdin = l.env.Stdin
 	cmd.Stdout = console.Direct(l.env.Stdout)
 	cmd.Stderr = l.env.Stderr
-	cmd.WaitDelay = time.Second // only for streams that are not files, which a daemon would keep open
+	// The delay matters only for streams that are not files. A daemon that the command has started would keep them
+	// open, and Wait would never return.
+	cmd.WaitDelay = time.Second
 	fencing := fencingVariable + "=" + strconv.FormatInt(held.Token(), 10)
 	cmd.Env = append(os.Environ(), fencing)
 	_, onTerminal := console.Terminal(l.env.Stdin)
@@ -135,7 +139,8 @@ func (l *lockedCommand) end(j *job.Job, held *recipes.Held, timeout time.Duratio
 	}
 	var reporter sync.WaitGroup
 	defer reporter.Wait()
-	reporter.Go(func() { l.notify("%s", why) }) // a full pipe must not delay KILL
+	// Print from another goroutine, because a write that blocks on a full pipe must not delay KILL.
+	reporter.Go(func() { l.notify("%s", why) })
 	termSentAt := time.Now()
 	for ; j.Running(); time.Sleep(pollInterval) {
 		if time.Since(termSentAt) >= l.flags.grace || time.Until(held.Deadline()) <= timeout/killMarginDivisor {

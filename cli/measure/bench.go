@@ -100,7 +100,7 @@ Exit status: 1 if servers refused or lost something, 3 if none could be reached.
 	return cmd
 }
 
-// onWorkloads begins the form of bench that runs one of these workloads.
+// onWorkloads begins a flagcheck rule that applies when bench runs one of these workloads.
 func onWorkloads(names string) flagcheck.Rule {
 	return flagcheck.When("on this workload", func(l *flagcheck.Line) bool {
 		return slices.Contains(strings.Fields(names), l.ValueOrDefault("workload"))

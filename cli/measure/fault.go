@@ -78,8 +78,8 @@ func faultHasAddress(l *flagcheck.Line) bool {
 	return err != nil || len(l.Args) == 2
 }
 
-// lowestUserPort is the first unprivileged port. Few servers have so high a number, so such an argument is probably a
-// port without a host.
+// lowestUserPort is the first unprivileged port. Server numbers are rarely this high, so an argument of at least this
+// value is probably a port without a host.
 const lowestUserPort = 1024
 
 // memberAddress returns the client address of the server whose number the user has typed.

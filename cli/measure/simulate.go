@@ -137,8 +137,7 @@ func (s *simulation) replay(env *cluster.Environment, mode sim.Mode, keepOnly bo
 	return nil
 }
 
-// keepFlag formats a list for --keep. To keep no fault, it names one that does
-// not exist.
+// keepFlag formats a list of faults for --keep. For an empty list it returns -1, which is the number of no fault.
 func keepFlag(list []int) string {
 	if len(list) == 0 {
 		return "-1"

@@ -41,7 +41,7 @@ func (f *quorumFlags) addCertificates(c *cobra.Command) {
 	s.StringVar(&f.key, "quorum-key", "", "the key in PEM, if it is not in --quorum-cert")
 }
 
-// secure sets up observer with the login and the certificates from the flags.
+// secure gives the observer the login and the certificates from the flags.
 func (f *quorumFlags) secure(observer *learner.Learner) error {
 	if auth := cmp.Or(f.auth, os.Getenv("ZABKEEPER_QUORUM_AUTH")); auth != "" {
 		user, password, found := strings.Cut(auth, ":")
@@ -67,8 +67,9 @@ func (f *quorumFlags) loadCertificates() (*certificates.Manager, error) {
 		Password:   os.Getenv("ZABKEEPER_CERT_PASSWORD"), TrustedPassword: os.Getenv("ZABKEEPER_CA_PASSWORD")})
 }
 
-// findOld returns the ZooKeeper ensemble that is copied to the cluster to. The TLS flags are meant for that cluster, so
-// if the ensemble has no TLS, findOld falls back to plaintext.
+// findOld returns the ZooKeeper ensemble at the given address, which is the source of a copy. The argument 'to' is the
+// target cluster. The TLS flags are meant for the target, so if the ensemble has no TLS, findOld falls back to
+// plaintext.
 func findOld(ctx context.Context, env *cluster.Environment, address string, to *cluster.Cluster) (*cluster.Cluster, error) {
 	old, err := to.Old(ctx, address)
 	if err != nil {
@@ -85,7 +86,8 @@ func reportPlain(env *cluster.Environment, c *cluster.Cluster) {
 	_, _ = fmt.Fprintf(env.Stderr, "%s has no TLS; connecting to it without encryption and without a login\n", c)
 }
 
-// ensemble asks a ZooKeeper ensemble for the ports where its servers accept followers.
+// ensemble asks a ZooKeeper ensemble for the ports where its servers accept followers, unless --leaders names them. It
+// returns an observer that is set up to connect to those ports.
 func (f *quorumFlags) ensemble(ctx context.Context, old *cluster.Cluster) (*learner.Learner, error) {
 	if f.leaders != "" {
 		observer := &learner.Learner{Leaders: strings.Split(f.leaders, ",")}

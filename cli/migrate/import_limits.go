@@ -43,8 +43,8 @@ func (l targetLimits) warnings(demands preflight.Demands) (all []string) {
 	return all
 }
 
-// noteNames prints a note if these servers may map Kerberos principals to other names, and so to other rights, than the
-// source did.
+// noteNames prints a note if these servers may map Kerberos principals to different user names than the source did,
+// which would give those users different rights.
 func (l targetLimits) noteNames(out io.Writer) {
 	for _, self := range l {
 		if note := self.NoteOnNames(); note != "" {
@@ -60,7 +60,7 @@ func printWarnings(out io.Writer, warnings []string) {
 	}
 }
 
-// dryRunVerdict begins the last line of a dry run.
+// dryRunVerdict returns the words with which the last line of a dry run begins.
 func dryRunVerdict(warnings []string) string {
 	if len(warnings) > 0 {
 		return "applications may fail as the warnings say, but"

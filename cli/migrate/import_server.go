@@ -69,18 +69,21 @@ func (im serverImport) run(c *cobra.Command, args []string) error {
 		warnings = append(warnings, "the old server cannot show counters above 2147483647, so new sequential znodes may sort before "+
 			"the existing ones below "+files.Sample(summary.LowCounters)+"; if their order matters, let the applications consume them first")
 	}
-	printWarnings(im.env.Stderr, warnings) // they may explain a failure, too
+	// Print the warnings even after a failure, because they may explain it.
+	printWarnings(im.env.Stderr, warnings)
 	if widest := reader.Widest(); errors.Is(err, client.ErrProtocol) && widest != "" {
 		err = fmt.Errorf("%w; if the list of the children of %s has more than 64 MiB, delete some, or import ZooKeeper's files", err, widest)
 	}
-	if err != nil { // it may quote a znode's name
+	// The error may quote a znode's name, so unprintable characters must be escaped.
+	if err != nil {
 		return console.Failed(errors.New(wording.PrintableLine(err.Error())))
 	}
 	im.report(im.env.Stderr, summary, warnings)
 	return nil
 }
 
-// connect logs in at the source. If that connection is lost, it calls abort, because reads could otherwise wait forever.
+// connect logs in at the source. If that connection is lost later, the function 'abort' is called, because reads could
+// otherwise wait forever.
 func (im serverImport) connect(ctx context.Context, from *cluster.Cluster, abort func(error)) (*client.Client, error) {
 	if len(im.logins) > 0 {
 		from = &cluster.Cluster{Servers: from.Servers, Dialer: from.Dialer} // without the login of --auth
@@ -104,7 +107,8 @@ func (im serverImport) connect(ctx context.Context, from *cluster.Cluster, abort
 			return nil, console.Failed(errors.New("the old server refused a second SASL login; give --source-auth once, for the super user"))
 		}
 		hasSASL = hasSASL || scheme == "sasl"
-		if err != nil || credentials == "" { // servers accept any digest, even an empty one
+		// Empty credentials need a check of their own, because servers accept any digest, even an empty one.
+		if err != nil || credentials == "" {
 			cluster.Close(old)
 			return nil, console.Failed(errors.New("a login of --source-auth failed; check the password, and write digest:USER:PASSWORD or sasl:USER:PASSWORD"))
 		}
@@ -152,7 +156,8 @@ func withAdvice(ctx context.Context, err error) error {
 		return fmt.Errorf("%w; stop all clients of the old cluster, and wait until their sessions have expired", err)
 	case errors.Is(err, source.ErrHidden):
 		return fmt.Errorf("%w; use --source-auth for the super user, or for users with the permissions READ and ADMIN", err)
-	case errors.Is(err, client.ErrConnectionLoss): // this is the old cluster: the copier retries its own requests
+	// The lost connection is the one to the old cluster, because the copier retries its own requests to the new one.
+	case errors.Is(err, client.ErrConnectionLoss):
 		return cmp.Or(context.Cause(ctx), errors.New("lost the connection to the old cluster"))
 	case errors.Is(err, context.Canceled):
 		return cmp.Or(context.Cause(ctx), err)

@@ -27,9 +27,11 @@ type zooKeeperFiles struct {
 	dryRun     bool // only check
 }
 
-// warnings returns a warning for each sign that the files lack writes. last is the zxid of their last transaction.
+// warnings returns a warning for each sign that the files lack writes. The argument 'last' is the zxid of their last
+// transaction.
 func (z zooKeeperFiles) warnings(last int64) (all []string) {
-	// Only the first snapshot, which is empty, can hide a missing log. A later snapshot would reveal it.
+	// If the log directory is missing, loading succeeds only from ZooKeeper's first snapshot, which is empty. With any
+	// later snapshot, the missing log is reported as an error.
 	if last == 0 {
 		all = append(all, "these files have no transaction, so the tree is empty; if dataLogDir is another directory, name it with --logs")
 	}

@@ -107,7 +107,8 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 	return c
 }
 
-// handOver lets the ZooKeeper servers that follow leader take over from the cluster, and waits until they serve clients.
+// handOver lets the ZooKeeper servers that follow the given leader take over from the cluster, and waits until they
+// serve clients.
 func handOver(ctx context.Context, env *cluster.Environment, from *cluster.Cluster, leader *learner.Leader) error {
 	copier := migration.NewCopier(context.WithoutCancel(ctx), cluster.DialOperator(from))
 	defer copier.Close()
@@ -160,12 +161,12 @@ func observerLines(at string, ensemble []wire.EnsembleServer) string {
 	return b.String()
 }
 
-// errFollower refuses a cluster that is still copying another one. The copied znodes keep the original's zxids, and
-// ZooKeeper servers cannot derive those zxids from this cluster's own transactions.
+// errFollower is the error for a cluster that is still copying another one. The copied znodes keep the original's
+// zxids, and ZooKeeper servers cannot derive those zxids from this cluster's own transactions.
 var errFollower = errors.New("this cluster is itself a copy of another one; let it take over with 'zabkeeper migrate' first")
 
-// lead starts a server inside this process, which joins the cluster. It then lets leader accept ZooKeeper servers at
-// addresses, and send them the transactions that the embedded server receives.
+// lead starts a server inside this process, which joins the cluster. The given leader then accepts ZooKeeper servers at
+// the given addresses, and sends them the transactions that the embedded server receives.
 func lead(ctx context.Context, env *cluster.Environment, join serve.Flags, from *cluster.Cluster, leader *learner.Leader,
 	guard func(net.Listener) net.Listener, addresses ...string) (stop func(), err error) {
 	data, err := os.MkdirTemp("", "zabkeeper-lead")
@@ -207,7 +208,8 @@ func lead(ctx context.Context, env *cluster.Environment, join serve.Flags, from 
 	stop = func() {
 		cancel()
 		all.Wait()
-		_ = observer.Close() // the cluster has all its data
+		// An error loses nothing, because the cluster has all of the embedded server's data.
+		_ = observer.Close()
 		clean()
 	}
 	for _, address := range addresses {

@@ -74,7 +74,8 @@ func (l *ensembleOnly) isAllowed(from netip.Addr) bool {
 	if slices.ContainsFunc(l.extra, func(p netip.Prefix) bool { return p.Contains(from) }) {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), cluster.AskTime) // a server that is refused tries again
+	// If a name lookup times out, the ZooKeeper server is refused. That does no harm, because it tries again.
+	ctx, cancel := context.WithTimeout(context.Background(), cluster.AskTime)
 	defer cancel()
 	// A ZooKeeper server on this machine may connect from any of the machine's addresses.
 	local := cluster.IsHere(ctx, net.JoinHostPort(from.String(), "0"))

@@ -246,7 +246,8 @@ func dryRunMigration(ctx context.Context, env *cluster.Environment, observer *le
 }
 
 func finishMigration(ctx context.Context, env *cluster.Environment, data string, args []string, dryRun bool) error {
-	to, err := cluster.WholeCluster(env, args[len(args)-1:]) // as in the command that was interrupted
+	// The new cluster is the last argument, so the user can repeat the arguments of the interrupted command.
+	to, err := cluster.WholeCluster(env, args[len(args)-1:])
 	if err != nil {
 		return err
 	}

@@ -31,9 +31,10 @@ type Job struct {
 	priorChildren map[int]uint64 // start times of the children that this process had before the command, by PID
 }
 
-// Start starts cmd. The caller waits for it, and closes the Job.
+// Start starts cmd. The caller must wait for cmd, and close the Job.
 func Start(cmd *exec.Cmd, o Options) (*Job, error) {
-	if shellhelper.HasTerminal() { // the command may open it, as ssh does for a password
+	// Even if its streams are redirected, the command may open the terminal, as ssh does to ask for a password.
+	if shellhelper.HasTerminal() {
 		o.OnTerminal = true
 	}
 	j := &Job{o: o, events: make(chan os.Signal, 16), group: syscall.Getpgrp()}
@@ -59,9 +60,10 @@ func (j *Job) Events() <-chan os.Signal { return j.events }
 
 // Signal sends a signal to all processes of the job.
 func (j *Job) Signal(s syscall.Signal) {
-	pids, listed := j.processes() // list them first: once a parent has ended, its children are hard to find
+	// List the processes before signaling them: once a parent has ended, its children are hard to find.
+	pids, listed := j.processes()
 	if !j.o.OnTerminal {
-		_ = syscall.Kill(-j.command.Pid, s) // they may have ended
+		_ = syscall.Kill(-j.command.Pid, s) // this fails if the processes have already ended
 	} else if !listed {
 		_ = j.command.Signal(s)
 	}

@@ -17,7 +17,7 @@ type Job struct {
 	group  uint32 // the command's process group; 0 on a terminal
 }
 
-// Start starts cmd. The caller waits for it, and closes the Job.
+// Start starts cmd. The caller must wait for cmd, and close the Job.
 func Start(cmd *exec.Cmd, o Options) (*Job, error) {
 	object, err := windows.CreateJobObject(nil, nil)
 	if err != nil {
@@ -25,7 +25,8 @@ func Start(cmd *exec.Cmd, o Options) (*Job, error) {
 	}
 	j := &Job{object: object}
 	err = j.limit(windows.JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE)
-	if !o.OnTerminal { // a group of its own would not get Ctrl-C
+	// On a terminal, the command stays in this process's group, because a new group would not receive Ctrl-C.
+	if !o.OnTerminal {
 		cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP}
 	}
 	if err == nil {
@@ -69,11 +70,12 @@ func (j *Job) adopt(cmd *exec.Cmd) error {
 	return nil
 }
 
-// Signal ends all processes of the job for KILL. For other signals it sends Ctrl-Break, unless the job is on a terminal.
+// Signal ends all processes of the job if s is KILL. For any other signal it sends Ctrl-Break, unless the job is on a
+// terminal.
 func (j *Job) Signal(s syscall.Signal) {
 	switch {
 	case s == syscall.SIGKILL:
-		_ = windows.TerminateJobObject(j.object, 128+uint32(s)) // they may have ended
+		_ = windows.TerminateJobObject(j.object, 128+uint32(s)) // this fails if they have already ended
 	case j.group != 0:
 		_ = windows.GenerateConsoleCtrlEvent(windows.CTRL_BREAK_EVENT, j.group)
 	}
@@ -105,6 +107,7 @@ func (j *Job) Running() bool {
 
 // Close stops guarding the job. Any of its processes that are still running keep running.
 func (j *Job) Close() {
-	_ = j.limit(0) // if this fails, the rest of the job ends
+	// Remove the limit that kills the job when its handle is closed. If this fails, the job's remaining processes end.
+	_ = j.limit(0)
 	_ = windows.CloseHandle(j.object)
 }

@@ -18,7 +18,8 @@ func (j *Job) adoptOrphans() {
 		return
 	}
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
-		return // as in some emulators; Options.Mark still finds most orphans
+		// Some emulators do not support subreapers. Options.Mark then still finds most orphans.
+		return
 	}
 	j.adopts = true
 	j.priorChildren = map[int]uint64{}
@@ -31,7 +32,7 @@ func (j *Job) adoptOrphans() {
 
 func (j *Job) stopAdopting() {
 	if j.adopts {
-		_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 0, 0, 0, 0) // it has worked before
+		_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 0, 0, 0, 0) // the same call succeeded in adoptOrphans
 	}
 }
 

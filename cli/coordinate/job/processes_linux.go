@@ -45,7 +45,8 @@ func (j *Job) processes() (pids []int, listed bool) {
 			parents[p.PID] = stat.PPID
 		}
 	}
-	for i := 0; i < len(pids); i++ { // descendants with an environment or a group of their own
+	// Add the descendants of the processes found so far, which may have changed their environment or group.
+	for i := 0; i < len(pids); i++ {
 		for pid, parent := range parents {
 			if parent == pids[i] {
 				pids = append(pids, pid)

@@ -12,8 +12,8 @@ func (j *Job) Forward(s syscall.Signal) {
 	}
 }
 
-// WasInterrupted reports whether the job has received a Ctrl-C that was not passed to Forward. The command may end before this process
-// sees that signal.
+// WasInterrupted reports whether the job has received a Ctrl-C that was not passed to Forward. That happens if the
+// command ends before this process sees the signal.
 func (j *Job) WasInterrupted() bool { return j.witness.WasInterrupted() }
 
 // hasLeftGroup reports whether the command runs outside the group in which it has started, as timeout(1) does.

@@ -39,7 +39,7 @@ var (
 	ErrNoServer = errors.New("cannot enter the room")
 )
 
-// Dial opens a session that reports changes of its state to onState.
+// Dial opens a session, and reports changes of the session's state to onState.
 type Dial func(ctx context.Context, onState func(client.StateChange)) (*client.Client, error)
 
 type chat struct {
@@ -54,7 +54,7 @@ type chat struct {
 	mu            sync.Mutex
 	lastShown     int64         // number of the newest message shown
 	shownChanged  chan struct{} // closed and replaced when lastShown changes
-	everConnected bool          // there was a connection
+	everConnected bool          // whether a connection has ever been made
 	lostServer    string        // the server whose connection was lost; empty while connected
 	outageNotice  *time.Timer   // shows the notice after noticeDelay
 }
@@ -77,7 +77,7 @@ func Visit(ctx context.Context, streams console.Streams, room, name string, dial
 	ch.outageNotice = time.AfterFunc(noticeDelay, func() {
 		ch.screen.notice("cannot reach any server; your messages will be sent later")
 	})
-	ch.outageNotice.Stop() // until a connection is lost
+	ch.outageNotice.Stop() // stateChanged starts it when a connection is lost
 	run := ch.runPiped
 	ch.screen = &pipeScreen{streams}
 	if tty, is := console.Terminal(streams.Stdin); is {
@@ -102,7 +102,7 @@ func Visit(ctx context.Context, streams console.Streams, room, name string, dial
 	return run(ctx, r)
 }
 
-// slowError is an error of Dial that asks for another attempt with more time.
+// slowError is an error with which a Dial function asks for another attempt with a longer timeout.
 type slowError interface {
 	error
 	RetryTimeout() time.Duration
@@ -114,7 +114,7 @@ func (ch *chat) dialWithin(ctx context.Context, timeout time.Duration) (*client.
 	return ch.dialer(ctx, ch.stateChanged)
 }
 
-// dial opens a session. If the first call fails, Visit returns its error.
+// dial opens a session. If the first session cannot be opened, Visit returns the error.
 func (ch *chat) dial(ctx context.Context) (*client.Client, error) {
 	c, err := ch.dialWithin(ctx, connectTimeout)
 	if slow, ok := errors.AsType[slowError](err); ok {
@@ -123,21 +123,22 @@ func (ch *chat) dial(ctx context.Context) (*client.Client, error) {
 	}
 	if err != nil {
 		select {
-		case ch.connectErr <- err: // only read before the room is shown
+		case ch.connectErr <- err: // Visit reads this only until the room is shown
 		default:
 		}
 	}
 	return c, err
 }
 
-// stateChanged reports a lost connection in one line: either the new server, or that no server can be
+// stateChanged reports a lost connection in one line, which either names the new server or says that no server can be
 // reached.
 func (ch *chat) stateChanged(s client.StateChange) {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
 	switch {
 	case s.State == client.StateConnected:
-		if ch.lostServer == s.Server { // as behind a balancer
+		// The address stays the same if, for example, it belongs to a balancer.
+		if ch.lostServer == s.Server {
 			ch.screen.notice("connected to " + s.Server + " again")
 		} else if ch.lostServer != "" {
 			ch.screen.notice(fmt.Sprintf("lost %s, now connected to %s", ch.lostServer, s.Server))
@@ -219,7 +220,7 @@ var errInterrupted = errors.New("interrupted; the rest of the input was not sent
 
 func (ch *chat) sendLines(ctx context.Context, room *recipes.Room) error {
 	lines := bufio.NewScanner(textfile.NewReader(ch.Stdin))
-	lines.Buffer(nil, recipes.TextBytesMax+2) // 2 for the end of the line
+	lines.Buffer(nil, recipes.TextBytesMax+2) // 2 bytes for the line ending
 	lastSent := int64(-1)
 	for lines.Scan() {
 		if ctx.Err() != nil {

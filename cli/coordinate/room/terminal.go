@@ -72,8 +72,8 @@ func (t *terminal) readLine() (string, error) {
 	return line, err
 }
 
-// typedLines reads what is typed, one line at a time. At the end of a line it locks the screen until
-// readLine has removed the line.
+// typedLines reads what is typed, one line at a time. When the user ends a line, typedLines locks the screen until
+// readLine has erased that line from it.
 type typedLines struct {
 	in           io.Reader
 	unread       []byte
@@ -145,7 +145,7 @@ func (ch *chat) runInteractive(ctx context.Context, room *recipes.Room, t *termi
 	return err
 }
 
-// handleTypedLines handles the lines that are typed, and passes messages to unsent.
+// handleTypedLines handles the lines that are typed, and queues those that are messages in the channel 'unsent'.
 func (ch *chat) handleTypedLines(t *terminal, unsent chan<- string) error {
 	for {
 		line, err := t.readLine()

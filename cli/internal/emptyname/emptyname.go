@@ -1,8 +1,8 @@
 // Package emptyname detects the traces of an unset shell variable in a command line: an empty cluster name, or a path
 // with an empty component. A command that overlooks them would write to the wrong cluster or znode.
 //
-// Earlier releases accept such command lines, so commands that write only warn, unless $ZABKEEPER_STRICT_NAMES asks for
-// a refusal. Commands that only read do neither.
+// Earlier releases accept such command lines. For that reason, a command that writes only prints a warning, unless
+// $ZABKEEPER_STRICT_NAMES asks for a refusal. A command that only reads neither warns nor refuses.
 package emptyname
 
 import (
@@ -20,7 +20,7 @@ const strictVariable = "ZABKEEPER_STRICT_NAMES"
 
 var clusterFlags = []string{"server", "cluster"}
 
-// Finding says which name is empty. It is "" if none is.
+// Finding is a text that says which name is empty. It is "" if no name is empty.
 type Finding string
 
 // EmptyEnvironment says that the variable for the default cluster is set, but empty.
@@ -79,7 +79,7 @@ func InFlagsOrEnvironment(c *cobra.Command) Finding {
 // NamedByFlags reports whether a flag has the name or the address of a cluster.
 func NamedByFlags(c *cobra.Command) bool {
 	return slices.ContainsFunc(clusterFlags, func(name string) bool {
-		flag := c.Flag(name) // it shares its value with the flag before the command
+		flag := c.Flag(name) // shares its value with the same flag before the command's name
 		return flag != nil && flag.Value.String() != ""
 	})
 }

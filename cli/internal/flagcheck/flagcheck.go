@@ -24,8 +24,8 @@ const skipAnnotation = "skips-flag-check"
 // Skip turns the check off for a command whose line another process has already checked.
 func Skip(c *cobra.Command) { c.Annotations = map[string]string{skipAnnotation: "true"} }
 
-// Command checks a command that cobra is about to run. words is the whole command line. isShellCommand tells where
-// the flags of 'zabkeeper cli' end.
+// Command checks a command that cobra is about to run. The argument 'words' is the whole command line. The function
+// isShellCommand is needed to find where the flags of 'zabkeeper cli' end.
 func Command(warnings io.Writer, c *cobra.Command, words []string, isShellCommand func(string) bool) error {
 	onlyExplains := !c.HasParent() || c.Name() == "help" || c.Name() == cobra.ShellCompRequestCmd
 	isRefused := c.ValidateFlagGroups() != nil
@@ -44,7 +44,7 @@ func Command(warnings io.Writer, c *cobra.Command, words []string, isShellComman
 	return l.report(warnings)
 }
 
-// ShellCommand checks a command of the shell, after flags has parsed words.
+// ShellCommand checks a command of zabkeeper's shell. The flag set must already have parsed the words.
 func ShellCommand(warnings io.Writer, name string, rules []Rule, flags *pflag.FlagSet, words []string) error {
 	l := &Line{command: name, rules: rules, flags: flags}
 	l.read(words)

@@ -57,8 +57,8 @@ func (u use) isSwitchedOff() bool {
 	return u.flag.NoOptDefVal != "" && u.flag.DefValue != "true" && err == nil && !on
 }
 
-// parse reads words again without setting any flag. It takes the FlagSet by value, because parsing overwrites the set's
-// arguments.
+// parse parses the words again without setting any flag. It takes the FlagSet by value, because parsing overwrites the
+// set's arguments.
 func parse(flags pflag.FlagSet, words []string) (uses []use, args []string) {
 	_ = flags.ParseAll(words, func(f *pflag.Flag, value string) error { // the command reports mistakes
 		uses = append(uses, use{f, value, flags.NArg()})
@@ -106,7 +106,8 @@ func (l *Line) readAfterAddress(isShellCommand func(string) bool) {
 	}
 }
 
-// Value returns the last value that the line gives a flag. It is "" if there is none, or if a switch is off.
+// Value returns the last value that the line gives a flag. It returns "" if the line lacks the flag, or if the flag is
+// a switch that is turned off.
 func (l *Line) Value(name string) string {
 	own := l.flags.Lookup(name)
 	for _, u := range slices.Backward(l.uses) {
@@ -125,7 +126,7 @@ func (l *Line) Has(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return l.Value(name) != "" })
 }
 
-// follows reports whether the line has both flags, and the flag named by later comes last.
+// follows reports whether the line has both flags, and the one that the argument 'later' names comes last.
 func (l *Line) follows(later, earlier string) bool {
 	for _, u := range slices.Backward(l.uses) {
 		if u.flag.Name == later || u.flag.Name == earlier {
@@ -135,8 +136,8 @@ func (l *Line) follows(later, earlier string) bool {
 	return false
 }
 
-// HasAddress reports whether the argument at index names servers. An argument that is only a path does not: the flags
-// then choose the servers.
+// HasAddress reports whether the argument at the given index names servers. An argument that is only a path names none,
+// because the flags then choose the servers.
 func (l *Line) HasAddress(index int) bool {
 	return index >= 0 && index < len(l.Args) && l.Args[index] != "" && !strings.HasPrefix(l.Args[index], "/")
 }

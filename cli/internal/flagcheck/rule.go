@@ -53,13 +53,14 @@ func rulesOf(c *cobra.Command) []Rule {
 	return rules
 }
 
-// When begins a form. Reads or Ignores completes it.
+// When begins a rule that describes a form of the command (see Rule). Call Reads or Ignores on the result to complete
+// it.
 func When(name string, applies func(*Line) bool) Rule { return Rule{name: name, applies: applies} }
 
-// With begins the form that a flag selects.
+// With is When for the form in which the command line has a flag.
 func With(flag string) Rule { return When("with --"+flag, func(l *Line) bool { return l.Has(flag) }) }
 
-// Without begins the form that lacks a flag.
+// Without is When for the form in which the command line lacks a flag.
 func Without(flag string) Rule {
 	return When("without --"+flag, func(l *Line) bool { return !l.Has(flag) })
 }
@@ -84,7 +85,8 @@ func NoLogin() Rule {
 	return When("here, because this command opens no session", func(*Line) bool { return true }).Ignores("auth")
 }
 
-// Zero declares a numeric flag for which 0 means "not given". outcome says what happens instead.
+// Zero declares a numeric flag for which 0 means "not given". The argument 'outcome' tells the user what happens
+// instead.
 func Zero(flag, outcome string) Rule {
 	return When("if it is 0: "+outcome, func(l *Line) bool {
 		value := l.flags.Lookup(flag).Value.String()
@@ -92,7 +94,8 @@ func Zero(flag, outcome string) Rule {
 	}).Ignores(flag)
 }
 
-// ReplacedBy declares two flags that set the same thing. The flag earlier is ignored if the flag later follows it.
+// ReplacedBy declares two flags that set the same thing. The flag named by 'earlier' is ignored if the flag named by
+// 'later' follows it on the command line.
 func ReplacedBy(later, earlier string) Rule {
 	return When("before --"+later, func(l *Line) bool { return l.follows(later, earlier) }).Ignores(earlier)
 }
@@ -113,7 +116,8 @@ func MayBeEmpty(flags string) Rule { return Rule{kind: allowsEmpty, flags: strin
 // does not check.
 func WarnsOfEmpty(flags string) Rule { return Rule{kind: warnsOfEmpty, flags: strings.Fields(flags)} }
 
-// Inherits lists the connection flags that a command reads before its name, although it has no such flags itself.
+// Inherits lists the connection flags that a command obeys if they come before its name, although it does not define
+// them itself.
 func Inherits(flags string) Rule { return Rule{kind: inheritsFlags, flags: strings.Fields(flags)} }
 
 // RunsProgram is for a command whose arguments are a path and another program's command line. Unless "--" separates the

@@ -23,8 +23,9 @@ const echoTime = 50 * time.Millisecond
 // quietTime is how long a cleanup may take before the command says why it has not ended.
 const quietTime = 500 * time.Millisecond
 
-// Catch returns a context that a signal cancels. Call release once, after the cleanup. It returns
-// that signal, or nil. Until then, a write to a closed pipe fails instead of ending the process.
+// Catch returns a context that a signal cancels, and a function 'release'. Call that function once, after the cleanup;
+// it returns the signal that was caught, or nil. Until that call, a write to a closed pipe fails instead of ending the
+// process.
 func Catch(ctx context.Context, stderr io.Writer) (_ context.Context, release func() os.Signal) {
 	ctx, cancel := context.WithCancel(ctx)
 	signals := make(chan os.Signal, 2)
@@ -61,8 +62,8 @@ func Catch(ctx context.Context, stderr io.Writer) (_ context.Context, release fu
 	}
 }
 
-// Announce makes a signal print the message and then end the process, until release is called. It is for commands that
-// need no cleanup.
+// Announce makes a signal print the message and then end the process, until the returned function is called. It is for
+// commands that need no cleanup.
 func Announce(stderr io.Writer, message string) (release func()) {
 	ctx, releaseSignals := Catch(context.Background(), io.Discard)
 	var once sync.Once
@@ -78,17 +79,19 @@ func Announce(stderr io.Writer, message string) (release func()) {
 	return release
 }
 
-// Exit ends the process by raising signal s. After an ordinary exit, the calling shell would continue with its script.
+// Exit ends the process by raising signal s. It does not simply exit, because the calling shell would then continue
+// with its script.
 func Exit(s os.Signal) {
 	signal.Reset(s)
 	if self, err := os.FindProcess(os.Getpid()); err == nil && self.Signal(s) == nil {
-		time.Sleep(100 * time.Millisecond) // another thread may receive it
+		// Another thread may receive the signal, so give it time to end the process.
+		time.Sleep(100 * time.Millisecond)
 	}
 	number, _ := s.(syscall.Signal)
 	os.Exit(128 + int(number))
 }
 
-// Reader returns a reader that reads from in. Its Read fails as soon as ctx ends, even if a read from in is blocked.
+// Reader wraps a reader so that Read fails as soon as ctx ends, even if the underlying read is blocked.
 func Reader(ctx context.Context, in io.Reader) io.Reader {
 	r, w := io.Pipe()
 	context.AfterFunc(ctx, func() { _ = w.CloseWithError(ctx.Err()) })
@@ -99,7 +102,7 @@ func Reader(ctx context.Context, in io.Reader) io.Reader {
 	return r
 }
 
-// Writer returns a writer that writes to out. Its Write fails as soon as ctx ends, even if a write to out is blocked.
+// Writer wraps a writer so that Write fails as soon as ctx ends, even if the underlying write is blocked.
 func Writer(ctx context.Context, out io.Writer) io.Writer { return writer{ctx, out} }
 
 type writer struct {

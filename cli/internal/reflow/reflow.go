@@ -16,9 +16,10 @@ import (
 const Width = 80
 
 const (
-	// columnMax is the last column at which a description begins beside its name. Otherwise it begins below.
+	// columnMax is the last column at which a description may begin beside its name. If the name reaches further, the
+	// description begins on the next line.
 	columnMax = 40
-	// hanging is the further indent of a line that continues another.
+	// hanging is the extra indent of a continuation line.
 	hanging = "    "
 )
 
@@ -30,7 +31,7 @@ var (
 	word = regexp.MustCompile(`'[^']{1,40}'\S*|\S+`)
 )
 
-// Help returns a text whose lines fit.
+// Help rewraps a help text so that its lines fit into Width.
 func Help(text string) string {
 	var fitted []string
 	for lines := strings.Split(text, "\n"); len(lines) > 0; {
@@ -48,7 +49,7 @@ func isTooLong(line string) bool { return utf8.RuneCountInString(line) > Width }
 
 func indentOf(line string) string { return line[:len(line)-len(strings.TrimLeft(line, " \t"))] }
 
-// blockLength returns the number of lines in the first paragraph, table row or command of lines.
+// blockLength returns how many of the lines belong to the first block, which is a paragraph, a table row or a command.
 func blockLength(lines []string) int {
 	column := len(firstColumn.FindString(lines[0]))
 	if lines[0] == "" || column == 0 && indentOf(lines[0]) != "" {
@@ -76,8 +77,8 @@ func fit(block []string) []string {
 	return fill(text, indent, indent+hanging, ` \`)
 }
 
-// fill wraps text, with as many words on each line as fit. The parameter first is the prefix of the first line, rest is
-// the prefix of the other lines, and end is appended to every line but the last.
+// fill wraps text, with as many words on each line as fit. The argument 'first' is the prefix of the first line, 'rest'
+// is the prefix of the other lines, and 'end' is appended to every line but the last.
 func fill(text, first, rest, end string) (lines []string) {
 	line := first
 	for i, w := range word.FindAllString(text, -1) {

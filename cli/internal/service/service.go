@@ -21,7 +21,8 @@ import (
 // would inherit an ignored signal.
 var brokenPipes = make(chan os.Signal, 1)
 
-// Begin replaces the standard error of s. The command must call end before it returns.
+// Begin replaces the standard error of s with a queued stream. The command must call the returned function before it
+// returns.
 func Begin(s *console.Streams) (end func()) {
 	signal.Notify(brokenPipes, syscall.SIGPIPE)
 	w := &errorStream{out: s.Stderr, queue: logqueue.New(s.Stderr)}
@@ -48,7 +49,7 @@ func (w *errorStream) Write(line []byte) (int, error) {
 	if !w.ended.Load() {
 		return w.queue.Write(line)
 	}
-	// This is the command's error, after which the process exits.
+	// A write after the queue was closed is the command's final error message, after which the process exits.
 	last := logqueue.New(w.out)
 	defer last.Close()
 	return last.Write(line)

@@ -1,5 +1,5 @@
-// Package treesession connects the commands that read or write a whole tree, and have no flag
-// --timeout: export, import and diff.
+// Package treesession opens the sessions of export, import and diff. These commands read or write a whole tree, and
+// have no flag --timeout.
 //
 // Contract. Such a session repeats a read after a lost connection, reports outages, and waits for each reply for a
 // limited time.

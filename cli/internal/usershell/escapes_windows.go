@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// EnableEscapes asks a console to obey escape sequences. The classic one prints them as text.
+// EnableEscapes asks a console to obey escape sequences. By default, the classic Windows console prints them as text.
 func EnableEscapes(output io.Writer) {
 	f, ok := output.(*os.File)
 	if !ok {

@@ -11,8 +11,8 @@ import (
 
 var withDrive = regexp.MustCompile(`^[A-Za-z]:[/\\]`)
 
-// CheckZnode refuses the path of a znode that begins with a drive. Git Bash turns /app into
-// C:/Program Files/Git/app, which would name another znode, because the leading slash is optional.
+// CheckZnode refuses a znode path that begins with a drive letter, on Windows. Git Bash turns /app into C:/Program
+// Files/Git/app. That would be accepted as the path of another znode, because the leading slash is optional.
 func CheckZnode(path string) error { return checkZnode(runtime.GOOS, path) }
 
 func checkZnode(system, path string) error {

@@ -21,7 +21,7 @@ var errExpired = errors.New("the session expired")
 
 const (
 	dialTimeout    = 10 * time.Second
-	readBufferIdle = 64 // for a session that only pings
+	readBufferIdle = 64 // read buffer size, in bytes, of a session that only pings
 )
 
 // connection is a client connection with its session.
@@ -32,14 +32,15 @@ type connection struct {
 	session  int64
 	password [wire.PasswordBytes]byte
 
-	// The remaining fields are used by call and pipeline.
+	// The remaining fields are used by the methods call and pipeline.
 	replyTimeout time.Duration // how long to wait for a reply
 	zxid         int64         // the highest zxid seen in a reply
 	out          []byte
 	xid          int32
 }
 
-// dial opens a new session or, if resume is not nil, resumes the session of that connection.
+// dial opens a connection with a new session. If the argument 'resume' is not nil, it resumes the session of that
+// connection instead.
 func dial(ctx context.Context, address string, o *Options, resume *connection) (*connection, error) {
 	timeout := min(dialTimeout, o.RequestTimeout)
 	ctx, cancel := context.WithTimeout(ctx, timeout)

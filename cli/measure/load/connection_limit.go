@@ -20,9 +20,9 @@ func isHangUp(err error) bool {
 	return errors.Is(err, io.EOF) || errno.Is(err, syscall.ECONNRESET) || errno.Is(err, syscall.EPIPE)
 }
 
-// acceptedConnections returns how many of its connections a run can spread over the servers. It has to find out by
-// connecting, because this host's other clients count towards the same limit. It reserves one connection per server for
-// the run's own work, such as triggering watches.
+// acceptedConnections returns how many of the requested connections the servers accept from this host. It has to find
+// out by connecting, because this host's other clients count toward the same limit. It reserves one connection per
+// server for the run's own work, such as triggering watches.
 func acceptedConnections(ctx context.Context, o Options) int {
 	pause(ctx, releasePause)
 	var conns []*connection

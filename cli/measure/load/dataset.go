@@ -77,8 +77,8 @@ func (g *dataset) fill(c *connection) error {
 	}
 }
 
-// parentPath returns the path of parent node i below the run's node. Each parent has up to nodesPerParent children,
-// or else the nodes of one connection.
+// parentPath returns the path of parent node i below the run's node. Depending on the workload, a parent holds either
+// up to nodesPerParent children, or all nodes that one connection creates.
 func (g *dataset) parentPath(i int) string { return fmt.Sprintf("%s/d%05d", g.root, i) }
 
 func (g *dataset) createAll(c *connection, n int, data *values, path func(i int) string) error {

@@ -8,9 +8,8 @@
 // avoids coordinated omission: a stall counts for every request that should have been
 // sent during it, not just for one.
 //
-// A run works below a new sequential node and removes it before Run returns, even if
-// the run fails or is canceled. The node is left behind only if the process is killed,
-// and by the workload Fill, whose purpose that is.
+// A run works below a new sequential node and removes it before Run returns, even if the run fails or is canceled. The
+// node is left behind only if the process is killed, or if the workload is Fill, which exists to leave nodes behind.
 //
 // Every connection has one goroutine that writes and one that reads. Neither allocates
 // memory per operation.

@@ -21,7 +21,7 @@ const (
 // gap measures the longest time without an acknowledged write.
 type gap struct {
 	mu                 sync.Mutex
-	last               int64 // when the last write was acknowledged, in the nanoseconds of now
+	last               int64 // when the last write was acknowledged, as returned by now()
 	longest, longestAt int64
 }
 
@@ -61,8 +61,8 @@ func runFailover(ctx context.Context, data *dataset, res *Result) error {
 	return checkWrites(ctx, o, writers, res)
 }
 
-// keepWriting calls write for each writer i with n = 1, 2 and so on until the end of the run, whatever happens to the
-// servers. If a write gets no reply, its outcome is unknown, and its number is not used again.
+// keepWriting calls the function 'write' for each writer i, with n = 1, 2 and so on until the end of the run, whatever
+// happens to the servers. If a write gets no reply, its outcome is unknown, and its number is not used again.
 func (o *Options) keepWriting(ctx context.Context, res *Result, write func(i int, n uint32) error) {
 	begin := now()
 	end := begin + int64(o.Duration)

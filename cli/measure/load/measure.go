@@ -99,7 +99,8 @@ func (res *Result) fail(name string, n int64) {
 	res.Errors[name] += n
 }
 
-// quantiles returns microseconds with one decimal place.
+// quantiles returns the histogram's quantiles in microseconds, rounded to one decimal place. It returns nil if the
+// histogram is empty.
 func quantiles(h *hdrhistogram.Histogram) *Quantiles {
 	if h.TotalCount() == 0 {
 		return nil

@@ -38,14 +38,14 @@ type Options struct {
 	Servers  []string // host:port; the connections are spread round-robin
 	Parent   string   // parent of the run's node; empty for the root
 	Workload Workload
-	// Dial opens connections; nil for plain TCP.
+	// Dial opens connections. If it is nil, they use plain TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Auth is SCHEME:CREDENTIALS, with which every connection logs in; empty for none.
+	// Auth is the SCHEME:CREDENTIALS with which every connection logs in. If it is empty, connections do not log in.
 	Auth string
 
-	Connections    int // for Watch the watchers, for Sessions the sessions, for Failover the writers
+	Connections    int // also the number of watchers (Watch), sessions (Sessions) or writers (Failover)
 	InFlight       int // requests in flight per connection
-	Rate           int // requests per second over all connections; 0 for a closed loop
+	Rate           int // requests per second over all connections; 0 means a closed loop
 	Nodes          int // nodes to use, or children to list
 	ValueBytes     int
 	EqualValues    bool          // all writes have the same text, instead of random bytes
@@ -53,9 +53,9 @@ type Options struct {
 	Warmup         time.Duration // load before the measurement
 	Duration       time.Duration // length of the measurement
 	SessionTimeout time.Duration
-	RequestTimeout time.Duration // how long a connection waits for an reply
+	RequestTimeout time.Duration // how long a connection waits for a reply
 	PIDs           []int         // of the servers, if they run on this machine
-	Timeline       time.Duration // also count replies in steps of this length; 0 for no timeline
+	Timeline       time.Duration // also count replies per interval of this length; 0 means no timeline
 
 	// Progress is called twice a second during the load. It may be nil.
 	Progress func(Progress)

@@ -7,7 +7,7 @@ type Result struct {
 	Servers     []string `json:"servers"`
 	Connections int      `json:"connections"`
 	InFlight    int      `json:"in_flight,omitempty"` // 0 in an open loop
-	Rate        int      `json:"rate,omitempty"`      // requested; 0 for a closed loop
+	Rate        int      `json:"rate,omitempty"`      // the requested rate; 0 means a closed loop
 	Nodes       int      `json:"nodes,omitempty"`
 	ValueBytes  int      `json:"value_bytes"`
 	Reads       float64  `json:"reads,omitempty"`

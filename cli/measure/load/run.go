@@ -10,12 +10,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
-// Run runs a workload. If the servers refused requests or lost connections, Run still
-// succeeds and counts them in Result.Errors. Run returns an error if it lost a connection
-// and measured nothing, or if it could not remove the nodes that it created.
+// Run runs a workload. If servers refuse requests or connections are lost, Run still succeeds, and counts these
+// failures in Result.Errors. Run returns an error if it lost a connection and measured nothing, or if it could not
+// remove the nodes that it created.
 //
-// If Options.Connections is 0, and the servers refuse the workload's default, Run uses as many
-// as they accept. Result.Connections has that number.
+// If Options.Connections is 0, and the servers refuse the workload's default number of connections, Run uses as many as
+// they accept. Result.Connections has that number.
 func Run(ctx context.Context, o Options) (*Result, error) {
 	res, err := runOnce(ctx, o)
 	if o.Connections != 0 || !errors.Is(err, errHostLimit) {

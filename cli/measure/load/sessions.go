@@ -41,7 +41,8 @@ func runSessions(ctx context.Context, o *Options, res *Result) error {
 	}
 	s.finished.Store(true)
 	cancel()
-	pings.Wait() // only one goroutine may write to a connection
+	// Wait for the pings to stop before closing the sessions, because only one goroutine may write to a connection.
+	pings.Wait()
 	begin = now()
 	s.close()
 	all.Wait()
@@ -85,7 +86,8 @@ func (s *idleSessions) openEach(ctx context.Context, o *Options, all *sync.WaitG
 
 // listen reads the replies to pings until the session ends.
 func (s *idleSessions) listen(i int) {
-	defer s.conns[i].drop() // until then, it counts towards the server's limit for this host
+	// Close the socket at the end, because an open one counts toward the server's connection limit for this host.
+	defer s.conns[i].drop()
 	for {
 		h, _, err := s.conns[i].Reply()
 		if h.Err == wire.ErrSessionClosedRequireSASLAuth {

@@ -12,8 +12,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
-// Store is a client of servers that speak another protocol than ZooKeeper's. Its methods wait for the reply, and run
-// concurrently.
+// Store is a client of servers that speak a protocol other than ZooKeeper's. Its methods wait for the reply, and are
+// called concurrently.
 type Store interface {
 	Put(ctx context.Context, key, value string) error
 	Get(ctx context.Context, key string) error
@@ -30,8 +30,8 @@ type stores struct {
 	value string
 }
 
-// RunStores is Run for the workloads set, get, mixed, latency, fill and failover on other servers. dial returns a
-// client that may use the given servers.
+// RunStores is like Run, but for servers that do not speak ZooKeeper's protocol. It supports the workloads set, get,
+// mixed, latency, fill and failover. The function 'dial' must return a client that may use the given servers.
 func RunStores(ctx context.Context, o Options, dial func(ctx context.Context, servers []string) (Store, error)) (
 	*Result, error) {
 	res, err := o.begin()

@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// Timeline counts the replies in each step of the measured time. It shows dips and stalls that an average hides.
+// Timeline divides the measured time into steps of equal length, and counts the replies in each. It shows dips and
+// stalls that an average hides.
 type Timeline struct {
 	StartUnixMicros int64   `json:"start_unix_us"`
 	StepMs          float64 `json:"step_ms"`
 	Operations      []int64 `json:"operations"` // by step
 }
 
-// timelineStepMin limits the number of steps.
+// timelineStepMin is the shortest step of a timeline. It keeps the number of steps bounded.
 const timelineStepMin = time.Millisecond
 
 // timeline counts replies by their time of arrival. A nil timeline counts nothing.

@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/process"
 )
 
-// checkPIDs returns an error if the usage of a process cannot be read, before the load begins.
-// On systems other than Linux there is no usage to read, and it returns nil.
+// checkPIDs checks, before the load begins, that the resource usage of each process can be read. On systems other than
+// Linux there is no usage to read, and it returns nil.
 func checkPIDs(pids []int) error {
 	if runtime.GOOS != "linux" {
 		return nil

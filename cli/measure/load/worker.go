@@ -17,11 +17,11 @@ const openLoopWindow = 1 << 12
 // outBytesMax limits the size of one write, unless a single request is larger.
 const outBytesMax = 64 << 10
 
-// schedule says when the requests of one connection begin. In a closed loop they begin
-// whenever the window has a free slot.
+// schedule says when the requests of one connection begin. In a closed loop, a request begins whenever fewer than the
+// maximum number are in flight.
 type schedule struct {
 	first    int64
-	interval float64 // ns; 0 for a closed loop
+	interval float64 // nanoseconds between requests; 0 means a closed loop
 	end      int64   // every request begins before this time
 }
 
@@ -34,8 +34,8 @@ type window struct{ from, to int64 }
 
 func (w window) has(t int64) bool { return t >= w.from && t < w.to }
 
-// worker puts load on one connection. Its writer goroutine adds requests to the ring and
-// advances sent; its reader takes them out and advances done. So the ring needs no lock.
+// worker puts load on one connection. Its writer goroutine adds requests to the ring and advances the counter 'sent'.
+// Its reader goroutine takes them out and advances the counter 'done'. The ring therefore needs no lock.
 type worker struct {
 	c        *connection
 	requests *generator
@@ -112,8 +112,8 @@ func (w *worker) write() error {
 	return w.ping()
 }
 
-// appendDueRequests appends the requests that may be sent at time t to out, beginning with request n.
-// It returns the number of the next request.
+// appendDueRequests fills w.out with the requests that may be sent at time t, beginning with request n. It returns the
+// number of the next request.
 func (w *worker) appendDueRequests(n uint64, t int64) uint64 {
 	w.out = w.out[:0]
 	for done := w.done.Load(); n-done < w.inFlightMax && len(w.out) < outBytesMax; n++ {
@@ -134,8 +134,8 @@ func (w *worker) appendDueRequests(n uint64, t int64) uint64 {
 // does.
 func (w *worker) await(n uint64, t int64) error {
 	if n-w.done.Load() >= w.inFlightMax {
-		// The reader advances done before it checks writerWaits, and the writer sets
-		// writerWaits before it checks done. So no wake-up is lost.
+		// The reader advances w.done before it checks w.writerWaits, and the writer sets w.writerWaits before it checks
+		// w.done. So no wake-up is lost.
 		w.writerWaits.Store(true)
 		if n-w.done.Load() >= w.inFlightMax && !w.readerEnded.Load() {
 			<-w.wake

@@ -8,14 +8,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// writer creates one node after the other. When it loses its connection, it takes its session to
-// the next server.
+// writer creates one node after the other. When it loses its connection, it resumes its session on the next server.
 type writer struct {
 	data          *dataset
 	index         int
 	server        int         // the index of its current server
 	c             *connection // nil while disconnected
-	session       *connection // has the session to resume; nil to open a new one
+	session       *connection // the lost connection whose session is to be resumed; nil means a new session
 	acked         []uint32    // the numbers of the acknowledged writes
 	unanswered    int64
 	reconnections int64 // how often it has reconnected
@@ -54,7 +53,7 @@ func (w *writer) reconnect(ctx context.Context) error {
 		w.expired++
 	}
 	if err != nil {
-		// Hide any error code: this is not a refused request.
+		// Do not wrap the error: the caller would take an error code in it for a refused write.
 		return fmt.Errorf("reconnect: %v", err) //nolint:errorlint // see above
 	}
 	w.c = c

@@ -24,7 +24,8 @@ type Holder struct {
 // IsCurrent reports whether a supervisor has started this process. Call it before Current.
 func IsCurrent() bool { return os.Getenv(linkVariable) != "" }
 
-// Current returns nil unless a supervisor has started this process. Call it once, before any other program is started.
+// Current returns the Holder for this process, or nil if no supervisor has started it. Call it once, before any other
+// program is started.
 func Current() *Holder {
 	h := &Holder{group: syscall.Getpgrp()}
 	var link int
@@ -69,11 +70,13 @@ func (h *Holder) Forward(s os.Signal, j *job.Job, command *os.Process) {
 	}
 }
 
-// Shield calls start, which may start a command, and keeps job control from stopping this process from then on. The
-// protection begins before start is called: the command may use the terminal at once, and if its process group is in
-// the background, the kernel then stops the whole group.
+// Shield calls the function 'start', which may start a command, and keeps job control from stopping this process from
+// then on. The protection begins before that call: the command may use the terminal at once, and if its process group
+// is in the background, the kernel then stops the whole group.
 func (h *Holder) Shield(start func()) {
-	if h != nil || !IsNeeded() { // on a terminal without a supervisor, the shell expects this process to stop
+	// A process that runs on a terminal without a supervisor keeps its stop signals, because the shell expects it to
+	// stop.
+	if h != nil || !IsNeeded() {
 		dropStopSignals()
 	}
 	start()

@@ -13,8 +13,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/coordinate/internal/shellhelper"
 )
 
-// The supervisor and its holder share a pair of sockets. The supervisor sends a byte for each signal. The holder sends at most one byte,
-// to ask for a successor: the number of relayed signals that it has forwarded, modulo 256.
+// The supervisor and its holder share a pair of sockets. The supervisor sends one byte for each signal. The holder
+// sends at most one byte, which asks for a successor. The value of that byte is the number of relayed signals that the
+// holder has forwarded, modulo 256.
 const (
 	// linkVariable tells a holder the descriptor of its socket, and how many holders came before it.
 	linkVariable = "ZABKEEPER_HOLDER"
@@ -83,7 +84,8 @@ func ownProgram() (string, error) {
 	return os.Executable()
 }
 
-// relayUntilExit relays signals until a holder has ended. It returns its exit status, and whether a successor must follow.
+// relayUntilExit relays signals until a holder has ended. It returns the holder's exit status, and whether a successor
+// must follow.
 func (sup *supervisor) relayUntilExit(cmd *exec.Cmd, link *os.File) (status int, again bool) {
 	ended := make(chan struct{})
 	go func() {

@@ -1,6 +1,7 @@
 // Package census measures a tree while an import reads it.
 //
-// Contract. A Census keeps no data, and the paths of only a few znodes, so that it can run beside a server.
+// Contract. A Census keeps no znode's data, and keeps the paths of only a few znodes. It therefore needs little memory,
+// and can run beside a server.
 package census
 
 import (
@@ -29,7 +30,7 @@ type Census struct {
 	zookeeper.Discard
 	preflight.Demands
 
-	// The keys are hashes of paths, which take far less memory.
+	// The keys of these maps are hashes of paths, which take far less memory than the paths.
 	seed      maphash.Seed
 	dataBytes map[uint64]int
 	nameBytes map[uint64]int // the size of each znode's list of children in a reply

@@ -48,7 +48,8 @@ func isDirectory(arg string) bool {
 		return false
 	}
 	_, err = files.Find(arg, "")
-	return err == nil || !strings.HasPrefix(arg, "/") // with a slash, it may be the path of a znode
+	// Unless the directory holds ZooKeeper's files, an argument with a leading slash is taken for the path of a znode.
+	return err == nil || !strings.HasPrefix(arg, "/")
 }
 
 // IsFile reports whether a path names a regular file.

@@ -70,7 +70,7 @@ func (r *Reader) Progress() (read, checked int64) { return r.read.Load(), r.chec
 // long. Such a reply fails all reads in flight, so the error itself cannot name the znode.
 func (r *Reader) Widest() string { return r.widest.path }
 
-// Read passes the znodes to store, one at a time and parents first.
+// Read passes the znodes to the function 'store', one at a time and parents first.
 func (r *Reader) Read(ctx context.Context, store func(*wire.MirrorNode) error) (_ Summary, err error) {
 	if r.began, err = r.currentZxid(ctx); err != nil {
 		return Summary{}, err

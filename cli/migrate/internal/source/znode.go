@@ -113,15 +113,16 @@ func keeperCounter(stat client.Stat) int64 {
 	return max(int64(uint32(stat.Cversion)), int64(stat.NumChildren))
 }
 
-// hasWrapped reports whether a child's sequence number is at least next only because cversion has overflowed. Other
-// names also end in digits, such as timestamps and IDs. To rule those out, the highest number must be below next after
-// it is reduced modulo 2^31.
+// hasWrapped reports whether a child's sequence number has reached the parent's counter, the argument 'next', only
+// because cversion has overflowed. Other names also end in digits, such as timestamps and IDs. To rule those out, the
+// highest number must be below the counter after it is reduced modulo 2^31.
 func hasWrapped(next int64, children []string) bool {
 	const period, numberMax = 1 << 31, 1e11
 	var highest int64
 	for _, child := range children {
 		digits := child[len(strings.TrimRight(child, "0123456789")):]
-		number, _ := strconv.ParseInt(digits, 10, 64) // 0 for none, and the maximum for too many
+		// ParseInt returns 0 if there are no digits, and the largest int64 if there are too many.
+		number, _ := strconv.ParseInt(digits, 10, 64)
 		highest = max(highest, number)
 	}
 	return highest >= next && highest < numberMax && highest%period < next

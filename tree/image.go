@@ -20,8 +20,8 @@ type Image struct {
 	pending []byte   // the piece after those, which is not full yet
 	done    bool
 
-	// The walk visits the sessions first, by id. It skips those in skipSessions: they were already
-	// written, or are newer than the image.
+	// The walk visits the sessions first, in the order of their ids. It skips the sessions in skipSessions, which have
+	// already been written, or were created after the image began.
 	session      uint64 // the last session visited; math.MaxUint64 after all of them
 	skipSessions map[uint64]struct{}
 	sessions     uint64 // how many sessions were written
@@ -51,7 +51,7 @@ func (t *Tree) BeginImage() *Image {
 	return img
 }
 
-// clearMarks clears all marks. It runs once in 65,536 images.
+// clearMarks resets the imageMark of every node and ACL. It runs once in 65,535 images.
 func (t *Tree) clearMarks() {
 	for _, b := range t.nodes.blocks {
 		for i := 0; b != nil && i < blockNodes; i++ {
@@ -74,8 +74,8 @@ func (img *Image) Nodes() uint64 { return img.header.nodes }
 // Digest returns the digest of the image's state.
 func (img *Image) Digest() uint64 { return img.header.digest }
 
-// Backlogged reports whether old versions of changed nodes wait for Next. They take memory, up to as much as the tree,
-// so the caller should not pause. It needs the same locking as Next.
+// Backlogged reports whether old versions of changed nodes are waiting for Next. They can take as much memory as the
+// tree itself, so the caller should then call Next without pausing. Backlogged needs the same locking as Next.
 func (img *Image) Backlogged() bool { return len(img.full) > 0 }
 
 // preserveInImage is called before n changes. It writes n to a running image that does not have it yet.
@@ -133,8 +133,9 @@ func (img *Image) emit(dst []byte, n *znode) []byte {
 	return appendImageNode(dst, n)
 }
 
-// Next appends the next piece of the image to dst and reports whether the image is complete. It
-// visits at most limit sessions and nodes, and fewer if they are large. It may run concurrently with readers, but not with Apply.
+// Next appends the next piece of the image to dst and reports whether the image is complete. The argument 'limit' is
+// the most sessions and nodes that it visits; it visits fewer if they are large. It may run concurrently with readers,
+// but not with Apply.
 func (img *Image) Next(dst []byte, limit int) ([]byte, bool) {
 	invariant.Hold(!img.done, "image is complete or closed")
 	if len(img.full) > 0 {

@@ -27,7 +27,8 @@ const (
 	headerBytes       = 1 + 8 + 8 + 8 + 4 + 8 + 1 + 1 + 8 // followed by Mirror.Forward
 	sessionBytes      = 8 + 4 + 4 + 8 + 16
 	nodeFixedBytes    = 7*8 + 2*4 + 4 + 1 + 1 + 4
-	// recordBytesMax bounds a record. That is enough for a path and data that each filled a request.
+	// recordBytesMax limits the size of a record. It is enough for a node whose path and data are each as long as a
+	// whole request.
 	recordBytesMax = 64 << 20
 )
 
@@ -121,7 +122,8 @@ func imageTextBytes(b []byte) int {
 	path := b[nodeFixedBytes:]
 	path = path[:min(uint64(len(path)), uint64(binary.LittleEndian.Uint32(b[nodeFixedBytes-4:])))]
 	size := len(b) - nodeFixedBytes - bytes.LastIndexByte(path, '/') - 1
-	if !bytes.Equal(b[:8], b[8:16]) { // created and changed by different transactions
+	// The node's mzxid differs from its czxid, so its text also stores a revision.
+	if !bytes.Equal(b[:8], b[8:16]) {
 		size += revisionBytes
 	}
 	if size > sharedTextMax {

@@ -15,9 +15,10 @@ type zooKeeperFormat struct {
 	path   []byte // scratch space
 }
 
-// BeginZooKeeperImage is BeginImage in the format that zookeeper.ReadTree reads. Unlike ZooKeeper's own snapshots,
-// which are written while the tree changes, it contains exactly the state at the call. config is written as the data of
-// /zookeeper/config, because the tree does not store the text that a ZooKeeper needs there.
+// BeginZooKeeperImage is like BeginImage, but the image has the format that zookeeper.ReadTree reads. Unlike
+// ZooKeeper's own snapshots, which also pick up changes made while they are written, the image contains exactly the
+// state at the time of the call. The argument 'config' is written as the data of /zookeeper/config, because the tree
+// does not store the text that ZooKeeper needs there.
 func (t *Tree) BeginZooKeeperImage(config []byte) *Image {
 	img := t.BeginImage()
 	b := wire.AppendInt(img.pending[:0], int32(len(t.sessions)))
@@ -60,8 +61,8 @@ func (img *Image) emitForZooKeeper(dst []byte, n *znode) []byte {
 }
 
 // ZooKeeperContents returns the tree in the form that zookeeper.WriteTree takes. The tree must not change until
-// WriteTree returns. If config is not nil, it replaces the data of /zookeeper/config. If keep is not nil, only the
-// sessions that it accepts are included, and only their ephemeral znodes.
+// WriteTree returns. If the argument 'config' is not nil, it replaces the data of /zookeeper/config. If the function
+// 'keep' is not nil, the result includes only the sessions for which it returns true, and only their ephemeral znodes.
 func (t *Tree) ZooKeeperContents(last zxid.Zxid, config []byte, keep func(session uint64) bool) *zookeeper.Contents {
 	return &zookeeper.Contents{Zxid: int64(last),
 		Sessions: func(yield func(*wire.MirrorSession) bool) {

@@ -41,7 +41,8 @@ func (t *Tree) keeperCheckNotExists(c *change, s *Step) wire.ErrorCode {
 	}
 }
 
-// checkStat is a check that also compares each field of a Stat that is not -1.
+// checkStat is like the operation "check", but also compares the znode's Stat with the one in the request. It skips the
+// fields that are -1 in the request.
 func (t *Tree) checkStat(c *change, s *Step) wire.ErrorCode {
 	if code := t.check(c, s); code != wire.OK {
 		return code

@@ -32,10 +32,10 @@ const (
 	searchChildrenMax = 20_000
 )
 
-// LargestSubtrees returns up to limit subtrees, the largest first. Each is as specific as it can be: if one child holds
-// more than half of a subtree, the children are listed in its place. So the result is /app/jobs rather than /app, but
-// not one of a million jobs. The subtrees do not overlap, except that the root comes first if it has many small
-// children itself.
+// LargestSubtrees returns the largest subtrees, at most 'limit' of them, the largest first. Each is as specific as it
+// can be: if one child holds more than half of a subtree, the children are listed in place of that subtree. So the
+// result names /app/jobs rather than /app, but does not name one of a million jobs. The subtrees do not overlap, except
+// that the root comes first if it has many small children itself.
 func (t *Tree) LargestSubtrees(limit int) []Subtree { return t.LargestBelow(pathRoot, limit) }
 
 // LargestBelow is LargestSubtrees for the subtree at path.

@@ -10,8 +10,8 @@ import (
 // pageBytesMax bounds every page. It is the limit of clients that use ZooKeeper's default.
 const pageBytesMax = wire.FrameBytesMax
 
-// appendPage answers OpListPage. A page has at least one child if there is one. Its cost is one search plus the
-// children on the page, however many other children the znode has.
+// appendPage answers OpListPage. A page lists at least one child, unless no child matches the request. Its cost is one
+// search plus the children on the page, however many other children the znode has.
 func (t *Tree) appendPage(req *wire.ListPageRequest, q *query, dst []byte) ([]byte, wire.ErrorCode) {
 	knownFlags := req.Flags == 0 || req.Flags&^wire.PageKinds == wire.PageStats
 	if req.Path == nil || req.Limit < 0 || !knownFlags {

@@ -16,7 +16,8 @@ type Loader struct{ tree *Tree }
 // NewLoader returns a Loader with an empty tree.
 func NewLoader() *Loader { return &Loader{New()} }
 
-// Resume returns a Loader that continues with the tree of an earlier one, which has all transactions up to last.
+// Resume returns a Loader that continues with the tree of an earlier Loader. The argument 'last' is the last
+// transaction that this tree contains.
 func Resume(t *Tree, last zxid.Zxid) *Loader {
 	t.mirror.zxid = last
 	return &Loader{t}
@@ -79,8 +80,8 @@ func (l *Loader) Transaction(z int64, entry []byte) error {
 }
 
 // restoreACLs gives the znodes that txn creates their real ACLs, if they still have the placeholder for an ACL that the
-// snapshot lacked. replay must not do this itself: it also runs in a copy of another cluster, where its outcome is part
-// of the data format. In that case, the sender repairs the ACLs with zookeeper.LostACLs.
+// snapshot lacked. Tree.replay must not do this itself, because it also runs when another cluster is copied, and there
+// its outcome is part of the data format. During such a copy, the sender repairs the ACLs with zookeeper.LostACLs.
 func (t *Tree) restoreACLs(txn *zookeeper.Transaction) {
 	for step := range txn.Changes {
 		placeholder := t.acls.byRaw[placeholderACL]

@@ -11,9 +11,10 @@ const LocalSessionBit uint64 = 1 << 63
 // only once it is global.
 func IsLocalSession(id uint64) bool { return id&LocalSessionBit != 0 }
 
-// checkLocalOwner checks a write of a session that was local when its client sent it. A local session
-// stays on one server, and a server's writes keep their order, so no late write of an earlier owner
-// is possible. If the session table has the session, it has become global and may have moved.
+// checkLocalOwner checks a write whose session was local when the client sent it. A local session stays on one server,
+// and a server's writes keep their order, so the write cannot be a late one from a server that the session has left.
+// But if the session table has the session (s is not nil), it has since become global and may have moved, so the write
+// is refused.
 func checkLocalOwner(id uint64, s *session) wire.ErrorCode {
 	switch {
 	case !IsLocalSession(id):

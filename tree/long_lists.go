@@ -5,7 +5,8 @@ import (
 	"math"
 )
 
-// ListsAbove returns the znodes whose lists of children take more than bytesMax in a reply, with that size. It visits the whole tree.
+// ListsAbove yields each znode whose list of children takes more than bytesMax bytes in a reply, with the size of that
+// list. It visits the whole tree.
 func (t *Tree) ListsAbove(bytesMax int) iter.Seq2[string, int] {
 	return func(yield func(string, int) bool) {
 		var w walker

@@ -5,9 +5,9 @@ package tree
 const (
 	nodeBytes    = 48 + revisionBytes + 18 // including its entries in the index and in its parent's list
 	ownerBytes   = 80                      // extra for an ephemeral or TTL node
-	parentBytes  = 190                     // extra for a node that has had children, plus its path
-	ownTextBytes = 56                      // extra for a long text, plus 1/16 of it, as the allocator rounds up
-	aclBytes     = 250                     // plus three times the ACL's length, as it is also kept decoded
+	parentBytes  = 190                     // extra for a node that has had children, which also stores its whole path
+	ownTextBytes = 56                      // extra for a long text; the allocator's rounding adds another 1/16 of the text
+	aclBytes     = 250                     // for an ACL; three times its length is added, because it is also kept decoded
 
 	// SessionBytes is the memory of a session, including its deadline on the leader.
 	SessionBytes = 256

@@ -30,7 +30,8 @@ func (t *Tree) allowedInMirror(txn *Transaction) bool {
 		r := wire.NewReader(txn.Body)
 		return isClusterSpecific(r.Buffer())
 	case OpMulti:
-		return txn.Origin == 0 // a joining server uses its invitation
+		// A multi without an origin is the transaction in which a joining server uses its invitation.
+		return txn.Origin == 0
 	default:
 		return false
 	}
@@ -106,7 +107,9 @@ func (t *Tree) mirrorStep(c *change, body []byte, res *Result) wire.ErrorCode {
 		}
 		m.untouched = m.untouched && req.Step == wire.MirrorFollow && req.Zxid == 0
 	}
-	changeCopy := *c // passing c through the table would move it to the heap in every transaction
+	// The step works on a copy of c. Passing c itself to a function from the table would make the compiler allocate it
+	// on the heap in every transaction.
+	changeCopy := *c
 	code := step.do(t, &changeCopy, &req)
 	*c = changeCopy
 	if req.Step != wire.MirrorStatus {
@@ -169,7 +172,9 @@ func (t *Tree) handOver(c *change, req *wire.MirrorRequest) wire.ErrorCode {
 		*m = Mirror{phase: wire.MirrorHandedOver, zxid: c.zxid}
 	case m.phase == wire.MirrorHandedOver && int64(m.zxid) == req.Zxid:
 		m.phase = wire.MirrorGone
-	case m.phase != wire.MirrorGone: // otherwise this repeats the final step, whose reply was lost
+	// In phase MirrorGone the request succeeds without a change, because it repeats the final step, whose reply was
+	// lost. Every other request that gets here is invalid.
+	case m.phase != wire.MirrorGone:
 		return wire.ErrBadArguments
 	}
 	return wire.OK

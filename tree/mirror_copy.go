@@ -8,7 +8,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// entries yields the records in b. It sets valid to false if the last one is truncated.
+// entries yields the records in b. If it meets a truncated or malformed record, it sets *valid to false and stops.
 func entries[E any, P interface {
 	*E
 	Decode(*wire.Reader)
@@ -115,7 +115,8 @@ func (t *Tree) clearCopy(c *change, _ *wire.MirrorRequest) wire.ErrorCode {
 	return wire.OK
 }
 
-// lastLeaf returns a node without children that a copy can replace, or nil if there is none.
+// lastLeaf returns a node that has no children and is not one of the system nodes, which a copy never removes. It
+// returns nil if there is no such node.
 func (t *Tree) lastLeaf() *znode {
 	for _, path := range [...]string{pathRoot, pathSystem, pathQuota} {
 		for n := range t.nodes.find(path).children().all {

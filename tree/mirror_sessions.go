@@ -33,7 +33,9 @@ func (t *Tree) LongestLease() (ms int32) {
 			continue
 		}
 		for id := range s.ephemerals.nodes {
-			if !isClusterSpecific([]byte(t.nodes.at(id).path())) { // the invitation of a backup is not a lock
+			// A backup's invitation is an ephemeral znode below /zookeeper/config. It is not a lock, so it does not
+			// count.
+			if !isClusterSpecific([]byte(t.nodes.at(id).path())) {
 				ms = s.TimeoutMs
 				break
 			}

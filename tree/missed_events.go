@@ -12,8 +12,8 @@ import (
 // Absence says which events a client that has reconnected may have missed.
 type Absence struct {
 	Since    zxid.Zxid // the client has the events up to this transaction
-	AgeMsMax int64     // older events are left out; 0 for no limit
-	Exists   bool      // exists watches fire for znodes that were created and deleted again
+	AgeMsMax int64     // older events are left out; 0 means no limit
+	Exists   bool      // also fire "exists" watches for znodes that were created and deleted again
 }
 
 // MissedEvents is a cursor on the events that a client's watches have missed. It needs no lock on the tree.
@@ -21,26 +21,26 @@ type MissedEvents struct {
 	chunks []*eventChunk
 	first  int // the first event in the first chunk
 
-	// The cursor makes two passes over the events. The first finds the creations of vanished znodes, which were created
-	// and deleted again, for the exists watches. The second serves the other watches. The order matters because clients
-	// pass every event to all watchers of its path: if such a creation came last, a recursive watcher would believe
-	// that the deleted znode exists.
+	// The cursor makes two passes over the events. The first pass serves the watches that "exists" requests have set:
+	// it finds the creation of each vanished znode, which is one that was created and deleted again. The second pass
+	// serves the other watches. The order matters because clients pass every event to all watchers of its path. If such
+	// a creation came last, a recursive watcher would believe that the deleted znode exists.
 	vanished map[string]bool
 	chunk    int
 	at       int
 
 	data, child           map[string]bool // one-shot watches that may have fired; see ContinueWatches
 	persistent, recursive map[string]bool
-	recursiveLengths      []int // of the paths, ascending
+	recursiveLengths      []int // the lengths of the recursively watched paths, in ascending order
 
 	bytes int
-	cost  int   // of the current step
+	cost  int   // the cost of the current call of Step
 	event Event // reused, with its frame
 }
 
 const (
-	cursorBytes     = 1 << 10 // without its paths and its list of chunks
-	cursorPathBytes = 40      // plus the length of the path
+	cursorBytes     = 1 << 10 // the memory of a cursor, without its paths and its list of chunks
+	cursorPathBytes = 40      // the memory for each path, in addition to its length
 )
 
 // SessionBeginning returns the zxid at which a session began, for replaying events: all remembered events after it
@@ -53,7 +53,7 @@ func (t *Tree) SessionBeginning(id uint64) (z zxid.Zxid, exists bool) {
 	return s.began, true
 }
 
-// HasEvents reports whether the tree remembers all the events that a describes.
+// HasEvents reports whether the tree remembers all the events that the Absence describes.
 func (t *Tree) HasEvents(a Absence) bool {
 	return t.replaysSince(a.Since) && t.history.covers(t.rangeOf(a))
 }
@@ -71,9 +71,9 @@ func (t *Tree) rangeOf(a Absence) eventRange {
 	return eventRange{since: a.Since, fromClock: t.history.clock.now - a.AgeMsMax}
 }
 
-// MissedEvents returns a cursor on the remembered events that a describes, for the watches that req has just set again.
-// It returns nil if there cannot be any. Like WatchRequest, it needs the lock of the watches as well as read access to
-// the tree.
+// MissedEvents returns a cursor on the remembered events that the Absence describes, for the watches that req has just
+// set again. It returns nil if there cannot be any. Like WatchRequest, it needs the lock of the watches as well as read
+// access to the tree.
 func (t *Tree) MissedEvents(req *wire.SetWatches, a Absence) *MissedEvents {
 	if !t.replaysSince(a.Since) {
 		return nil
@@ -115,7 +115,8 @@ func (t *Tree) protectChunks(m *MissedEvents) {
 	}
 }
 
-// setOf returns the set of the paths for which wanted returns true, or of all paths if wanted is nil.
+// setOf returns the set of the paths for which the function 'wanted' returns true. If that function is nil, the set has
+// all paths.
 func (m *MissedEvents) setOf(paths wire.Strings, wanted func([]byte) bool) map[string]bool {
 	set := map[string]bool{}
 	for path := range paths.All {
@@ -158,8 +159,9 @@ func (m *MissedEvents) Done() bool {
 	return len(m.vanished) == 0 && (m.chunk == len(m.chunks) || watches == 0)
 }
 
-// Step calls send for the next events, until they total about bytesMax bytes or the budget of one step is used up. An
-// event is valid only during the call. Like an EventSink, send must drop the events that the client may not see.
+// Step passes the next events to the function 'send', until they total about bytesMax bytes or the budget of one call
+// is used up. An event is valid only until that function returns. Like an EventSink, the function must drop the events
+// that the client may not see.
 func (m *MissedEvents) Step(bytesMax int, send func(*Event)) {
 	m.cost = 0
 	counted := func(ev *Event) {
@@ -188,8 +190,9 @@ func (m *MissedEvents) next() (chunk *eventChunk, e *pastEvent, path string) {
 	return chunk, e, path
 }
 
-// stepVanished fires an exists watch if the next event has created its znode. The server keeps the watch, because removing it would
-// take the state's lock. Clients ignore an event that nothing waits for.
+// stepVanished fires an "exists" watch if the next event created the watched znode. The server keeps the watch, because
+// it would need the lock of the state to remove it. That does no harm, because clients ignore an event for which they
+// have no watcher.
 func (m *MissedEvents) stepVanished(send func(*Event)) {
 	chunk, e, path := m.next()
 	if wire.EventType(e.kind) == wire.EventNodeCreated && m.vanished[path] {

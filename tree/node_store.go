@@ -16,10 +16,10 @@ const (
 	blockNodes = 1<<blockBits - 1 // slots 1 to blockNodes
 )
 
-// nodeStore allocates nodes in blocks. If a million nodes were separate objects, the garbage collector would take a
-// sixth of the CPU time of a server that creates more. Blocks also let an index refer to a node with four bytes and no
-// pointer. Nodes do not move, so pointers to them stay valid until they are freed. Empty blocks are released, except
-// one.
+// nodeStore allocates nodes in blocks. If a million nodes were separate objects, and clients kept creating more, the
+// garbage collector would take a sixth of the server's CPU time. Blocks also let an index refer to a node with four
+// bytes and no pointer. Nodes do not move, so pointers to them stay valid until they are freed. The store keeps one
+// empty block, and releases the others.
 type nodeStore struct {
 	blocks         []*nodeBlock // nil where a block was released
 	blockSpaces    []blockSpace // one for each block
@@ -36,9 +36,10 @@ type nodeStore struct {
 	repacked, repackMax int // cost and budget of the current transaction; no budget before the first one
 }
 
-// nodeBlock holds a fixed number of nodes, with their texts and extras. Its header, the fields before nodes, is exactly
-// as large as one node. So a node can compute its block's address from its slot number, and the block fills whole
-// pages. The garbage collector scans only the header, because a node has no pointers.
+// nodeBlock holds a fixed number of nodes, with their texts (see text.go) and their nodeExtra structs. Its header,
+// which consists of all fields but the last, is exactly as large as one node. So a node can compute its block's address
+// from its slot number, and the block fills whole pages. The garbage collector scans only the header, because a node
+// has no pointers.
 type nodeBlock struct {
 	store    *nodeStore
 	text     unsafe.Pointer // textSize bytes; see text.go
@@ -77,7 +78,7 @@ func (s *nodeStore) allocate() *znode {
 	if len(s.openBlocks) == 0 {
 		b := &nodeBlock{}
 		if last := len(s.blocks) - 1; last >= 0 && s.blocks[last] != nil {
-			// The next block's texts are probably as long.
+			// The texts of the new block will probably be about as long as those of the previous one.
 			used := int(s.blocks[last].textUsed)
 			b.allocateText(used + used/64)
 		}
@@ -97,14 +98,17 @@ func (s *nodeStore) allocate() *znode {
 	space.used++
 	if space.used == blockNodes {
 		s.openBlocks = s.openBlocks[:len(s.openBlocks)-1]
-		s.checkFragmentation(number) // its texts may be shorter than expected
+		// The block is now full. If its texts are shorter than was expected when it was allocated, it has memory to
+		// give back.
+		s.checkFragmentation(number)
 	}
 	n := &s.blocks[number].nodes[slot-1]
 	n.id = nodeID(number<<blockBits | uint32(slot))
 	return n
 }
 
-// add adds a block whose first slots are used, and completes the ids of their nodes.
+// add adds a block to the store. The argument 'used' says how many slots, from the first one on, already hold nodes. It
+// adds the block's number to the ids of those nodes.
 func (s *nodeStore) add(b *nodeBlock, used int) {
 	number := uint32(len(s.blocks))
 	if n := len(s.releasedBlocks); n > 0 {

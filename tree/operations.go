@@ -154,7 +154,7 @@ var operations = [...]operation{
 	{wire.OpTryRemove, opTryRemove, anywhere, recordPathVersion, actionTryRemove, accessControl, mayFreeNode, replyEmpty, "delete"},
 }
 
-// noOperation is the row for every number that has none. Decoding a Step with it always fails.
+// noOperation stands in for the row of every operation that is not in the table. Decoding a Step with it always fails.
 var noOperation = operation{0, 0, alone, recordOwn, actionOwn, accessElsewhere, growthNone, replyEmpty, notAudited}
 
 // byCode has the rows of ZooKeeper's usual operations, and byNumber those of all transactions.
@@ -211,18 +211,19 @@ func (op Op) code() wire.OpCode {
 	return wire.OpCode(op)
 }
 
-// AuditName returns the name of a transaction's operation in the audit log; "" if that has no entry for it.
+// AuditName returns the name of a transaction's operation in the audit log, or "" if the operation is not audited.
 func (op Op) AuditName() string {
 	if op == OpSetFormat {
 		return op.String()
 	}
-	if op == OpSetConfig { // what a reconfig becomes if the leader accepts it
+	// OpSetConfig is what a reconfig becomes once the leader has accepted it.
+	if op == OpSetConfig {
 		op = OpReconfig
 	}
 	return op.operation().auditName()
 }
 
-// AuditName returns the name of the step's operation in the audit log; "" if that has no entry for it.
+// AuditName returns the name of the step's operation in the audit log, or "" if the operation is not audited.
 func (s *Step) AuditName() string { return operationOf(s.Op).auditName() }
 
 func (o *operation) auditName() string {

@@ -7,11 +7,12 @@ import (
 )
 
 // Most of a large tree is outside the CPU caches. A transaction that looks up its node has three cache misses: the
-// index entry, the node and its text. Taking each step for several transactions together lets their misses overlap.
+// index entry, the node and its text. Prefetch loads each of the three for several transactions at once, so that their
+// misses overlap.
 const (
 	// PrefetchMax is the number of transactions that Prefetch handles together.
 	PrefetchMax = 32
-	// prefetchNodesMin is the size of a tree from which prefetching pays off.
+	// prefetchNodesMin is the smallest number of nodes for which prefetching pays off.
 	prefetchNodesMin = 8 << 10
 )
 
@@ -34,7 +35,8 @@ func (t *Tree) prefetch(transactions [][]byte) {
 		}
 	}
 	sum := uint64(0)
-	for _, h := range hashes[:n] { // touch all first, because each search would wait for its entry
+	// Touch all index entries before searching, because each search would otherwise wait for its own cache miss.
+	for _, h := range hashes[:n] {
 		sum += t.nodes.touch(h)
 	}
 	found := 0

@@ -216,8 +216,8 @@ const (
 	limitsBytesRead = 256
 )
 
-// Quotas returns the sums of the quotas, for metrics. The caller holds a lock on the tree, which pause releases for a
-// moment after each bounded part of the work.
+// Quotas returns the sums of the quotas, for metrics. The caller holds a lock on the tree. After each bounded part of
+// the work, Quotas calls the function 'pause', which should release that lock for a moment.
 func (t *Tree) Quotas(pause func()) []QuotaSum {
 	sums, done := map[string]*QuotaSum{}, 0
 	for path, q := range t.quotas {

@@ -24,7 +24,7 @@ type Reader struct {
 	ReadBytesMax  int           // raises the constant of that name, and ReadCostMax in proportion
 	Keeper        bool          // the client is ClickHouse
 	Native        bool          // the client is zabkeeper's own
-	Guard         *access.Guard // applies the access rules; nil for none
+	Guard         *access.Guard // applies the access rules; nil if there are none
 }
 
 // BytesMax returns the longest result that the client can get.
@@ -64,7 +64,8 @@ type query struct {
 // budgetSpent reports whether a read has used up its budget.
 func (q *query) budgetSpent(dst []byte) bool { return q.cost > q.costMax || q.exceeds(dst, 0) }
 
-// exceeds reports whether the reply would be too long with more bytes.
+// exceeds reports whether the reply would be too long after the given number of further bytes. If so, it stores that
+// length in q.needs.
 func (q *query) exceeds(dst []byte, more int) bool {
 	length := len(dst) - q.start + more
 	if length > q.bytesMax {
@@ -99,8 +100,8 @@ func (t *Tree) Read(op wire.OpCode, body []byte, who *Reader, dst []byte) ([]byt
 const replyBytesPerUnit = 8
 
 // TryRead is Read with a lower budget. It gives up as soon as the reply is longer than bytesMax, or costs more than a
-// reply of that length usually does. It then appends nothing, and returns in needs the length of the reply as far as it
-// is known, which is above bytesMax. Otherwise needs is 0.
+// reply of that length usually does. It then appends nothing, and its second result is the length of the reply as far
+// as that is known, which is above bytesMax. If it does not give up, the second result is 0.
 func (t *Tree) TryRead(op wire.OpCode, body []byte, who *Reader, dst []byte, bytesMax int, res *ReadResult) (_ []byte, needs int) {
 	if bytesMax >= who.BytesMax() {
 		dst, *res = t.Read(op, body, who, dst)
@@ -181,7 +182,7 @@ func (t *Tree) readWatched(op wire.OpCode, req *wire.PathWatchRequest, q *query,
 		}
 	}
 	if code != wire.OK {
-		// Only exists sets a watch on a missing node. ACLs are checked when it fires.
+		// Only an "exists" request sets a watch on a missing node. ACLs are checked when the watch fires.
 		if op == wire.OpExists && code == wire.ErrNoNode && req.Watch {
 			q.watch = WatchData
 		}
@@ -231,7 +232,8 @@ func (t *Tree) accessible(path []byte, need access.Need, q *query) (*znode, wire
 	return n, wire.OK
 }
 
-// permitted is like allowed, for reads.
+// permitted reports whether the client of a read has one of the wanted permissions on n. Tree.allowed does the same for
+// writes.
 func (t *Tree) permitted(q *query, n *znode, want wire.Perms) bool {
 	ok, cost := t.acls.byID[n.acl].allows(want, q.Identities, q.Settings)
 	q.cost += cost
@@ -312,7 +314,8 @@ func appendMasked(dst []byte, a *acl) []byte {
 
 func (t *Tree) appendGetEphemerals(prefix []byte, q *query, dst []byte) []byte {
 	q.cost += t.EphemeralsOf(q.Session)
-	if q.truncated = q.cost > q.costMax && q.costMax < ReadCostMax; q.truncated { // only TryRead gives up
+	// Only TryRead, whose budget is below ReadCostMax, gives up here.
+	if q.truncated = q.cost > q.costMax && q.costMax < ReadCostMax; q.truncated {
 		return dst
 	}
 	trimmed := strings.TrimSpace(string(prefix))
@@ -334,7 +337,8 @@ func (t *Tree) appendDescendants(path []byte, q *query, dst []byte) ([]byte, wir
 		return dst, code
 	}
 	count, _ := n.subtree()
-	if len(path) > 0 { // for the empty path ZooKeeper includes the root
+	// The count leaves out the znode itself, except for the empty path, for which ZooKeeper includes the root.
+	if len(path) > 0 {
 		count--
 	}
 	return wire.AppendInt(dst, int32(count)), wire.OK

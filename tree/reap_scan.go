@@ -2,12 +2,13 @@ package tree
 
 import "slices"
 
-// reapScanBlocks is how many blocks of nodes one step of a ReapScan visits. That takes a few milliseconds if all are idle.
+// reapScanBlocks is how many blocks of nodes one call of ReapScan.Step visits. That takes a few milliseconds even if
+// every node in them is due for deletion.
 const reapScanBlocks = 4
 
-// ReapScan finds the znodes that the leader may propose to delete (reap), in steps of bounded work. These are empty
-// containers that once had children, containers that have never had children for maxNeverUsedMs (unless that is 0), and
-// expired TTL nodes without children.
+// ReapScan finds the znodes that the leader may propose to delete (reap), in steps of bounded work. There are three
+// kinds: empty containers that once had children, expired TTL nodes without children, and containers that have never
+// had a child and are older than maxNeverUsedMs. If maxNeverUsedMs is 0, the last kind is kept.
 //
 // The tree may change between two steps. That is safe, because Apply checks each node again, and the next scan finds
 // what this one has missed. The zero value starts at the beginning.

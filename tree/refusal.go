@@ -15,8 +15,8 @@ const (
 	// full tree keeps for locks, elections and registrations.
 
 	RefusedReserve   // the session may use the reserve, but other sessions have used it up
-	RefusedShare     // the session has used up its share of the reserve for ephemerals and containers
-	RefusedOvertaken // it attaches a session, but its origin did not know that session's latest attach
+	RefusedShare     // the session has used up its share of the reserve with its ephemerals and containers
+	RefusedOvertaken // it attaches a session, but its origin server did not know of that session's latest move
 )
 
 // Refuse returns a replacement for an encoded transaction, which will fail for the given reason. It returns nil if the

@@ -28,7 +28,9 @@ func (t *Tree) replay(outer *change, txn *zookeeper.Transaction) wire.ErrorCode 
 		return wire.OK
 	}
 	if z != t.mirror.zxid+1 && (z.Epoch() == t.mirror.zxid.Epoch() || z.Counter() != 1) {
-		return wire.ErrMirrorBehind // the first transaction of an epoch has counter 1
+		// The transaction leaves a gap: it is neither the next one in the same epoch, nor the first one of a later
+		// epoch, which has counter 1.
+		return wire.ErrMirrorBehind
 	}
 	t.mirror.zxid = z
 	c := change{zxid: z, timeMs: txn.TimeMs, session: txn.Session, watched: outer.watched}

@@ -2,8 +2,9 @@ package tree
 
 import "github.com/zabkeeper/zabkeeper/wire"
 
-// ReplyLength estimates how many bytes Read would append, assuming that the client may read everything. As in TryRead,
-// a read that costs more than its length suggests counts as longer. A result above bytesMax is only a lower bound.
+// ReplyLength estimates how many bytes Read would append, assuming that the client may read everything. Some reads are
+// expensive although their reply is short. For those, the estimate is the length of a typical reply of the same cost,
+// as in TryRead. A result above bytesMax is only a lower bound.
 func (t *Tree) ReplyLength(op wire.OpCode, body []byte, who *Reader, bytesMax int) int {
 	l := lengthLookup{tree: t, who: who, bytesMax: bytesMax}
 	switch op {
@@ -32,7 +33,7 @@ func (t *Tree) ReplyLength(op wire.OpCode, body []byte, who *Reader, bytesMax in
 
 const (
 	multiResultBytes = 13       // the header of a result, and an error code
-	exactBytesMax    = 32 << 10 // the rest of a longer list is extrapolated
+	exactBytesMax    = 32 << 10 // beyond this size, the length of a list of children is extrapolated
 )
 
 // lengthLookup is the state of one call of ReplyLength.
@@ -48,7 +49,7 @@ func (l *lengthLookup) length() int { return max(l.bytes, l.cost*replyBytesPerUn
 
 func (l *lengthLookup) beyondLimit() bool { return l.length() > l.bytesMax }
 
-// addRead adds the next read in r, which is one of those that a multiRead may have.
+// addRead adds the length and the cost of the next read in r. That read must be of a kind that a multiRead may contain.
 func (l *lengthLookup) addRead(op wire.OpCode, r *wire.Reader) {
 	var req wire.FilteredListRequest
 	switch op {
@@ -78,7 +79,8 @@ func (l *lengthLookup) addRead(op wire.OpCode, r *wire.Reader) {
 	}
 }
 
-// addChildren adds a list that visits each child, as if all of them passed its filter.
+// addChildren adds the length and the cost of a listing that has to visit each child. It assumes that all children pass
+// the request's filter.
 func (l *lengthLookup) addChildren(n *znode, req *wire.FilteredListRequest) {
 	for child := range n.children().all {
 		if l.beyondLimit() {

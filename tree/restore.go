@@ -34,10 +34,14 @@ type restorer struct {
 	headerRead bool // the header has been read
 	endRecord  []byte
 
-	siblings      *childList // of the last node, because siblings are usually adjacent
-	quotas        []*znode
-	queue         indexQueue // nodes to index at the end; no other node needs to find them as its parent
-	queueInserted bool       // the queue is in the index, so further nodes are inserted directly
+	// siblings is the list to which the last node was added. It is cached because siblings are usually adjacent in an
+	// image.
+	siblings *childList
+	quotas   []*znode
+	// queue holds the nodes that are added to the index only at the end, because no other node needs to find them as
+	// its parent.
+	queue         indexQueue
+	queueInserted bool // the queue is in the index, so further nodes are inserted directly
 
 	// orphans has the nodes that came before their parents or their sessions, by the path of the parent. A node that changes
 	// while an image is taken is written at once, so in the image of a busy server most nodes can be orphans.
@@ -47,8 +51,9 @@ type restorer struct {
 // Restore reads an image and returns its tree. It returns ErrCorrupt if anything is missing or duplicated, or if the
 // digest does not match.
 //
-// Restore is a pipeline with three stages, which it runs through together: it reads one piece of the image, decodes the
-// nodes of the previous piece, and adds the nodes of the piece before that to the tree.
+// Restore is a pipeline with three stages: it reads one piece of the image, decodes the nodes of the previous piece,
+// and adds the nodes of the piece before that to the tree. It passes the stages to the function 'together', which may
+// run them in parallel.
 func Restore(r io.Reader, together Together) (*Tree, error) {
 	restorer := restorer{t: newTree(), acls: make(map[uint32]*acl), orphans: make(map[string]*[]nodeID)}
 	var decoding, decoded []*part

@@ -30,7 +30,8 @@ type part struct {
 	valid   bool
 }
 
-// read reads the piece after last. It is longer than pieceBytes if a record is.
+// read reads the next piece of the image into p. The argument 'last' is the previous piece. A piece is longer than
+// pieceBytes only if a single record needs that much.
 func (p *piece) read(r io.Reader, last *piece) error {
 	p.bytes, p.completeBytes = append(p.bytes[:0], last.bytes[last.completeBytes:]...), 0
 	for size := max(firstPieceBytes, min(2*len(last.bytes), pieceBytes)); p.completeBytes == 0; size *= 2 {
@@ -51,10 +52,10 @@ func (p *piece) read(r io.Reader, last *piece) error {
 	return nil
 }
 
-// split finds the complete records in p.bytes, and groups the node records into parts of one block each. first and last
-// say whether this is the first or the last piece of the image, whose first record must not be a node. Unless this is
-// the last piece, nodes that do not fill a block are left for the next piece, except if they are so large that they
-// fill this one.
+// split finds the complete records in p.bytes, and groups the node records into parts of one block each. The arguments
+// say whether this is the first piece of the image, and whether it is the last one. The image's first record is never
+// treated as a node. Nodes that do not fill a block are left for the next piece, unless this is the last piece, or they
+// are so large that they fill this piece by themselves.
 func (p *piece) split(first, last bool) error {
 	p.parts, p.others, p.completeBytes = nil, nil, 0
 	begin, nodes, others := 0, 0, 0 // the unfinished part: its offset, its nodes, and len(p.others) before it

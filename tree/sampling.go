@@ -2,9 +2,9 @@ package tree
 
 import "iter"
 
-// SampleWatches yields a random sample of the watched paths, up to limit each from the data watches and the child
-// watches. With each path it yields the estimated number of watches that the path represents. The numbers are exact if
-// the sample contains all paths.
+// SampleWatches yields a random sample of the watched paths: at most 'limit' paths with data watches, and as many with
+// child watches. With each path it yields the estimated number of watches that the path represents. The numbers are
+// exact if the sample contains all paths.
 func (r *WatchRegistry) SampleWatches(limit int) iter.Seq2[string, float64] {
 	return func(yield func(string, float64) bool) {
 		for _, t := range [...]*watchTable{&r.data, &r.child} {
@@ -22,8 +22,8 @@ func (r *WatchRegistry) SampleWatches(limit int) iter.Seq2[string, float64] {
 	}
 }
 
-// SampleEphemerals iterates over up to limit of a session's ephemeral znodes, chosen at random. It cuts a longer path
-// to pathBytesMax+1 bytes, so that the caller can tell that it was too long.
+// SampleEphemerals yields the paths of at most 'limit' of a session's ephemeral znodes, chosen at random. It cuts a
+// path that is longer than pathBytesMax to pathBytesMax+1 bytes, so that the caller can tell that it was too long.
 func (t *Tree) SampleEphemerals(session uint64, limit, pathBytesMax int) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		s := t.sessions[session]
@@ -41,7 +41,7 @@ func (t *Tree) SampleEphemerals(session uint64, limit, pathBytesMax int) iter.Se
 	}
 }
 
-// EphemeralOwner returns the session of the znode at path, or 0 if that is not ephemeral.
+// EphemeralOwner returns the session that owns the znode at path, or 0 if the znode is not ephemeral.
 func (t *Tree) EphemeralOwner(path string) (session uint64, exists bool) {
 	n := t.nodes.find(path)
 	if n != nil && n.kind == kindEphemeral {

@@ -56,7 +56,7 @@ const rememberedBytesMax = 512
 // session before. The result has at most rememberedBytesMax bytes, and does not alias ids.
 //
 // A client that has just reconnected has not logged in yet, so ids has only its address. The result then keeps the
-// users from before. If ids has more than one identity, it replaces the stored ones.
+// users that were stored earlier. If ids has more than one identity, it replaces the stored ones.
 func (ids Identities) Remember(before Identities) Identities {
 	switch {
 	case ids.Empty() || bytes.Equal(ids.raw, before.raw):

@@ -16,8 +16,8 @@ import (
 type Session struct {
 	ID        uint64 // the zxid of its creation, or LocalSessionBit and a number that its server chose
 	TimeoutMs int32
-	Owner     zxid.ServerID // the only server whose writes for it are applied
-	Nonce     uint64        // the number of the connection, on that server, that it is attached to
+	Owner     zxid.ServerID // only writes that come through this server are applied for the session
+	Nonce     uint64        // the number of the session's connection on that server
 	Password  [wire.PasswordBytes]byte
 }
 
@@ -25,9 +25,9 @@ type session struct {
 	Session
 	ephemerals *ephemerals // nil until the first one
 
-	// began is the transaction that created the session, or made it global. It is not part of the replicated state: it
-	// is 0 for a session from a snapshot or from another cluster, because such a session is older than every event that
-	// the tree remembers.
+	// began is the zxid of the transaction that created the session, or made it global. It is not part of the
+	// replicated state. It is 0 for a session from a snapshot or from another cluster, because such a session is older
+	// than every event that the tree remembers.
 	began zxid.Zxid
 }
 
@@ -128,7 +128,9 @@ func (o *sessionOrder) after(id uint64) (chunk, at int) {
 
 func (o *sessionOrder) insert(s *session) {
 	chunk, at := o.after(s.ID)
-	if chunk > 0 && at == 0 { // the usual case, since new ids ascend
+	// The position is between two chunks or after the last one, so append to the chunk before it. This is the usual
+	// case, because new ids ascend.
+	if chunk > 0 && at == 0 {
 		chunk--
 		at = len(o.chunks[chunk])
 	}

@@ -113,12 +113,13 @@ type textDemand struct {
 // repacking. Servers may spend it differently, because their memory layouts differ. Once it is used up, a text that
 // does not fit into its block gets a buffer of its own until it changes again.
 const (
-	repackCostMax      = 10_000 // in the units of budget.go; more for a long transaction, which fills blocks
-	repackCost         = 100    // to visit the nodes of a block
+	repackCostMax      = 10_000 // in the units of budget.go; a long transaction gets more, because it fills blocks
+	repackCost         = 100    // the cost of visiting the nodes of a block
 	repackBytesPerUnit = 512
 )
 
-// allowRepacking resets the budget for repacking at the start of a transaction whose body has this length.
+// allowRepacking resets the budget for repacking at the start of a transaction. The argument is the length of the
+// transaction's body.
 func (s *nodeStore) allowRepacking(length int) {
 	s.repacked, s.repackMax = 0, repackCostMax+8*length/repackBytesPerUnit
 }
@@ -143,7 +144,8 @@ func (b *nodeBlock) reserve(size int, demand textDemand) uint32 {
 	return at
 }
 
-// repack copies the texts in use to new memory, which has space for size more bytes and for what probably follows.
+// repack copies the block's live texts to a new buffer. That buffer has space for one more text of the given size, and
+// for the texts that will probably follow.
 func (b *nodeBlock) repack(size int, demand textDemand) {
 	nodes := 1
 	used := size
@@ -248,7 +250,8 @@ func (n *znode) data() []byte {
 	if n.dataLen < 0 {
 		return nil
 	}
-	if n.dataLen == 0 { // a pointer beyond the name could point into another object
+	// Empty data gets no pointer into the text, because the address after the name could belong to another object.
+	if n.dataLen == 0 {
 		return []byte{}
 	}
 	return unsafe.Slice((*byte)(unsafe.Add(n.start(), n.nameLen)), n.dataLen)

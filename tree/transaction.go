@@ -14,23 +14,27 @@ type Op uint8
 
 // The operations of transactions.
 const (
-	OpCreate          Op = 1
-	OpDelete          Op = 2
-	OpSetData         Op = 5
-	OpSetACL          Op = 7
-	OpMulti           Op = 14
-	OpCreate2         Op = 15
-	OpReconfig        Op = 16 // on the way to the leader: a request; in the log: refused, the body is the error code
+	OpCreate  Op = 1
+	OpDelete  Op = 2
+	OpSetData Op = 5
+	OpSetACL  Op = 7
+	OpMulti   Op = 14
+	OpCreate2 Op = 15
+	// On its way to the leader, an OpReconfig is a client's request. In the log, it is a request that the leader has
+	// refused, and its body is the error code.
+	OpReconfig        Op = 16
 	OpCreateContainer Op = 19
-	OpReap            Op = 20 // the leader deletes an idle container or TTL node; body {path}
+	OpReap            Op = 20 // the leader deletes a container or TTL node that is due; the body is its path
 	OpCreateTTL       Op = 21
 	OpDeleteRecursive Op = 30
 	OpCreateParents   Op = 31
-	OpCreateSession   Op = 100 // the id is the zxid, or Session if a local one becomes global; body AppendSessionBody
-	OpAttachSession   Op = 101 // moves Session to Origin; body AppendSessionBody
-	OpCloseSession    Op = 102 // no body
-	OpSetConfig       Op = 103 // replaces the text of /zookeeper/config; body is the text
-	OpMirror          Op = 104 // see mirror.go
+	// The new session's id is the transaction's zxid. If a local session becomes global, it keeps its id, which is in
+	// Transaction.Session. AppendSessionBody encodes the body.
+	OpCreateSession Op = 100
+	OpAttachSession Op = 101 // moves Session to Origin; AppendSessionBody encodes the body
+	OpCloseSession  Op = 102 // no body
+	OpSetConfig     Op = 103 // replaces the text of /zookeeper/config; body is the text
+	OpMirror        Op = 104 // see mirror.go
 
 	// These need format 3.
 
@@ -79,7 +83,7 @@ type Transaction struct {
 	Body       []byte // for a client's operation, its unchanged jute record
 
 	mustExist stepSet       // only with Format3; see Restrict
-	rules     formats.Rules // by which it is applied; only DecodeTransaction sets them
+	rules     formats.Rules // the rules by which Apply treats it; only DecodeTransaction sets them
 }
 
 // AppendSessionBody appends the body of OpCreateSession and OpAttachSession. The nonce is the

@@ -18,8 +18,8 @@ const (
 	pathConfig = "/zookeeper/config"
 )
 
-// PathInvitations begins the paths of znodes that allow a server to join. They are below
-// /zookeeper/config, where only the super user can create nodes.
+// PathInvitations is the common prefix of the paths of invitations, which are the znodes that allow a server to join.
+// They are below /zookeeper/config, where only the super user can create nodes.
 const PathInvitations = pathConfig + "/invitation-"
 
 // Tree is the replicated state of one server. See the package comment for its locking rules.
@@ -48,7 +48,7 @@ type Tree struct {
 
 	touchedPaths touchedPaths
 
-	hashed   *znode // the node of lastHash
+	hashed   *znode // the node whose path hashes are cached in lastHash
 	lastHash pathHash
 
 	recent *session // see recentSession
@@ -204,13 +204,14 @@ func (t *Tree) updateTotals(n *znode, count int32, bytes, memory int64) {
 	}
 }
 
-// replaceData replaces n's data with a copy of data. If overwrite is set, the old data is no longer needed, and may be
-// overwritten in place.
+// replaceData replaces n's data with a copy of the given data. If the argument 'overwrite' is true, the old data is no
+// longer needed, and may be overwritten in place.
 func (t *Tree) replaceData(n *znode, data []byte, overwrite bool) {
 	t.preserveInImage(n)
 	t.removeDataTerm(n)
 	old := n.dataBytes()
-	// A text with its own buffer would keep all of it.
+	// Shorter data is not written in place if the text has a buffer of its own, because the node would keep that whole
+	// buffer.
 	shorter := len(data) < old && len(data) >= old/2 && n.text != ownText
 	if overwrite && len(data) > 0 && (len(data) == old || shorter) {
 		n.dataLen = int32(copy(n.data(), data))
@@ -231,14 +232,15 @@ func (t *Tree) replaceData(n *znode, data []byte, overwrite bool) {
 	}
 }
 
-// Lives reports whether a znode exists at path and is not due for deletion, as an expired TTL node or an emptied
-// container is.
+// Lives reports whether a znode exists at path and is not due for deletion. An expired TTL node and an emptied
+// container are due for deletion.
 func (t *Tree) Lives(path string, nowMs int64) bool {
 	n := t.nodes.find(path)
 	return n != nil && !n.isIdle(nowMs)
 }
 
-// WithPrefix returns the siblings whose paths begin with prefix, and their data, which is valid only during the call.
+// WithPrefix yields the siblings whose paths begin with prefix, with their data. The data is valid only until the next
+// znode is yielded.
 func (t *Tree) WithPrefix(prefix string) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		parent := t.nodes.find(wire.Parent(prefix))
@@ -258,7 +260,8 @@ func (t *Tree) IsEphemeral(path string) bool {
 	return n != nil && n.kind == kindEphemeral
 }
 
-// isIdle reports whether a container or TTL node may be reaped.
+// isIdle reports whether n is due for deletion: it has no children, and is either a container that once had some or an
+// expired TTL node.
 func (n *znode) isIdle(nowMs int64) bool {
 	if n.childCount() > 0 {
 		return false

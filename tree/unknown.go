@@ -7,11 +7,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// CheckKnown returns an error if the transaction uses a feature that only a later release knows. Apply would fail such
-// a transaction with an error in Result.Err, although the later release has applied it. Every release refuses unknown
-// features before it proposes, so a client cannot cause this error.
+// CheckKnown returns an error if the transaction uses a feature that only a later release knows. This release's Apply
+// would report such a transaction as failed, although servers of the later release have applied it. Every release
+// refuses unknown features before it proposes, so a client cannot cause this error.
 func (txn *Transaction) CheckKnown() error {
-	if _, refused := txn.Refused(); refused { // it fails in every version
+	if _, refused := txn.Refused(); refused { // a refused transaction fails in every release
 		return nil
 	}
 	if feature := txn.unknownFeature(); feature != "" {
@@ -23,7 +23,8 @@ func (txn *Transaction) CheckKnown() error {
 func (txn *Transaction) unknownFeature() string {
 	r := wire.NewReader(txn.Body)
 	switch txn.Op {
-	case OpAttachSession, OpSetConfig, OpSetFormat: // they have no row, because they are never requests
+	// These are not in the table of operations, because clients never send them.
+	case OpAttachSession, OpSetConfig, OpSetFormat:
 		return ""
 	case OpMulti:
 		return unknownInMulti(txn.Body)

@@ -59,7 +59,8 @@ func (t *Tree) Wrap(txn *Transaction) Wrap {
 	return w
 }
 
-// skipVersion returns a transaction that writes n's data again: once, or twice if once would end at -1.
+// skipVersion returns a transaction that writes n's present data again, to advance its version. The transaction writes
+// the data twice if one write would leave the version at -1.
 func skipVersion(n *znode) []byte {
 	set := wire.SetDataRequest{Path: []byte(n.path()), Data: n.data(), Version: n.revision().version}
 	body := set.Append(wire.AppendMultiOp(nil, wire.OpSetData))

@@ -1,9 +1,9 @@
 package tree
 
-// What watches take in memory; see TestMemoryOfWatches.
+// These constants estimate the memory that watches take; see TestMemoryOfWatches.
 const (
-	watchedPathBytes = 102 // plus the length of the path
-	watcherBytes     = 64  // in each table
+	watchedPathBytes = 102 // for each watched path, in addition to its length
+	watcherBytes     = 64  // for each watcher, in each table
 	watchEntryBytes  = 28  // per watcher and path, with its share of stale and removed entries
 )
 
@@ -30,8 +30,9 @@ func (r *WatchRegistry) Of(id WatcherID) (count int, bytes int64) {
 }
 
 // Admits reports whether a connection may add a watch, given a limit on the memory of all watches; 0 means no limit.
-// Beyond the limit, it refuses only connections that hold more than half as much as the largest one, so that a client
-// that leaks watches does not block the others.
+// Beyond the limit, it refuses a new watch only if the connection would then use more than half as much memory as the
+// connection that uses the most. So a client that leaks watches does not block the others. A watch on a path that the
+// connection already watches is always admitted.
 func (r *WatchRegistry) Admits(id WatcherID, kind WatchKind, path []byte, limit int64) bool {
 	more := WatchBytes(len(path))
 	total := r.Bytes() + more

@@ -34,7 +34,7 @@ const (
 type watchEntry uint64
 
 const (
-	entryRound = 1 << 3 // the bit that says in which round of sweeping the entry was listed
+	entryRound = 1 << 3 // says in which round of sweeping the entry was listed; see watcherPaths
 	entryBits  = 4      // the bits below the WatcherID
 )
 
@@ -112,7 +112,7 @@ type watcherPaths struct {
 }
 
 const (
-	sweepSlack  = 16 // this many stale elements never start a round
+	sweepSlack  = 16 // stale elements that are tolerated before a round of sweeping begins
 	sweepAtOnce = 4  // the elements that each new watch sweeps
 )
 
@@ -229,8 +229,8 @@ func (t *watchTable) take(path string, ids []WatcherID) []WatcherID {
 	return ids
 }
 
-// remove looks at up to limit of a watcher's paths and removes its watches there. It returns the paths of recursive
-// ones, and whether the watcher has more.
+// remove looks at no more than 'limit' of a watcher's paths, and removes its watches on them. It returns the paths on
+// which it has removed a recursive watch, and whether the watcher has more watches.
 func (t *watchTable) remove(id WatcherID, limit int) (recursive []string, more bool) {
 	w := t.watchers[id]
 	for ; w != nil && w.live > 0; limit-- {
@@ -424,8 +424,8 @@ func (r *WatchRegistry) DataWatchCounts() (connections, paths, total int) {
 // Count returns the number of watches in both tables.
 func (r *WatchRegistry) Count() int { return r.data.total + r.child.total }
 
-// ForEachDataWatch calls fn for every data watch, in any order. From time to time it calls pause, during which the
-// registry may change.
+// ForEachDataWatch calls fn for every data watch, in any order. From time to time it calls the function 'pause'. The
+// registry may change during that call.
 func (r *WatchRegistry) ForEachDataWatch(fn func(path string, id WatcherID), pause func()) {
 	n := 0
 	for path, p := range r.data.paths {

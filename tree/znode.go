@@ -43,9 +43,9 @@ type znode struct {
 type nodeExtra struct {
 	children *childList     // nil until the first one
 	text     unsafe.Pointer // the name, if the text is not in the memory of the block
-	created  int64          // number of children ever created; numbers sequential nodes and never decreases
+	created  int64          // counts the children ever created; it is the next sequence number, and never decreases
 	pzxid    zxid.Zxid
-	owner    uint64 // session of an ephemeral, ttl in ms of a TTL node
+	owner    uint64 // the session of an ephemeral node, or the time to live of a TTL node in ms
 	aversion int32  // how often the ACL has changed
 	slot     uint16 // the node's slot in its block
 }
@@ -85,7 +85,7 @@ func (n *znode) dropExtra() {
 	b.extras, n.extraIndex = b.extras[:last], 0
 }
 
-// pzxid returns the last change to the list of children, or the node's creation if there was none.
+// pzxid returns the zxid of the last change to the list of children, or of the node's creation if there was no change.
 func (n *znode) pzxid() zxid.Zxid {
 	if extra := n.extra(); extra != nil {
 		return extra.pzxid

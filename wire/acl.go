@@ -35,7 +35,8 @@ func (p Perms) String() string {
 	return b.String()
 }
 
-// ParsePerms parses the result of String. unknown is the first letter that is not one of cdrwa, if any.
+// ParsePerms parses the result of String. The second result is the first letter that is not one of cdrwa, or 0 if all
+// letters are valid.
 func ParsePerms(s string) (p Perms, unknown rune) {
 	for _, r := range s {
 		i := strings.IndexRune(permLetters, r)

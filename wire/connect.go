@@ -13,7 +13,8 @@ type ConnectRequest struct {
 	Password        []byte
 	ReadOnly        bool
 	HasReadOnly     bool
-	// Operator is set by a command that manages the cluster. It implies ReadOnly, which is all that ZooKeeper's servers see.
+	// Operator is set by a command that manages the cluster. It implies ReadOnly, and ZooKeeper's servers see only
+	// ReadOnly.
 	Operator bool
 }
 

@@ -101,8 +101,8 @@ func (s *EnsembleServer) QuorumAddress() string { return s.Addresses()[0].Quorum
 // ElectionAddress returns the address of the server's server_port.
 func (s *EnsembleServer) ElectionAddress() string { return s.Addresses()[0].Election() }
 
-// ClientAddress returns the address for clients, or nothing if the line has none. If the server
-// listens on all addresses, that is the address that the other servers use.
+// ClientAddress returns the address for clients, or "" if the line has none. If the server listens on all addresses,
+// the host in the result is the one at which the other servers reach it.
 func (s *EnsembleServer) ClientAddress() string {
 	switch {
 	case s.ClientPort == 0:

@@ -49,7 +49,7 @@ func ExtensionsOf(ops ...OpCode) Extensions {
 	return e
 }
 
-// Has reports whether e has everything in want.
+// Has reports whether e contains all the given extensions.
 func (e Extensions) Has(want Extensions) bool { return e&want == want }
 
 // AppendExtensions appends the data of PathExtensions: a line for each extension, with its name

@@ -29,8 +29,8 @@ const (
 	PageKindContainer int64 = -2
 )
 
-// ListPageRequest is the record of OpListPage: the children of Path whose names begin with Prefix and
-// sort after After. Limit is the maximum number of children; 0 means as many as fit into a reply.
+// ListPageRequest is the record of OpListPage. It asks for the children of Path whose names begin with Prefix, and sort
+// after the name in the field After. Limit is the maximum number of children; 0 means as many as fit into a reply.
 type ListPageRequest struct {
 	Path, Prefix, After []byte
 	Limit, Flags        int32
@@ -115,9 +115,9 @@ func (l *ListPageResponse) Decode(r *Reader) {
 	l.Stat.Decode(r)
 }
 
-// DeleteRecursiveRequest is the record of OpDeleteRecursive. Version is the version of the node at
-// Path, or -1 for any. Limit is the maximum number of nodes to delete, 0 for the default. The reply
-// is an IntResponse with the number of deleted nodes.
+// DeleteRecursiveRequest is the record of OpDeleteRecursive. Version is the version that the node at Path must have; -1
+// means any. Limit is the maximum number of nodes to delete; 0 means DeleteLimitDefault. The reply is an IntResponse
+// with the number of deleted nodes.
 type DeleteRecursiveRequest struct {
 	Path           []byte
 	Version, Limit int32

@@ -40,11 +40,13 @@ const (
 // or MirrorNode records, or of buffers with one transaction each, as in ZooKeeper's log; or a text with HOST:PORT,...
 type MirrorRequest struct {
 	Step     MirrorStep
-	Copy     int64 // MirrorClear to MirrorFollow: the copy's id, valid until the next MirrorBegin
+	Copy     int64 // in the steps from MirrorClear to MirrorFollow: the copy's id, valid until the next MirrorBegin
 	Zxid     int64 // MirrorFollow, MirrorFinish
 	Readable bool  // MirrorFollow: clients may read the copy
-	Replace  bool  // MirrorBegin: replace a tree that is not empty; MirrorClear: also end the sessions that saw it
-	Entries  []byte
+	// With MirrorBegin, Replace allows the copy to replace a tree that is not empty. With MirrorClear, it also ends the
+	// sessions that have seen the old tree.
+	Replace bool
+	Entries []byte
 }
 
 // Append appends the record.

@@ -74,7 +74,7 @@ type MultiResult struct {
 	Count    int32 // nodes deleted by OpDeleteRecursive, or parents created by OpCreateParents
 }
 
-// DecodeMultiResponse calls each for every result, in order.
+// DecodeMultiResponse calls the given function for every result, in order.
 func DecodeMultiResponse(b []byte, each func(*MultiResult)) error {
 	m := NewMultiReader(b)
 	for {

@@ -2,8 +2,8 @@ package wire
 
 import "strconv"
 
-// OpCode is the operation of a request. ZooKeeper does not have the numbers from 500 up, which are in clickhouse.go, and from 2000 up,
-// which are in extension.go.
+// OpCode is the operation of a request. The numbers from 500 up (in clickhouse.go) and from 2000 up (in extension.go)
+// do not exist in ZooKeeper.
 type OpCode int32
 
 // The operations of ZooKeeper 3.9.

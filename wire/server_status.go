@@ -28,19 +28,19 @@ type ServerStatus struct {
 	Clients    ClientRules `json:"clients,omitzero"`
 	Margin     *Margin     `json:"margin,omitempty"` // only on a leader that serves, since 0.4.0
 
-	TreeBytesMax int64 `json:"tree_bytes_max,omitempty"` // since 0.5.0; 0 for no limit
+	TreeBytesMax int64 `json:"tree_bytes_max,omitempty"` // since 0.5.0; 0 means no limit
 	KeepsResults bool  `json:"keeps_results,omitempty"`  // it can continue the connections of other servers
 
-	// Elsewhere lists the members as the server's node table has them, if that table has none of the addresses in
-	// Members; since 0.8.0. That happens if a server runs on a copy of another server's disk: the addresses in Members
-	// then lead to the original cluster.
+	// Elsewhere lists the members according to the server's node table. It is set only if that table has none of the
+	// addresses in Members, and only since 0.8.0. That happens if a server runs on a copy of another server's disk: the
+	// addresses in Members then lead to the original cluster.
 	Elsewhere []string `json:"elsewhere,omitempty"`
 
 	// The members' weights above 1 and their groups, by server number; since 0.8.0.
 	Weights map[uint32]uint16 `json:"weights,omitempty"`
 	Groups  map[uint32]uint16 `json:"groups,omitempty"`
 
-	// Format is the data format that an operator has turned on; 0 for none.
+	// Format is the data format that an operator has turned on; 0 means that none was turned on.
 	Format int `json:"format,omitempty"`
 
 	// HasZero is set if the server's node table has a server 0, which is NumberOfZero in this reply.
@@ -51,7 +51,7 @@ type ServerStatus struct {
 type ClientRules struct {
 	TLS         bool     `json:"tls,omitempty"`
 	Certificate bool     `json:"certificate,omitempty"`
-	Logins      []string `json:"logins,omitempty"` // the schemes of which a client needs one; empty for none
+	Logins      []string `json:"logins,omitempty"` // a client must log in with one of these schemes; empty if it need not
 	Access      string   `json:"access,omitempty"` // the fingerprint of its access rules, since 0.6.0; "" for none
 }
 

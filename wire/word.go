@@ -1,7 +1,8 @@
 package wire
 
-// fourLetterWords are the commands that an operator can send instead of a connect request. As frame lengths
-// they would all exceed the limit, so the two cannot be confused. ZooKeeper does not have oper, roll and self.
+// fourLetterWords are the commands that an operator can send instead of a connect request. Read as a frame length, each
+// of them would exceed the limit, so a command cannot be confused with a request. ZooKeeper does not have "oper",
+// "roll" and "self".
 var fourLetterWords = [...]string{
 	"conf", "cons", "crst", "dirs", "dump", "envi", "gtmk", "hash", "isro", "mntr",
 	"oper", "roll", "ruok", "self", "srst", "srvr", "stat", "stmk", "wchc", "wchp", "wchs",

@@ -54,7 +54,8 @@ func New(t testing.TB, root, name, hosts string) *Container {
 	return c
 }
 
-// installProgram links the program into the root directory, or copies it from another file system.
+// installProgram hard-links the program into the root directory. If that fails, as it does across file systems, it
+// copies the program.
 func (c *Container) installProgram() {
 	c.t.Helper()
 	file := filepath.Join(c.Root, "usr/bin/zabkeeper")

@@ -48,7 +48,7 @@ const (
 	InformAndActivate PacketKind = 19 // Inform for a change of the members
 )
 
-// Append appends a packet. ids are those of the client that sent a Request.
+// Append appends a packet. For a Request, ids are the identities of the client that sent it.
 func (p *Packet) Append(b []byte, ids ...wire.ID) []byte {
 	b = wire.AppendBuffer(wire.AppendLong(wire.AppendInt(b, int32(p.Kind)), p.Zxid), p.Data)
 	b = wire.AppendInt(b, cmp.Or(int32(len(ids)), -1))
@@ -87,7 +87,7 @@ func ReadSentTree(r io.Reader, to Receiver, file io.Writer) error {
 }
 
 // LearnerInfo returns the data of FollowerInfo and ObserverInfo. It reports 0 as the version of the configuration, so
-// that this is never newer than the leader's.
+// that the version is never newer than the leader's.
 func LearnerInfo(number int64) []byte {
 	return wire.AppendLong(wire.AppendInt(wire.AppendLong(nil, number), ProtocolVersion), 0)
 }
@@ -96,7 +96,7 @@ func LearnerInfo(number int64) []byte {
 type Vote struct {
 	State                      VoteState
 	Leader, Zxid, Round, Epoch int64
-	Rest                       []byte // since 3.4.6 a version; from version 2 on, the configuration follows
+	Rest                       []byte // since 3.4.6 it begins with a version; from version 2 on, the configuration follows
 }
 
 // VoteState is the role of a vote's sender. The values are ZooKeeper's.

@@ -87,7 +87,7 @@ func (a aclLists) list(number int64) (list wire.ACLs, lost bool) {
 // decoder reads jute from a stream. After an error every further read returns zero.
 type decoder struct {
 	r            io.Reader
-	peerBytesMax int32 // limits the buffers of another server; 0 for a snapshot
+	peerBytesMax int32 // the longest buffer accepted from another server; 0 when reading a snapshot
 	err          error
 	buf          []byte // everything read since the caller last emptied it; results alias it
 }

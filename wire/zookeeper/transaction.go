@@ -81,8 +81,8 @@ func (t *Transaction) failed() bool {
 	return false
 }
 
-// Outcome replaces a log entry for a failed multi with an OpError that has the same zxid, and also changes nothing. It
-// returns any other entry unchanged.
+// Outcome replaces the log entry of a failed multi with an OpError that has the same zxid. Like the failed multi, that
+// entry changes nothing. Outcome returns any other entry unchanged.
 func Outcome(entry []byte) []byte {
 	var t Transaction
 	if !t.Decode(entry) || !t.failed() {

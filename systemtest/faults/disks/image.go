@@ -36,7 +36,7 @@ type Image struct {
 	Dir  string // where it is mounted
 }
 
-// Need skips the test on a machine that lacks something for this package. In CI, the test fails instead.
+// Need skips the test if the machine lacks something that this package needs. In CI, the test fails instead.
 func Need(t testing.TB) {
 	t.Helper()
 	if what := missingRequirement(); what != "" {
@@ -181,15 +181,16 @@ func NewMemory(t testing.TB, megabytes int) string {
 	return dir
 }
 
-// NewThin creates a thinly provisioned disk: an image that is stored in a smaller tmpfs. It also returns the tmpfs's
-// directory, below. When the tmpfs is full, the kernel cannot write new blocks back, and the next sync fails, once.
+// NewThin creates a thinly provisioned disk: an image that is stored in a smaller tmpfs. The second result is the
+// directory of that tmpfs. When the tmpfs is full, the kernel cannot write new blocks back, and the next sync fails,
+// once.
 func NewThin(t testing.TB, megabytes, backingMegabytes int) (d *Image, below string) {
 	t.Helper()
 	below = NewMemory(t, backingMegabytes)
 	return newImage(t, below, megabytes), below
 }
 
-// Fill fills a file system with one file. free removes the file.
+// Fill fills a file system with one file. The returned function removes the file.
 func Fill(t testing.TB, dir string) (free func()) {
 	t.Helper()
 	name := filepath.Join(dir, "filler")

@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Slow delays the syncs of the programs that it starts. It is meant for measurements, for which SlowSyncs is
-// unsuitable: that function also makes every other system call many times slower, even with strace's --seccomp-bpf. It
-// needs Linux 5.19, but not root.
+// Slow delays the syncs of the programs that it starts. It is meant for measurements. SlowSyncs is unsuitable for
+// those, because it also makes every other system call many times slower, even with strace's --seccomp-bpf. Slow needs
+// Linux 5.19, but not root.
 type Slow struct {
 	delay    atomic.Int64
 	starts   chan func() // run on the thread that has the seccomp filter, which its children inherit
@@ -29,7 +29,9 @@ type Slow struct {
 func NewSlow() (*Slow, error) {
 	slowDisk, installed := &Slow{starts: make(chan func())}, make(chan error)
 	go func() {
-		runtime.LockOSThread() // for ever, so that the thread ends with this goroutine
+		// The thread is never unlocked, so that it ends with this goroutine, and no other goroutine runs under its
+		// filter.
+		runtime.LockOSThread()
 		err := slowDisk.installFilter()
 		installed <- err
 		if err == nil {
@@ -48,7 +50,8 @@ func NewSlow() (*Slow, error) {
 // Set changes the delay.
 func (s *Slow) Set(delay time.Duration) { s.delay.Store(int64(delay)) }
 
-// Start calls start, which starts programs.
+// Start runs the given function on the thread that has the seccomp filter. The programs that the function starts
+// inherit the filter, so their syncs are delayed.
 func (s *Slow) Start(start func() error) error {
 	result := make(chan error)
 	s.starts <- func() { result <- start() }
@@ -63,7 +66,9 @@ func (s *Slow) Close() {
 	_ = unix.Close(s.listener)
 }
 
-const filterFlags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV // a signal must not restart the delay
+// filterFlags includes WAIT_KILLABLE_RECV, because a signal would otherwise interrupt a waiting sync and restart its
+// delay.
+const filterFlags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
 
 // installFilter makes syncs wait for the listener. It refuses asynchronous I/O, whose syncs are not system calls.
 func (s *Slow) installFilter() error {
@@ -99,7 +104,7 @@ func (s *Slow) listen() {
 			continue
 		}
 		s.wg.Go(func() {
-			// time.Sleep may be a millisecond late.
+			// This uses nanosleep, because time.Sleep may be a millisecond late.
 			for left := unix.NsecToTimespec(s.delay.Load()); errors.Is(unix.Nanosleep(&left, &left), unix.EINTR); {
 				continue
 			}
@@ -107,7 +112,8 @@ func (s *Slow) listen() {
 				id, value    uint64
 				errno, flags uint32
 			}{id: call[0], flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
-			for s.ioctl(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&answer)) == unix.EINTR { // other errors mean that the program has ended
+			// Only EINTR is retried. Any other error means that the program has ended.
+			for s.ioctl(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&answer)) == unix.EINTR {
 				continue
 			}
 		})

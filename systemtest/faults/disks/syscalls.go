@@ -20,19 +20,19 @@ const (
 	backgroundCalls = "io_submit,io_uring_enter"
 )
 
-// FailSyncs makes every sync of a process fail with EIO until stop is called.
+// FailSyncs makes every sync of a process fail with EIO until the returned function is called.
 func FailSyncs(t testing.TB, pid int) (stop func()) {
 	t.Helper()
 	return inject(t, pid, "error=EIO")
 }
 
-// SlowSyncs delays every sync of a process until stop is called.
+// SlowSyncs delays every sync of a process until the returned function is called.
 func SlowSyncs(t testing.TB, pid int, by time.Duration) (stop func()) {
 	t.Helper()
 	return inject(t, pid, fmt.Sprintf("delay_enter=%d", by.Microseconds()))
 }
 
-// HangSyncs keeps every sync of a process from returning until stop is called.
+// HangSyncs keeps every sync of a process from returning until the returned function is called.
 func HangSyncs(t testing.TB, pid int) (stop func()) {
 	t.Helper()
 	return SlowSyncs(t, pid, 30*time.Minute)

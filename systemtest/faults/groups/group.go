@@ -26,7 +26,7 @@ const (
 // created counts the cgroups of this process, for their names.
 var created atomic.Int64
 
-// Need skips the test on a machine that lacks something for this package.
+// Need skips the test if the machine lacks something that this package needs.
 func Need(t testing.TB) {
 	t.Helper()
 	if what := missingRequirement(); what != "" {
@@ -83,7 +83,7 @@ func exists(name string) bool {
 	return err == nil
 }
 
-// SlowDown limits a process to a percentage of one CPU until stop is called.
+// SlowDown limits a process to a percentage of one CPU until the returned function is called.
 func SlowDown(t testing.TB, pid, percent int) (stop func()) {
 	t.Helper()
 	quota := strconv.Itoa(period * percent / 100)

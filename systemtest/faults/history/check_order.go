@@ -37,9 +37,9 @@ func checkOrderBy(all []*operation, zxidOf func(*operation) int64) error {
 	})
 }
 
-// afterNewest calls check(newest, o) for each operation o in all, which must be in the order of invocation. newest is
-// chosen from the operations in earlier that had returned before o was invoked: it is the one with the highest value.
-// If there is none, check is not called.
+// afterNewest calls check(newest, o) for each operation o in the list 'all', which must be in the order of invocation.
+// To find 'newest', it takes the operations in the list 'earlier' that had returned before o was invoked, and chooses
+// the one with the highest value. If there is no such operation, it skips o.
 func afterNewest(all, earlier []*operation, value func(*operation) int64, check func(newest, o *operation) error) error {
 	returned := slices.SortedFunc(slices.Values(earlier), func(a, b *operation) int { return cmp.Compare(a.ret, b.ret) })
 	var newest *operation

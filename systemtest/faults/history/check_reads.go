@@ -1,7 +1,7 @@
 package history
 
 // checkReads checks the reads of each session: no reply is older than the one before it, no znode goes back to an older
-// state, and a read shows the state at its zxid, as far as acknowledged writes tell.
+// state, and a read shows the state at its zxid, as far as the acknowledged writes reveal that state.
 func checkReads(r *record) error {
 	for _, journal := range r.journals {
 		s := newSessionView(r)
@@ -105,7 +105,8 @@ func (r *record) checkState(op *operation, seen view) error {
 	return nil
 }
 
-// checkValues checks that every value in a read was written, with this zxid and version.
+// checkValues checks that every value that a read returned was written by a client, with the zxid and the version that
+// the read shows.
 func checkValues(r *record) error {
 	for _, op := range r.all {
 		if op.kind != kindGet && op.kind != kindPair {

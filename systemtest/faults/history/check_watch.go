@@ -3,7 +3,7 @@ package history
 import "github.com/zabkeeper/zabkeeper/wire"
 
 // checkWatches checks that a watch fires at most once and only after a change, and that its event arrives before any
-// reply that is as new as the change.
+// reply whose zxid includes that change.
 func checkWatches(r *record) error {
 	for _, journal := range r.journals {
 		w := watcher{record: r, data: map[string]*armed{}, child: map[string]*armed{}}
@@ -28,7 +28,7 @@ type watcher struct {
 	record      *record
 	session     int64
 	data, child map[string]*armed
-	fresh       bool // there was no reply on this connection yet
+	fresh       bool // no reply has arrived on this connection yet
 }
 
 func (w *watcher) check(op *operation) error {

@@ -10,7 +10,7 @@ import (
 
 const (
 	finalTimeMax = time.Minute
-	// An ephemeral node may exist for three session timeouts and lingerMin after the load has ended.
+	// After the load has ended, an ephemeral node may still exist for three session timeouts plus lingerMin.
 	lingerMin = 10 * time.Second
 )
 

@@ -45,7 +45,8 @@ func (d *goZooKeeperClient) open(context.Context) bool {
 func (d *goZooKeeperClient) close(context.Context) {}
 
 func (d *goZooKeeperClient) do(o *operation) {
-	o.session, o.server = 0, d.c.Server() // the session may change during the request
+	// The session is recorded as unknown (0), because the library may replace it during the request.
+	o.session, o.server = 0, d.c.Server()
 	o.invoke, o.ret = d.load.now(), never
 	o.watch, o.linearizable = false, false
 	err := d.call(o)

@@ -31,7 +31,8 @@ type Traffic struct {
 // Traffic counts the answered requests.
 func (h *History) Traffic() Traffic {
 	t := Traffic{Seconds: h.seconds}
-	// After the end clients only close their sessions.
+	// After the end of the load, clients only close their sessions, so that time does not count as a gap between
+	// writes.
 	end := time.Duration(h.seconds * float64(time.Second))
 	writes := []time.Duration{0, end}
 	for _, o := range h.all() {

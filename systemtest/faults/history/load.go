@@ -21,8 +21,8 @@ const (
 type Options struct {
 	Clients int           // default 20
 	Session time.Duration // the session timeout; default 4 s
-	Pace    time.Duration // between two steps of one client; default 12 ms
-	Seed    uint64        // of all random choices
+	Pace    time.Duration // the pause between two actions of one client; default 12 ms
+	Seed    uint64        // the seed of all random choices
 	// Dial connects to an address. The default is a net.Dialer.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 }

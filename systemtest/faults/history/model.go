@@ -20,9 +20,9 @@ const explainTimeMax = time.Minute
 // ErrUnchecked says that the check took too long.
 var ErrUnchecked = errors.New("the history could not be checked in time")
 
-// compareOutcome compares the outcome of a write in the model, code, with the recorded one. It returns whether they
-// fit, and the next state. A write of unknown outcome always fits. If it never took effect, the checker can order it
-// last, where it changes nothing that was observed.
+// compareOutcome compares the outcome that the model predicts for a write (the argument 'code') with the recorded
+// outcome. It returns whether they match, and the next state. A write of unknown outcome always matches. If it never
+// took effect, the checker can order it last, where it changes nothing that was observed.
 func compareOutcome[S any](o *operation, before, after S, code wire.ErrorCode) (bool, any) {
 	switch o.outcome {
 	case outcomeRefused:
@@ -34,7 +34,7 @@ func compareOutcome[S any](o *operation, before, after S, code wire.ErrorCode) (
 	}
 }
 
-// rules is a model. step returns whether an operation fits a state, and the next state.
+// rules describes a model. Its function 'step' returns whether an operation fits a state, and the next state.
 type rules struct {
 	initial any
 	step    func(state any, o *operation) (bool, any)
@@ -47,7 +47,8 @@ var rulesOf = map[model]rules{
 	modelSequence: sequenceRules, modelLock: sequenceRules, modelBank: bankRules,
 }
 
-// checkModels checks that writes and synced reads of every part are linearizable.
+// checkModels checks that the writes and synced reads are linearizable, separately for each partition of the history
+// (see the type part).
 func checkModels(r *record) error {
 	deadline := time.Now().Add(checkTimeMax)
 	modelled := func(o *operation) bool {
@@ -101,7 +102,8 @@ func longestValidPrefix(info porcupine.LinearizationInfo) []*operation {
 	return best
 }
 
-// contextOpsMax is how many valid operations an error shows before a violation. In all, it shows up to three times as many.
+// contextOpsMax is how many valid operations an error shows before a violation. With the concurrent operations, the
+// error shows up to three times as many.
 const contextOpsMax = 5
 
 // explain returns an error with the first operation that fits nowhere, the last ones that fit, and those that ran at

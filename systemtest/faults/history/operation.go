@@ -59,7 +59,7 @@ const (
 	outcomeRefused // it had no effect, for the reason in code
 )
 
-// never is the end of a request without a reply.
+// never is the return time recorded for a request that got no reply.
 const never = time.Duration(math.MaxInt64)
 
 const anyVersion = -1
@@ -92,7 +92,7 @@ type operation struct {
 	synced        bool // a read that must see every earlier write
 	linearizable  bool // synced by zabkeeper's linearizable read, instead of a sync request
 	watch         bool
-	token         int64 // of a lock: the zxid that created the holder's node
+	token         int64 // the fencing token of a lock: the zxid that created the holder's node
 
 	invoke, ret time.Duration // when it was sent and answered, since the start of the load
 	outcome     outcome

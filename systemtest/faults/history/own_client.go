@@ -66,7 +66,8 @@ func (d *ownClient) do(op *operation) {
 	if err != nil && !errors.As(err, &code) {
 		code = wire.ErrConnectionLoss
 	}
-	if code == wire.ErrSessionExpired { // the request may have been sent before the session expired
+	// The outcome counts as unknown, because the request may have been sent before the session expired.
+	if code == wire.ErrSessionExpired {
 		code = wire.ErrConnectionLoss
 	}
 	op.setOutcome(code)

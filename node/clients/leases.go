@@ -43,10 +43,10 @@ func (s *Service) forgetReports() {
 
 // EndLeases disconnects the clients whose sessions the leader may be about to expire; see package lease.
 //
-// A read index follows each report of active sessions. As long as this server applies these read indexes within
-// interval, EndLeases disconnects no client: only silent clients can then lose their sessions, and this server learns
-// of it at once. It is not enough that the leader grants the read indexes promptly, because the record that ends a
-// session may still be waiting to be applied.
+// A read index follows each report of active sessions. As long as this server applies each of these read indexes within
+// the given interval, EndLeases disconnects no client: only silent clients can then lose their sessions, and this
+// server learns of it at once. It is not enough that the leader grants the read indexes promptly, because the record
+// that ends a session may still be waiting to be applied.
 //
 // The event loop calls EndLeases once in every interval. Each call also renews the loop token, without which
 // connections accept no requests.
@@ -83,7 +83,7 @@ func (c *Conn) abortUnconfirmed() {
 // loop has stalled. It then first disconnects the clients whose sessions may have expired by now, or could expire
 // before the loop knows whether it still has a leader, and afterwards wakes the remaining connections.
 func (s *Service) renewLoopToken(now, period time.Duration) {
-	if period == 0 { // endHold has called, and not the event loop's timer
+	if period == 0 { // the call comes from endHold, not from the event loop's timer
 		return
 	}
 	var conns []*Conn

@@ -5,9 +5,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/state"
 )
 
-// SetMode changes which clients are served. Connections made in another mode are closed: the clients
-// reconnect and learn what they may do now. If gracefully is set, they first get their pending replies, such
-// as the one that removes this server from the cluster.
+// SetMode changes which clients are served. Connections made in another mode are closed: the clients reconnect and
+// learn what they may do now. If the argument 'gracefully' is set, they first get their pending replies, such as the
+// reply to the request that removed this server from the cluster.
 func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 	current := s.serving.State()
 	next := serving.State(mode)
@@ -50,7 +50,7 @@ func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 			sessions++
 		}
 		switch {
-		case c.isForwarded.Load(): // it ends with the other cluster
+		case c.isForwarded.Load(): // a forwarded connection ends when the other cluster closes it
 		case gracefully:
 			c.closeResumable()
 		case c.isClient.Load(): // a four-letter word may ask why the service ended, so let it finish

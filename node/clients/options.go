@@ -19,27 +19,28 @@ type Limits struct {
 	HandshakeTimeout  time.Duration
 	FrameBytesMax     int
 	ReplyBytesMax     int // for clients that have set no limit of their own
-	ReadBytesMax      int // raises tree.ReadBytesMax
+	ReadBytesMax      int // the size limit for one read, if it is higher than tree.ReadBytesMax
 	ClientsPerHost    int
 	ClientsMax        int
-	UnreadBytesMax    int64 // output of all clients that they have not read
-	OutstandingMax    int   // writes in flight above which clients must wait
-	RequestsPerClient int   // unanswered requests above which a connection is not read from
+	UnreadBytesMax    int64 // the total output that clients may leave unread
+	OutstandingMax    int   // the number of writes in flight above which clients must wait
+	RequestsPerClient int   // the server stops reading from a client with more unanswered requests
 
-	// The memory of each Part. The leader enforces the limit of the tree; a Service only warns.
+	// These are the memory limits of each Part. The leader enforces the limit of the tree, and a Service only warns
+	// when the tree nears it.
 	TreeBytesMax, WatchesBytesMax, SessionsBytesMax int64
 	WriteBytesMax                                   int64 // the limit for all writes in flight; a value above 64 MiB counts as 64 MiB
-	// IntakeBytesMax is the memory for long requests that are being received; 0 for four times the limit for the bytes
-	// of writes in flight.
+	// IntakeBytesMax is the memory for long requests that are being received. 0 means four times the effective
+	// WriteBytesMax.
 	IntakeBytesMax int64
-	// RoomBytes is the total memory for the tree, the watches, the sessions and the buffers of TLS; 0 for no limit.
-	// Only the TLS buffers that do not fit into it count toward SessionsBytesMax.
+	// RoomBytes is the total memory for the tree, the watches, the sessions and the buffers of TLS. 0 means no limit.
+	// Only the TLS buffers that do not fit into this memory count toward SessionsBytesMax.
 	RoomBytes int64
 
-	// HistoryBytes is the memory for the recent watch events; 0 for no history.
+	// HistoryBytes is the memory for the recent watch events. 0 means that none are kept.
 	HistoryBytes int64
-	// ResultHistoryBytes is the memory for the replies to recent writes; 0 for none. The server needs them to resume
-	// the connections that a sidecar moves here.
+	// ResultHistoryBytes is the memory for the replies to recent writes. 0 means that none are kept. The server needs
+	// these replies to resume the connections that a sidecar moves here.
 	ResultHistoryBytes int64
 	// CheapResults saves CPU time on each write, but ResultHistoryBytes then holds only about half as many replies.
 	CheapResults bool
@@ -58,28 +59,28 @@ type Options struct {
 	Settings tree.Settings
 	Auth     *auth.Providers
 
-	// StepBytes is how many bytes of unread replies one client may have, over any number of steps. Beyond that, its
-	// requests wait until it reads. Events do not count. 0 for DefaultStepBytes.
+	// StepBytes is how many bytes of replies one client may leave unread. Beyond that, its requests wait until it
+	// reads. Watch events do not count. 0 means DefaultStepBytes.
 	StepBytes     int
 	LocalSessions LocalSessions
 
 	// LongBytes is the length from which a reply counts as long. It is also how many bytes of writes a connection may
-	// always have in flight. 0 for 32 KiB.
+	// always have in flight. 0 means 32 KiB.
 	LongBytes int
 	// CostlySteps is how many connections may encode a long reply at the same time. Independently of that, only one
 	// connection at a time may change many watches. 0 lifts both limits.
 	CostlySteps int
-	// Senders is the number of workers that send events and the replies to writes in parallel; 0 for one.
+	// Senders is the number of parallel workers that send events and the replies to writes. 0 means one worker.
 	Senders int
 
 	Reconfig   bool
 	ServerZero bool // clients know the server wire.NumberOfZero as 0
 	MemberList memberlist.Policy
 	Operators  auth.Operators
-	// Word answers a four-letter word and the bytes after it, or returns how many more bytes it needs. It may
-	// wait. If it is nil, four-letter words are not supported.
+	// Word answers a four-letter word, given the bytes that follow it, or returns how many more bytes it needs. It may
+	// block. If it is nil, four-letter words are not supported.
 	Word func(c *Conn, word string, rest []byte) (reply string, more int)
-	// Audit is called for every change by a client and must not wait; nil for none.
+	// Audit is called for every change by a client, and must not block. It may be nil.
 	Audit func(*Audited)
 	Log   zerolog.Logger
 }
@@ -93,8 +94,9 @@ type LocalSessions struct {
 	Upgrade bool
 }
 
-// LocalIDs returns the part of local session ids that is unique to this run of this server. boot is the number of
-// starts that the data directory has counted, and incarnation distinguishes the directory from earlier ones.
+// LocalIDs returns the part of local session ids that is unique to this run of this server. The argument 'boot' is the
+// number of starts that the data directory has counted, and 'incarnation' distinguishes the directory from earlier
+// ones.
 func LocalIDs(server zxid.ServerID, incarnation [16]byte, boot uint64) uint64 {
 	return localsession.IDs(server, incarnation, boot)
 }

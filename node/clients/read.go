@@ -83,7 +83,7 @@ type query struct {
 	body   []byte
 	reply  output.Reply
 	result tree.ReadResult
-	shared *replycache.Reply // the cached body of the reply; nil if the body is in reply
+	shared *replycache.Reply // the cached body of the reply; nil if the body is in the field 'reply'
 }
 
 // unwrap replaces a linearizable read by the read inside it, and reports whether that is well formed.
@@ -95,7 +95,7 @@ func (q *query) unwrap() bool {
 	return r.OK() && inner.Op.Class() == wire.ClassRead
 }
 
-// allowance returns how long the next reply may be; 0 if even a short one needs a turn.
+// allowance returns how long the next reply may be. It returns 0 if even a short reply must wait for a turn.
 func (c *Conn) allowance(turns *budget.Turns) int {
 	limits, memory := &c.s.thresholds, c.s.unread.Budget()
 	if c.queue.Writes() > 0 {
@@ -115,11 +115,11 @@ func (c *Conn) allowance(turns *budget.Turns) int {
 // replyClaim is the claim of a read that waits for memory.
 type replyClaim struct {
 	claim *budget.Claim // nil if no read waits
-	bytes int           // of the reply alone
+	bytes int           // the size of the reply alone, without earlier unread replies
 }
 
-// awaitReplyTurn asks for a turn to encode a reply of this many bytes; bytes is 0 for a reply from the cache. The claim
-// also includes the replies that the client has not read yet, so that prompt readers overtake slow ones.
+// awaitReplyTurn asks for a turn to encode a reply of this many bytes. The size is 0 for a reply from the cache. The
+// claim also includes the replies that the client has not read yet, so that prompt readers overtake slow ones.
 func (c *Conn) awaitReplyTurn(turns *budget.Turns, bytes int) {
 	if bytes == 0 {
 		turns.Await(c.s.unread.Budget(), 0)
@@ -147,8 +147,9 @@ func (c *Conn) tryRead(q *query, bytesMax int) int {
 	return needs
 }
 
-// readLong finds in the cache, or encodes, a reply that is known to need this many bytes. If the read must first wait
-// for a turn, ready is false, and claim is the memory to ask for, which is 0 for a cached reply.
+// readLong completes a read whose reply is known to be long: it takes the reply from the cache, or else encodes it. If
+// the read must first wait for a turn, it returns false and the amount of memory to claim, which is 0 for a cached
+// reply.
 func (c *Conn) readLong(q *query, needs, allowed int) (claim int, ready bool) {
 	key := c.cacheKey(q)
 	if key != nil {
@@ -195,7 +196,8 @@ func (c *Conn) finishRead(r *pipeline.Request, q *query) (size int, answered boo
 			c.closeWhenSent()
 			return 0, false
 		}
-		c.dialect.Fail(q.reply, res.Err) // exists still sets a watch on a missing znode
+		// Do not return yet, because an 'exists' request sets its watch even if the znode is missing.
+		c.dialect.Fail(q.reply, res.Err)
 	} else if c.dialect.HasReplyLimit() && c.dialect.LimitReadReply(r, q.reply) {
 		return q.reply.End(), true
 	} else if len(res.Path) > 0 {

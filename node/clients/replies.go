@@ -20,7 +20,9 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 		return
 	}
 	if !c.queue.Awaits(sequence) {
-		c.closeWhenSent() // queue and log disagree; the client must reconnect and check
+		// The queue does not expect the write that the log has applied, so the client must reconnect and check what has
+		// happened.
+		c.closeWhenSent()
 		return
 	}
 	if res.Err == dialect.ErrNoReply {

@@ -12,7 +12,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Limits for one step of a connection. A step holds the state's read lock, so the event loop must wait for it to end.
+// These are the limits for one step of a connection, which is one call of Conn.Step. A step holds the state's read
+// lock, so the event loop must wait for it to end.
 const (
 	stepRequestsMax = 256
 	stepCostMax     = 5_000 // in the units of tree.ReadResult.Cost; about a millisecond
@@ -55,7 +56,9 @@ func (c *Conn) serve() worker.State {
 	if submitted {
 		c.s.loop.Wake(true)
 	} else if asksForIndex {
-		c.s.loop.Wake(false) // the syncs that arrive until the loop runs share a round
+		// Do not run the loop on this goroutine, so that all syncs that arrive before it runs share one round of read
+		// indexes.
+		c.s.loop.Wake(false)
 	}
 	if next == worker.Input {
 		return c.receive()
@@ -85,7 +88,7 @@ func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
 	c.delivery.NoteInput(c.in.At())
 	tokenValid := c.checkLoopToken()
 	if c.stage >= flushing {
-		return true, false // let it end
+		return true, false // the connection is closing, and its step must run so that it can end
 	}
 	if reason := c.serverMustWait(payload, tokenValid); reason != flowcontrol.None {
 		c.pause(reason)
@@ -125,7 +128,7 @@ func (c *Conn) requests() worker.State {
 			return worker.Input
 		}
 		if n > 0 && c.s.writes.OverLimit() && !readsState(payload) {
-			return worker.Again // prepare decides about each write
+			return worker.Again // begin a new step, because prepare must decide whether this write has to wait
 		}
 		if !ok {
 			c.dialect.RefuseFrame(c.in.Bytes(), true)
@@ -162,8 +165,8 @@ func (c *Conn) endRequests() worker.State {
 	return c.endInput()
 }
 
-// request handles one request. It returns false for a read that must wait for a turn at the budget for long replies,
-// and must then be passed again. mu is held.
+// request handles one request. It returns false for a read that must wait for a turn at the budget for long replies.
+// The caller must pass that read again later. mu is held.
 func (c *Conn) request(payload []byte) (handled bool) {
 	if c.stage == leaving {
 		return true

@@ -25,7 +25,8 @@ type batch struct {
 	at           time.Duration     // when the first write was answered; 0 before that
 
 	// spent is the work that replies and events have cost the event loop since the last call of Spent, in the units of
-	// tree.Result.Cost. The replica adds it to the cost of applying, to decide when a step has taken long enough.
+	// tree.Result.Cost. The replica adds it to the cost of applying the records, to decide when a step of the event
+	// loop has taken long enough.
 	spent int
 }
 
@@ -209,8 +210,9 @@ func (s *Service) markDirty(c *Conn) {
 // flushAtOnce is the number of connections up to which the event loop sends replies itself.
 const flushAtOnce = 4
 
-// Flush sends new output. For a few connections it does so at once; otherwise the sender does it, so that the
-// next batch need not wait. busy reports that another batch is waiting.
+// Flush sends new output. If only a few connections have output and no other batch is waiting, the event loop sends it
+// at once. Otherwise the senders do, so that the next batch need not wait. The argument 'busy' says that another batch
+// is waiting.
 func (s *Service) Flush(busy bool) {
 	if s.batch.writes.Count > 0 {
 		s.Counters.Writes.MergeAll(&s.batch.writes)

@@ -7,8 +7,8 @@ import (
 )
 
 // outBytesMax is the limit for a client's pending output; above it the connection is closed. Only two kinds of output
-// can reach it: watch events, and replies to reads between two writes that have grown since their lengths were looked
-// up (see between_writes.go).
+// can reach it. One is watch events. The other is the replies to reads that are queued between two writes, if these
+// replies have grown since their lengths were looked up (see between_writes.go).
 const outBytesMax = 64 << 20
 
 // senders are the workers that produce and send output while a connection's own goroutine waits for input. Each kind of
@@ -35,10 +35,11 @@ func (s *senders) close() {
 	s.events.Close()
 }
 
-// answerDeferred continues where advance has stopped, and sends the output.
+// answerDeferred answers the queued requests that Conn.advance has left for later, and sends the output.
 func (c *Conn) answerDeferred() {
 	c.mu.Lock()
-	canAnswer := c.flow.Deferred() && !c.outputFull() // otherwise sendAll queues it again
+	// If the output is full, sendAll queues the connection again once the client has read its replies.
+	canAnswer := c.flow.Deferred() && !c.outputFull()
 	if !canAnswer {
 		c.queueTurns.Close()
 	}
@@ -104,7 +105,7 @@ func (c *Conn) Sent(err error) {
 	}
 }
 
-// sendAll sends the output. The caller has set sending. mu is held, except while the socket is used.
+// sendAll sends the output. The caller has set c.sending. mu is held, except while the socket is used.
 func (c *Conn) sendAll() {
 	encoded := false // whether this call has encoded events
 	for {
@@ -115,7 +116,9 @@ func (c *Conn) sendAll() {
 			break
 		}
 		if c.out.SourceIsNext() {
-			if encoded { // requeue, or other clients would wait until a thousand watchers have got a megabyte each
+			// This call has already encoded one buffer of events, so the connection goes to the back of the queue.
+			// Otherwise other clients could have to wait until a thousand watchers have each received a megabyte.
+			if encoded {
 				c.scheduled = true
 				c.s.senders.events.Add(c)
 				break

@@ -43,8 +43,8 @@ type Loop interface {
 	Submit(framed []byte)
 	// ReadIndex joins the next round of read indexes and returns its number. The caller then calls Wake.
 	ReadIndex() uint64
-	// Wake makes the loop step. If now is set, the caller holds no lock, and the loop may run on its
-	// goroutine.
+	// Wake makes the loop run a step. If the argument 'now' is set, the caller must hold no lock, and the step may run
+	// on the caller's goroutine.
 	Wake(now bool)
 }
 
@@ -99,8 +99,8 @@ type Service struct {
 
 	// refuseUntil is the time until which Open refuses every connection; see Relieve.
 	refuseUntil atomic.Int64
-	// releasedAt is when the last hold, or wait for a new leader, ended. The time that a request has spent in a hold
-	// does not count as overload.
+	// releasedAt is when the last hold ended. A hold is a period in which the clients wait for a new leader. The time
+	// that a request has spent in a hold does not count as overload.
 	releasedAt atomic.Int64
 
 	// Only the event loop uses these:
@@ -164,7 +164,7 @@ func (s *Service) initLimits() {
 	s.watchLimit = watches.NewLimit(s.state, o.WatchesBytesMax, s.shedder.request)
 }
 
-// Open returns a new connection, or nil if a limit is reached. The caller steps it until it is done.
+// Open returns a new connection, or nil if a limit is reached. The caller calls Conn.Step until the connection is done.
 func (s *Service) Open(socket Socket, from auth.Connection, remote string) *Conn {
 	c := &Conn{s: s, socket: socket, openedMs: s.host.WallMs()}
 	if err := c.client.Init(s.authorizer, from, remote, tree.Reader{Settings: s.opt.Settings, ReadBytesMax: s.opt.ReadBytesMax}); err != nil {

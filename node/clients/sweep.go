@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Sweep closes connections and local sessions that have timed out. It returns the sessions that were active
-// since the last call. every is the period of the calls.
+// Sweep closes connections and local sessions that have timed out. It returns the sessions that were active since the
+// last call. The argument 'every' is the time between two calls.
 func (s *Service) Sweep(every time.Duration) (activeSessions []uint64) {
 	now := s.host.Now()
 	activeSessions = s.sweepConnections(now)
@@ -29,7 +29,7 @@ func (s *Service) Sweep(every time.Duration) (activeSessions []uint64) {
 	s.reconnectRefusedClients()
 	s.sampler.Rotate(now)
 	s.applyReloadedPolicy()
-	s.warnOfMemory(now) // before the refusals that it explains
+	s.warnOfMemory(now) // this warning explains the refusals that Flush logs, so it comes first
 	s.log.Flush()
 	return activeSessions
 }
@@ -50,7 +50,7 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 			if c.session.Load() == 0 {
 				s.Counters.Silent.Add(1)
 			}
-			c.abort() // its last requests are still reported
+			c.abort() // its last activity is still reported to the leader below
 		}
 		id := c.session.Load()
 		s.renewLease(c)
@@ -70,7 +70,9 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 			continue
 		}
 		activeSessions = append(activeSessions, id)
-		if open { // otherwise the report may reach no leader, and this connection only waits until its last replies are sent
+		// If the server is not serving, the report may reach no leader, so it must not count for the lease. The
+		// connection then only waits until its last replies are sent.
+		if open {
 			c.lease.Reported(now)
 		}
 	}

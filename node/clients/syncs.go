@@ -34,7 +34,9 @@ func (s *syncs) take() []*Conn {
 
 // ReadIndexReached answers the syncs up to this round.
 func (s *Service) ReadIndexReached(round uint64) {
-	s.syncs.reached.Store(max(round, s.syncs.reached.Load())) // never go back: writes were already submitted past the syncs of that round
+	// The round must never decrease, because writes that were queued behind the syncs of the reached round have already
+	// been submitted.
+	s.syncs.reached.Store(max(round, s.syncs.reached.Load()))
 	s.ReadIndexConfirmed(round)
 	s.reports.Reach(round)
 	for _, c := range s.syncs.take() {

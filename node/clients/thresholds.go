@@ -5,15 +5,15 @@ import "math"
 // defaultLongBytes is about where copying a reply takes longer than everything else that a read needs.
 const defaultLongBytes = 32 << 10
 
-// thresholds say from which size work is so costly that it needs a turn, which is a permit from package budget. The
-// simulator scales them together, through Options.LongBytes.
+// thresholds are the sizes above which work is so costly that it needs a turn, which is a permit from package budget.
+// The simulator scales them together, through Options.LongBytes.
 type thresholds struct {
 	// longReply is the length from which a reply needs a turn, and is cached for other readers. It is also how many
 	// bytes a connection may encode in one turn while others wait.
 	longReply       int
 	freeReplies     int // bytes of short replies in a row that never need a turn
 	manyConns       int // number of connections above which short replies beyond freeReplies need a turn
-	manyWatches     int // bytes of a request, or of a connection's watches, above which changing them needs a turn
+	manyWatches     int // changing watches needs a turn if the request or the watches exceed this many bytes
 	replayStep      int // bytes of missed events that are encoded at a time
 	narrowestWindow int // bytes of writes that a connection may always have in flight
 }
@@ -33,9 +33,9 @@ func scaleThresholds(longBytes int) thresholds {
 func (s *Service) hasManyConns() bool { return s.conns.Count() > s.thresholds.manyConns }
 
 // replyTurns returns how many connections may work on long replies at a time. With very many connections, it leaves one
-// CPU free, even if there are only two. The links to other servers run only after all connections that were woken
-// before them. On the free CPU, each of these connections gets no turn and pauses at once, so the links do not wait
-// long.
+// CPU free, even if there are only two. The reason is that the goroutines of the links to other servers run only after
+// all connections that were woken before them. On the free CPU, each of these connections finds no free turn and pauses
+// at once, so the links do not wait long.
 func (s *Service) replyTurns() int {
 	switch turns := s.opt.CostlySteps; {
 	case turns == 0:

@@ -59,6 +59,6 @@ func (s *Service) Latency() latency.Sum {
 // them up.
 func (s *Service) Activity() []Activity { return s.sampler.Activity(s.host.Now()) }
 
-// LongMessages returns the latest requests and replies that were near or above their size limit, and are no older than
-// within.
+// LongMessages returns the latest requests and replies that were near or above their size limit. The argument is their
+// maximum age.
 func (s *Service) LongMessages(within time.Duration) []LongMessage { return s.log.LongMessages(within) }

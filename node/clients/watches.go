@@ -24,7 +24,9 @@ func (c *Conn) watchRequest(r *pipeline.Request, header wire.ReplyHeader) (answe
 		if c.sidecar.Resuming() {
 			return c.resumeWatches(r, header)
 		}
-		c.sidecar.TellPosition(zxid.Zxid(header.Zxid)) // the reply may have an older zxid than the watches
+		// Tell the sidecar the current position, because the reply may carry an older zxid than the state in which the
+		// watches are set.
+		c.sidecar.TellPosition(zxid.Zxid(header.Zxid))
 	}
 	var scratch [64]byte
 	body, code := c.watcher.Request(r.Op, r.Body, eventsTo{c}, scratch[:0])

@@ -112,7 +112,9 @@ func (c *Conn) encode(r *pipeline.Request, body []byte) {
 		}
 	}
 	if c.queue.Writes() == 0 && r.InFlight <= input.ShortBytes {
-		r.InFlight = 0 // such a short write is never held back, so if it counted, many of them could keep long writes out forever
+		// A short write that is its connection's only write in flight is never held back. If such writes counted, many
+		// of them together could keep long writes waiting forever.
+		r.InFlight = 0
 	}
 	c.pending.add(&txn)
 	c.pending.writes++
@@ -151,7 +153,7 @@ type submission struct {
 	framed   []byte // transactions
 	writes   int
 	bytes    int
-	counted  int    // bytes that serverMustWait has already counted as in flight
+	counted  int    // the part of the bytes that serverMustWait has already counted as in flight
 	upgraded uint64 // the local session that these transactions make global; 0 for none
 }
 

@@ -21,9 +21,9 @@ import (
 // Damage describes the damage that reads have found in the directory, and what is needed to repair it.
 type Damage struct {
 	Err error // nil for none
-	// SnapshotFrom asks for a fresh snapshot as of this record or a later one; 0 for none.
+	// SnapshotFrom asks for a fresh snapshot as of this record or a later one. 0 means that no snapshot is needed.
 	SnapshotFrom zxid.Zxid
-	// Trim asks for a call of AskTrim, because the writer has work to do.
+	// Trim asks for a call of AskTrim, because the log writer has files to remove or repair.
 	Trim bool
 }
 
@@ -54,7 +54,7 @@ func (d *Disk) usableSnapshot() zxid.Zxid {
 	return d.newest
 }
 
-// noteDamage records that reading a snapshot has failed, unless the error does not mean that the file is damaged.
+// noteDamage records that the snapshot z is damaged, if the error from reading it indicates damage.
 func (d *Disk) noteDamage(z zxid.Zxid, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -66,8 +66,8 @@ func (d *Disk) noteDamage(z zxid.Zxid, err error) {
 	d.damaged[z] = err
 }
 
-// removeDamaged removes the damaged snapshots that are older than the snapshot fresh. Nothing is lost, because fresh
-// was verified by reading it back, and includes all their records.
+// removeDamaged removes the damaged snapshots that are older than the given fresh snapshot. Nothing is lost, because
+// the fresh one was verified by reading it back, and includes all their records.
 func (d *Disk) removeDamaged(fresh zxid.Zxid) error {
 	d.mu.Lock()
 	damaged := slices.Sorted(maps.Keys(d.damaged))
@@ -132,7 +132,8 @@ func (d *Disk) checkDir() {
 	}
 }
 
-// checkEnds notes whether the log or the newest snapshot has a file that was deleted, emptied or cut short. It reads little of each.
+// checkEnds notes whether a file of the log or the newest snapshot was deleted, emptied or cut short. It reads only a
+// little of each file.
 func (d *Disk) checkEnds() {
 	d.log.CheckEnds()
 	if newest := d.NewestSnapshot(); newest != 0 {
@@ -218,7 +219,7 @@ func (d *Disk) ScrubSnapshot(z zxid.Zxid) *Scrub {
 	return &Scrub{d: d, started: true, snapshots: []zxid.Zxid{z}}
 }
 
-// scrubBytes is about how much a step reads.
+// scrubBytes is about how much one call of Scrub.Step reads.
 const scrubBytes = 256 << 10
 
 // Step reads the next piece, and returns its size.
@@ -245,7 +246,7 @@ func (s *Scrub) begin() {
 	if newest != 0 {
 		s.snapshots = append(s.snapshots, newest) // even if the file is missing
 	}
-	names, _ := d.opt.FS.List(d.dir.SnapDir()) // the next scrub tries again
+	names, _ := d.opt.FS.List(d.dir.SnapDir()) // after an error, the next scrub tries again
 	for _, name := range names {
 		if z, ok := snapshot.ParseName(name); ok && z != newest && z != 0 {
 			s.snapshots = append(s.snapshots, z)
@@ -275,7 +276,7 @@ func (s *Scrub) stepSnapshot() (read int64) {
 // Close ends a scrub that is not done.
 func (s *Scrub) Close() {
 	if s.open != nil {
-		_ = s.open.Close() // read only
+		_ = s.open.Close() // the file was only read, so an error loses nothing
 		s.open = nil
 	}
 }

@@ -21,12 +21,14 @@ type shared struct {
 	bytes   atomic.Int64
 	synced  atomic.Uint64 // the last durable record of the log
 
-	retention sync.Mutex // keeps a received snapshot from appearing while removeSurplus counts; taken before mu
+	// retention keeps a received snapshot from appearing while removeSurplus counts the snapshots. It is locked before
+	// mu.
+	retention sync.Mutex
 
 	mu            sync.Mutex
 	arrived       map[zab.LinkID]*replica.State // verified snapshots from other servers that wait for their PersistInstall
 	newest        zxid.Zxid                     // the newest snapshot on disk
-	uninstalled   []zxid.Zxid                   // the snapshots after newest that this process has received
+	uninstalled   []zxid.Zxid                   // received snapshots that are newer than d.newest, and not installed yet
 	verified      map[string]bool               // snapshots that this process has written or read completely
 	trimRequested bool                          // AskTrim was called since the last TrimIfAsked
 
@@ -36,7 +38,7 @@ type shared struct {
 
 // Execute performs ops in order and returns how many are done. Consecutive appends and marks (PersistMark) share one
 // sync. Every other operation that changes the end of the log gets a sync of its own. After each sync, Execute calls
-// report with the last operation that has become durable.
+// the function 'report' with the last operation that has become durable.
 //
 // If Lacks reports true for the error, nothing was lost, and the caller may execute the remaining operations later.
 func (d *Disk) Execute(ops []zab.PersistOp, report func(op *zab.PersistOp)) (done int, err error) {
@@ -75,7 +77,9 @@ func (d *Disk) Execute(ops []zab.PersistOp, report func(op *zab.PersistOp)) (don
 		if err == nil {
 			err = d.log.Sync()
 		}
-		if Lacks(err) && begin > done { // the group's first operations were carried out
+		// If earlier operations that share this sync have succeeded, make them durable and report them before the error
+		// is returned.
+		if Lacks(err) && begin > done {
 			if e := d.log.Sync(); e != nil {
 				return done, e
 			}
@@ -219,8 +223,8 @@ func (d *Disk) Take(link zab.LinkID) *replica.State {
 	return state
 }
 
-// Idle marks all records of the log as durable, and those up to committed as committed. So the next start
-// need not wait for a leader to apply them.
+// Idle marks all records of the log as durable, and the records up to the given zxid as committed. So the next start
+// can apply these without waiting for a leader.
 func (d *Disk) Idle(committed zxid.Zxid) error {
 	d.log.NoteCommitted(committed)
 	return d.log.Seal()

@@ -28,8 +28,8 @@ type LogEnd struct {
 	base, committed zxid.Zxid
 }
 
-// ReadLogEnd reads the whole log in logDir and checks it as a starting server would if it were the log of the data
-// directory at the path data (rule one-reader).
+// ReadLogEnd reads the whole log in logDir, and checks it as a starting server would if the log belonged to the data
+// directory that the argument 'data' names (rule one-reader).
 func ReadLogEnd(fsys vfs.FS, data, logDir string) LogEnd {
 	end := LogEnd{fs: fsys, dir: logDir}
 	d := newDisk(Options{FS: fsys, Dir: data})
@@ -120,7 +120,8 @@ func LastWrite(fsys vfs.FS, logDir string, z zxid.Zxid) string {
 	return describeWrite(last, ms)
 }
 
-// findWrite returns the last record up to z in a log, and the time of the last transaction up to there; 0 if its segment has none.
+// findWrite returns the last record up to z in a log, and the time of the last transaction up to that record. The time
+// is 0 if the record's segment has no such transaction.
 func findWrite(fsys vfs.FS, logDir string, z zxid.Zxid) (last zxid.Zxid, ms int64, err error) {
 	found, err := wal.Find(fsys, logDir, z, func(r record.Record) { ms = cmp.Or(orderedMs(r), ms) })
 	return found.Zxid, ms, err

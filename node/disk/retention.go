@@ -42,11 +42,12 @@ func (d *Disk) removeSurplusBefore(neededFrom zxid.Zxid) error {
 	return err
 }
 
-// freeSpace calls removeSurplus and ignores its error, for work that may succeed anyway. If the error persists, the
-// next snapshot reports it when it completes.
+// freeSpace calls removeSurplus and ignores its error, because the caller's work may succeed anyway. If the error
+// persists, the next snapshot reports it when it completes.
 func (d *Disk) freeSpace() { _ = d.removeSurplus() }
 
-// errSpaceFreed says that a start has lacked disk space, and is worth another attempt.
+// errSpaceFreed says that a start failed for lack of disk space, and is worth another attempt because some space has
+// been freed.
 var errSpaceFreed = errors.New("surplus snapshots were removed")
 
 // freeSpaceForStart removes surplus snapshots, and reports whether it has removed any. It keeps every snapshot that the

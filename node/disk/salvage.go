@@ -79,11 +79,11 @@ func isDamage(err error) bool {
 	return false
 }
 
-// withLoss wraps the error damage in a DamageError, which also says which transactions are lost.
+// withLoss wraps an error in a DamageError, which also says which transactions are lost.
 func withLoss(fsys vfs.FS, dir string, damage error) error {
 	_, loss, err := salvage(fsys, dir, damage)
 	if err != nil {
-		return damage // more useful than the reason why the loss is unknown
+		return damage // the original error is more useful than the reason why the loss is unknown
 	}
 	return &DamageError{damage, loss}
 }
@@ -108,7 +108,8 @@ func Salvage(fsys vfs.FS, dir string) (Content, *Loss, error) {
 	return c, loss, nil
 }
 
-// salvage reads what it can, skipping damaged parts. cause is the reason why a server does not start, or nil.
+// salvage reads what it can, skipping damaged parts. The argument 'cause' is the reason why a server does not start, or
+// nil.
 func salvage(fsys vfs.FS, dir string, cause error) (Content, *Loss, error) {
 	loss := &Loss{}
 	state, err := salvageSnapshot(fsys, path.Join(dir, "snap"), loss)
@@ -120,7 +121,9 @@ func salvage(fsys vfs.FS, dir string, cause error) (Content, *Loss, error) {
 		return Content{}, nil, err
 	}
 	if corrupt, ok := errors.AsType[*wal.CorruptError](cause); ok && corrupt.After >= loss.Last {
-		loss.Open = true // for example, zeros at the end of the log, in which wal.Salvage sees no frame
+		// wal.Salvage does not notice all damage at the end of the log. For example, it sees no frame in a run of
+		// zeros.
+		loss.Open = true
 	}
 	if cause != nil && len(loss.Damage) == 0 {
 		loss.Damage = append(loss.Damage, cause)

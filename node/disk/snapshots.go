@@ -107,14 +107,15 @@ func (s *Snapshot) Write() (done bool, err error) {
 	if err := s.d.removeDamaged(s.header.Zxid); err != nil {
 		return false, err
 	}
-	if err := s.d.removeSurplus(); err != nil && !errors.Is(err, vfs.ErrInUse) { // the next purge tries again
+	// If another program has a surplus snapshot open, the next purge removes it.
+	if err := s.d.removeSurplus(); err != nil && !errors.Is(err, vfs.ErrInUse) {
 		return false, err
 	}
 	return true, nil
 }
 
-// Save writes a snapshot in one go. The state must not change in the meantime. complete is false if it gave up because
-// giveUp returned true, or because the log lacks records of the state.
+// Save writes a snapshot in one go, and reports whether it is complete. The state must not change in the meantime. Save
+// gives up if giveUp returns true, or if the log lacks records of the state.
 func (d *Disk) Save(state *replica.State, giveUp func() bool) (complete bool, err error) {
 	s := d.BeginSnapshot(state)
 	defer s.Release()

@@ -15,9 +15,9 @@ type Clients interface {
 	replica.Sink
 	// ReadIndexReached answers every sync up to this round. The state is read-locked.
 	ReadIndexReached(round uint64)
-	// Flush sends the pending replies. busy reports that another batch is waiting.
+	// Flush sends the pending replies. The argument 'busy' says that another batch is waiting.
 	Flush(busy bool)
-	// SetMode changes which clients are served. If gracefully is set, connections deliver their pending
+	// SetMode changes which clients are served. If the argument 'gracefully' is set, connections deliver their pending
 	// replies before they close.
 	SetMode(mode state.Mode, gracefully bool)
 	// Relieve sheds load: it closes some connections, because the machine has run out of file descriptors or memory. It
@@ -34,8 +34,8 @@ type clientService interface {
 	replica.Waiters
 	// Hold makes the clients wait for a leader, until SetMode.
 	Hold()
-	// LimitHold disconnects the waiting clients that should try another server. isolated is for how long other servers
-	// may have been serving clients. alone is set if this server has no contact with a quorum.
+	// LimitHold disconnects the waiting clients that should try another server. The argument 'isolated' is how long
+	// other servers may have been serving clients, and 'alone' is set if this server has no contact with a quorum.
 	LimitHold(isolated time.Duration, alone bool)
 	// TurnAway refuses new clients from now on. The loop calls the returned function at every tick. That function
 	// disconnects the remaining clients after their last replies, and returns how many clients are still connected, and
@@ -43,8 +43,8 @@ type clientService interface {
 	TurnAway() (disconnectClients func() (left, inDoubt int))
 	// Expired logs an expiry.
 	Expired(x *tree.Expiry)
-	// EndLeases disconnects clients whose sessions could soon expire without this server's knowledge. interval is the time
-	// until the next call.
+	// EndLeases disconnects clients whose sessions could soon expire without this server's knowledge. The argument is
+	// the time until the next call.
 	EndLeases(interval time.Duration)
 	// ReadIndexConfirmed reports that a leader has granted the read indexes up to this round. Leases need only the
 	// grant, and not the records up to the index.

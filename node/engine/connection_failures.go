@@ -36,7 +36,9 @@ func (e *Engine) noteFailure(h *peer.Hello) {
 	failure.Handshake = isEncryption
 	_, failure.UnknownHost = errors.AsType[*peer.UnknownHostError](h.Refused)
 	failure.FromCluster = h.Cluster != [16]byte{}
-	if h.Dialled || isEncryption || isFailedLogin(h.Refused) { // any other caller may have nothing to do with this cluster
+	// Explain a failed incoming connection only if it failed at encryption or login. Any other caller may have nothing
+	// to do with this cluster.
+	if h.Dialled || isEncryption || isFailedLogin(h.Refused) {
 		failure.Explanation = strings.TrimPrefix(failure.Text, "peer: ")
 	}
 	var report bool
@@ -103,7 +105,9 @@ func (e *Engine) Why() string {
 	leader, _ := core.Leader()
 	var problem string
 	e.members.roster.use(func(r *roster.Roster) { problem = cmp.Or(r.Problem(leader), r.AnyProblem()) })
-	if e.opt.Self.ID >= roster.HelperNumbers { // for a command such as a backup, e.why could wrongly call an unreachable cluster a new one
+	// This engine belongs to a command, such as a backup, and not to a server. Leave out e.why, which could wrongly
+	// describe an unreachable cluster as a new one.
+	if e.opt.Self.ID >= roster.HelperNumbers {
 		return problem
 	}
 	if core.Configuration().AwaitsVoters() && core.Serving() {

@@ -21,7 +21,7 @@ type Counters struct {
 	Expired                 atomic.Uint64   // sessions that this server expired
 	Scrubs                  atomic.Uint64   // complete checks of all stored files for damage
 	Proposals               Proposals
-	FollowerSync            latency.Meter // from the choice of a leader until clients were served, as a voter
+	FollowerSync            latency.Meter // how long a voter took from choosing a leader until it served clients
 	ObserverSync            latency.Meter // the same, as an observer
 	Looking                 latency.Meter // how long each search for a leader took, until clients were served
 	LookingToLead           latency.Meter // the same, for searches after which this server led

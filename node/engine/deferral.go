@@ -11,8 +11,8 @@ import (
 // for its next step. A follower then forwards them in one frame, together with its acknowledgement.
 
 const (
-	// deferringRecordsMin is the smallest batch behind which writes wait. If writes also waited behind smaller batches,
-	// a few clients with one request each would alternate instead of overlapping.
+	// deferringRecordsMin is how many records a batch must have for new writes to wait behind it. If writes also waited
+	// behind smaller batches, a few clients with one request each would take turns instead of overlapping.
 	deferringRecordsMin = 8
 	// deferredBytesMax is the size at which waiting writes stop waiting, because a frame of their own is then cheaper
 	// than a larger buffer.

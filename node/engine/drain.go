@@ -20,7 +20,7 @@ type drain struct {
 	// leader keeps leading until its clients have left, or until only stepDownTime remains.
 	clientsFirst bool
 
-	// done is called at the end; complete reports that no client is left.
+	// done is called at the end of the drain. Its argument is true if no client is left.
 	done func(complete bool)
 }
 
@@ -36,8 +36,8 @@ const (
 )
 
 // Drain prepares the server to stop. It refuses new clients, gives up leadership, and then disconnects each client when
-// it has the replies to all its accepted requests. The event loop calls done when that is complete, or has taken too
-// long. Any goroutine may call Drain; only the first call counts.
+// it has the replies to all its accepted requests. The event loop calls the function 'done' when the drain is complete,
+// or has taken too long. Any goroutine may call Drain; only the first call counts.
 func (e *Engine) Drain(done func(complete bool)) {
 	e.drainOnce.Do(func() {
 		e.serving.Advance(serving.Refusing)
@@ -74,8 +74,9 @@ func (e *Engine) continueDrain() {
 	drain.clientsFirst = false
 	e.replica.Retire()
 
-	// Clients stay until the other servers have a leader, because they could not connect there before. This server's
-	// vote helps in the meantime. The wait may use half of the limit.
+	// Clients stay until the other servers have a leader, because until then the clients could not connect to those
+	// servers. In the meantime, this server's vote helps to elect that leader. The wait may use half of the drain's
+	// time limit.
 	if e.serving.Shutdown() == serving.Refusing && e.awaitsSuccessor() && took <= drain.limit/2 {
 		return
 	}

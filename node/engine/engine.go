@@ -88,26 +88,27 @@ type Options struct {
 	ReadTable func() (members []Member, hash uint64)
 
 	Replica replica.Options
-	// ReadOnlyAfter is how long this server looks for a leader before it serves read-only clients; 0 for
-	// never.
+	// ReadOnlyAfter is how long this server looks for a leader before it serves read-only clients. 0 means that it
+	// never does.
 	ReadOnlyAfter time.Duration
 	// MinSession is the shortest timeout of a session.
 	MinSession time.Duration
 
 	SnapshotRecords int
 	SnapshotBytes   int64
-	// SnapshotRecordsSet says that an operator has chosen SnapshotRecords, for which a multi then counts as one transaction.
+	// SnapshotRecordsSet says that an operator has chosen SnapshotRecords. A multi then counts as only one transaction
+	// toward that number.
 	SnapshotRecordsSet bool
 	// SnapshotStretch is how long the log between two snapshots may become if the tree has long values.
 	SnapshotStretch snapshotrule.Log
-	// LongLogBytes is the length of the log from which a server without data may get a snapshot instead; 0 to derive it
-	// from the size of the tree.
+	// LongLogBytes is the length of the log from which a server without data may get a snapshot instead of the log. 0
+	// means that the length is derived from the size of the tree.
 	LongLogBytes int64
 	// WantedLogBytes is how much log an operator wants between snapshots, if that is more than usual. The server then
 	// writes no earlier snapshot merely to shorten a transfer. Such a snapshot would trim the log, and with it the
 	// points in time that can be restored.
 	WantedLogBytes int64
-	// ScrubPause is the shortest time between two checks of all stored files for damage; 0 for the default.
+	// ScrubPause is the shortest time between two checks of all stored files for damage. 0 means the default.
 	ScrubPause time.Duration
 
 	Random *rand.Rand
@@ -178,7 +179,8 @@ type Engine struct {
 	// the log names them.
 	missing       []zxid.ServerID
 	missingLogged bool
-	// servingUnlogged is set while the line "serving clients" waits for the voters of a restored cluster.
+	// servingUnlogged is set while the log message "serving clients" is postponed, because a restored cluster still
+	// waits for its voters.
 	servingUnlogged bool
 
 	// While the machine lacks disk space, file descriptors or memory:
@@ -227,8 +229,8 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 	return e
 }
 
-// Start connects the engine to its clients. wake must make the engine step again; if now is set, it does so
-// on the caller's goroutine if possible.
+// Start connects the engine to its clients. The function 'wake' must make the engine run another step. If its argument
+// is true, it does so on the caller's goroutine if possible.
 func (e *Engine) Start(clients Clients, wake func(now bool)) {
 	e.clients = asService(clients, e.serving)
 	e.wake = wake

@@ -25,14 +25,14 @@ const (
 // spaceWait says what the server cannot store because its disk is full.
 type spaceWait struct {
 	records  atomic.Bool
-	snapshot atomic.Bool // from another server
+	snapshot atomic.Bool // a snapshot from another server
 }
 
 // WaitsForSpace reports whether a full disk keeps this server from storing the cluster's data. Any goroutine may call it.
 func (e *Engine) WaitsForSpace() bool { return e.space.records.Load() || e.space.snapshot.Load() }
 
-// onReserveFailed handles an error that keeps the log from getting its next segment. blocked is set if records are
-// already waiting for that segment.
+// onReserveFailed handles an error that keeps the log from getting its next segment. The argument 'blocked' is set if
+// records are already waiting for that segment.
 func (e *Engine) onReserveFailed(err error, blocked bool) {
 	now := e.host.Now()
 	if vfs.LacksSpace(err) && !e.DiskFull() {

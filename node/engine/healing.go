@@ -21,7 +21,8 @@ type healing struct {
 const (
 	// scrubRate is how many bytes the scrub reads in a second.
 	scrubRate = 8 << 20
-	// The pause after a scrub is scrubPauseFactor times as long as the scrub. scrubPauseMin is the default for the shortest pause.
+	// The pause after a scrub is scrubPauseFactor times as long as the scrub. scrubPauseMin is the default of
+	// Options.ScrubPause, the shortest pause.
 	scrubPauseFactor = 15
 	scrubPauseMin    = 30 * time.Second
 	// repairGrace is how long damage may last before the server's status shows it.
@@ -72,7 +73,8 @@ func (e *Engine) heal() {
 				"until it has; check its disk")
 	}
 	if damage.Trim && now >= healing.trimRetry.at {
-		healing.trimRetry.failed(now, time.Second, time.Minute) // until the damage is gone
+		// Count every attempt as a failure. The backoff is reset above once the damage is gone.
+		healing.trimRetry.failed(now, time.Second, time.Minute)
 		e.disk.AskTrim()
 		e.log.wake()
 	}

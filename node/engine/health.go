@@ -16,7 +16,7 @@ type health struct {
 	stuckFor   atomic.Int64 // how long the disk has made no progress; 0 unless it is stuck
 	full       atomic.Bool  // the disk has no space for the next file of the log
 	writesWait atomic.Bool  // see Engine.WritesWait
-	damaged    atomic.Bool  // stored data has been damaged for repairGrace
+	damaged    atomic.Bool  // stored data has been damaged for at least repairGrace
 	tickedAt   atomic.Int64 // the last tick of the event loop; 0 before the first
 	pausedFor  atomic.Int64 // the total length of the process's pauses up to that tick
 
@@ -127,7 +127,8 @@ const pauseMin = time.Duration(clock.PauseMax) * time.Millisecond
 // totalPause returns the length of all pauses until now, so that a worker does not blame them on the disk. That includes a
 // pause which the event loop has not noticed yet. Any goroutine may call it.
 func (e *Engine) totalPause(now time.Duration) time.Duration {
-	tickedAt := time.Duration(e.health.tickedAt.Load()) // first, so that a tick in between cannot hide a pause
+	// Load tickedAt before pausedFor, so that a tick between the two loads cannot hide a pause.
+	tickedAt := time.Duration(e.health.tickedAt.Load())
 	total := time.Duration(e.health.pausedFor.Load())
 	if tickedAt > 0 && now-tickedAt > pauseMin {
 		total += now - tickedAt
@@ -189,7 +190,9 @@ func (e *Engine) Trouble() string {
 		if observation.Code == diagnosis.DiskFull && e.StuckFor() == 0 {
 			continue // the log's current file is not full yet
 		}
-		if observation.Code == diagnosis.DataDamaged { // a failing health check invites a restart, which would lose the good copy in memory
+		// A failing health check invites a restart, which would lose the good copy in memory, so the message warns
+		// against that.
+		if observation.Code == diagnosis.DataDamaged {
 			return observation.Evidence + "; see the server's log, and do not restart it"
 		}
 		return observation.Evidence

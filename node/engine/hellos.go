@@ -24,7 +24,9 @@ func (e *Engine) noteOwnProgress() {
 
 // Greet decides whether to accept a server; see peer.Options.Greet.
 func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
-	if h.Progress == 0 && e.disk.Identity().Format3 { // release 0.2.0 would not stop, but skip the records that it cannot read
+	// A hello without progress comes from release 0.2.0. That release would skip the records that it cannot read,
+	// instead of stopping.
+	if h.Progress == 0 && e.disk.Identity().Format3 {
 		return false, fmt.Errorf("%w: the cluster has data format 3, which server %d cannot read; upgrade that server", peer.ErrVersion, h.Server)
 	}
 	if h.TableHash != 0 && h.TableHash != e.opt.TableHash {
@@ -123,7 +125,7 @@ func (e *Engine) stopIfCopy(h *peer.Hello) {
 	}
 }
 
-// startupWindow is for how long after its start a server that is alone stops if it finds another cluster; see
+// startupWindow is the time after its start during which a server that is alone stops if it finds another cluster; see
 // stopIfOtherCluster.
 const startupWindow = 30 * time.Second
 
@@ -142,8 +144,8 @@ func (e *Engine) stopIfOtherCluster(h *peer.Hello) {
 func (e *Engine) noteConnection(h *peer.Hello) {
 	e.members.roster.use(func(r *roster.Roster) { r.Connected(endpointOf(h)) })
 	if h.Dialled {
-		// Drop the cached node table. The other server may be moved right away, and then asks for its host only once.
-		// It must not get a host from a table that was read before the move.
+		// Drop the cached node table. The other server may be moved to a new host right away, and this server then
+		// looks up its host only once. That lookup must not use a table that was read before the move.
 		e.members.tableFile.Store(nil)
 	}
 	if h.Dialled || h.Cluster != [16]byte{} { // a caller without data may belong to another cluster

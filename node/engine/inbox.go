@@ -17,7 +17,7 @@ type event struct {
 	messages []*zab.Message
 
 	seq     uint64 // number of the completed persist operation, or 0
-	install bool   // the operation installed the snapshot received on link
+	install bool   // the operation has installed the snapshot that was received on this link
 }
 
 // inbox holds the input of the event loop in order of arrival. It needs no limit of its own, because clients

@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// ReadLog returns the encoded records that follow the zxid after. Records that this server had applied before the call
+// ReadLog returns the encoded records that follow the given zxid. Records that this server had applied before the call
 // are committed; later ones may not be. While a truncation of the log has not reached the disk yet, ReadLog returns
 // nothing, because the disk still has dropped records, whose zxids can be lower (rule disk-reads-may-be-stale). Any
 // goroutine may call it.

@@ -28,8 +28,8 @@ func sealDelay(lastSync time.Duration) time.Duration {
 // Until then a power cut can remove the seal (rule damage-is-not-a-torn-tail).
 const sealSyncDelay = time.Second
 
-// diskFullRetry is how often a full disk is checked again, and exhaustionRetry how often disk work is repeated that failed
-// for lack of space, file descriptors or memory.
+// diskFullRetry is how often a full disk is checked again. exhaustionRetry is how often the log writer retries work
+// that has failed for lack of space, file descriptors or memory.
 const (
 	diskFullRetry   = time.Second
 	exhaustionRetry = 50 * time.Millisecond
@@ -59,8 +59,8 @@ type logWriter struct {
 	// up to it as committed, so that a restarted server can apply them without a leader.
 	decided atomic.Uint64
 
-	// sealIsBehind is set if the log was sealed before its last records were decided. The event loop then wakes the worker
-	// whenever decided advances, so that it seals the log again.
+	// sealIsBehind is set if the log was sealed before its last records were decided. The event loop then wakes the
+	// worker whenever w.decided advances, so that the worker seals the log again.
 	sealIsBehind atomic.Bool
 
 	// Only the worker uses these:
@@ -77,7 +77,9 @@ type logWriter struct {
 func (w *logWriter) init(e *Engine) {
 	w.e = e
 	w.sealAt = e.host.Now() + sealDelay(0)
-	w.sealSyncAt = w.sealAt // if the start has copied the newest segment, all its records depend on this seal
+	// Sync the first seal without the usual delay. If the start has copied the newest segment, all records of that
+	// segment depend on this seal.
+	w.sealSyncAt = w.sealAt
 }
 
 func (w *logWriter) enqueue(ops []zab.PersistOp) {
@@ -213,7 +215,9 @@ func (w *logWriter) execute() error {
 	last := &w.ops[len(w.ops)-1]
 	done, err := w.e.disk.Execute(w.ops, func(op *zab.PersistOp) {
 		w.e.inbox.add(event{seq: op.Seq, link: op.Link, install: op.Kind == zab.PersistInstall})
-		if op != last { // for the last one the loop is woken below, and may then run on this goroutine
+		// After the last operation, the loop is woken at the end of execute instead, where it may run on this
+		// goroutine.
+		if op != last {
 			w.e.wake(false)
 		}
 	})

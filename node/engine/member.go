@@ -6,7 +6,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// Recorded returns the member as the log has it, where its addresses are text.
+// Recorded returns the member in the form in which the log stores it, with its addresses as one string.
 func (m *Member) Recorded() zab.Member {
 	return zab.Member{ID: m.ID, Voter: m.Voter, Vote: m.Vote, Address: m.Row}
 }

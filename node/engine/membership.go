@@ -27,9 +27,9 @@ type membership struct {
 	vote ownVote
 
 	tableFile     atomic.Pointer[tableFile] // the cache of readTable; nil if it is empty
-	seeking       atomic.Bool               // a tableReader runs
+	seeking       atomic.Bool               // set while a tableReader runs
 	progress      atomic.Uint64             // see Engine.Progress
-	stoppedAsCopy atomic.Bool               // by stopIfCopy
+	stoppedAsCopy atomic.Bool               // set once stopIfCopy has stopped the server
 
 	tableReminder    reminder // for the warning about a change that the node table still waits for
 	voteReminder     reminder // for the warning about voters whose new data directories get no vote
@@ -120,7 +120,8 @@ func (e *Engine) mayReconfigure(current, next []zab.Member) bool {
 	return false
 }
 
-// mixesAddresses reports whether next has a new address, and also keeps an address of current that can be dialled.
+// mixesAddresses reports whether the next list of members has a new address, and also keeps an address from the current
+// list that can be dialed.
 func mixesAddresses(current, next []zab.Member) bool {
 	var adds, keeps bool
 	for _, m := range next {

@@ -44,7 +44,8 @@ func (e *Engine) noteMismatch() {
 	case slices.Contains(found.Suspects, e.opt.Self.ID):
 		m.count.Add(1)
 		m.observed.Store(found)
-	case e.leadsGuestAmong(found.Suspects): // 'status' asks only members, so the leader reports a non-member
+	// 'zabkeeper status' asks only members, so the leader reports the mismatch for a follower that is not a member.
+	case e.leadsGuestAmong(found.Suspects):
 		m.observed.Store(found)
 	default:
 		m.observed.Store(nil)

@@ -18,24 +18,24 @@ type Kind uint8
 
 // The kinds.
 const (
-	AfterEarlier   Kind = iota // only the requests before it
-	AfterCommit                // also its transaction (a write)
-	AfterReadIndex             // also a read index that covers it (a sync)
+	AfterEarlier   Kind = iota // waits only for the requests before it
+	AfterCommit                // a write, which also waits for its transaction
+	AfterReadIndex             // a sync, which also waits for a read index that covers it
 )
 
 // Request is a request that has not been answered yet.
 type Request struct {
 	Kind      Kind
-	Submitted bool // AfterCommit: the event loop has its transaction
+	Submitted bool // for AfterCommit: set once the event loop has the transaction
 	Xid       int32
 	Op        wire.OpCode
-	Code      wire.ErrorCode      // an error that is already known; OK to execute the request
-	BodyBytes int32               // of a submitted write, which no longer has its body
-	Multi     tree.MultiShape     // of a well-formed multi
-	Forbidden *identity.Forbidden // nil unless an access rule objects to it, even in dry-run mode
+	Code      wire.ErrorCode      // an error that is already known; wire.OK if the request is to be executed
+	BodyBytes int32               // the length of a submitted write's body, which is no longer kept
+	Multi     tree.MultiShape     // the shape of the request if it is a well-formed multi
+	Forbidden *identity.Forbidden // set if an access rule objects to the request, even in dry-run mode
 	Sequence  uint64              // AfterCommit: the number of its transaction
 	Round     uint64              // AfterReadIndex: the read index that covers it
-	At        time.Duration       // its arrival, for the latency
+	At        time.Duration       // when it arrived, to measure the latency
 	Body      []byte
 	InFlight  int // its share of the bytes of the writes in flight
 	Large     int // its share of the bytes of large requests

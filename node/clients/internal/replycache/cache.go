@@ -5,7 +5,8 @@
 //
 //   - A body never changes, and is found only while its znode has the same Stat. The caller checks each reader's
 //     permission.
-//   - The cache holds at most two generations, each of which may exceed its limit by one reply. Connections keep what they have yet to send.
+//   - The cache holds at most two generations, each of which may exceed its limit by one reply. A body that the cache
+//     has dropped stays in memory while a connection still has to send it.
 //   - Its lock may be taken while any other is held.
 package replycache
 
@@ -44,19 +45,19 @@ type key struct {
 // Cache holds replies in two generations. A reply that is read again moves to the newer generation. The older
 // generation is dropped by Age, or when the newer one is full.
 type Cache struct {
-	bytesMax int // of a generation
+	bytesMax int // the size limit of one generation
 
 	mu           sync.Mutex
 	newer, older map[key]*Reply
-	bytes        int // of newer
+	bytes        int // the size of the newer generation
 }
 
 const (
 	generationBytesMax = 32 << 20
-	entryBytes         = 200 // without its path and its body
+	entryBytes         = 200 // the memory of an entry, not counting its path and its body
 )
 
-// New returns the cache of a server with this limit for unread output; 0 for none.
+// New returns a cache whose size suits the server's limit for unread output. A limit of 0 means that there is none.
 func New(unreadBytesMax int64) *Cache {
 	if unreadBytesMax == 0 {
 		return &Cache{bytesMax: generationBytesMax}

@@ -1,7 +1,7 @@
 // Package sender has the worker that serves connections while their own goroutines wait for input.
 //
-// Contract. A Sender takes one connection in each step, in the order in which they were added. Its lock may be taken while any other
-// is held.
+// Contract. A Sender serves one connection in each call of Step, in the order in which the connections were added. Its
+// lock may be taken while any other is held.
 package sender
 
 import (

@@ -47,7 +47,7 @@ type Conn struct {
 	from     resume.Place // where to resume; empty for a new connection, and once it is resumed
 	accepted bool         // the sidecar knows that this server supports the protocol
 	stays    bool         // the sidecar was told not to move the connection; see Stay
-	bound    bool         // it was told so ahead of other output; see Bind
+	bound    bool         // the sidecar was told to keep the connection here, ahead of other output; see Bind
 
 	told   zxid.Zxid // the latest position that the sidecar was told
 	toldAt time.Duration
@@ -92,14 +92,15 @@ func (c *Conn) MayAccept(session uint64) bool {
 	return complete
 }
 
-// receiptsAfterAttach is receipts for a connection that has got the session.
+// receiptsAfterAttach is like the method receipts, but for a connection that already has the session.
 func (c *Conn) receiptsAfterAttach(session uint64) (receipts []resulthistory.Receipt, complete bool) {
 	_, before := c.parts.State.Current().Results.Attached(session)
 	return c.receipts(session, before)
 }
 
-// receipts returns the receipts, or replies to earlier writes, that the client lacks, if the connection can be resumed.
-// previous is the transaction that gave the session to the last connection before this one.
+// receipts returns the receipts (replies to earlier writes) that the client lacks, and reports whether the connection
+// can be resumed. The argument 'previous' is the transaction that gave the session to the last connection before this
+// one.
 func (c *Conn) receipts(session uint64, previous zxid.Zxid) (receipts []resulthistory.Receipt, complete bool) {
 	position := zxid.Zxid(c.from.Position)
 	if previous > zxid.Zxid(c.from.Attached) || !c.parts.Feed.CanContinue(session, position) {
@@ -173,8 +174,8 @@ func (c *Conn) exceedsReplyLimit(receipts [][]byte) bool {
 
 // The server regularly tells the sidecar the position of an idle connection. That position must stay within the history
 // that other servers remember, although they may be busy, or have just started. These notices also serve as heartbeats.
-// They are sent by clients.Service.Sweep, which runs at least once a second, and a sidecar takes 3 s without one for a
-// failure.
+// They are sent by clients.Service.Sweep, which runs at least once a second. A sidecar assumes that the server has
+// failed if it gets no notice for 3 s.
 const (
 	positionLagMax = 10_000 // transactions
 	positionAgeMax = 1750 * time.Millisecond

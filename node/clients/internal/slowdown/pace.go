@@ -16,8 +16,8 @@ type Pace struct {
 	who   *identity.Client
 	now   func() time.Duration
 
-	// slowdown is the strictest one that matches the client; nil for none. It was chosen from the list chosenFrom, when the
-	// client had identityCount identities, and is chosen again if either changes.
+	// slowdown is the strictest slowdown that matches the client, or nil. It was chosen from the list chosenFrom, when
+	// the client had identityCount identities, and is chosen again if either changes.
 	slowdown      *slowdown
 	chosenFrom    *[]*slowdown
 	identityCount int
@@ -25,7 +25,7 @@ type Pace struct {
 	changedAt time.Duration
 
 	due   time.Duration // when the next request may pass; 0 if it has not been given a turn yet
-	until time.Duration // when to look again, if the current step waits
+	until time.Duration // when a delayed request should be checked again; see Until
 
 	// confirmedAt is when the client last asked the leader to confirm its lease on a lock; 0 if it never has.
 	confirmedAt time.Duration
@@ -81,8 +81,8 @@ func (p *Pace) IgnoresReads() bool {
 	return p.table.list.Load() == nil && p.chosenFrom == nil && p.restoring == 0
 }
 
-// DelaysLongFrame is DelaysRequest for a request that has yet to claim its memory. It waits now, because later it would
-// keep that memory from clients that are not slowed.
+// DelaysLongFrame is like DelaysRequest, but for a long request that has not claimed its memory yet. Such a request
+// waits before it claims the memory, so that it does not keep that memory from clients that are not slowed.
 func (p *Pace) DelaysLongFrame(timeoutMs int32) bool { return p.waitsForTurn(false, false, timeoutMs) }
 
 // DelaysNewSession is DelaysRequest for the request for a new session.
@@ -94,8 +94,8 @@ func (p *Pace) DelaysNewSession(timeoutMs int32) bool {
 // watches.
 func (p *Pace) Restore() { p.restoring = restoringMax }
 
-// waitsForTurn applies the slowdown to a request. neverSlowed is set for the kinds of request that always pass, and confirms
-// if it confirms a lease.
+// waitsForTurn applies the slowdown to a request, and reports whether the request must wait. neverSlowed is set for the
+// kinds of request that always pass. The argument 'confirms' is set if the request confirms a lease.
 func (p *Pace) waitsForTurn(neverSlowed, confirms bool, timeoutMs int32) bool {
 	if p.restoring > 0 {
 		p.restoring--

@@ -66,11 +66,12 @@ func (s *Table) remove(drop func(*slowdown) bool) (removed []*slowdown) {
 	return removed
 }
 
-// timerSlack is how much unused time later requests may use, so that late timers do not lower the rate.
+// timerSlack is how far in the past a turn may lie. It lets requests catch up after a timer has fired late, which would
+// otherwise lower the rate.
 const timerSlack = 20 * time.Millisecond
 
-// takeTurn returns when the next request may pass the slowdown d. If that is after latest, it passes at latest instead, and
-// does not count against the rate.
+// takeTurn returns when the next request may pass the slowdown d. The argument 'latest' is a deadline: a request whose
+// turn would come later passes at the deadline instead, and does not count against the rate.
 func (s *Table) takeTurn(d *slowdown, now, latest time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -32,13 +32,14 @@ type Conn struct {
 	who      *identity.Client
 	latest   Latest
 
-	// The reads that the shared counters do not have yet.
+	// These fields count the reads that Report has not yet added to the shared counters.
 	readLatency latency.Sum
 	readBytes   counters.Tally
 
 	random uint64 // the state of the connection's sequence of random numbers
 
-	// client is shared by the connection's samples. It was made when the connection had identityCount identities.
+	// client describes the client, and all samples of the connection share it. It was built when the connection had
+	// identityCount identities.
 	client        *tree.Client
 	identityCount int
 }
@@ -102,7 +103,7 @@ func (c *Conn) Reply(r *pipeline.Request, z zxid.Zxid, bytes int, now time.Durat
 	return took
 }
 
-// ReadTook counts the latency of a request that was no transaction.
+// ReadTook counts the latency of a request that needed no transaction.
 func (c *Conn) ReadTook(took time.Duration) { c.readLatency.Add(took) }
 
 // ReadBytes counts the result of a read for its namespace.

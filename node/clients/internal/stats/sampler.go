@@ -15,7 +15,7 @@ import (
 // connection is overlooked.
 const (
 	activityPeriod  = time.Second
-	activityPeriods = 5 // and the current one
+	activityPeriods = 5 // the number of past periods that are kept in addition to the current one
 	samplesMax      = 1024
 	requestWeight   = 256 // added to the bytes of each request, so that short requests are sampled, too
 	randomBits      = 24
@@ -71,7 +71,8 @@ func (a *Sampler) Rotate(now time.Duration) {
 		if now-last.began < activityPeriod {
 			return
 		}
-		threshold = max(threshold, last.threshold*uint64(len(last.samples))/samplesMax) // the same traffic would just fit
+		// Choose the threshold at which the last period's traffic would just fit into the sample.
+		threshold = max(threshold, last.threshold*uint64(len(last.samples))/samplesMax)
 	}
 	if len(a.periods) > activityPeriods {
 		a.periods = slices.Delete(a.periods, 0, 1)
@@ -100,7 +101,7 @@ func (a *Sampler) Activity(now time.Duration) (list []Activity) {
 	a.mu.Lock()
 	periods := slices.Clone(a.periods)
 	current := &periods[len(periods)-1]
-	current.samples = slices.Clone(current.samples) // the others do not change any more
+	current.samples = slices.Clone(current.samples) // only the current period can still change, so only it needs a copy
 	a.mu.Unlock()
 	seconds := max(now-periods[0].began, activityPeriod).Seconds()
 	for _, p := range periods {

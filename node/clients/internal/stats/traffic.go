@@ -38,8 +38,8 @@ func (t *Traffic) add(o *Traffic) {
 	}
 }
 
-// Total counts the traffic of all connections, closed ones included. The caller locks it before it lists or locks connections, so that
-// one that is just closing is counted exactly once.
+// Total counts the traffic of all connections, including closed ones. The caller locks the Total before it lists or
+// locks connections, so that a connection that is just closing is counted exactly once.
 type Total struct {
 	sync.Mutex
 	base Traffic // what is not in the counters of open connections

@@ -21,11 +21,12 @@ import (
 // Limit is the limit for the watches of all connections.
 type Limit struct {
 	state    *state.Shared
-	bytesMax int64 // 0 for none
+	bytesMax int64 // 0 means no limit
 	overflow func()
 }
 
-// NewLimit returns a limit. overflow is called, with locks held, when the watches are so far beyond it that clients must leave.
+// NewLimit returns a limit. It calls the function 'overflow', with locks held, when the watches exceed the limit by so
+// much that clients must be disconnected.
 func NewLimit(shared *state.Shared, bytesMax int64, overflow func()) *Limit {
 	return &Limit{shared, bytesMax, overflow}
 }
@@ -47,8 +48,8 @@ type Watcher struct {
 	// peak is the most memory that the connection's watches have used. The connection may always use that much again,
 	// because clients set a watch again after it has fired.
 	peak int64
-	// borrowed is by how much the connection has raised peak since the server's watches were last below their limit; at
-	// most borrowedBytesMax.
+	// borrowed is the number of bytes by which the connection has raised its peak since the server's watches were last
+	// below their limit. It is at most borrowedBytesMax.
 	borrowed int64
 }
 
@@ -120,12 +121,12 @@ func (w *Watcher) count(registry *tree.WatchRegistry) {
 	}
 }
 
-// renewalBytesFree is the memory up to which the watches of a request are added without a check. Java clients stay below it with each
-// of their requests.
+// renewalBytesFree is how much memory the watches of one setWatches may need without being checked against the limit.
+// Every request of a Java client stays below it.
 const renewalBytesFree = 4 << 20
 
-// RefusesRenewal reports whether a setWatches would add so many watches that its client would be disconnected for them anyway. One
-// request can be several times the limit.
+// RefusesRenewal reports whether a setWatches would add so many watches that its client would be disconnected for them
+// anyway. The watches of a single request can need several times as much memory as the limit allows.
 func (w *Watcher) RefusesRenewal(op wire.OpCode, body []byte) bool {
 	var req wire.SetWatches
 	r := wire.NewReader(body)
@@ -143,7 +144,8 @@ func (w *Watcher) RefusesRenewal(op wire.OpCode, body []byte) bool {
 	shared.Watches.Lock()
 	used := shared.Current().Watches.Bytes()
 	shared.Watches.Unlock()
-	if !w.limit.Overflows(max(used, bytes)) { // not their sum, because other clients may watch the same paths
+	// Compare the larger of the two sizes, not their sum, because other clients may already watch the same paths.
+	if !w.limit.Overflows(max(used, bytes)) {
 		return false
 	}
 	w.who.Refuse(clientlog.RenewalTooLarge, clientlog.Details{Size: bytes, Limit: w.limit.bytesMax})

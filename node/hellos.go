@@ -20,7 +20,9 @@ func (n *Node) greet(h *peer.Hello) (replace bool, err error) {
 	}
 	isEmpty := n.disk.Identity().ClusterID == [16]byte{}
 	err = n.opt.Realms.Hear(h.Realms, isEmpty)
-	if err != nil && !isEmpty { // keep the connection: the cluster needs this server, and its provisional Kerberos mode is safe
+	// If this server has data, it keeps the connection in spite of the error, because the cluster needs this server,
+	// and its provisional Kerberos mode is safe.
+	if err != nil && !isEmpty {
 		n.log.Warn().Err(err).Msg("the server still refuses other Kerberos realms")
 		return replace, nil
 	}

@@ -24,7 +24,8 @@ const defaultHeartbeatPeriod = 50 * time.Millisecond
 // is lost.
 func newHost(now time.Time) *host {
 	sinceHeartbeat := now.Sub(now.Truncate(defaultHeartbeatPeriod))
-	return &host{started: now.Add(-sinceHeartbeat)} // Truncate alone would drop the monotonic reading
+	// Subtract instead of using the result of Truncate, which has no monotonic clock reading.
+	return &host{started: now.Add(-sinceHeartbeat)}
 }
 
 func (h *host) Now() time.Duration { return time.Since(h.started) }

@@ -21,7 +21,7 @@ import (
 // HTTPS has the TLS options of an HTTP server.
 type HTTPS struct {
 	Address string // empty for none
-	// Wrap adds TLS to a listener. With plain, it also accepts plain connections.
+	// Wrap adds TLS to a listener. If the argument 'plain' is set, the listener also accepts unencrypted connections.
 	Wrap func(l net.Listener, plain bool) net.Listener
 }
 
@@ -53,7 +53,7 @@ type connectionKey struct{}
 // itself. Above half of the limit, keep-alive is turned off, so that idle browsers do not block other clients.
 const httpConnectionsMax = 30
 
-// ServeHTTP serves clients of l until ended is closed. Timeouts disconnect slow clients.
+// ServeHTTP serves clients of l until the channel 'ended' is closed. Timeouts disconnect slow clients.
 func ServeHTTP(l net.Listener, h http.Handler, log zerolog.Logger, ended <-chan struct{}) {
 	withTLS := func(w http.ResponseWriter, r *http.Request) {
 		// net/http does not recognize TLS on a port that also accepts plain connections.

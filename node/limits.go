@@ -23,7 +23,8 @@ const (
 
 // applyMachineLimits adapts the options to this machine's memory and its limit of open files.
 func (n *Node) applyMachineLimits() {
-	if n.opt.HistoryBytes == 0 { // a sidecar's connection cannot be resumed without its events, so results are useless
+	// A sidecar's connection cannot be resumed without the history of events, so a history of results would be useless.
+	if n.opt.HistoryBytes == 0 {
 		n.opt.ResultHistoryBytes = 0
 	}
 	n.limitMemory(resources.Memory())
@@ -81,7 +82,8 @@ func setDefaultLimits(o *clients.Limits, memory resources.MemoryLimit, alone boo
 	setDefault(&o.WatchesBytesMax, shared/8)
 	setDefault(&o.SessionsBytesMax, shared/8)
 	setDefault(&o.UnreadBytesMax, max(shared/8, unreadBytesMin))
-	// A write in flight has up to five copies, and a small server has no memory for many. A low limit only makes clients wait.
+	// A write in flight exists in up to five copies, so a small server has no memory for many such writes. A low limit
+	// only makes clients wait.
 	setDefault(&o.WriteBytesMax, max((memory.Bytes-2*overheadBytes)/64, writeBytesMin))
 	// A request that is being received has only one copy, but a slow client holds that memory for long.
 	setDefault(&o.IntakeBytesMax, memory.Bytes/16)

@@ -88,8 +88,8 @@ func (l *loop) wakeBy(at time.Duration) {
 	l.alarm.Reset(at - now)
 }
 
-// wake makes the engine step again. If now is set, the lock is free and the load is low, the calling goroutine makes
-// the step; otherwise the loop's goroutine does.
+// wake makes the engine run another step. If the argument is true, the lock is free and the load is low, the calling
+// goroutine runs the step; otherwise the loop's goroutine does.
 func (l *loop) wake(now bool) {
 	if !now || l.engine.Busy() || !l.mu.TryLock() {
 		l.signalLoop()

@@ -44,7 +44,7 @@ func (e *Engine) changeMode(mode state.Mode) {
 	e.clients.SetMode(mode, gracefully)
 }
 
-// servesCopy reports whether the tree is a copy of another cluster's in this mode.
+// servesCopy reports whether the mode is one in which the tree is a copy of another cluster's tree.
 func servesCopy(mode state.Mode) bool { return mode == state.Hidden || mode == state.Mirrored }
 
 // wantedMode returns the mode in which this server should serve clients now.

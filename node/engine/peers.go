@@ -39,7 +39,7 @@ func (e *Engine) sendAll(rd *replica.Ready) {
 	}
 }
 
-// sendOn sends those of the messages that belong to the link id.
+// sendOn picks the messages for the given link from the list, and sends them.
 func (e *Engine) sendOn(id zab.LinkID, messages []zab.Outbound) {
 	for i := range messages {
 		if messages[i].Link == id {

@@ -81,7 +81,8 @@ type timedBatch struct {
 	unacknowledged []zxid.ServerID // members that have not acknowledged it
 }
 
-// batchTimingMax is how long a batch is measured, because a member may be down.
+// batchTimingMax limits how long the leader waits for all members to acknowledge a committed batch, because a member
+// may be down.
 const batchTimingMax = time.Second
 
 // noteProgress counts the records that this server has received or proposed, and measures how long a quorum takes.

@@ -16,7 +16,8 @@ import (
 )
 
 func (e *Engine) logAdvice(suggestion *election.Suggestion) {
-	level := zerolog.DebugLevel // following is logged when it begins
+	// A decision to follow is only a debug message, because the log gets another line when following begins.
+	level := zerolog.DebugLevel
 	if suggestion.Lead {
 		level = zerolog.InfoLevel
 	}
@@ -85,7 +86,9 @@ func (e *Engine) logEvent(event *zab.Event) {
 		line = line.Str("why", event.Detail)
 	}
 	if event.Kind == zab.BecameLooking {
-		if why := e.problemWith(e.Role().Leader); why != "" { // a leader that refuses this server seems silent
+		// A leader that refuses this server's connection merely seems silent, so log the problem with the connection
+		// too.
+		if why := e.problemWith(e.Role().Leader); why != "" {
 			line = line.Str("connection", why)
 		}
 	}
@@ -180,7 +183,8 @@ func (e *Engine) refusedByCluster(id zxid.ServerID) (refused bool) {
 }
 
 // startedElsewhere reports whether this server refuses to dial the members' stored addresses, because its node table
-// has none of them. It may then be a copy, and the original cluster may run there (rule settings-lead-to-a-cluster).
+// has none of them. The server may then be a copy, and the original cluster may run at those addresses
+// (rule settings-lead-to-a-cluster).
 func (e *Engine) startedElsewhere() (elsewhere bool) {
 	e.members.roster.use(func(r *roster.Roster) { elsewhere = r.StartedElsewhere() })
 	return elsewhere
@@ -195,7 +199,8 @@ func (e *Engine) MembersElsewhere(cfg *zab.Configuration) (lines []string) {
 	for i := range e.opt.Members {
 		if listed := &e.opt.Members[i]; cfg.Member(listed.ID) != nil {
 			m := zab.Member{ID: listed.ID, Address: listed.Row}
-			m.Address = e.members.roster.view.Load().Complete(&m, nil) // ignore the stored client port, which may be the original cluster's
+			// Pass no configuration, because the stored client port may be that of the original cluster.
+			m.Address = e.members.roster.view.Load().Complete(&m, nil)
 			lines = append(lines, m.Line())
 		}
 	}

@@ -31,7 +31,8 @@ func (e *Engine) noteRole() {
 		r.AwaitsVoters = core.Configuration().AwaitsVoters() && core.Serving()
 	}
 	if old := e.role.Load(); old == nil || *old != r {
-		changed := r // a copy, so that r stays on the stack in the steps that change nothing
+		// Store a copy. Taking the address of r would move r to the heap, even in the steps that change nothing.
+		changed := r
 		e.role.Store(&changed)
 	}
 }

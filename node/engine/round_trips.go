@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// addHeartbeatTimes adds the times to a heartbeat from which both servers measure their round trip.
+// addHeartbeatTimes adds timestamps to a heartbeat. Both servers use them to measure their round trip.
 func (e *Engine) addHeartbeatTimes(to zxid.ServerID, m *election.Message) {
 	now := e.host.Now()
 	m.Sent = int64(now)

@@ -11,8 +11,8 @@ import (
 // has all records (design note "Returning servers get the log").
 
 const (
-	// A log is too long to send if it exceeds both the size of longLogSnapshots snapshots and longLogBytesMin.
-	// Below the latter, a snapshot would save little.
+	// A log is too long to send if it is larger than longLogSnapshots snapshots, and also larger than longLogBytesMin.
+	// For a shorter log, a snapshot would save little.
 	longLogSnapshots = 2
 	longLogBytesMin  = 32 << 20
 )
@@ -20,7 +20,9 @@ const (
 // shortcut implements zab.Options.Shortcut.
 func (e *Engine) shortcut(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
 	if to < roster.HelperNumbers && e.transfersFail(to) {
-		return 0 // send the log: the server may have no space for a snapshot, and keeps its records if the link breaks
+		// Send the log instead. The other server may have no space for a snapshot. Also, it keeps the records that it
+		// has received if the link breaks.
+		return 0
 	}
 	snapshots := &e.snapshots
 	size := e.treeSize().SnapshotBytes()
@@ -38,9 +40,10 @@ func (e *Engine) shortcut(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
 	}
 	tail := e.disk.LogBytesAfter(z)
 	if mayWrite && tail > max(long, e.opt.WantedLogBytes) {
-		return e.state.Applied() // writes have outrun the snapshots
+		// The log after the newest snapshot is too long as well, so ask for a new snapshot.
+		return e.state.Applied()
 	}
-	size = max(size, snapshots.saved.SnapshotBytes()) // the tree may have shrunk since
+	size = max(size, snapshots.saved.SnapshotBytes()) // the tree may have shrunk since the last snapshot
 	if size+tail >= missing {
 		return 0
 	}
@@ -53,8 +56,8 @@ func (e *Engine) transfersFail(to zxid.ServerID) bool {
 	return retry.failures > 1 && e.host.Now() < retry.at+transferRetryMax
 }
 
-// abandonShortcuts closes the links of the servers that wait for a new snapshot, after writing it has failed. They
-// reconnect, and then get the snapshot and the log that are on the disk.
+// abandonShortcuts is called when a snapshot could not be written. It closes the links of the servers that wait for
+// that snapshot. They reconnect, and then get the snapshot and the log that are on the disk.
 func (e *Engine) abandonShortcuts() {
 	core := e.replica.Core()
 	for _, r := range e.sending.waiting {

@@ -45,9 +45,8 @@ func (e *Engine) sendSnapshot(id zab.LinkID) {
 }
 
 // serveRecipients takes the next step for the links that wait for a snapshot: it has one written, checked or opened.
-// verified is a snapshot that was just written or read without errors, or 0. Any other snapshot is checked first,
+// The argument is a snapshot that was just written or read without errors, or 0. Any other snapshot is checked first,
 // because a server that receives a damaged one could only ask for it again.
-// 0. Any other snapshot is checked first, because a server that gets a damaged one can only ask again.
 func (e *Engine) serveRecipients(verified zxid.Zxid) {
 	sending := &e.sending
 	now := e.host.Now()
@@ -77,7 +76,8 @@ func (e *Engine) serveRecipients(verified zxid.Zxid) {
 	sending.waiting = slices.DeleteFunc(sending.waiting, ready)
 }
 
-// suits reports whether there is a snapshot z, and it is recent enough for a recipient.
+// suits reports whether the snapshot z is recent enough for a recipient. It returns false if z is 0, which means that
+// there is no snapshot.
 func (e *Engine) suits(z zxid.Zxid, r recipient) bool {
 	return z != 0 && z >= e.replica.Core().OldestSnapshotFor(r.link)
 }
@@ -96,7 +96,8 @@ func (e *Engine) checkSnapshot(z zxid.Zxid) {
 	e.host.Start("scrubber", &scrubber{e: e, scrub: e.disk.ScrubSnapshot(z), done: done})
 }
 
-// snapshotOpener is the worker that opens the newest snapshot for a recipient, because a disk may block in open.
+// snapshotOpener is the worker that opens the newest snapshot for a recipient. The event loop does not do that itself,
+// because opening a file may block.
 type snapshotOpener struct {
 	e  *Engine
 	to recipient
@@ -170,13 +171,13 @@ func (e *Engine) transfer(r recipient, z zxid.Zxid, raw *snapshot.Raw) {
 	}
 	e.traceSnapshot(e.opt.Self.ID, r.server, z)
 	e.peers.SendSnapshot(r.link, z, raw, raw.Size, func(err error) {
-		_ = raw.Close() // on a goroutine of the transport
+		_ = raw.Close() // this runs on a goroutine of the transport, so it cannot block the event loop
 		e.Post(func() { e.transferEnded(r.server, err) })
 	})
 	e.replica.Core().SnapshotSent(r.link, z)
 }
 
-// closeLater closes a file on a worker of its own, because a disk may block in close, too.
+// closeLater closes a file on a worker of its own, because closing a file may block.
 func (e *Engine) closeLater(file io.Closer) { e.host.Start("snapshot closer", closer{file}) }
 
 type closer struct{ file io.Closer }

@@ -25,7 +25,7 @@ type snapshotWriter struct {
 // snapshot, or while the tree's image for the snapshot takes too much memory.
 const (
 	paceWork        = time.Millisecond
-	pacePauseFactor = 7 // times the work
+	pacePauseFactor = 7 // a pause is this many times as long as the work before it
 	pacePauseMax    = 50 * time.Millisecond
 )
 

@@ -19,13 +19,13 @@ type snapshots struct {
 	// start.
 	multiSteps int64
 
-	// jitter is chosen at random for each snapshot, and 0 until then.
+	// jitter is chosen at random for each snapshot. It is 0 until the next value has been chosen.
 	jitter int64
 
 	// saved is the size of the tree when the last snapshot began. It is zero before the first one since the start.
 	saved snapshotrule.Tree
 
-	// countedAt is when snapshotIfQuiet last counted the log's records, and counted is how many there were.
+	// countedAt is when snapshotIfQuiet last counted the log's records, and the field 'counted' is how many there were.
 	countedAt time.Duration
 	counted   int64
 
@@ -103,8 +103,8 @@ func (e *Engine) treeSize() snapshotrule.Tree {
 	return snapshotrule.Tree{Nodes: int64(t.NodeCount()), Bytes: t.DataBytes()}
 }
 
-// A quiet period is a second in which the server logs fewer than quietRecords. Writes are then hardly batched, so each
-// one costs far more than its share of a snapshot, and an extra snapshot adds little.
+// A quiet period is a second in which the server logs fewer than quietRecords records. Writes are then hardly batched,
+// so each write already costs far more than its share of a snapshot, and an extra snapshot adds little.
 const (
 	quietPeriod  = time.Second
 	quietRecords = 5000

@@ -11,7 +11,8 @@ import (
 // TickEvery is the resolution of all protocol timeouts. An idle server leaves out the ticks at which nothing is due.
 const TickEvery = 10 * time.Millisecond
 
-// Step implements worker.Worker. It is one round of the event loop: time, then input, then the results.
+// Step implements worker.Worker. It is one round of the event loop: it advances the clock, handles the input, and then
+// acts on the results.
 func (e *Engine) Step() worker.Next {
 	if now := e.host.Now(); now-e.lastTick >= TickEvery/2 || now >= e.tickDue {
 		e.tick()
@@ -117,7 +118,8 @@ func (e *Engine) carryOut() (more bool) {
 	for !more {
 		rd := e.replica.Ready()
 		if o := e.opt.Observer; o != nil {
-			seen := rd // so that rd stays on the stack
+			// Pass a copy, because taking the address of rd would move rd to the heap in every step.
+			seen := rd
 			o.Ready(&seen)
 		}
 		e.noteDecisions(&rd)
@@ -172,8 +174,8 @@ func (e *Engine) apply() (more bool) {
 	return more
 }
 
-// recordsBetween returns how many records follow before, up to and including last. If the epochs differ, it counts only
-// those of the last epoch.
+// recordsBetween returns how many records follow the first zxid, up to and including the second. If their epochs
+// differ, it counts only the records of the later epoch.
 func recordsBetween(before, last zxid.Zxid) uint64 {
 	if last.Epoch() != before.Epoch() {
 		return uint64(last.Counter())

@@ -132,8 +132,8 @@ func (e *Engine) seekMissing() {
 	}
 }
 
-// tableReader is the worker that reads the file of the node table once. It does not fill the cache of readTable, or the
-// first hello after an edit could get the old rows.
+// tableReader is the worker that reads the file of the node table once. It does not fill the cache of readTable,
+// because the first hello after an edit could then get the old rows from the cache.
 type tableReader struct{ e *Engine }
 
 func (t tableReader) Step() worker.Next {
@@ -161,8 +161,8 @@ func (e *Engine) noteFile(members []Member) {
 // Any goroutine but the event loop may call it.
 func (e *Engine) checkTable(lost zxid.ServerID, theirHash uint64) {
 	file := e.readTable()
-	// Compare the hash for every hello, without a rate limit. The replacement's hello may be a single one among many
-	// from an unknown server.
+	// Compare the hash for every hello, without a rate limit. A rate limit could drop the replacement's only hello, if
+	// an unknown server sends many at the same time.
 	if file.hash == theirHash {
 		e.Post(func() { e.adoptTable(lost, file.members, file.hash) })
 	}
@@ -202,7 +202,9 @@ func (e *Engine) TableWaits() string {
 func (e *Engine) MembersSupersedeTable() bool {
 	core := e.replica.Core()
 	if e.opt.lacksOwnHost() && !core.Serving() {
-		return false // TableRequest shows no edit until another server has told this one its host
+		// This server cannot tell yet whether its table was edited, because TableRequest shows no edit until this
+		// server has learned its own host from another server.
+		return false
 	}
 	return len(core.InForce()) == 1 && core.TableRequest() == nil && !e.startedElsewhere()
 }

@@ -14,9 +14,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Each message that a server sends to or receives from another server passes through this file, if anyone wants to see it. At
-// level trace, the log gets its name, both servers, an epoch and a counter. For 'zabkeeper trace', the Recorder also gets its
-// operations and paths. Neither gets a message's bytes, which hold the clients' data.
+// Each message that a server sends to or receives from another server passes through this file, if anyone wants to see
+// it. At the log level "trace", the log gets the message's name, both servers, an epoch and a counter. For 'zabkeeper
+// trace', the Recorder also gets the message's operations and paths. Neither gets a message's bytes, which hold the
+// clients' data.
 
 // tracing reports whether anyone wants to see messages. Callers ask once for a whole batch, so that a server usually
 // pays nothing per message.

@@ -216,7 +216,8 @@ type (
 	loop      interface{ peer.Handler }
 )
 
-// Injector injects faults. The event loop uses it as the transport, and the transport as the event loop.
+// Injector injects faults. The event loop uses it in place of the transport, and the transport uses it in place of the
+// event loop.
 type Injector struct {
 	transport
 	loop
@@ -261,7 +262,7 @@ func (i *Injector) Set(f Faults) {
 	i.current = f
 }
 
-// Pause suspends the delays until resume is called.
+// Pause suspends the delays until the returned function is called.
 func (i *Injector) Pause() (resume func()) {
 	i.paused.Store(true)
 	return func() { i.paused.Store(false) }
@@ -306,8 +307,8 @@ func (i *Injector) Send(id zab.LinkID, m []zab.Message) {
 	}
 }
 
-// afterRecovery wraps delay so that it does not delay the messages with which a follower catches up on this link. The
-// returned function must see every message of the link, to notice when the recovery ends.
+// afterRecovery wraps a function that computes delays, so that the messages with which a follower catches up on this
+// link are not delayed. The returned function must see every message of the link, to notice when the recovery ends.
 func (i *Injector) afterRecovery(id zab.LinkID, delay func(*zab.Message) time.Duration) func(*zab.Message) time.Duration {
 	return func(m *zab.Message) time.Duration {
 		if m.Kind == zab.UpToDate {
@@ -327,8 +328,8 @@ func (i *Injector) recoveryEnd(id zab.LinkID) (end zxid.Zxid, known bool) {
 	return end, known
 }
 
-// drops reports whether a link's messages must be dropped. A link must not continue after it has lost messages, so
-// drops closes such a link once the fault is turned off.
+// drops reports whether a link's messages must be dropped. A link must not continue after it has lost messages, so this
+// method closes such a link once the fault is turned off.
 func (i *Injector) drops(id zab.LinkID, f Faults) bool {
 	if f.Drop {
 		i.lossy.Store(id, true)

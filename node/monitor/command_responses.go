@@ -53,7 +53,8 @@ func numberOrText(s string) any {
 }
 
 func (m *Monitor) commandMonitor(*http.Request) (o object, _ error) {
-	if m.opt.MemberList.ZooKeeper != nil && m.status().Mode == state.Closed { // probes rely on ZooKeeper's status
+	// Health probes rely on the HTTP status that ZooKeeper sends while it does not serve clients.
+	if m.opt.MemberList.ZooKeeper != nil && m.status().Mode == state.Closed {
 		return nil, &commandError{http.StatusInternalServerError, errNotServing.Error()}
 	}
 	for _, f := range m.measurements() {
@@ -100,8 +101,8 @@ func (m *Monitor) commandLastSnapshot(*http.Request) (object, error) {
 	return object{{"zxid", strconv.FormatUint(uint64(m.disk.NewestSnapshot()), 16)}, {"timestamp", when.Unix()}}, nil
 }
 
-// connections returns plain connections in one list and those with TLS in another. full adds details of the
-// sessions.
+// connections returns plain connections in one list and those with TLS in another. If the argument is true, it adds
+// details of the sessions.
 func (m *Monitor) connections(full bool) object {
 	plain, secure := []object{}, []object{}
 	for _, c := range m.conns() {

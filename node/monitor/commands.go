@@ -100,13 +100,14 @@ var ListingZnodes = []string{"dump", "watches", "wchc", "watches_by_path", "wchp
 
 func emptyResponse(*Monitor, *http.Request) (object, error) { return nil, nil }
 
-// Commands is CommandsFrom for a caller that knows nothing about its clients, so that only a login gives them rights.
+// Commands is like CommandsFrom, but for a caller that knows nothing about its clients' connections. So only a login
+// gives these clients rights.
 func (m *Monitor) Commands(path string, trees Trees) http.Handler {
 	return m.CommandsFrom(path, trees, func(*http.Request) auth.Connection { return auth.Connection{} })
 }
 
-// CommandsFrom returns a handler for ZooKeeper's admin commands below a path such as /commands. Call it only once.
-// sender returns what is known about the connection on which a request has arrived.
+// CommandsFrom returns a handler for ZooKeeper's admin commands below a path such as /commands. Call it only once. The
+// function 'sender' returns what is known about the connection on which a request has arrived.
 func (m *Monitor) CommandsFrom(path string, trees Trees, sender func(*http.Request) auth.Connection) http.Handler {
 	m.trees = trees
 	path = strings.TrimRight(path, "/")

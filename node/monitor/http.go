@@ -56,8 +56,8 @@ func (m *Monitor) health(w http.ResponseWriter, r *http.Request) {
 	_, _ = fmt.Fprintf(w, "role: %s\nlast zxid: %s\nhealthz check %s\n", m.Role(), m.status().Applied, passed)
 }
 
-// writeTableWaits adds a line to a response if an edited node table has not taken effect yet, which says what it is
-// waiting for. The server still counts as healthy.
+// writeTableWaits adds a line to a response if an edited node table has not taken effect yet. The line says what the
+// table is waiting for. The server still counts as healthy.
 func (m *Monitor) writeTableWaits(w http.ResponseWriter) {
 	if why := m.status().Waiting; why != "" {
 		_, _ = fmt.Fprintf(w, "waiting: %s\n", why)

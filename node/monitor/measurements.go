@@ -90,7 +90,8 @@ func ofNumbers(n latency.NumberSum) summary {
 	return summary{uint64(n.Count), float64(n.Total), n.Mean(), int64(n.Least), int64(n.Most), nil, nil}
 }
 
-// eachPart calls put for each line that ZooKeeper prints for a measurement. A summary has at least five lines.
+// eachPart calls the given function for each line that ZooKeeper prints for a measurement. A summary has at least five
+// lines.
 func (f *measurement) eachPart(put func(name, value string)) {
 	name := f.name
 	if f.key != "" {

@@ -31,8 +31,8 @@ func (o *observations) add(code diagnosis.Code, format string, args ...any) {
 	*o = append(*o, diagnosis.Observation{Code: code, Evidence: fmt.Sprintf(format, args...)})
 }
 
-// observe returns what is wrong with this node. It does not wait for the disk. Anyone may read the result, so it
-// names no client, and only znodes that the asker could list. asker may be nil.
+// observe returns what is wrong with this server. It does not wait for the disk. Anyone may read the result, so it
+// names no client, and only znodes that the asking client could list. The argument may be nil.
 func (m *Monitor) observe(asker *clients.Conn) observations {
 	found := observations(m.engine.Observations())
 	now := m.counts()

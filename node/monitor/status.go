@@ -99,7 +99,8 @@ func (m *Monitor) requests() requestStatistics {
 	}
 	s := requestStatistics{deficit: m.clients.TokenDeficit()}
 	s.traffic, s.outstanding = m.clients.Traffic()
-	s.latency = m.clients.Counters.Reads.Get().Sum // not Latency, which would update the counters again after Traffic
+	// Do not call Service.Latency, because it would update the counters again, which Traffic has just done.
+	s.latency = m.clients.Counters.Reads.Get().Sum
 	s.latency.Merge(m.clients.Counters.Writes.Get().Sum)
 	return s
 }

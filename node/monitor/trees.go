@@ -26,8 +26,8 @@ type TreeCopy struct {
 // treeTransferTimeout limits how long a client may take to send or receive a tree.
 const treeTransferTimeout = time.Hour
 
-// beginTreeTransfer starts a snapshot or restore command, of which only one may run at a time. The caller calls done at the
-// end.
+// beginTreeTransfer starts a snapshot or restore command, of which only one may run at a time. The caller calls the
+// returned function at the end.
 func (m *Monitor) beginTreeTransfer(w http.ResponseWriter, enabled bool, setting string) (done func(), err error) {
 	if !enabled {
 		return nil, &commandError{http.StatusServiceUnavailable, "this command is disabled; set " + setting}
@@ -36,7 +36,7 @@ func (m *Monitor) beginTreeTransfer(w http.ResponseWriter, enabled bool, setting
 		return nil, &commandError{http.StatusTooManyRequests, "another snapshot or restore is in progress"}
 	}
 	end, c := time.Now().Add(treeTransferTimeout), http.NewResponseController(w)
-	_, _ = c.SetReadDeadline(end), c.SetWriteDeadline(end) // the usual deadlines are for short responses
+	_, _ = c.SetReadDeadline(end), c.SetWriteDeadline(end) // the usual deadlines are too short for a whole tree
 	return m.treeBusy.Unlock, nil
 }
 
@@ -52,7 +52,7 @@ func (m *Monitor) commandSnapshot(w http.ResponseWriter, r *http.Request) (objec
 	}
 	defer treeCopy.Close() //nolint:errcheck // it was only read
 	h := w.Header()
-	h["last_zxid"], h["snapshot_size"] = []string{fmt.Sprintf("0x%x", treeCopy.Zxid)}, []string{fmt.Sprint(treeCopy.Size)} // as ZooKeeper writes them
+	h["last_zxid"], h["snapshot_size"] = []string{fmt.Sprintf("0x%x", treeCopy.Zxid)}, []string{fmt.Sprint(treeCopy.Size)} // set directly, to keep ZooKeeper's spelling of the names
 	if r.URL.Query().Get("streaming") == "false" {
 		return nil, nil
 	}

@@ -154,7 +154,8 @@ func (m *Monitor) memberList() string {
 	})
 	text := strings.Join(lines, "\n")
 	if m.opt.MemberList.ZooKeeper == nil {
-		return text // no client connects to the addresses in these replies
+		// No client connects to the addresses in these replies, so they are shown unchanged.
+		return text
 	}
 	return m.opt.MemberList.Show(text, memberlist.Client{})
 }
@@ -293,8 +294,8 @@ type dataWatch struct {
 	session uint64
 }
 
-// dataWatches lists the data watches in the order of compare. There can be millions, so it releases the locks from time to
-// time.
+// dataWatches lists the data watches, sorted by the given function. There can be millions, so it releases the locks
+// from time to time.
 func (m *Monitor) dataWatches(compare func(a, b dataWatch) int) []dataWatch {
 	if m.standIn != nil {
 		return nil

@@ -111,7 +111,7 @@ func layoutOf(k zab.Kind) layout {
 	return layouts[k]
 }
 
-// message encodes m, sent by server from. It encodes only the fields that belong to m's kind.
+// message encodes m, with the given server as its sender. It encodes only the fields that belong to m's kind.
 func (e *encoder) message(from zxid.ServerID, m *zab.Message) {
 	format := layoutOf(m.Kind)
 	invariant.Hold(format.known, "a message of a kind without a layout")
@@ -212,8 +212,8 @@ func (e *encoder) flag(b bool) {
 	e.uint(v)
 }
 
-// messages decodes the payload of a frame from server from and calls fn for each message in order.
-// Runs, Config and Payload alias the payload.
+// messages decodes the payload of a frame that the given server has sent, and calls fn for each message in order. Runs,
+// Config and Payload alias the payload.
 func (d *decoder) messages(from zxid.ServerID, fn func(*zab.Message) error) error {
 	known := func(kind uint64) bool { return kind <= math.MaxUint8 && layoutOf(zab.Kind(kind)).known }
 	return d.each(known, func(kind uint64, elements int) error {
@@ -226,7 +226,7 @@ func (d *decoder) messages(from zxid.ServerID, fn func(*zab.Message) error) erro
 	})
 }
 
-// each calls fn for every message in a frame. It has already read the message's first element, the kind; fn reads the
+// each calls fn for every message in a frame. It reads the message's first element, which is the kind, and fn reads the
 // others. It skips unknown kinds, which come from newer servers.
 func (d *decoder) each(known func(kind uint64) bool, fn func(kind uint64, elements int) error) error {
 	for count := 1; d.left() > 0; count++ {

@@ -19,7 +19,7 @@ type client struct {
 	s       *server
 	conn    *clients.Conn
 	unread  []byte
-	waiting int // for replies
+	waiting int // the number of replies that it waits for
 	greeted bool
 }
 
@@ -70,7 +70,8 @@ func (c *client) ask(requests []byte, count int) {
 	}
 }
 
-// finish runs the cluster until all clients have their replies. Each pass takes this much virtual time.
+// finish runs the cluster until all clients have their replies. Each pass advances the virtual clock by the given
+// duration.
 func finish(all []*client, took time.Duration) {
 	for range 10_000 {
 		settle()

@@ -14,7 +14,7 @@ const (
 	variants = 10
 )
 
-// load is a kind of request, and how many connections keep how many of them in flight.
+// load describes the work: the kind of request, the number of connections, and how many requests each keeps in flight.
 type load struct {
 	kind                  string // "set", "create", "get", "mix" or "list"
 	connections, inFlight int
@@ -23,7 +23,7 @@ type load struct {
 	batches [][]byte // the requests of one client in one round
 }
 
-// parents returns the znodes below which the load works. The mix has several applications.
+// parents returns the znodes below which the load works. The load "mix" imitates several applications.
 func (l *load) parents() []string {
 	if l.kind == "mix" {
 		return []string{"/kafka-cluster-one", "/solr-cloud-search", "/hbase-production", "/service-registry"}
@@ -62,8 +62,8 @@ func (l *load) prepare() {
 	}
 }
 
-// appendRandom appends a request of a client. The mix has 40 % plain reads, 40 % reads with a watch, and 20 % writes. The load
-// "list" has as many lists as writes, like threads that share a session to take locks.
+// appendRandom appends a request of a client. The load "mix" has 40 % plain reads, 40 % reads with a watch, and 20 %
+// writes. The load "list" lists children as often as it writes, like threads that share a session to take locks.
 func (l *load) appendRandom(dst []byte, client int, random *rand.Rand) []byte {
 	const watch = 1
 	path := l.path(random.IntN(znodes))

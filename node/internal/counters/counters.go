@@ -36,9 +36,9 @@ type Counters struct {
 	Renewed       atomic.Uint64 // sessions that continued on a new connection
 	Silent        atomic.Uint64 // connections without a connect request in time
 	BadHandshakes atomic.Uint64 // failed TLS handshakes
-	Handshaking   atomic.Int64  // connections that have begun a handshake of TLS and not completed it
+	Handshaking   atomic.Int64  // connections that are in the middle of a TLS handshake
 	WatchBytes    atomic.Uint64 // bytes of the watch events that were sent
-	Replays       atomic.Uint64 // renewals of watches that got missed events, if there were any
+	Replays       atomic.Uint64 // renewals of watches that were sent the events that they had missed, if any
 	ReplaysShort  atomic.Uint64 // renewals for which the history did not reach back far enough
 	Reads, Writes latency.Meter
 	Watchers      [5]latency.Numbers                        // how many clients each event was for, by its type

@@ -38,8 +38,8 @@ var all []Metric
 // All returns the declared metrics.
 func All() []Metric { return all }
 
-// declare adds a metric to All. Released counters have a field in Counters. For a new metric, pass nil as field, so
-// that it adds no exported name.
+// declare adds a metric to All. Released counters have a field in Counters. For a new metric, pass nil as the second
+// argument, so that the metric adds no exported name.
 func declare(name string, field func(*Counters) *atomic.Uint64) Metric {
 	index := len(all)
 	invariant.Hold(index < metricsMax, "raise metricsMax for the metric %s", name)

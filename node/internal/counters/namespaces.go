@@ -40,7 +40,8 @@ func (n *Namespaces) List() (list []Namespace) {
 	return list
 }
 
-// change calls do with the namespace of this name, unless there are too many.
+// change calls the function with the namespace of this name. It does nothing if the namespace is new, and either its
+// name is invalid or there are too many.
 func (n *Namespaces) change(name string, do func(*Namespace)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -112,8 +113,8 @@ func (t *Tally) Add(path []byte, size int) {
 	t.sum.Add(len(path) + size)
 }
 
-// isAbove reports whether path is below the namespace of the latest requests. It is cheaper than namespaceOf, because
-// it need not search for a slash.
+// isAbove reports whether the namespace of the latest requests contains the path. It is cheaper than namespaceOf,
+// because it need not search for a slash.
 func (t *Tally) isAbove(path []byte) bool {
 	end := 1 + len(t.name)
 	return end < len(path) && path[end] == '/' && string(path[1:end]) == t.name

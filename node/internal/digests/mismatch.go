@@ -12,13 +12,14 @@ import (
 // Mismatch is the result of a round in which the digests differ. It does not change once it is made.
 type Mismatch struct {
 	At zxid.Zxid
-	// Majority are the servers whose digest more than half of all voters have; empty if there is no such digest.
+	// Majority lists the servers that have the same digest as more than half of all voters. It is empty if no digest
+	// has such a majority.
 	Majority []zxid.ServerID
 	// Suspects are the other servers that have answered.
 	Suspects []zxid.ServerID
 }
 
-// Same reports whether another round has found the same suspects. other may be nil.
+// Same reports whether another round has found the same suspects and the same majority. The argument may be nil.
 func (m *Mismatch) Same(other *Mismatch) bool {
 	return other != nil && slices.Equal(m.Suspects, other.Suspects) && slices.Equal(m.Majority, other.Majority)
 }

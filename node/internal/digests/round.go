@@ -29,8 +29,8 @@ type report struct {
 	digest uint64
 }
 
-// NewRound begins to compare the trees that the asked servers have after the record at. voters lists all voters,
-// including those that are down.
+// NewRound begins to compare the trees that the asked servers have after the given record. The last argument lists all
+// voters, including those that are down.
 func NewRound(at zxid.Zxid, asked, voters []zxid.ServerID) *Round {
 	return &Round{at: at, voters: voters, awaited: slices.Clone(asked)}
 }

@@ -6,10 +6,10 @@ type State struct {
 	woken bool // an event has ended the pause, but the connection has not stepped yet
 
 	reader      reader
-	readerUntil int64 // the time at which the reader stops being merely behind; see NoteFullOutput
+	readerUntil int64 // when a reader that is behind becomes overdue or stalled; see NoteFullOutput
 
-	// deferred is set if the first request in the queue could be answered, but the step lacked the state's lock, the
-	// time or the memory to do so.
+	// deferred is set if the first request in the queue could be answered, but the connection's last step lacked the
+	// state's lock, the time or the memory to do so.
 	deferred bool
 }
 
@@ -142,7 +142,7 @@ func (s *State) ReaderDeadline() int64 { return s.readerUntil }
 // OnlyQueues reports whether requests may be neither answered nor submitted until all replies are sent.
 func (s *State) OnlyQueues() bool { return s.reader == stalled }
 
-// NoteSent notes that all replies are sent. queued says whether there are unanswered requests.
+// NoteSent notes that all replies are sent. The argument says whether there are unanswered requests.
 func (s *State) NoteSent(queued bool) {
 	if s.reader == stalled && queued {
 		s.deferred = true

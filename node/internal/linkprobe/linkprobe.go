@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// The times between the beginnings of two probes of a link.
+// These are the intervals between two probes of a link, measured from start to start.
 const (
 	goodEvery    clock.Millis = 55_000 // the caller adds a few seconds
 	blockedEvery clock.Millis = 9_000
@@ -24,7 +24,7 @@ const (
 // obstaclesShown keeps the description short in a large cluster.
 const obstaclesShown = 2
 
-// Pair is a voter, and another one to whose leader_port it may have to connect.
+// Pair names two voters. If Candidate becomes the leader, Follower must connect to its leader_port.
 type Pair struct{ Follower, Candidate zxid.ServerID }
 
 // Link is what is known about a Pair.
@@ -37,8 +37,8 @@ type Link struct {
 	answering bool // a caller waits for the running probe
 }
 
-// Finish ends the probe that Links.Begin has begun. obstacle is "" if the follower has connected, or could not be
-// asked.
+// Finish ends the probe that Links.Begin has begun. The argument says why the follower could not connect. It is "" if
+// the follower has connected, or could not be asked.
 func (l *Link) Finish(obstacle string) {
 	l.obstacle = obstacle
 	l.running = false

@@ -23,8 +23,8 @@ const (
 	headBytes      = 28
 )
 
-// An entry either has a copy of its request, of up to requestBytesMax bytes, or the request's fingerprint. In the
-// latter case its operation is fingerprinted.
+// An entry has either a copy of its request, of up to requestBytesMax bytes, or the request's fingerprint. In the
+// latter case its operation is set to the constant 'fingerprinted'.
 const (
 	requestBytesMax         = 255
 	fingerprinted   tree.Op = 0
@@ -35,7 +35,7 @@ const stepBytesMax = wire.StatBytes + 20
 
 var order = binary.LittleEndian
 
-// keep adds the entry for a write whose operation is in the table writes.
+// keep adds the entry for a write. Its operation must be in the table 'writes'.
 func (h *History) keep(s *session, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
 	op, request := txn.Op, txn.Body
 	if len(request) > h.requestBytesMax {

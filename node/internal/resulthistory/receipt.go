@@ -14,9 +14,9 @@ import (
 // Receipt is the result of a write.
 type Receipt struct {
 	zxid    zxid.Zxid
-	op      tree.Op // or fingerprinted
+	op      tree.Op // the constant 'fingerprinted' if the request is only a fingerprint
 	code    wire.ErrorCode
-	writer  []byte // its encoded identities
+	writer  []byte // the writer's encoded identities
 	request []byte
 	reply   []byte
 }
@@ -63,7 +63,8 @@ func (r *Receipt) frame() []byte {
 }
 
 // writes maps the operation of a transaction to that of its request, for the requests whose replies every server can
-// compute. It has 0 for all others. A connection cannot be resumed if its client lacks the reply to one of those.
+// compute. It has 0 for all other operations. A connection cannot be resumed if its client lacks the reply to such
+// another operation.
 var writes = byTransaction(wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateParents,
 	wire.OpDelete, wire.OpDeleteRecursive, wire.OpSetData, wire.OpSetACL, wire.OpMulti,
 	wire.OpKeeperCheckNotExists, wire.OpCreateIfNotExists, wire.OpRemoveRecursive, wire.OpCheckStat, wire.OpTryRemove)

@@ -65,7 +65,7 @@ const (
 	notKept = -1
 )
 
-// New returns a history of this size for the transactions after floor; nil if the size is 0.
+// New returns a history of this size for the transactions after the given zxid. It returns nil if the size is 0.
 func New(bytes int64, floor zxid.Zxid) *History {
 	if bytes == 0 {
 		return nil

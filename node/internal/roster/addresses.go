@@ -44,19 +44,19 @@ func newRow(m zab.Member) row { return row{m, parseLine(m.Line())} }
 // addresses says where a server is, according to each source. A View shares these values with the Roster, so a change
 // must replace a field, and never write to the memory that the field refers to.
 type addresses struct {
-	// configured are its rows in the configurations in force, the newest first.
+	// configured holds the server's rows in the configurations in force, the newest first.
 	configured []row
 	// listed is its row in this server's node table; nil for none.
 	listed *row
-	// listedWasInForce is set once a configuration has had the address in listed. Until then, the row in the node table
-	// is only a request to change the address.
+	// listedWasInForce is set once a configuration has had the same address as the row in the node table. Until then,
+	// that row is only a request to change the address.
 	listedWasInForce bool
 	// moved is an address of its server_port that only the node table of another member has.
 	moved string
 	// edited is its row in the file of this server's node table, if an operator has changed its address there since
 	// this server started.
 	edited parsedLine
-	// announced is the line that the server gives for itself. It is good for dialling, but proves nothing.
+	// announced is the line that the server gives for itself. It may be dialed, but proves nothing.
 	announced parsedLine
 	// replies says which data directory has answered at which address, the oldest first.
 	replies []reply
@@ -72,7 +72,7 @@ type reply struct {
 // in the configurations in force, those in node tables, and the one that it announces.
 const repliesMax = 8
 
-// lineOf returns m's addresses. It parses them only if m is of a configuration that the roster has not seen yet.
+// lineOf returns m's addresses. It parses them only if m belongs to a configuration that the roster has not seen yet.
 func (a *addresses) lineOf(m *zab.Member) parsedLine {
 	for i := range a.configured {
 		if a.configured[i].Address == m.Address {
@@ -356,7 +356,7 @@ func (r *Roster) Listeners() (ids []zxid.ServerID) {
 	return append(ids, r.Guests()...)
 }
 
-// AtAddress is View.AtAddress for any server that has a record.
+// AtAddress is like View.AtAddress, but works for any server that has a record in the roster.
 func (r *Roster) AtAddress(m *zab.Member, inc zab.Incarnation) bool {
 	return r.find(m.ID).atAddress(m, inc)
 }

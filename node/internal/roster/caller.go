@@ -9,7 +9,7 @@ type caller struct {
 	record    *server    // the record for its number, as it was before this hello
 	directory *directory // nil if its data directory is unknown
 
-	// addresses are the addresses in record, plus what this hello adds.
+	// addresses holds the addresses from the server's record, plus what this hello adds.
 	addresses addresses
 	// firstReply is set if its data directory has not answered at the dialled address before.
 	firstReply bool
@@ -19,7 +19,7 @@ type caller struct {
 	// holder is the run of its data directory that has last answered at the member's address; 0 for none.
 	holder uint64
 	// answersAtAddress is set if this hello is the reply to a dial of the member's address. runsAtAddress is set in the
-	// same case, and also if the caller's run is holder.
+	// same case, and also if the caller's run is the one in the field 'holder'.
 	answersAtAddress bool
 	runsAtAddress    bool
 }
@@ -57,8 +57,8 @@ func (c *caller) isNewDirectory() bool {
 // host from the reply.
 func (c *caller) asksForHost() bool { return c.claimed.valid && c.claimed.dialable == "" }
 
-// belongsAt reports whether a configuration or a node table has this address for the server. A member without addresses belongs
-// anywhere.
+// belongsAt reports whether a configuration or a node table has this address for the server. For a member without any
+// addresses, it returns true for every address.
 func (s *server) belongsAt(address string) bool {
 	expected := s.expected()
 	if len(expected) == 0 {

@@ -94,7 +94,7 @@ func (s *server) noteDirectory(inc zab.Incarnation) *directory {
 	return noted
 }
 
-// noteAccepted remembers a server that was accepted. pass is nil for a member.
+// noteAccepted remembers a server that was accepted. The Pass is nil for a member.
 func (s *server) noteAccepted(c *caller, pass *Pass) {
 	dir := s.noteDirectory(c.Incarnation)
 	if pass != nil {
@@ -138,7 +138,8 @@ func (r *Roster) checkOlderCopy(c *caller) error {
 	if dir == nil || c.Run == 0 {
 		return nil // there is nothing to compare
 	}
-	// The hello of a run that was accepted before may be older than its own reports.
+	// Check only a new run. A run that was accepted before may have written its hello before it reported further
+	// progress.
 	if c.Progress != 0 && c.Progress < dir.progress && !slices.Contains(dir.runs, c.Run) {
 		return &OlderCopyError{Server: c.Server, Had: dir.progress, Has: c.Progress}
 	}

@@ -33,7 +33,7 @@ func (e *StrangerError) Error() string {
 // It means that clients have written to both; otherwise, the unused data directory would have been set aside.
 type RivalError struct {
 	Server zxid.ServerID // the other one
-	// What this server has, for the message:
+	// These fields describe this server's data, for the message.
 	Znodes int
 	Dir    string
 }

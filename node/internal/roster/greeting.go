@@ -14,13 +14,16 @@ import (
 type Hello struct {
 	Server      zxid.ServerID
 	Incarnation zab.Incarnation
-	Run         uint64    // see RunNumber
-	Progress    zxid.Zxid // see Progress; before 0.8.0, as of the start of this run; 0 before 0.4.0
-	VotesAsOf   zxid.Zxid // the newest committed configuration that it knows to count its vote; 0 for none
-	Cluster     [16]byte
-	TableHash   uint64
-	TableText   string
-	Row         string // its line in /zookeeper/config
+	Run         uint64 // see RunNumber
+	// Progress is the result of the function Progress. Releases before 0.8.0 send its value at the start of their run,
+	// and releases before 0.4.0 send 0.
+	Progress zxid.Zxid
+	// VotesAsOf is the newest committed configuration in which the sender knows that it has a vote, or 0.
+	VotesAsOf zxid.Zxid
+	Cluster   [16]byte
+	TableHash uint64
+	TableText string
+	Row       string // its line in /zookeeper/config
 
 	// Dialled is set if this server made the connection, to an address that it knows.
 	Dialled bool
@@ -49,7 +52,7 @@ func (h *Hello) empty() bool { return h.Cluster == noCluster }
 type Verdict struct {
 	Replace  bool // it replaces the existing connection
 	NewGuest bool // it is newly admitted as a guest: connected, but not a member
-	Moved    bool // dial the address in its row, even if it is refused for now
+	Moved    bool // this server should dial the address in the sender's row, even if it refuses the sender for now
 	// MayReplaceLost is set if it seems to replace a lost voter, and has another node table; see AdoptTable.
 	MayReplaceLost bool
 	// ReachedAt is the server's host, if the server needs to learn it and this server's node table has an outdated one.
@@ -282,7 +285,8 @@ func (r *Roster) passFor(c *caller) (*Pass, error) {
 	}
 	pass := &Pass{At: c.claimed.server, CallsOnly: c.CallsOnly && c.isCommand()}
 	listed := c.addresses.listed
-	if listed != nil && c.claimed.dialable == "" { // it learns its address from this server
+	// The guest does not know its own address, and learns it from this server.
+	if listed != nil && c.claimed.dialable == "" {
 		if !listed.valid {
 			return nil, fmt.Errorf("server %d has no address, neither in its own node table nor in this server's", c.Server)
 		}
@@ -305,8 +309,9 @@ func (r *Roster) passFor(c *caller) (*Pass, error) {
 // mayFollow reports whether a server that is not a member may get a copy of the data. For the election it needs no
 // permission, because it may be a member of a configuration that this server has missed.
 func (r *Roster) mayFollow(c *caller) bool {
-	// A command opens a connection to every server to receive its election messages, and that earns no pass for the
-	// data. Otherwise every server would keep a pass, and a later leader would honour it after it was revoked.
+	// A command opens a connection to every server to receive its election messages. Such a connection must not give it
+	// a Pass for the data. Otherwise every server would keep a Pass, and a later leader would honor it after the
+	// permission was revoked.
 	if r.opt.Open || c.Permission == LetIn && !c.Receives {
 		return true
 	}

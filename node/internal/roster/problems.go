@@ -44,8 +44,8 @@ type problem struct {
 const (
 	// callersMax limits Roster.callers.
 	callersMax = 100
-	// callerSweeps is the number of sweeps without a failure after which a caller is forgotten. It is large, because a
-	// caller that fails again after that is reported again.
+	// callerSweeps is the number of sweeps without a failure after which a caller is forgotten. It is large, because
+	// the next failure of a forgotten caller is reported again.
 	callerSweeps = 120
 	// reasonsMax is the number of different refusals at one endpoint that are reported.
 	reasonsMax = 4

@@ -40,8 +40,8 @@ func replacedBy(id zxid.ServerID) string {
 // NoteCommitted tells the roster the zxid of the committed configuration. Call it together with Configure.
 func (r *Roster) NoteCommitted(at zxid.Zxid) { r.committedAt = at }
 
-// checkReplaced refuses a data directory that has lost its vote, unless it answers at the member's address. There it may get the
-// vote back, as when a server was started without its volume by mistake.
+// checkReplaced refuses a data directory that has lost its vote, unless it answers at the member's address. At that
+// address it may get the vote back, for example after the server was once started without its volume by mistake.
 func (r *Roster) checkReplaced(c *caller) error {
 	if c.VotesAsOf == 0 || c.VotesAsOf >= r.committedAt {
 		return nil

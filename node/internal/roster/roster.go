@@ -56,8 +56,8 @@ type Roster struct {
 	knewCluster bool
 
 	servers map[zxid.ServerID]*server
-	// callers are the problems with connections that others have opened, by host. The number that a refused caller claims
-	// proves nothing, so these are not in its record.
+	// callers holds the problems with connections that others have opened, by host. They are not stored in a server's
+	// record, because the number that a refused caller claims proves nothing.
 	callers  map[string]*problem
 	unlisted unlistedCaller
 }
@@ -144,7 +144,8 @@ func (r *Roster) record(id zxid.ServerID) *server {
 	return s
 }
 
-// recordUnlessFull is record for a server that may be an outsider. If the roster is full, it returns a record that is not kept.
+// recordUnlessFull is like Roster.record, but for a server that may be an outsider. If the roster is full, it returns a
+// record that is not kept.
 func (r *Roster) recordUnlessFull(id zxid.ServerID) *server {
 	if r.servers[id] == nil && len(r.servers) >= recordsMax {
 		return &server{}
@@ -155,7 +156,7 @@ func (r *Roster) recordUnlessFull(id zxid.ServerID) *server {
 // numbers returns the numbers of all records in ascending order.
 func (r *Roster) numbers() []zxid.ServerID { return slices.Sorted(maps.Keys(r.servers)) }
 
-// Configure tells the roster the committed configuration, nil for none, and the configurations in force. A removed
+// Configure tells the roster the committed configuration, which may be nil, and the configurations in force. A removed
 // member that is still connected becomes a guest.
 func (r *Roster) Configure(committed *zab.Configuration, inForce []*zab.Configuration, connected func(zxid.ServerID) bool) {
 	if committed != nil {
@@ -181,8 +182,8 @@ func (r *Roster) Configure(committed *zab.Configuration, inForce []*zab.Configur
 	}
 }
 
-// replaceRows gives each server its rows from these configurations. For each other server that had a row with addresses
-// before, it returns one such row.
+// replaceRows gives each server its rows from these configurations. It returns one former row for each server, other
+// than this one, that had a row with addresses.
 func (r *Roster) replaceRows(inForce []*zab.Configuration) (former []row) {
 	for _, id := range r.numbers() {
 		s := r.servers[id]
@@ -262,8 +263,8 @@ func (r *Roster) Guests() (ids []zxid.ServerID) {
 	return ids
 }
 
-// Sweep forgets the servers that were not connected at this sweep and the one before it. One sweep is not enough, because a
-// server may just be reconnecting. The caller sweeps every few seconds.
+// Sweep forgets the servers that were not connected at this sweep and the one before it. One sweep is not enough,
+// because a server may be in the middle of reconnecting. The caller sweeps every few seconds.
 //
 // It returns the servers whose records are gone, and whether Contacts has changed.
 func (r *Roster) Sweep(connected func(zxid.ServerID) bool) (forgotten []zxid.ServerID, contactsChanged bool) {

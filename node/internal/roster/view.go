@@ -50,7 +50,7 @@ func (v *View) AtAddress(m *zab.Member, inc zab.Incarnation) bool {
 
 // Complete returns a member's address with its client port filled in. A zoo.cfg may give that port only in clientPort,
 // so that only the server itself knows it. Until the server has connected, Complete uses its port in the committed
-// configuration. committed may be nil.
+// configuration, which may be nil.
 func (v *View) Complete(m *zab.Member, committed *zab.Configuration) string {
 	addresses := v.find(m.ID)
 	given := addresses.lineOf(m)

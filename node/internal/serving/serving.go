@@ -47,7 +47,7 @@ var transitions = [...][]State{
 	Mirrored:  {Closed},
 }
 
-// Allows reports whether next may follow s directly.
+// Allows reports whether the given state may follow s directly.
 func (s State) Allows(next State) bool { return slices.Contains(transitions[s], next) }
 
 // Open reports whether connections may accept requests.

@@ -11,7 +11,8 @@ const (
 	DefaultBytes   = 64 << 20
 )
 
-// A restart replays about a million records in a second, or a gigabyte, and must not take long whatever the size of the tree.
+// These limits keep a restart short, whatever the size of the tree. In one second, a restart replays about a million
+// records or a gigabyte.
 const (
 	RecordsMax = 2_000_000
 	BytesMax   = 2 << 30
@@ -62,7 +63,7 @@ type State struct {
 	// RecordsChosen is set if an operator has set Settings.Records explicitly. That limit then counts transactions, as
 	// ZooKeeper's snapCount does.
 	RecordsChosen bool
-	Stretch       Log // see the function of that name; 0 where long values must not count
+	Stretch       Log // see the function Stretch; a field is 0 if long values must not raise that limit
 	// Saved is the tree when the last snapshot began. The rule counts these znodes and not the current ones, because
 	// otherwise a tree that gains a znode with each record would never reach its limit.
 	Saved Tree
@@ -72,8 +73,8 @@ type State struct {
 	Jitter  int64 // random for each snapshot, so that servers do not take theirs together
 }
 
-// Due reports whether a snapshot is due after this much log. A multi counts as several records in replay, but as only
-// one in transactions.
+// Due reports whether a snapshot is due after this much log. A multi counts as several records in the first argument,
+// but as only one transaction in the second.
 func (s *State) Due(replay Log, transactions int64) bool {
 	if !s.RecordsChosen {
 		return replay.reaches(s.Limit())
@@ -89,7 +90,7 @@ func (s *State) Due(replay Log, transactions int64) bool {
 func (s *State) Limit() Log {
 	worth := s.worth()
 	return Log{
-		Records: max(s.spread(s.Settings.Records, 2), s.spread(worth.Records, 4)), // ZooKeeper spreads its snapCount over a half
+		Records: max(s.spread(s.Settings.Records, 2), s.spread(worth.Records, 4)), // like ZooKeeper, spread snapCount over half its value
 		Bytes:   s.spread(max(s.Settings.Bytes, worth.Bytes), 4),
 	}
 }

@@ -8,7 +8,7 @@ import "sync"
 // (design note "Refusals suit the client libraries").
 
 // Reconnect has a threshold in bytes for each Part. The server closes the connection when the usage of a part falls
-// below its threshold; 0 for never.
+// below its threshold. A threshold of 0 never closes it.
 type Reconnect [Parts]int64
 
 // IsDue reports whether the usage of some part has fallen below its threshold in r.

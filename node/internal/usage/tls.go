@@ -2,7 +2,8 @@ package usage
 
 import "sync/atomic"
 
-// What encryption adds to the memory of a connection. The buffer for a record grows with the longest one, and never shrinks.
+// These constants say what encryption adds to the memory of a connection. The buffer for TLS records grows to fit the
+// longest record, and never shrinks.
 const (
 	TLSIdleBytes        = 14 << 10
 	TLSRecordBytes      = 40 << 10 // added once the client has sent a record that is not short
@@ -15,9 +16,10 @@ type TLSBuffers struct{ bytes atomic.Int64 }
 // InUse reports whether any connection is encrypted.
 func (t *TLSBuffers) InUse() bool { return t.bytes.Load() > 0 }
 
-// Excess returns how many bytes of the TLS buffers do not fit into total, after the parts have taken their share of it.
-// total is 0 for no limit. Only the excess counts toward the sessions' memory, so their limit admits as many sessions
-// with TLS as without, unless the server runs short of memory (design note "An upgrade keeps the default limits").
+// Excess returns how many bytes of the TLS buffers do not fit into the total memory, after the parts have taken their
+// share of it. A total of 0 means no limit. Only the excess counts toward the sessions' memory, so their limit admits
+// as many sessions with TLS as without, unless the server runs short of memory
+// (design note "An upgrade keeps the default limits").
 func (t *TLSBuffers) Excess(total int64, withoutTLS [Parts]Usage) int64 {
 	if total == 0 {
 		return 0

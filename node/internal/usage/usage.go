@@ -30,9 +30,9 @@ type Usage struct {
 // NearLimit reports whether at least three quarters of the limit are used, so that operators should act.
 func (u Usage) NearLimit() bool { return u.Max > 0 && u.Bytes >= u.Max-u.Max/4 }
 
-// TreeResumeBytes returns the size below which a tree that is full now, at this many bytes, accepts growth again. limit
-// is this server's limit, or 0 for none. The leader's limit, which is the one that counts, may be lower, so the present
-// size is used if it is smaller.
+// TreeResumeBytes returns the size below which a full tree accepts growth again. The arguments are the tree's present
+// size and this server's limit, which is 0 if there is none. Only the leader's limit counts, and it may be lower. So
+// the result is based on the present size if that is below this server's limit.
 func TreeResumeBytes(bytes, limit int64) int64 {
 	if limit > 0 {
 		bytes = min(bytes, limit)

@@ -72,7 +72,7 @@ func (w *Window) Add(bodyBytes int) (timed bool) {
 	return w.sample.position == 0 || w.Full() && w.sample.bytes < w.size
 }
 
-// Time begins to time the latest write. applied is the last record that the server has applied.
+// Time begins to measure the latency of the latest write. The zxid is the last record that the server has applied.
 func (w *Window) Time(now time.Duration, applied zxid.Zxid) {
 	if w.size == 0 {
 		// The first size grows with the baseline latency, because a burst would otherwise need many round trips to open

@@ -7,9 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 )
 
-// leaderDelayMax is the injected delay (see Options.Faults) from which a leader would stop its whole cluster, because
-// clients give up before their sessions begin. A server that starts with such a delay leaves the leadership to another
-// one.
+// leaderDelayMax is a limit for the injected delay (see Options.Faults). A leader with this delay or a longer one would
+// stop its whole cluster, because clients would give up before their sessions begin. So a server that starts with such
+// a delay leaves the leadership to another server.
 const leaderDelayMax = 10 * time.Second
 
 // slowLeaderPause is the time between two attempts to transfer the leadership.

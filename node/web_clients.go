@@ -16,12 +16,14 @@ type WebClient struct {
 	remote string
 }
 
-// AdmitWebClient returns the sender of a request if a client port would have accepted its connection. Otherwise it logs and
-// returns an auth.RefusalError. If confined is set, the request is admitted only if it arrived on loopback or at an address
-// on which a client port listens.
+// AdmitWebClient returns the sender of a request if a client port would have accepted its connection. Otherwise it logs
+// and returns an auth.RefusalError. If the argument 'confined' is true, the request is admitted only if it arrived on
+// loopback or at an address on which a client port listens.
 func (n *Node) AdmitWebClient(r *http.Request, confined bool) (*WebClient, error) {
 	w := &WebClient{n: n, from: n.overHTTP(r, confined), remote: r.RemoteAddr}
-	w.from.Program = nil // grant no rights by the local process, because all requests from an address share one session
+	// Do not grant rights according to which local program has sent the request, because all requests from an address
+	// share one session.
+	w.from.Program = nil
 	if refusal := n.clients.Admit(auth.Connect, &w.from, w.remote); refusal != nil {
 		return nil, refusal
 	}
@@ -31,7 +33,7 @@ func (n *Node) AdmitWebClient(r *http.Request, confined bool) (*WebClient, error
 // Address returns the client's address, without a port.
 func (w *WebClient) Address() string { return w.from.Address }
 
-// Certificate returns the client's certificate in DER; empty for none.
+// Certificate returns the client's certificate in DER, or "" if it has none.
 func (w *WebClient) Certificate() string {
 	if t := w.from.TLS; t != nil && len(t.PeerCertificates) > 0 {
 		return string(t.PeerCertificates[0].Raw)

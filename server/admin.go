@@ -29,7 +29,8 @@ func (p *Plan) serveAdmin(port *httpPort, n *node.Node) error {
 		return func(r *http.Request) (page.Browser, error) { return n.AdmitWebClient(r, confined) }
 	}
 	others, err := clientDialer(c)
-	if err != nil { // the server itself works, so it must start
+	// Only warn, because the server itself works without this dialer, and so must start.
+	if err != nil {
 		port.log.Warn().Err(err).Msg("the web page cannot use TLS to ask the other servers; check the files in [tls]")
 	}
 	site := page.New(page.Options{
@@ -97,8 +98,8 @@ func standInAdmin(m *monitor.Monitor, path string) http.Handler {
 
 // localOnly protects a port on loopback from DNS rebinding: another site could make its name point to this machine, and
 // then use a local browser to read data that is meant only for this machine. Requests with a login are checked too,
-// because such a site can invent a login. The host names in own, the server's own addresses, are allowed, because the
-// operator has chosen them.
+// because such a site can invent a login. The last arguments are the server's own addresses. Their host names are
+// allowed, because the operator has chosen them.
 func localOnly(next http.Handler, log zerolog.Logger, own ...string) http.Handler {
 	log = log.Sample(&zerolog.BurstSampler{Burst: 1, Period: time.Minute})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

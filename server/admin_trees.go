@@ -39,7 +39,7 @@ func adminTrees(c *config.Config, n *node.Node) (t monitor.Trees) {
 const commitMarkTimeout = 30 * time.Second
 
 // LoadRunning reads the state of a running server from its files. It waits until the log marks every transaction up to
-// applied as committed, so that the state includes all of them.
+// the given zxid as committed, so that the state includes all of them.
 func LoadRunning(ctx context.Context, data string, applied zxid.Zxid) (backup.Loaded, error) {
 	ctx, cancel := context.WithTimeout(ctx, commitMarkTimeout)
 	defer cancel()
@@ -48,7 +48,8 @@ func LoadRunning(ctx context.Context, data string, applied zxid.Zxid) (backup.Lo
 		if !wait.For(50*time.Millisecond, ctx.Done()) {
 			return state, errors.Join(fmt.Errorf("the log does not mark everything up to %s as committed yet; try again", applied), err)
 		}
-		state, err = backup.LoadCommitted(data) // the server may have deleted a file in the meantime
+		// Errors are retried too, because the server may have deleted a file while it was being read.
+		state, err = backup.LoadCommitted(data)
 	}
 	return state, nil
 }

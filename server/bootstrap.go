@@ -19,7 +19,8 @@ import (
 // errScaled makes the server start again, with a node table that has a row for each current pod.
 var errScaled = errors.New("the number of pods has changed")
 
-// inCluster reports whether a data directory belongs to a cluster. If it cannot be read, the server will say why.
+// inCluster reports whether a data directory belongs to a cluster. It also returns true if the directory cannot be
+// read, so that the server goes on to open it, and reports the error.
 func inCluster(dir string) bool {
 	bound, err := datadir.Bound(vfs.OS{}, dir)
 	return bound || err != nil
@@ -80,8 +81,8 @@ func withPods(t *config.Table, set string, pods int) *config.Table {
 // podsMax is the number of rows that a node table can have.
 const podsMax = 1000
 
-// watchReplicas returns a channel that is closed if the number of pods changes before the server belongs to a cluster. Otherwise the server
-// could wait for pods that no longer exist.
+// watchReplicas returns a channel that is closed if the number of pods changes before the server belongs to a cluster.
+// The server must then start again, or it could wait for pods that no longer exist.
 func (s *statefulSet) watchReplicas(ended <-chan struct{}, dir string) <-chan struct{} {
 	if s == nil || s.bootstrapPods == 0 {
 		return nil

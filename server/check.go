@@ -77,7 +77,8 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 	}
 	if err == nil && survey != nil {
 		more = append(more, replacementWarnings(survey)...)
-		if len(mistakes) == 0 { // or a mistake would be reported twice
+		// Skip this check after a mistake, because it would report the same mistake again.
+		if len(mistakes) == 0 {
 			mistakes = ProblemsIn(p.checkStartable())
 		}
 	}

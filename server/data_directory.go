@@ -63,8 +63,8 @@ func (p *Plan) dataDirSettings() datadirs.Settings {
 	return s
 }
 
-// openDataDirs sets up the directory of the transaction log, and records it for conf and status. It returns the lock
-// from datadirs.Open.
+// openDataDirs sets up the directory of the transaction log, and records it for the commands 'conf' and 'status'. It
+// returns the lock from datadirs.Open.
 func (p *Plan) openDataDirs(o *node.Options) (io.Closer, error) {
 	found, lock, err := datadirs.Open(p.dataDirSettings())
 	if err != nil {
@@ -81,8 +81,8 @@ func (p *Plan) openDataDirs(o *node.Options) (io.Closer, error) {
 	return lock, nil
 }
 
-// HoldsData reports whether a directory has the data of a zabkeeper server (own), and whether it has ZooKeeper's data
-// (zooKeepers).
+// HoldsData reports whether a directory has the data of a zabkeeper server, and, as the second result, whether it has
+// ZooKeeper's data.
 func HoldsData(dir string) (own, zooKeepers bool, err error) {
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrPermission) {

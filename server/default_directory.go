@@ -54,7 +54,9 @@ func (p *Plan) alternativeDirectories() (all []datadirs.Alternative) {
 		return nil
 	case isNamed && !filepath.IsAbs(c.Data): // an earlier start may have had another working directory
 		return []datadirs.Alternative{{Dir: filepath.Join(filepath.Dir(cmp.Or(p.ZooCfg, p.Settings)), c.Data)}}
-	case isNamed && c.Data != config.DefaultData: // the sample settings name the default, so that is no choice
+	// A setting that names the default directory does not count as the operator's choice, because the sample settings
+	// name it too.
+	case isNamed && c.Data != config.DefaultData:
 		return nil
 	}
 	own := alone
@@ -73,7 +75,8 @@ func (p *Plan) alternativeDirectories() (all []datadirs.Alternative) {
 		case isNamed, own == joined:
 		case p.Settings != "" && kind == own: // the same command, except that it now has --config
 			other.Then = datadirs.Continue
-		case own == withTable && kind == withSettings: // --config was dropped, with any protection that it set
+		// The operator may have dropped --config, and with it any protection that those settings provided.
+		case own == withTable && kind == withSettings:
 			other.Then = datadirs.Refuse
 		}
 		all = append(all, other)

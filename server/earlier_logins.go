@@ -27,7 +27,7 @@ func (p *Plan) loginsBeforeLoading() realms.Mode {
 	if dir == "" {
 		var err error
 		if dir, err = config.DataDirectory(p.ZooCfg); err != nil {
-			return realms.Both // the loader reports that
+			return realms.Both // loading the zoo.cfg will report this error
 		}
 	}
 	return loginsOf(replace.Place{Data: dir})
@@ -40,12 +40,12 @@ func loginsOf(place replace.Place) realms.Mode {
 		return realms.Unmapped
 	}
 	stored := realms.Stored(place.Data)
-	owner, _ := place.Owner() // the start reports the error
+	owner, _ := place.Owner() // the server reports this error later, when it starts
 	if owner == replace.ZooKeeper && stored != realms.Unmapped {
 		return realms.Mapped
 	}
 	if stored == realms.Both && !datadir.IsUsed(vfs.OS{}, place.Data) {
-		return realms.Mapped // unless the server finds an existing cluster
+		return realms.Mapped // this applies to a new cluster; it changes if the server finds an existing one
 	}
 	return stored
 }
@@ -63,7 +63,9 @@ func (p *Plan) noteEarlierLogins() error {
 		return nil
 	}
 	err := realms.Store(p.Config.Data, realms.Unmapped)
-	if err != nil && !vfs.LacksSpace(err) { // a full disk keeps the earlier version in the format file, and must not stop the server
+	// A full disk must not stop the server. Nothing is lost then: the format file cannot be rewritten either, so it
+	// keeps the earlier version, and the next start tries again.
+	if err != nil && !vfs.LacksSpace(err) {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	return nil
@@ -85,7 +87,7 @@ func (p *Plan) noteZooKeeperLogins() error {
 // chooseRealms returns the realms.Choice that decides how the running server maps Kerberos principals to names.
 func (p *Plan) chooseRealms(log zerolog.Logger) *realms.Choice {
 	s := &p.Config.SASL
-	rules, _ := authtolocal.Parse(s.AuthToLocal) // the loader has warned
+	rules, _ := authtolocal.Parse(s.AuthToLocal) // loading the settings has already warned about invalid rules
 	o := realms.Options{
 		HasRules: s.Keytab != "" && len(rules) > 0,
 		Renames:  s.AuthToLocal != authtolocal.Default,

@@ -23,7 +23,7 @@ import (
 
 // The versions whose readings a server can keep.
 const (
-	Reading04 = "0.4" // and all before it
+	Reading04 = "0.4" // also covers all earlier versions
 	Reading05 = "0.5"
 )
 
@@ -116,7 +116,7 @@ func (p *Plan) noteReading() (err error) {
 	return nil
 }
 
-// readingWarning returns what status says about a server that keeps an earlier reading, or "".
+// readingWarning returns the warning that 'zabkeeper status' shows for a server that keeps an earlier reading, or "".
 func (p *Plan) readingWarning() string {
 	if p.keptReading == "" {
 		return ""

@@ -35,7 +35,7 @@ func checkHasLeader(ctx context.Context, cluster remote.Cluster) (problem error)
 	for _, address := range cluster.Addresses() {
 		self, err := askerOf(cluster).Self(ctx, address)
 		switch {
-		case err != nil: // findCluster reports that
+		case err != nil: // findCluster reports servers that do not answer
 		case self.Leader != 0 || self.Serving:
 			return nil
 		case self.Zxid == "" && len(self.Members) > 0: // a stand-in for ZooKeeper lists members, but no zxid
@@ -56,7 +56,7 @@ const (
 	certificateRefusal = "certificate"
 )
 
-// admission is a Follower's wait for a leader that accepts it.
+// admission describes how a Follower waits for a leader that accepts it.
 type admission struct {
 	granted   func() bool
 	whenSlow  func() error  // called once after reachTimeout; an error ends the wait
@@ -79,7 +79,7 @@ func (a admission) await(ctx context.Context) error {
 			if err := a.whenSlow(); err != nil && !a.granted() {
 				return err
 			}
-			continue // the check takes time
+			continue // the check takes time, so look again whether the follower was admitted
 		}
 		if waited <= electionTimeout {
 			continue
@@ -103,8 +103,8 @@ func (a admission) await(ctx context.Context) error {
 	return nil
 }
 
-// advise returns why, followed by what the user should check. why is usually empty, because a firewall or NAT drops
-// connections silently.
+// advise returns the given reason, followed by what the user should check. The reason is usually empty, because a
+// firewall or NAT drops connections silently.
 func (a admission) advise(why string) string {
 	advice := fmt.Sprintf("check that this machine can connect to the leader's two ports for servers, and what its log says. "+
 		"If the servers run a release before 0.12.0, also check that they can connect to %s (--host) without NAT. "+

@@ -23,8 +23,8 @@ func (f *Follower) Confirm(ctx context.Context) (backup.Proof, error) {
 // confirmEvery is the pause between two confirmations.
 const confirmEvery = time.Second
 
-// KeepConfirming calls confirmed about once a second while a quorum answers, until ctx ends. It reuses one session,
-// because each new session would add transactions to an otherwise idle cluster.
+// KeepConfirming passes a new proof to the given function about once a second while a quorum answers, until ctx ends.
+// It reuses one session, because each new session would add transactions to an otherwise idle cluster.
 func (f *Follower) KeepConfirming(ctx context.Context, confirmed func(backup.Proof)) {
 	for again := true; again; again = wait.For(confirmEvery, ctx.Done()) {
 		session, err := dialSelf(ctx, f.Node, client.Options{ReadOnly: true})

@@ -20,11 +20,11 @@ import (
 // from here.
 var ErrOnlyClientPort = errors.New("only the client port can be reached from here, as with a tunnel or a published port")
 
-// membersOf returns the members, with the addresses that this server will dial. contact is the server that has answered
-// at the address in --join.
+// membersOf returns the members, with the addresses that this server will dial. The contact is the server that has
+// answered at the address in --join.
 //
-// A Follower dials contact at the host that the user has named, if the host in contact's server line does not work from
-// here. That line may have a wildcard, or a public address that contact's own machine cannot reach.
+// A Follower dials the contact at the host that the user has named, if the host in the contact's server line does not
+// work from here. That line may have a wildcard, or a public address that the contact's own machine cannot reach.
 func (f Flags) membersOf(ctx context.Context, contact *remote.Self) []wire.EnsembleServer {
 	members := contact.Ensemble()
 	i := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == contact.Number })
@@ -58,7 +58,9 @@ func answersOnlyAt(ctx context.Context, reach func(context.Context, engine.Membe
 	listedFails := make(chan bool, 1)
 	go func() {
 		err := reach(ctx, portsOf(listed))
-		if err == nil { // a Service or a firewall at the named host may never answer
+		// The listed host works, so stop waiting for the named one, where a Kubernetes Service or a firewall may never
+		// answer.
+		if err == nil {
 			endDetour()
 		}
 		listedFails <- err != nil

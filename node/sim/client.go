@@ -17,10 +17,10 @@ type client struct {
 	n            int // its number, from 0
 	user         user
 	address      string
-	home         *server   // the only server that it connects to; nil for any
-	candidates   []*server // if home is nil, it connects to those of these servers that serve; nil for any server
+	home         *server   // the only server that it connects to; nil means any server
+	candidates   []*server // if home is nil, it picks a serving server from this list; nil means any server
 	waitsForever bool      // it has no timeout for replies
-	reading      *reading  // how fast it reads; nil for the run's default
+	reading      *reading  // how fast it reads; nil means the run's default
 	hasSidecar   bool
 	cutOffUntil  int64
 
@@ -39,15 +39,17 @@ type client struct {
 	answeredCalls         int    // answered requests
 	unexpectedDisconnects int    // connections that ended although the client had not closed its session
 	lastZxid              zxid.Zxid
-	exchanges             []exchange // the recent ones of this connection
-	keptAlive             exchange   // the last request and reply, unless the client has been silent for a whole timeout on this connection
-	pingsManually         bool       // its user decides when it pings
+	exchanges             []exchange // the recent requests and replies on this connection
+	// keptAlive is the last request that got a reply. It is no longer updated once the client has been silent on this
+	// connection for a whole session timeout.
+	keptAlive     exchange
+	pingsManually bool // its user decides when it pings
 
 	clientModel
 }
 
-// user decides which requests a client sends. The client calls begin at the start of each connection, and next for each
-// further action.
+// user decides which requests a client sends. The client calls the method begin at the start of each connection, and
+// the method next for each further action.
 type user interface {
 	begin()
 	next()
@@ -79,7 +81,7 @@ type call struct {
 	write   bool
 	body    []byte
 	sentAt  int64     // when it was sent, in µs
-	newest  zxid.Zxid // the newest write whose reply any client had received when this was sent
+	newest  zxid.Zxid // the newest write that had been acknowledged to any client when this request was sent
 	onReply func(*call, wire.ReplyHeader, *wire.Reader)
 }
 
@@ -158,7 +160,8 @@ func (c *client) ping() {
 	}
 }
 
-// disconnect drops the connection. The server learns of it after everything that was sent, or never.
+// disconnect drops the connection. The server either learns of that after it has received everything that was sent, or
+// never learns of it.
 func (c *client) disconnect() {
 	sock := c.conn
 	if c.w.clientRand.IntN(2) == 0 {
@@ -173,7 +176,8 @@ func (c *client) connect() {
 	if c.candidates != nil {
 		s = c.candidates[c.w.clientRand.IntN(len(c.candidates))]
 	}
-	if !s.up || c.isCutOff() || c.candidates != nil && !s.serving() { // the system accepts connections even for a process that is paused
+	// A paused server is not excluded here, because the operating system still accepts connections for its process.
+	if !s.up || c.isCutOff() || c.candidates != nil && !s.serving() {
 		return
 	}
 	c.attempt++

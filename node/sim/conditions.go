@@ -11,8 +11,8 @@ import (
 // they never end. The zero value is a cluster in one rack.
 type conditions struct {
 	oneWayUs map[direction]int64
-	mbit     map[direction]int64 // 0 for no limit
-	syncUs   []int64             // by server: the longest sync
+	mbit     map[direction]int64 // the bandwidth in Mbit/s; 0 means no limit
+	syncUs   []int64             // how long a sync takes at most, for each server
 }
 
 const (
@@ -21,7 +21,8 @@ const (
 	mbitMin        = 8
 )
 
-// chooseConditions chooses a limit of each kind for the run, and then a value for each pair of servers and each disk.
+// chooseConditions chooses the run's limits for latency, bandwidth and sync time. Within these limits, it then chooses
+// a value for each pair of servers and for each disk.
 func (w *World) chooseConditions(r *rand.Rand) {
 	roundTrip := []int64{2_000, 30_000, 200_000, roundTripUsMax}[r.IntN(4)]
 	sync := []int64{0, 0, 50_000, syncUsMax}[r.IntN(4)]
@@ -47,7 +48,7 @@ func (w *World) chooseConditions(r *rand.Rand) {
 	w.trace("round trips up to %d ms, at least %d Mbit/s, syncs up to %d ms, alike: %t", roundTrip/1000, mbit, sync/1000, uniform)
 }
 
-// syncDelay returns what the conditions add to a step of the log writer.
+// syncDelay returns how many microseconds a permanently slow disk adds to one step of the log writer.
 func (s *server) syncDelay() int64 {
 	if limit := s.w.conditions.syncUs; limit != nil {
 		return limit[s.id-1] - s.w.diskRand.Int64N(limit[s.id-1]/2+1)

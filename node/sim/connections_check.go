@@ -15,8 +15,8 @@ type droppedConn struct {
 	lastOut int64     // the value of sock.lastOut at the previous check
 }
 
-// sessionMoved records that a client has resumed its session on a new connection, as of at least
-// this record.
+// sessionMoved records that a client has resumed its session on a new connection. The move was committed no later than
+// the given zxid.
 func (ch *checker) sessionMoved(c *client, at zxid.Zxid) {
 	for i := range ch.droppedConns {
 		if dropped := &ch.droppedConns[i]; dropped.sock.c == c && dropped.session == c.session && dropped.moved == 0 {

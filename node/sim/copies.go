@@ -107,7 +107,7 @@ func (s *server) copyFailed(err error) {
 	s.endCopy()
 }
 
-// copyAt returns the copy that has a server's number; nil for none.
+// copyAt returns the copy that has this server number, or nil if there is none.
 func (w *World) copyAt(id zxid.ServerID) *server {
 	for _, c := range w.copies {
 		if c.id == id {
@@ -117,7 +117,8 @@ func (w *World) copyAt(id zxid.ServerID) *server {
 	return nil
 }
 
-// checkAccepted checks that s, which has accepted the handshake of other, has not let a copy into the original cluster.
+// checkAccepted is called when s has accepted another server's handshake. It checks that s has not let a copy into the
+// original cluster.
 func (s *server) checkAccepted(other *server) {
 	switch {
 	case s.outsider != 0 || !other.isCopy:

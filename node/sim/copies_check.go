@@ -11,8 +11,8 @@ import (
 // A voter whose disk is rolled back to an older copy breaks the assumptions of all other checks, so no run does that.
 // Instead, the checker asks every server once a second whether it would accept such a voter.
 
-// votingDirectory returns the data directory that, according to this server, holds the vote of the server id. It
-// returns zero if there is none, or if the members are changing.
+// votingDirectory returns the data directory that, according to s, holds the vote of the member with the given number.
+// It returns zero if there is none, or if the members are changing.
 func (s *server) votingDirectory(id zxid.ServerID) zab.Incarnation {
 	if len(s.inForce) != 1 {
 		return zab.Incarnation{}

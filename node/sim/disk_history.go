@@ -35,7 +35,7 @@ func (e entries) at(z zxid.Zxid) (entry, bool) {
 	return entry{}, false
 }
 
-// holds reports whether the history up to want is part of this one.
+// holds reports whether these entries contain the given record, with the same history before it.
 func (e entries) holds(want entry) bool {
 	have, ok := e.at(want.zxid)
 	return ok && have.chain == want.chain
@@ -79,7 +79,8 @@ func (l *diskHistory) noteConfigurations(recs []record.Record) {
 
 func hasMembers(r record.Record) bool { return r.Kind != record.Transaction && len(r.Body()) > 0 }
 
-// applyOp returns the entries of a log after op. installed is the snapshot of a PersistInstall.
+// applyOp returns the entries that a log has after op. If op is a PersistInstall, the argument 'installed' is the last
+// record of its snapshot.
 func applyOp(e entries, op *zab.PersistOp, installed entry) entries {
 	switch op.Kind {
 	case zab.PersistAppend:
@@ -114,8 +115,9 @@ func (l *diskHistory) durableThrough(seq uint64) {
 	}
 }
 
-// truncationPoint returns the last record that is certain to survive the unfinished operations: a truncation or an installed
-// snapshot may have taken effect although it was not reported. found is false if none of them removes records.
+// truncationPoint returns the last record that is certain to survive the unfinished operations. A truncation or the
+// installation of a snapshot may have taken effect before the log writer has reported it. The second result is false if
+// no unfinished operation removes records.
 func (l *diskHistory) truncationPoint() (lowest zxid.Zxid, found bool) {
 	for i := range l.queue {
 		op := &l.queue[i]

@@ -14,7 +14,7 @@ import (
 // powerCut ends a server in the middle of an operation on its disk.
 type powerCut struct {
 	armed    bool
-	after    int // writing operations until the power fails
+	after    int // how many more writing operations happen until the power fails
 	happened bool
 	r        *rand.Rand
 }
@@ -22,8 +22,8 @@ type powerCut struct {
 // cutPower makes the power fail at the server's n-th write to its disk from now.
 func (s *server) cutPower(n int, r *rand.Rand) { s.power = powerCut{armed: true, after: n, r: r} }
 
-// rareWrites aims power cuts at the rare kinds of disk work: promises, truncations, snapshots from a leader, and changes of
-// the members.
+// rareWrites aims power cuts at the rare kinds of disk work: promises, truncations, snapshots from a leader, and
+// membership changes.
 type rareWrites struct {
 	remaining int // how many of the next such writes get a power cut
 	r         *rand.Rand

@@ -12,11 +12,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// While the leader changes, a server keeps its clients connected and holds their writes (a hold). This file has the
-// faults that target these writes.
+// While the leader changes, a server keeps its clients connected and holds their writes back. This is called a hold.
+// This file has the faults that target these writes.
 
-// isOldRelease reports whether this server behaves like release 0.3.0: it keeps no clients without a leader, and as leader it ignores rule
-// renewal-adopts-nothing.
+// isOldRelease reports whether this server behaves like release 0.3.0. Such a server disconnects its clients when it
+// loses its leader. When it leads, it violates a later rule (rule renewal-adopts-nothing).
 func (s *server) isOldRelease() bool { return s.w.params.oldServers>>(s.id-1)&1 != 0 }
 
 func (h recordingClients) Hold() {
@@ -34,7 +34,7 @@ func (w *World) breakBarriers(s *server, r *rand.Rand) {
 	w.interrupt(s, r)
 }
 
-// interrupt ends the link of s to its leader, or the leader's term.
+// interrupt either resets the link from s to its leader, or makes the leader call an election.
 func (w *World) interrupt(s *server, r *rand.Rand) {
 	if s.up && s.core().Linked() && r.IntN(3) > 0 {
 		w.resetLink(s)
@@ -81,7 +81,9 @@ func (w *World) renewDuringOtherLeader(successor *server, _ *rand.Rand) {
 			for _, s := range w.servers {
 				if s != first && w.faulty {
 					s.operate(func(r *replica.Replica) {
-						r.Election().Refused(first.id) // or the election would prefer the first leader
+						// Tell the election that the first leader refuses connections. Otherwise it would prefer that
+						// leader.
+						r.Election().Refused(first.id)
 						forceRole(r.Core(), s.id, leader.id)
 					})
 				}
@@ -145,8 +147,9 @@ func (c *client) waitsForBrokenOldLeader() bool {
 	return previous.isOldRelease() && previous.broken
 }
 
-// mustKeepClients reports whether a server must keep its clients although it has no leader. It need not shortly after a
-// leader has sent a snapshot, because a server that receives one disconnects its clients.
+// mustKeepClients reports whether a server must keep its clients connected even while it has no leader. Servers are
+// excused for a short time after a leader has sent a snapshot, because a server that receives one disconnects its
+// clients.
 func (s *server) mustKeepClients() bool {
 	ch := s.w.check
 	return ch.mustHideFailover && s.w.sched.now-ch.snapshotSentAt > 3_000_000 && s.admittedByEveryLeader()

@@ -8,9 +8,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
-// task runs a worker of a server on the simulator's schedule. It steps a parked worker only when
-// the code under test wakes it, or at the time that the worker asked for. Polling would hide
-// missing wake-ups.
+// task runs a worker of a server on the simulator's schedule, one call of its method Step at a time. A parked worker
+// gets its next step only when the code under test wakes it, or at the time that the worker asked for. Polling would
+// hide missing wake-ups.
 type task struct {
 	s       *server
 	run     uint64
@@ -18,9 +18,9 @@ type task struct {
 	w       worker.Worker
 	queued  bool // a step is on the schedule
 	running bool
-	woken   bool // during the current step
+	woken   bool // it was woken during the current step
 	done    bool
-	parks   int // how often it was parked; a timer fires only if this has not changed
+	parks   int // how often it has parked; a timer fires only if this count is the same as when it was set
 
 	busyUntil    int64 // when its last step ends, in µs
 	stalledUntil int64 // this task makes no step until then, while the others run
@@ -65,7 +65,7 @@ func (s *server) Random(b []byte) {
 	}
 }
 
-// until returns how many microseconds remain until the server's clock shows at.
+// until returns how many microseconds remain until the server's clock shows the given time.
 func (s *server) until(at time.Duration) int64 {
 	return int64(float64(at-s.Now())/float64(time.Microsecond)/s.clockRate) + 1
 }

@@ -25,7 +25,7 @@ func (s *server) tables() []uint64 {
 	return []uint64{s.tableHash()}
 }
 
-// introduced notes a link that reaches a server.
+// introduced records that a new link has reached a server.
 func (ch *checker) introduced(to *server, intro introduction) {
 	intro.to = to
 	intro.arrived = ch.w.sched.now
@@ -52,7 +52,8 @@ func (ch *checker) forgetIntroductions(s *server) {
 	ch.introductions = kept
 }
 
-// runsWith reports whether a leader has reason to believe that a member's data directory runs with a node table.
+// runsWith reports whether a leader has reason to believe that the server with the data directory of member m uses the
+// node table with the given hash.
 func (ch *checker) runsWith(leader *server, m *zab.Member, table uint64) bool {
 	if m.Incarnation == leader.identity() {
 		return slices.Contains(leader.tables(), table)

@@ -36,13 +36,13 @@ func (w *World) inviteNonMembers() {
 	}
 }
 
-// proofKey is what a proof is made from. Signing is slow, so each proof is cached.
+// proofKey holds the inputs of a token's proof. Signing is slow, so the simulator caches each proof under this key.
 type proofKey struct {
 	token       replica.Token
 	incarnation zab.Incarnation
 }
 
-// proof returns what the server sends for its token.
+// proof returns what the server sends to prove that it has its token, or nil if it has none.
 func (s *server) proof() []byte {
 	if s.token == (replica.Token{}) {
 		return nil

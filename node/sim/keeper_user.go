@@ -7,10 +7,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// keeperUser sends the writes of ClickHouse Keeper. Each round has a new znode, so the user knows every result.
+// keeperUser sends the write operations that only ClickHouse Keeper has. Each round of requests uses a new znode, so
+// the user knows every result in advance.
 type keeperUser struct {
 	c         *client
-	announced bool // a server has announced the writes, so all must accept them from now on
+	announced bool // a server has announced that it supports these writes, so all servers must accept them from now on
 }
 
 // keeperStep is a request and its result.
@@ -42,7 +43,9 @@ func (k *keeperUser) next() {
 		k.sendTogether(steps)
 	case k.announced:
 		k.sendEach(steps)
-	default: // outside a multi, an unknown operation would end the connection
+	// No server has announced the writes yet, so ask again. Outside a multi, an unknown operation would end the
+	// connection.
+	default:
 		k.begin()
 	}
 }
@@ -80,7 +83,7 @@ func (k *keeperUser) sendEach(steps []keeperStep) {
 	}
 }
 
-// sendTogether sends the successful steps as a multi, even if no server has announced them.
+// sendTogether sends the steps that should succeed as one multi, even if no server has announced that it supports them.
 func (k *keeperUser) sendTogether(steps []keeperStep) {
 	var body []byte
 	for _, s := range steps {

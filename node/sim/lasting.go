@@ -61,7 +61,8 @@ func (w *World) requireProgress(healthy []*server) {
 	}
 }
 
-// breakMinority ends some servers, or stops their disks for good. It returns the others, which are a quorum.
+// breakMinority crashes some servers for good, or makes their disks hang for good. It returns the other servers, which
+// are a quorum.
 func (w *World) breakMinority(r *rand.Rand) []*server {
 	if w.reconfiguresUntil != 0 { // a change of the members may wait behind large writes, and need another quorum
 		w.run(max(0, w.reconfiguresUntil+5_000_000-w.sched.now))
@@ -128,7 +129,8 @@ func (b *bulkWriter) next() {
 	}
 	value := append([]byte(largeMark), make([]byte, largeBytes-len(largeMark))...)
 	count := 1 + w.clientRand.Int64N(3)
-	const transferUs = largeWeight * 8 / mbitMin // of one value on the narrowest link, since 1 Mbit/s is a bit per µs
+	// transferUs is how long one value takes on the slowest link. 1 Mbit/s is one bit per µs.
+	const transferUs = largeWeight * 8 / mbitMin
 	b.nextAt = w.sched.now + 3*count*transferUs
 	for range count {
 		c.createWith("/large", value, wire.FlagPersistent, &call{kind: "large write", onReply: c.expect(wire.ErrNodeExists)})

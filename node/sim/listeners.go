@@ -32,9 +32,9 @@ func (t topic) has(kind wire.EventType, path string) bool {
 	return kind != wire.EventNodeChildrenChanged && (path == t.path || strings.HasPrefix(path, t.path+"/"))
 }
 
-// replays are the settings of a run for missed events.
+// replays are a run's settings for replaying the watch events that clients have missed.
 type replays struct {
-	historyBytes int64 // 0 for a run without listeners
+	historyBytes int64 // 0 means that the run has no listeners
 	byDefault    bool  // the setting replay_watch_events: replay events even if the client does not ask
 }
 
@@ -67,14 +67,14 @@ type listener struct {
 	c           *client
 	exactlyOnce bool // it asks for each event exactly once
 	ids         tree.Identities
-	password    [wire.PasswordBytes]byte // identifies its session, because a replaced server can repeat the id of a local one
+	password    [wire.PasswordBytes]byte // identifies its session; the id would not, because a replaced server can reuse the id of a local session
 	streams     []stream
 	through     zxid.Zxid // if exactlyOnce is set: the listener has all events up to this record
 
 	// The following fields describe the current connection.
-	since           zxid.Zxid   // the zxid after which the renewal of the watches asked for events
+	since           zxid.Zxid   // the renewal of the watches asked for the events after this zxid
 	appliedBefore   zxid.Zxid   // what the server had applied before the renewal
-	historyWasShort func() bool // reports whether the server has counted a history that was too short
+	historyWasShort func() bool // reports whether the server has found its history too short for a replay
 
 	// The version of the shared counter that the listener has read, plus the events since.
 	version      int32
@@ -87,8 +87,8 @@ type stream struct {
 	set      bool // the session has the watch
 	renewing bool // the reply to its renewal has not arrived yet
 	resumed  bool // since the renewal, the listener has got neither an event of this stream nor a further reply
-	next     int  // the index of the next event in liveEvents.list
-	furthest int  // the highest value that next has had
+	next     int  // the index in liveEvents.list of the event that the listener expects next
+	furthest int  // the highest value that the field 'next' has had
 }
 
 func (w *World) startListeners() {
@@ -229,7 +229,9 @@ func (l *listener) mayMissEvents(s *stream) bool {
 		return false
 	}
 	if l.exactlyOnce {
-		return !s.renewing // otherwise the reply would have said "complete"
+		// Once the reply to the renewal has arrived, the stream counts as resumed only if that reply did not say
+		// "complete". In that case the server has promised nothing.
+		return !s.renewing
 	}
 	mayBeOld := w.faults["clock"] > 0 || w.sched.now/1000 > 2*listenerTimeoutMs
 	return !w.params.replays.byDefault || l.historyWasShort() || mayBeOld

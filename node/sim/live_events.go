@@ -15,7 +15,7 @@ type liveEvents struct {
 	list []tree.Event
 
 	through zxid.Zxid // the last record that has added events, or that a start has replayed
-	by      *server   // the server that has added the events of that record; run is its run
+	by      *server   // the server that has added the events of that record; the field 'run' says in which of its runs
 	run     uint64
 
 	unknown [][2]zxid.Zxid // ranges of records that no server has applied with watches, so their events are unknown

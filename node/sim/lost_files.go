@@ -67,7 +67,7 @@ func truncate(fsys vfs.FS, name string, size int64) error {
 	return errors.Join(f.Truncate(size), f.Close())
 }
 
-// newestSegment returns the file with the end of the log; "" if there is none.
+// newestSegment returns the name of the file that holds the end of the log, or "" if there is none.
 func (s *server) newestSegment() string {
 	names, _ := s.fs.List("/data/log")
 	for _, name := range slices.Backward(names) {
@@ -78,8 +78,9 @@ func (s *server) newestSegment() string {
 	return ""
 }
 
-// errLogEndLost stands for an operator who does not start a server whose log has lost its end in a crash. No server can tell that from
-// a torn write (docs/operate/damage.md).
+// errLogEndLost keeps a server from starting if the end of its log was deleted, and it crashed before it could repair
+// that. It stands for an operator who knows of the loss. The server itself could not tell the loss from a torn write
+// (docs/operate/damage.md).
 var errLogEndLost = errors.New("the end of the log was lost, and the server has crashed before it could write that again")
 
 // lostLogEnd reports whether the log still ends with a file that was deleted or emptied.
@@ -125,7 +126,8 @@ func (ch *checker) checkRepaired(s *server) {
 	}
 }
 
-// checkWouldStart checks that a power cut would leave a directory with which the server starts, and which has all that was durable.
+// checkWouldStart checks the data directory that a power cut would leave behind now. The server must be able to start
+// from it, and it must hold everything that was durable.
 func (ch *checker) checkWouldStart(s *server, what string) {
 	o := s.diskOptions()
 	o.FS = s.fs.Crash(ch.w.randomStream(uint64(ch.w.sched.now)))

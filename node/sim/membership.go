@@ -19,7 +19,7 @@ func (w *World) reconfigure(s *server, r *rand.Rand) {
 		return // operators do not remove voters while a disk waits for its replacement
 	}
 	if w.network.twins != nil {
-		return // nor while a machine waits for its replacement
+		return // operators also leave the members alone while a machine waits for its replacement
 	}
 	var joining, leaving []string
 	for _, o := range w.servers {

@@ -80,13 +80,15 @@ func (l *simLink) proposed(from *server, m *zab.Message) {
 			l.bytes += len(r.Raw)
 		}
 	}
-	if windowBytes := from.w.params.windowBytes; l.bytes > 3*windowBytes { // an earlier read position of the leader may still have its own window in flight
+	// The limit is three windows, because the leader may have moved its read position, and the records from the earlier
+	// position may still be in flight.
+	if windowBytes := from.w.params.windowBytes; l.bytes > 3*windowBytes {
 		from.w.fail("server %d has %d bytes of records in flight to one server; the window is %d (bounded-window)",
 			from.id, l.bytes, windowBytes)
 	}
 }
 
-// checkLogHas checks a record that the server sends.
+// checkLogHas checks that a record that the server sends is in its own log.
 func (s *server) checkLogHas(r record.Record) {
 	written := s.history.written
 	if len(written) == 0 || r.Zxid < written[0].zxid {

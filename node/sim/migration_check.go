@@ -7,7 +7,7 @@ import (
 // inactivePeriod is a period in which another cluster is in charge of the tree: either the original from which this
 // cluster copies it, or a cluster that is about to take over.
 type inactivePeriod struct {
-	from, to zxid.Zxid // the first and the last record that is known to be in it
+	from, to zxid.Zxid // the first and the last record known to belong to the period
 	copying  bool
 	ended    int64 // when the first server learned that the period had ended; 0 before that
 }

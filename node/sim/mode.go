@@ -49,7 +49,7 @@ type Options struct {
 	Mode    Mode // Safety if empty
 	Clients int
 	Seconds float64 // simulated seconds with faults
-	// Keep lists the planned faults that happen, by number; nil for all.
+	// Keep lists the numbers of the planned faults that should happen. If it is nil, all of them happen.
 	Keep []int
 }
 
@@ -67,7 +67,7 @@ type parameters struct {
 	adviceUs       int64   // minimum time between two pieces of the oracle's advice
 	migrates       bool    // the cluster begins as a copy of another one
 	editsTables    bool    // operators edit the node tables
-	priorities     []uint8 // by server; nil for none
+	priorities     []uint8 // the election priority of each server; nil if no priorities are set
 	rewritesTables bool    // servers update their tables when the members change
 	oldServers     uint64  // a bit for each server that behaves like an earlier release
 
@@ -82,11 +82,11 @@ type parameters struct {
 	// The servers' limits and workers:
 	stepBytes, requests, outstanding int
 	windowBytes                      int    // the bytes that a leader may have in flight to one follower
-	slowKind                         string // the kind of worker that is always slow; "" for none
+	slowKind                         string // the kind of worker that is always slow; "" if there is none
 	imageNodes                       int
-	senders                          int   // sender workers per server; 0 for one
+	senders                          int   // sender workers per server; 0 means one
 	longBytes                        int   // the length from which a reply counts as long; see clients.Options
-	unreadBytesMax                   int64 // 0 for no limit
+	unreadBytesMax                   int64 // 0 means no limit
 	replays                          replays
 	sidecars                         sidecars
 	tenants                          tenants
@@ -97,9 +97,9 @@ type parameters struct {
 
 // timing says how long things take beyond the usual delays. Scenarios leave it zero; every random run chooses it.
 type timing struct {
-	applyCost  int   // the budget of one step for applying records; 0 for the usual one
+	applyCost  int   // how much work the event loop may spend on applying records in one step; 0 means the default
 	applyUs    int64 // how long the event loop is busy with each record that it applies
-	oneWayUs   int64 // the latency between all servers; from 1 ms on, followers commit in pairs with their leader
+	oneWayUs   int64 // the one-way latency between any two servers; at 1 ms or more, followers commit in pairs with their leader
 	overtaking bool  // pings and pongs overtake the other messages of a link
 }
 

@@ -84,7 +84,7 @@ func (w *World) moveServer(moved *server, hasAnyHost bool, r *rand.Rand) {
 	if hasAnyHost {
 		moved.rewritten = edited.withHost(moved.id, anyHost)
 	}
-	w.run(1_100_000) // a server relies on what it has read in its file for a second
+	w.run(1_100_000) // wait for the servers' cached node tables to expire, which takes a second
 	moved.start()
 	if !w.awaitServing([]*server{moved}, r) {
 		return

@@ -25,10 +25,10 @@ type direction [2]zxid.ServerID
 // messages arrive in order, on connections that may break.
 type network struct {
 	w        *World
-	dead     [portCount]bool               // between all servers
+	dead     [portCount]bool               // the port carries no messages between any two servers
 	cut      [portCount]map[direction]bool // the directions in which messages are lost
 	clogged  map[direction]int64           // nothing arrives before this time
-	queued   map[direction]int64           // like clogged, but pings and pongs get through
+	queued   map[direction]int64           // like the field 'clogged', but pings and pongs get through
 	lossPct  int                           // the percentage of election messages that are lost
 	delayMax int64
 	links    map[zab.LinkID]*simLink
@@ -45,7 +45,7 @@ type simLink struct {
 	id           zab.LinkID
 	a, b         *server // follower, leader
 	aRun         uint64
-	aIncarnation zab.Incarnation // of a
+	aIncarnation zab.Incarnation // the data directory of server a
 	bIncarnation zab.Incarnation
 	bRun         uint64
 	lastToA      int64 // when the last message to a arrives, to keep the order
@@ -98,8 +98,8 @@ func (l *simLink) other(s *server) (to *server, run uint64, last *int64) {
 	return l.a, l.aRun, &l.lastToA
 }
 
-// peerIncarnation returns the data directory at the other end of a link. Either end may be the leader, because a server that
-// has dialled in advance may lead on its own link.
+// peerIncarnation returns the data directory at the other end of a link. Either end may be the leader, because a server
+// that has dialed in advance may later lead over the link that it opened.
 func (l *simLink) peerIncarnation(s *server) zab.Incarnation {
 	if s == l.a {
 		return l.bIncarnation
@@ -180,7 +180,8 @@ func (n *network) closeLate(id zab.LinkID, lateA, lateB int64) {
 	n.notifyEnd(l, l.b, l.bRun, lateB)
 }
 
-// finish ends a connection that s has closed. The other end still gets what was sent before, except on some connections while faults happen.
+// finish ends a connection that s has closed. The other end normally still gets what was sent before. While faults
+// happen, a quarter of the connections lose it instead.
 func (n *network) finish(s *server, id zab.LinkID) {
 	l := n.links[id]
 	if l == nil || l.closed || l.blackholed || n.w.faulty && id%4 == 0 {
@@ -259,7 +260,8 @@ func (n *network) flap(s *server, until int64) {
 	toggle = func() {
 		continues := n.w.faulty && n.w.sched.now <= until
 		down = !down && continues
-		if down { // end in the connected state
+		// Once the flapping is over, the variable 'down' is false, so the server ends up connected.
+		if down {
 			n.cutOff(s, true, true, electionPort, leaderPort)
 		} else {
 			n.reconnect(s)
@@ -311,7 +313,7 @@ func (n *network) heal() {
 	clear(n.clogged)
 	clear(n.queued)
 	for _, l := range n.links {
-		l.skip = false // an idle link would lose its next records after the healing
+		l.skip = false // otherwise an idle link would lose its next records after the network has healed
 	}
 	n.resetBlackholed()
 }

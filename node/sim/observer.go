@@ -120,7 +120,8 @@ func (h recordingClients) Reply(request uint64, z zxid.Zxid, txn *tree.Transacti
 }
 
 func (h recordingClients) Written(txn *tree.Transaction, res *tree.Result) {
-	if !h.s.isCopy { // copies can commit what the originals drop
+	// Copies of servers are ignored, because they can commit records that the original cluster drops.
+	if !h.s.isCopy {
 		h.s.w.changes.note(h.s.state.Current().Zxid, txn)
 	}
 	h.s.w.check.noteWrite(h.s, txn, res)

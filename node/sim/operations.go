@@ -19,7 +19,7 @@ type clientModel struct {
 	// new znode, because writes of the old session may still be executed.
 	sessions int
 	own      int  // the number in the znode
-	ownKnown bool // own was read on this connection
+	ownKnown bool // the client has read that number on this connection
 	acked    int  // highest acknowledged number
 	tried    int  // highest number sent
 
@@ -42,7 +42,7 @@ type counterWatch struct {
 // lock is a client's entry in the queue for the lock.
 type lock struct {
 	path  string
-	token zxid.Zxid // the fencing token: the zxid of its create
+	token zxid.Zxid // the fencing token: the zxid at which the entry's znode was created
 	held  bool
 	busy  bool // a request that changes it is in flight
 }
@@ -408,7 +408,7 @@ func (c *client) useLock() {
 				c.checkWriteOrder(q, h)
 				c.lock = lock{path: string(r.Buffer()), token: zxid.Zxid(h.Zxid)}
 			}})
-	case c.lock.held && c.isCutOff(): // it goes on with its work
+	case c.lock.held && c.isCutOff(): // a holder that is cut off keeps the lock, and goes on with its work
 	case c.lock.held:
 		c.lock.busy = true
 		if c.hasLedger() {

@@ -15,8 +15,8 @@ type request struct {
 // The connection numbers of clients are random, and so almost always above it.
 const operatorConnections = 1 << 20
 
-// checkOrderedOnce checks a committed record. A request may be in several logs, but only once in the global order, and only after the
-// previous one of its connection (rule ordered-once). Leaders of old releases may skip one.
+// checkOrderedOnce checks a committed record. A request may be in several logs, but it must be committed only once, and
+// only after the previous request of its connection (rule ordered-once). Leaders of old releases may skip a request.
 func (ch *checker) checkOrderedOnce(z zxid.Zxid) {
 	q, ok := ch.proposals[z]
 	if !ok {

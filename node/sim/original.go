@@ -15,7 +15,7 @@ import (
 // original is a ZooKeeper ensemble that the cluster copies. It has ended, and its clients move to the
 // cluster with their sessions.
 type original struct {
-	tree     *tree.Tree          // after its last transaction
+	tree     *tree.Tree          // the ensemble's tree after its last transaction
 	sessions []byte              // MirrorSession records
 	nodes    []byte              // a snapshot: MirrorNode records
 	copied   int64               // the snapshot's last transaction
@@ -99,7 +99,9 @@ func (o *original) change(i int, r *rand.Rand) []zookeeper.Change {
 	case r.IntN(10) == 0:
 		return nil // the request failed
 	case node == nil:
-		c.Op, c.Created = wire.OpCreate, -1 // -1 increments the parent's count, so applying it twice would show
+		// The value -1 makes the copy increment the parent's count of created children. So a copy that applied this
+		// change twice would differ from the original.
+		c.Op, c.Created = wire.OpCreate, -1
 	case r.IntN(3) == 0:
 		c.Op = wire.OpDelete
 	default:

@@ -56,8 +56,8 @@ func (w *World) stopOutsider(s *server) {
 // outsiderHost is the prefix of the host names of outsiders.
 const outsiderHost = "stranger"
 
-// machineAt returns the server that s reaches when it dials an address of the server with this number; nil for none. Outsiders
-// with one table reach each other, whatever the address.
+// machineAt returns the machine that s reaches when it dials an address of the server with this number, or nil if there
+// is none. Outsiders that share a node table reach each other, whatever the address.
 func (s *server) machineAt(id zxid.ServerID, address string) *server {
 	if strings.HasPrefix(address, copyHost) {
 		return s.w.copyAt(id)
@@ -86,7 +86,8 @@ func (ch *checker) checkFollow(follower, leader *server) {
 	}
 }
 
-// outsiderIncarnation returns the data directory of an outsider, which no server of the cluster has.
+// outsiderIncarnation returns the identity of an outsider's data directory. It differs from those of all servers of the
+// cluster.
 func (s *server) outsiderIncarnation() zab.Incarnation {
 	return zab.Incarnation{byte(s.id), 0, byte(s.outsider), byte(s.outsider >> 8)}
 }

@@ -13,7 +13,7 @@ const (
 	oneAlone  shape = iota
 	twoHalves       // two random groups
 	hub             // all servers reach only one central server
-	chain           // each server only reaches its neighbours
+	chain           // each server reaches only its neighbors
 	ring            // a closed chain
 	bridge          // two groups and one server that reaches both
 	oneWayOne       // a single direction between two servers

@@ -8,9 +8,9 @@ import (
 // Fault is a planned fault. Its details are derived from its own seed, so that leaving out other
 // faults does not change it.
 type Fault struct {
-	At     int64 // microseconds
+	At     int64 // in microseconds
 	Kind   string
-	Server int // index
+	Server int // the index of the affected server in World.servers
 	Seed   uint64
 }
 
@@ -90,7 +90,7 @@ func (w *World) plan() []Fault {
 	return out
 }
 
-// schedulePlan schedules the planned faults that are in keep, or all if keep is nil.
+// schedulePlan schedules the planned faults whose numbers are in the given list, or all faults if the list is nil.
 func (w *World) schedulePlan(keep []int) {
 	w.planned = w.plan()
 	for i, f := range w.planned {

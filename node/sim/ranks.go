@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file checks the rule of the bully election: on idle servers with equal logs and no other fault, the highest
-// number becomes the next leader (rule highest-rank-first).
+// This file checks the rule of the bully election: if the servers are idle, have equal logs, and nothing else fails,
+// the server with the highest number becomes the next leader (rule highest-rank-first).
 
 // departure is a way in which a leader loses its leadership.
 type departure string
@@ -32,7 +32,7 @@ func (w *World) maybeCheckRanks(r *rand.Rand) {
 }
 
 // requireHighestWins makes the leader depart, and checks which server leads next. It returns false if the rule did not
-// apply, because the servers' logs differed, or because they were no quorum without their leader.
+// apply, because the servers' logs differed, or because the others could not form a quorum without the leader.
 func (w *World) requireHighestWins(how departure, r *rand.Rand) bool {
 	var leader *server
 	w.atLeader(func(s *server) { leader = s })
@@ -61,8 +61,8 @@ func (w *World) requireHighestWins(how departure, r *rand.Rand) bool {
 	return next != nil
 }
 
-// depart ends a server's leadership in the given way. For calledElection, the operator sends the request to the server
-// asked.
+// depart ends a server's leadership in the given way. For calledElection, the argument 'asked' is the server to which
+// the operator sends the request.
 func (w *World) depart(leader *server, how departure, asked *server) {
 	w.trace("leader %d goes by %s", leader.id, how)
 	end := func() {
@@ -80,8 +80,9 @@ func (w *World) depart(leader *server, how departure, asked *server) {
 	}
 }
 
-// awaitSuccessor runs until a server leads an epoch later than that of the record level. It returns nil if the former
-// leader has ordered another record first, such as the end of a session, which may have changed the ranks.
+// awaitSuccessor runs until a server leads in a later epoch than that of the given zxid, and returns that server. It
+// returns nil if the former leader has ordered another record first, such as the end of a session, which may have
+// changed the ranks.
 func (w *World) awaitSuccessor(level zxid.Zxid) *server {
 	for end := w.sched.now + recoverySecondsMax*1_000_000; w.err == nil; w.run(100) {
 		for _, s := range w.servers {

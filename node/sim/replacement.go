@@ -41,7 +41,7 @@ func (w *World) replaceMachine(r *rand.Rand) {
 			w.servers[m.ID-1].rewritten = edited
 		}
 	}
-	w.run(1_100_000 + r.Int64N(1_000_000)) // a server relies on what it has read in its file for a second
+	w.run(1_100_000 + r.Int64N(1_000_000)) // wait for the servers' cached node tables to expire, which takes a second
 	t.oldRelease = r.IntN(2) == 0
 	t.replacement.joins = byCommand
 	t.replacement.start()
@@ -67,7 +67,8 @@ func (w *World) interruptReplacement(t *twins) {
 	w.network.crashed(t.former)
 }
 
-// awaitVote runs until the members match the table edited, and the vote of its row belongs to the data directory of s.
+// awaitVote runs until the members match the given node table, and the data directory of s holds the vote of its server
+// number.
 func (w *World) awaitVote(s *server, edited table) bool {
 	for range recoverySecondsMax {
 		if w.err != nil {
@@ -100,7 +101,9 @@ func (w *World) bringBackFormer(t *twins) {
 	if w.err != nil {
 		return
 	}
-	if former.engine.VotesAsOf() != 0 { // otherwise it has stored the change, and looks like a new directory
+	// A former machine that no longer claims a vote has stored the membership change. It then looks like a new data
+	// directory, so the check does not apply.
+	if former.engine.VotesAsOf() != 0 {
 		w.checkKeptOut(t)
 	}
 	replacement.start()

@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// If a restart passes a wrong value to the broadcast, that does harm only together with further faults. So each value is
-// checked right after the restart.
+// If a restart passes a wrong value to the replication protocol, the harm shows only when further faults happen. So the
+// checker checks each value right after the restart.
 
 // checkRestart checks what a server finds on its disk after a restart: everything that was reported
 // as durable, and nothing that was never written.
@@ -27,7 +27,9 @@ func (ch *checker) checkRestart(s *server, st *replica.State, rec *zab.Recovered
 	if z, ok := l.truncationPoint(); ok {
 		required = required.through(z)
 	}
-	superseded := st.Zxid != 0 && !ch.contains(required, found[0]) // a leader's snapshot has replaced the log, whose last records were never committed
+	// The log is superseded if a leader's snapshot has replaced it. Its last records were then never committed, and may
+	// be gone.
+	superseded := st.Zxid != 0 && !ch.contains(required, found[0])
 	if want := required.last(); want.zxid > st.Zxid && !found.holds(want) && !superseded {
 		ch.w.fail("server %d lost %s, which was durable; its log ends with %s (durable-before-heard)",
 			s.id, want.zxid, found.last().zxid)
@@ -46,7 +48,8 @@ func (ch *checker) checkRestart(s *server, st *replica.State, rec *zab.Recovered
 	l.restarted(found[0], rec)
 }
 
-// checkRecoveredPositions checks how a restart describes the log. found begins with the applied state, and goes on with the records after it.
+// checkRecoveredPositions checks the log positions that a restarted server reports. The argument 'found' begins with
+// the last applied record, followed by the later records of the log.
 func (ch *checker) checkRecoveredPositions(s *server, found entries, rec *zab.Recovered) {
 	if (entry{rec.Applied, rec.AppliedChain}) != found[0] || (entry{rec.Last, rec.LastChain}) != found.last() {
 		ch.w.fail("server %d has the records %s to %s, but starts with %s to %s, or with other chain hashes (same-zxid-same-history)",
@@ -61,8 +64,8 @@ func (ch *checker) checkRecoveredPositions(s *server, found entries, rec *zab.Re
 	}
 }
 
-// checkRecoveredMembers checks that a restart treats no configuration as committed that is not, and forgets none that it has
-// marked as committed.
+// checkRecoveredMembers checks that a restarted server does not treat an uncommitted configuration as committed, and
+// that it remembers every configuration that it has marked as committed.
 func (ch *checker) checkRecoveredMembers(s *server, rec *zab.Recovered) {
 	if _, committed := ch.order.at(rec.CommittedAt); rec.Committed != nil && !committed {
 		ch.w.fail("server %d takes the members of %s for committed, which they are not (mark-committed-members)", s.id, rec.CommittedAt)

@@ -29,7 +29,7 @@ type server struct {
 	w   *World
 	id  zxid.ServerID
 	fs  *vfs.Memory
-	run uint64 // changes with every start and stop, and cancels what was scheduled before
+	run uint64 // changes with every start and stop, which cancels the events scheduled for the previous process
 
 	outsider int // 0 for servers of this cluster; outsiders are numbered from 1, see startOutsiders
 
@@ -56,18 +56,18 @@ type server struct {
 	power       powerCut
 	failSyncs   bool
 	syncFailed  bool     // a sync has failed since the start, which the server may report later
-	slowDisk    int64    // maximum duration of a write in µs; 0 for a fast disk
+	slowDisk    int64    // the longest duration of a write in µs; 0 means a fast disk
 	frozen      bool     // every write waits, as during a snapshot of the virtual machine
 	diskSteps   []func() // steps that continue when the disk unfreezes
-	hung        bool     // like frozen, but permanent
-	descriptors int      // with this many client connections, it cannot open files; 0 for no limit
+	hung        bool     // like the field 'frozen', but permanent
+	descriptors int      // with this many client connections, it cannot open files; 0 means no limit
 
 	up          bool
 	pausedUntil int64
 	resumedAt   int64
 	pausedSteps []func() // steps that continue when the pause ends
 	stalls      stalls
-	deviations  deviation.Set                 // the rare situations that it was in at its last step
+	deviations  deviation.Set                 // the rare protocol situations that it was in after the last step of its event loop
 	leadsSince  int64                         // the last time at which it did not serve as leader
 	progressOf  map[zab.Incarnation]zxid.Zxid // the highest zxid that each voter's heartbeats have reported
 	drainResult *drainResult                  // nil unless it drains
@@ -362,7 +362,7 @@ func (s *server) identity() [16]byte {
 	return s.disk.Identity().Incarnation
 }
 
-// later schedules do, unless the process ends before.
+// later schedules a function. It is not called if the server's process has ended by then.
 func (s *server) later(us int64, do func()) {
 	run := s.run
 	s.w.sched.after(us, func() {
@@ -401,7 +401,8 @@ func (s *server) operate(f func(*replica.Replica)) {
 	}
 }
 
-// takeAdvice tells the server to lead, or to follow the server to, in place of an election's result; see mode Oracle.
+// takeAdvice stands in for the result of an election; see mode Oracle. It tells the server either to lead, or to follow
+// the server with the given number.
 func (s *server) takeAdvice(lead bool, to zxid.ServerID) {
 	s.operate(func(r *replica.Replica) {
 		core := r.Core()

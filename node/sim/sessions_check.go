@@ -136,7 +136,8 @@ func (w *World) checkNoEarlyExpiry(leader *server, session uint64) {
 // checkSilentSessionsExpire checks that a leader which has been undisturbed for long enough has expired the sessions of silent clients.
 func (ch *checker) checkSilentSessionsExpire() {
 	w := ch.w
-	if w.healedAt == 0 || w.mustStayConnected || w.clientsIdle { // the record that ends a session may have to wait
+	// In these phases the record that ends a session may have to wait, so a late expiry is no violation.
+	if w.healedAt == 0 || w.mustStayConnected || w.clientsIdle {
 		return
 	}
 	allowance := int64(1_500_000)

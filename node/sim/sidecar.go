@@ -16,7 +16,7 @@ type sidecar struct {
 	c       *client
 	request wire.ConnectRequest
 	ledger  *conntrack.Ledger // nil until the server has replied, and if that server does not support moves
-	sock    *socket           // to the server that has the session or is being asked for it; nil between servers
+	sock    *socket           // the connection to the server that has the session or is being asked to take it; nil between servers
 	search  *search           // nil unless it looks for another server
 	ended   bool
 

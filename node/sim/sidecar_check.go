@@ -18,8 +18,8 @@ import (
 // sidecarHistory is what the checker knows about a sidecar's connection.
 type sidecarHistory struct {
 	attached   zxid.Zxid // the record that first gave the session to this connection
-	replaced   zxid.Zxid // the record that then gave the session to another connection; 0 for none
-	regained   zxid.Zxid // the record that gave the session back after that; 0 for none
+	replaced   zxid.Zxid // the record that then gave the session to another connection; 0 if there is none
+	regained   zxid.Zxid // the record that gave the session back after that; 0 if there is none
 	lastWrite  zxid.Zxid
 	unanswered []appliedWrite // the applied writes whose replies the client has not got, in order
 
@@ -27,7 +27,7 @@ type sidecarHistory struct {
 	lostLate    bool // see socket.endsLate
 	lostByDrain bool
 	outlives    bool // its session has expired, and its server has an excuse for not having closed the connection
-	mustLast    bool // a single fault must not end it
+	mustLast    bool // the current test has only a single fault, which the connection must survive
 }
 
 // appliedWrite is a successful write.
@@ -218,7 +218,8 @@ func (w *World) requireHiddenRestart(r *rand.Rand) {
 	}
 }
 
-// takeAway ends a server as SIGKILL or SIGTERM does, perhaps after it has hung until the sidecars of busy clients have noticed.
+// takeAway ends a server as SIGKILL or SIGTERM does. Sometimes the server first hangs for long enough that the sidecars
+// of busy clients notice.
 func (w *World) takeAway(s *server, r *rand.Rand) {
 	kind := r.IntN(4)
 	w.trace("server %d is taken away, kind %d", s.id, kind)
@@ -255,7 +256,7 @@ func (w *World) requireLeavingInTime(r *rand.Rand) {
 	s.broken = false
 	w.healedAt = w.network.clearAt()
 	w.heal()
-	w.run(1_000_000) // for the connections that are still closing
+	w.run(1_000_000) // let the connections that are still closing finish
 	if w.err == nil {
 		w.awaitServing(w.servers, r)
 	}

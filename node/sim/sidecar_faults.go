@@ -10,13 +10,13 @@ import (
 // sidecars are the settings of a run for clients with sidecars. The zero value is a run without them.
 type sidecars struct {
 	resultBytes    int64
-	forgetful      int // the number of a server that keeps no results; 0 for none
+	forgetful      int // the number of a server that keeps no results of writes; 0 if all servers keep them
 	breakBytes     int // a connection breaks after at most this many bytes from its server
 	pipelineWrites bool
 }
 
 const (
-	// Histories of these sizes last for the whole of a move.
+	// With these sizes, the histories of results and of watch events cover the whole time that a move takes.
 	ampleResultBytes  = 128_000
 	ampleHistoryBytes = 100_000
 
@@ -87,7 +87,7 @@ func (sc *sidecar) replyBytesUntilBreak(length int) (n int, breaks bool) {
 	}
 	n = sc.breaksIn
 	if w.sidecarRand.IntN(4) == 0 {
-		n = length // usually the end of a frame
+		n = length // break after all these bytes, which is usually at the end of a frame
 	}
 	sc.breaksIn = w.bytesUntilBreak()
 	return n, true
@@ -186,7 +186,8 @@ func (w *World) cutOffSidecar(_ *server, r *rand.Rand) {
 	}
 }
 
-// clientToCutOff returns a client that has a sidecar, a short session and no timer, or nil. It prefers the holder of the lock.
+// clientToCutOff returns a client that has a sidecar, a short session and no timeout for replies, or nil if there is
+// none. It prefers the holder of the lock.
 func (w *World) clientToCutOff(r *rand.Rand) (c *client) {
 	for _, i := range r.Perm(len(w.clients)) {
 		o := w.clients[i]
@@ -197,8 +198,8 @@ func (w *World) clientToCutOff(r *rand.Rand) (c *client) {
 	return c
 }
 
-// cutOff cuts a client and its server off from all others, for longer than the session lasts. If the server's pings still get through, it
-// answers until the lease ends.
+// cutOff cuts a client and its server off from all other servers, for longer than the session timeout. If pingsPass is
+// set, the server's pings still get through, so it keeps answering the client until the session's lease ends.
 func (w *World) cutOff(c *client, pingsPass bool) {
 	s, us := c.conn.s, int64(c.timeoutMs)*1500
 	w.trace("client %d and server %d are cut off", c.n, s.id)

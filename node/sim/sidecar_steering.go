@@ -6,7 +6,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/sidecar/steering"
 )
 
-// course is the state of a sidecar's connection from which package steering decides when and where to move it.
+// course is the part of a sidecar's state that package steering needs to decide when and where to move the connection.
 type course struct {
 	home, lost    *server
 	waitsSinceMs  int64 // since when it has waited for a reply; 0 if its server owes none
@@ -68,7 +68,9 @@ func (sc *sidecar) inspect() {
 		case sc.wait().NeedsSurvey():
 			sc.survey()
 			return
-		case sc.sock.s != sc.home && sc.c.w.faulty: // only during faults: the final checks must know which clients a server has
+		// A sidecar returns to its first server only while faults happen, because the final checks must know which
+		// clients each server has.
+		case sc.sock.s != sc.home && sc.c.w.faulty:
 			sc.considerReturn()
 		}
 		sc.inspect()

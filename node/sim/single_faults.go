@@ -18,7 +18,7 @@ func (w *World) runSingleFault(p *probe, r *rand.Rand) {
 	if w.err != nil || w.mode == Liveness || w.params.oldServers != 0 {
 		return
 	}
-	w.run(500_000) // clients return to a server that was stopped
+	w.run(500_000) // give the clients time to return to a server that was stopped
 	tests := []func(*server, *probe, *rand.Rand){w.loseLeader, w.loseLeader, w.stallFollowersDisks, w.flood, w.nearlyTimeOut}
 	w.atLeader(func(leader *server) { tests[r.IntN(len(tests))](leader, p, r) })
 	w.faultFree, w.mustStayConnected, w.clientsIdle = false, false, false
@@ -65,7 +65,7 @@ func (w *World) loseLeader(leader *server, p *probe, r *rand.Rand) {
 	}
 	w.faultFree, w.faultFreeSince = true, w.sched.now
 	end := w.sched.now + lostUs
-	w.run(100_000) // for the replies that were on their way
+	w.run(100_000) // let the replies that were already on their way arrive
 	w.awaitWrite(p, failoverUsMax)
 	w.run(end - w.sched.now)
 	leader.broken = false
@@ -74,7 +74,9 @@ func (w *World) loseLeader(leader *server, p *probe, r *rand.Rand) {
 // stallFollowersDisks makes all writes wait, while the leader keeps hearing a quorum. No session is in danger, so no client may lose
 // its connection.
 func (w *World) stallFollowersDisks(leader *server, _ *probe, _ *rand.Rand) {
-	if w.params.counterLimit < 1<<31 { // a leader that renews its epoch needs the disks to confirm anything
+	// Skip runs in which the leader may use up its epoch's counter. While it renews its epoch, it can confirm nothing
+	// without the followers' disks.
+	if w.params.counterLimit < 1<<31 {
 		return
 	}
 	if isQuorum(leader.core().Configuration(), func(m *zab.Member) bool { return m.ID == leader.id }) {
@@ -137,7 +139,8 @@ const lateMarginUs = 60_000
 func (u lateUser) begin() {
 	c := u.c
 	sock := c.conn
-	c.create(fmt.Sprintf("/dozer-%d", c.n), wire.FlagEphemeral, &call{kind: "ephemeral"}) // which makes a local session global
+	// Creating an ephemeral znode turns a local session into a global one.
+	c.create(fmt.Sprintf("/dozer-%d", c.n), wire.FlagEphemeral, &call{kind: "ephemeral"})
 	var wake func()
 	wake = func() {
 		if c.conn == sock {
@@ -181,7 +184,8 @@ func (p *probe) written(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	}
 }
 
-// awaitWrite runs until the probe has got the reply to one more write, and fails the run after us microseconds.
+// awaitWrite runs until the probe has got the reply to one more write. It fails the run if that takes longer than the
+// given number of microseconds.
 func (w *World) awaitWrite(p *probe, us int64) {
 	before, end := p.writes, w.sched.now+us+p.c.pauseUsMax()
 	for w.err == nil && p.writes == before {

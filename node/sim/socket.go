@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
 
-// socket is both ends of a client's connection. The server uses it as a clients.Socket. The client
-// sends with write, and gets calls of reader.onBytes.
+// socket represents both ends of a client's connection. The server uses it as a clients.Socket. The client sends with
+// socket.write, and receives through reader.onBytes.
 type socket struct {
 	c      *client
 	reader reader
@@ -33,14 +33,14 @@ type socket struct {
 	// From server to client.
 	lastOut      int64
 	receiveSpace int    // free space in the client's receive buffer, less what is in flight
-	unsent       []byte // what the server wants to send but does not fit
+	unsent       []byte // the bytes that the server wants to send, but that do not fit into that buffer
 	ended        bool   // the server has closed its side
 	closed       bool   // the server has closed the connection
 	clientGone   bool   // the client no longer sends or receives anything
 	undelivered  int    // bytes that the server's system has accepted, and the client has not got
 	reset        bool   // a reset of the connection has discarded those bytes
 
-	pause    flowcontrol.Reason // after the last step
+	pause    flowcontrol.Reason // why the server paused the connection after its last step
 	pausedAt int64
 
 	// Reasons why the server may be late, or may close the connection:
@@ -118,7 +118,7 @@ func (sock *socket) Step() worker.Next {
 	return next
 }
 
-// atServer runs do at the server after a network delay, in order.
+// atServer calls a function at the server's end after a network delay. The calls keep their order.
 func (sock *socket) atServer(do func()) {
 	w := sock.c.w
 	sock.lastIn = max(w.sched.now+50+sock.r.Int64N(500), sock.lastIn+1)
@@ -176,7 +176,7 @@ func (sock *socket) deliver(b []byte) {
 	})
 }
 
-// atClient runs do at the client after a network delay, in order.
+// atClient calls a function at the client's end after a network delay. The calls keep their order.
 func (sock *socket) atClient(do func()) {
 	w := sock.c.w
 	sock.lastOut = max(w.sched.now+50+sock.r.Int64N(500), sock.lastOut+1)

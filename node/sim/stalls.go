@@ -34,8 +34,8 @@ func (w *World) stallWorker(s *server, r *rand.Rand) {
 	}
 }
 
-// stallGraceUs is how long a stall excuses a connection after it has ended. The server needs that time to report the requests that have
-// waited, and to notice that the report is not confirmed.
+// stallGraceUs is how long a connection stays excused after its stall has ended. The server needs that time to report
+// the waiting requests to the leader, and to notice that the leader does not confirm the report.
 const stallGraceUs = 500_000
 
 // excusedByStall reports whether the connection's worker is stalled at this time, or was a moment before.

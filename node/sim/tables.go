@@ -45,7 +45,7 @@ func (w *World) tableOf(servers []*server) (t table) {
 	return t
 }
 
-// defaultRow is the server's line in the list of members, unless it has moved.
+// defaultRow returns the line that the server has in the list of members until it moves.
 func (s *server) defaultRow() *wire.EnsembleServer {
 	host := fmt.Sprintf("s%d", s.id)
 	if s.outsider != 0 {
@@ -80,7 +80,7 @@ func (w *World) engineMember(m zab.Member) engine.Member {
 	}
 }
 
-// newestMembers returns the newest configuration that any server knows to be committed; nil for none.
+// newestMembers returns the newest configuration that any server knows to be committed, or nil if there is none.
 func (w *World) newestMembers() (cfg *zab.Configuration) {
 	newest := zxid.Zxid(0)
 	for _, s := range w.servers {
@@ -184,7 +184,7 @@ func (s *server) rewriteTable() {
 	}
 }
 
-// settleTables gives all servers one table, one by one. Then the members must be those of the table.
+// settleTables restarts the servers one by one with the same node table. Afterward the members must match that table.
 func (w *World) settleTables(r *rand.Rand) {
 	cfg := w.newestMembers()
 	var next table

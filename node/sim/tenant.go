@@ -24,7 +24,7 @@ type tenancy struct {
 	logsIn     bool     // its logins are under way
 	users      []string // the users whose logins servers have confirmed
 	trespasses bool     // it may log in as another team, and use the areas of others
-	refused    bool     // an access rule has refused it
+	refused    bool     // an access rule has refused one of its requests
 
 	versions map[string]int32 // by watched znode: the version that it has read, plus the number of events since
 }

@@ -52,7 +52,8 @@ func (t *transport) addresses(id zxid.ServerID) []peer.Place {
 
 func (t *transport) knows(id zxid.ServerID) bool { return len(t.addresses(id)) > 0 }
 
-// route returns the address that this server dials for another one, and the machine there; nil for none.
+// route returns the address that this server dials for another server, and the machine at that address. The machine is
+// nil if there is none.
 func (t *transport) route(id zxid.ServerID) (string, *server) {
 	addresses := t.addresses(id)
 	if len(addresses) == 0 {
@@ -77,7 +78,7 @@ type greetedPeer struct {
 	machine     *server
 	run         uint64
 	incarnation zab.Incarnation
-	address     string // the address that it has dialled
+	address     string // the address that it has dialed
 }
 
 // connectionKind says which of two servers has connected to the other, and on which port.
@@ -115,7 +116,8 @@ func hello(o *server, how connectionKind) peer.Hello {
 	}
 }
 
-// handshake lets two engines accept or refuse each other, as package peer does. address is that of a server_port, or empty.
+// handshake lets two engines accept or refuse each other, as package peer does. The argument 'address' is the
+// server_port that the caller has dialed. It is empty for a connection to the leader_port.
 func (t *transport) handshake(caller *server, how connectionKind, present zab.Incarnation, address string) bool {
 	call, reply := hello(caller, how), hello(t.s, dialled)
 	call.Present, reply.ServerAddress = present, address
@@ -159,7 +161,9 @@ func (t *transport) acceptsFrom(from *server, address string) bool {
 		t.connected = make(map[zxid.ServerID]greetedPeer)
 	}
 	t.connected[from.id] = now
-	if dials, reached := t.route(from.id); reached != nil && reached != from { // from now on, send to the machine from which this server receives
+	// If this server dials a different machine from the one that has just connected, switch to the next address, so
+	// that it sends to the machine from which it receives.
+	if dials, reached := t.route(from.id); reached != nil && reached != from {
 		reached.transport.forget(t.s)
 		t.tryNext(from.id, dials)
 	}
@@ -318,8 +322,8 @@ func (s *server) takeSnapshot(id zab.LinkID, z zxid.Zxid, b []byte) error {
 	return sink.Finish()
 }
 
-// accepted returns the incarnation of the data directory that b has accepted under the server number of a. A connection
-// to b's leader_port takes precedence over one to its server_port. It returns zero for none.
+// accepted returns the identity of the data directory that server b has accepted under the number of server a, or zero
+// if there is none. A connection to b's leader_port takes precedence over one to its server_port.
 func (n *network) accepted(a, b *server) zab.Incarnation {
 	inc := b.transport.connected[a.id].incarnation
 	for _, id := range n.order {

@@ -82,7 +82,7 @@ func (w *World) retireFormer() {
 	w.network.twins = nil
 }
 
-// keepRerouting lets the address lead to either twin for some of the servers, again and again.
+// keepRerouting repeatedly picks one of the twins, and makes their shared address lead to it for some of the servers.
 func (t *twins) keepRerouting() {
 	w := t.former.w
 	if w.network.twins != t {
@@ -93,8 +93,8 @@ func (t *twins) keepRerouting() {
 	w.sched.after(t.r.Int64N(2_000_000), t.keepRerouting)
 }
 
-// maybeReroute targets the moments in which a vote moves or a twin tries to lead: it often makes the address lead to the
-// other twin then.
+// maybeReroute targets the moments in which a vote moves or a twin tries to lead. In half of these moments, it makes
+// the shared address lead to the other twin.
 func (t *twins) maybeReroute(s *server, e *zab.Event) {
 	if t == nil || t.views == nil {
 		return
@@ -117,8 +117,8 @@ func (t *twins) maybeReroute(s *server, e *zab.Event) {
 	})
 }
 
-// reroute lets the address lead to the chosen twin for these servers. If elected is set, that twin tries to lead, and
-// they follow it at once.
+// reroute makes the shared address lead to the chosen twin when these callers dial it. If the argument 'elected' is
+// true, that twin tries to lead, and the callers follow it at once.
 func (t *twins) reroute(chosen *server, callers []*server, elected bool) {
 	w := chosen.w
 	elected = elected && chosen.up && chosen.core().Eligible()
@@ -187,7 +187,7 @@ func (w *World) machines() []*server {
 	return w.servers
 }
 
-// machineWith returns the machine that has a member's data directory; nil if that was lost.
+// machineWith returns the machine that has a member's data directory, or nil if the directory was lost.
 func (w *World) machineWith(m *zab.Member) *server {
 	if s := w.servers[m.ID-1]; s.identity() == m.Incarnation {
 		return s

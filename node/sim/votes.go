@@ -6,7 +6,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// vote returns a server's vote. In one of seven seeds the servers have weights and groups.
+// vote returns a server's vote. For every seventh seed, the servers have weights and groups.
 func (w *World) vote(id zxid.ServerID) quorum.Vote {
 	if w.seed%7 != 3 {
 		return quorum.Vote{}
@@ -15,8 +15,8 @@ func (w *World) vote(id zxid.ServerID) quorum.Vote {
 	return quorum.Vote{Weight: uint16(1 + r.IntN(3)), Group: uint16(1 + (id-1)%3)}
 }
 
-// isQuorum reports whether the voters for which has returns true are a quorum: more than half of the votes in more than
-// half of the groups. It does not use package quorum, which is under test.
+// isQuorum reports whether the voters that the given function selects are a quorum: more than half of the votes in more
+// than half of the groups. It does not use package quorum, which is under test.
 func isQuorum(cfg *zab.Configuration, has func(*zab.Member) bool) bool {
 	surplus := map[uint16]int{} // votes for minus votes against
 	for i := range cfg.Members {

@@ -22,8 +22,8 @@ type World struct {
 	network       *network
 	servers       []*server
 	clients       []*client
-	others        []*client // clients with other users, which do not use clientModel
-	sessionHolder *client   // the client in others that only holds a short session; may be nil
+	others        []*client // clients with special users (see the type user), which do not use clientModel
+	sessionHolder *client   // the client in the field 'others' that only holds a short session; may be nil
 	tables        []table   // the node tables that operators have written
 	migrator      *migrator // nil unless the run begins with a migration
 	check         *checker
@@ -87,7 +87,7 @@ type Result struct {
 // randomStream returns the random generator with this number for the run's seed.
 func (w *World) randomStream(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(w.seed, stream)) }
 
-// newWorld returns a World with its parameters. build creates its servers and clients.
+// newWorld returns a World that has only its parameters. World.build then creates its servers and clients.
 func newWorld(seed uint64, o Options) *World {
 	w := &World{
 		seed:    seed,

@@ -18,11 +18,11 @@ type Mode uint32
 
 // The modes.
 const (
-	Closed    = Mode(serving.Closed)    // none, because there is no leader
-	ReadWrite = Mode(serving.ReadWrite) // all
+	Closed    = Mode(serving.Closed)    // no clients, because there is no leader
+	ReadWrite = Mode(serving.ReadWrite) // all clients
 	ReadOnly  = Mode(serving.ReadOnly)  // read-only clients
 	Hidden    = Mode(serving.Hidden)    // only operators, because the tree is a copy of another cluster's
-	Mirrored  = Mode(serving.Mirrored)  // all, but they may only read the copy of another cluster's tree
+	Mirrored  = Mode(serving.Mirrored)  // all clients, but they may only read the copy of another cluster's tree
 )
 
 // Shared is the replicated state. Readers hold the read lock. Only the event loop changes the state, with the
@@ -49,16 +49,17 @@ func New(s *replica.State) *Shared {
 // Current returns the state. The caller must hold a lock while using it.
 func (s *Shared) Current() *replica.State { return s.current }
 
-// Replace replaces the state, for example by a snapshot from the leader. The write lock is held.
+// Replace replaces the state, for example with a snapshot from the leader. The caller must hold the write lock.
 func (s *Shared) Replace(next *replica.State) {
 	s.current = next
 	s.NoteApplied()
 }
 
-// NoteApplied publishes the last applied zxid, and the format. The write lock is held.
+// NoteApplied publishes the last applied zxid and the data format. The caller must hold the write lock.
 func (s *Shared) NoteApplied() {
 	if s.current.Tree.Format3() {
-		s.format3.Store(true) // first, because a client that has seen this zxid may rely on it
+		// Publish the format before the zxid, because a client that has seen this zxid may rely on the format.
+		s.format3.Store(true)
 	}
 	s.applied.Store(uint64(s.current.Zxid))
 }

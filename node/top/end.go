@@ -40,8 +40,8 @@ func (s *Server) end(ctx context.Context, q *peerRequest, others []member) (*Ans
 	return answer, nil
 }
 
-// endOwn ends the matching sessions that are connected to this server, or that belong to a server for which covers
-// returns true. The result counts the sessions whose end this server has applied.
+// endOwn ends the matching sessions that are connected to this server, or that belong to a server that the function
+// 'covers' selects. The result counts the sessions whose end this server has applied.
 func (s *Server) endOwn(ctx context.Context, q *peerRequest, covers func(zxid.ServerID) bool, limit time.Duration) *Answer {
 	target, _ := ParseTarget(q.Target) // Request.Check has validated it
 	deadline, answer := time.Now().Add(limit), &Answer{}

@@ -121,7 +121,8 @@ func (s *Server) measureWithin(ctx context.Context, q *peerRequest, covers func(
 	return m
 }
 
-// answer returns this server's part of a report, with up to limit rows in each table. If m is nil, it returns an error.
+// answer returns this server's part of a report, with at most the given number of rows in each table. If m is nil, the
+// Answer holds an error.
 func (m *measurement) answer(s *Server, limit int) *Answer {
 	if m == nil {
 		return &Answer{Error: "too busy to count its clients in time"}

@@ -15,10 +15,10 @@ import (
 const (
 	samplesMax     = 2048   // sampled watched paths, and sampled ephemeral znodes
 	sessionRowsMax = 1024   // the table of sessions is pruned when it has this many rows
-	addressesMax   = 20_000 // the same for addresses; the sum of a pruned address restarts at 0
-	pathsMax       = 20_000 // rows for subtrees; further subtrees count only in their ancestors
-	// These constants add up to Report.PauseMs, the recommended pause between reports. Each is about a hundred times
-	// the cost of its item; see BenchmarkTop in package node.
+	addressesMax   = 20_000 // the same limit for the table of addresses; the sum for a pruned address restarts at 0
+	pathsMax       = 20_000 // the limit for rows of subtrees; further subtrees count only toward their ancestors
+	// Each session and each sample adds one of these durations to Report.PauseMs, the recommended pause between
+	// reports. Each duration is about a hundred times the cost of its item; see BenchmarkTop in package node.
 	pausePerSession = 400 * time.Microsecond
 	pausePerSample  = 100 * time.Microsecond
 )
@@ -35,8 +35,8 @@ type measurement struct {
 	pause                         time.Duration
 }
 
-// measure counts the traffic, watches and sessions of this server's clients. It also counts the sessions of the servers for which
-// covers returns true, as far as the tree knows them.
+// measure counts the traffic, watches and sessions of this server's clients. It also counts the sessions of the servers
+// that the function 'covers' selects, as far as the tree knows them.
 func (s *Server) measure(q Query, extraPaths []string, covers func(zxid.ServerID) bool) *measurement {
 	m := &measurement{
 		s:          s,
@@ -79,7 +79,7 @@ func (m *measurement) traffic() {
 	}
 }
 
-// session counts a session. The state is locked.
+// session counts a session. The caller holds the state's lock.
 func (m *measurement) session(st *replica.State, sess *session) {
 	r := m.active[sess.id]
 	if r == nil {
@@ -93,7 +93,9 @@ func (m *measurement) session(st *replica.State, sess *session) {
 		count, bytes := st.Watches.Of(sess.conn.Watcher())
 		m.s.State.Watches.Unlock()
 		r.Watches, r.Stored = float64(count), float64(bytes+sess.conn.Bytes())
-		znodes = max(znodes, min(sess.conn.Grown(), st.Tree.Bytes())) // other clients may have deleted the znodes that it has added
+		// Also consider how much the connection has added to the tree. Limit that to the size of the tree, because
+		// other clients may have deleted those znodes since.
+		znodes = max(znodes, min(sess.conn.Grown(), st.Tree.Bytes()))
 	}
 	r.Stored += float64(tree.SessionBytes + znodes)
 	if count := st.Tree.EphemeralsOf(sess.id); count > 0 {
@@ -151,8 +153,8 @@ func (m *measurement) addSubtree(path string, u *Usage) {
 	}
 }
 
-// report returns up to limit rows of each table. It always includes the query's path and extraPaths, so that their
-// sums over all servers are complete.
+// report returns at most the given number of rows of each table. It always includes the query's path and extraPaths, so
+// that their sums over all servers are complete.
 func (m *measurement) report(limit int) *Report {
 	r := &Report{
 		Total:     m.total,
@@ -174,7 +176,7 @@ type session struct {
 	id     uint64
 	server zxid.ServerID
 	client tree.Client
-	conn   *clients.Conn // nil for none
+	conn   *clients.Conn // nil if the session is not connected to this server
 	remote string
 }
 
@@ -199,8 +201,8 @@ func firstIdentities(identities []string) []string {
 // sessionsAtOnce is how many sessions are visited with the state locked, which takes a fraction of a millisecond.
 const sessionsAtOnce = 128
 
-// eachSession calls visit, with the state locked, for the sessions that are connected to this server, and for the others that
-// belong to a server for which covers returns true.
+// eachSession calls the function 'visit' with the state locked. It visits the sessions that are connected to this
+// server, and the other sessions that belong to a server that the function 'covers' selects.
 func (s *Server) eachSession(covers func(zxid.ServerID) bool, visit func(*replica.State, *session)) {
 	connected := map[uint64]bool{}
 	var batch []session

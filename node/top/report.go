@@ -38,7 +38,8 @@ type Usage struct {
 	Ephemerals float64 `json:"ephemerals"`
 	Sessions   float64 `json:"sessions,omitempty"`
 	Znodes     float64 `json:"znodes,omitempty"`
-	// Stored is the memory of a subtree's znodes, or of a client's session, its watches, and the znodes that it has added.
+	// Stored is the memory in use. For a subtree, it counts the znodes. For a client, it counts the session, the
+	// watches, and the znodes that the client has added.
 	Stored float64 `json:"stored_bytes"`
 }
 
@@ -97,8 +98,8 @@ func (t table) add(r *Row) {
 	existing.add(&r.Usage)
 }
 
-// topRows returns up to limit rows: the highest by a column. If column is "", it takes the highest row of each column, then
-// the second highest of each, and so on.
+// topRows returns the rows with the highest values in a column, up to the given limit. If the column is "", it takes
+// the highest row of each column, then the second highest of each, and so on.
 func (t table) topRows(column string, limit int) []Row {
 	var rankings [][]*Row
 	first := max(0, slices.Index(Columns[:], column))
@@ -124,7 +125,8 @@ func (t table) topRows(column string, limit int) []Row {
 	return rows
 }
 
-// ranking returns up to limit rows with the highest values in a column, except the rows whose value is 0.
+// ranking returns the rows with the highest values in a column, up to the given limit. It leaves out the rows whose
+// value is 0.
 func (t table) ranking(column, limit int) (list []*Row) {
 	for _, r := range t {
 		if *r.columns()[column] == 0 || len(list) == limit && compare(column, r, list[limit-1]) > 0 {
@@ -136,7 +138,7 @@ func (t table) ranking(column, limit int) (list []*Row) {
 	return list
 }
 
-// compare sorts rows by a column in descending order, and ties by their memory.
+// compare sorts rows by a column in descending order, and breaks ties by their memory.
 func compare(column int, a, b *Row) int {
 	if x, y := *a.columns()[column], *b.columns()[column]; x != y {
 		return cmp.Compare(y, x)

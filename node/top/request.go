@@ -28,7 +28,7 @@ const (
 	OpSlow    Op = "slow"    // throttles the Target to Rate, for ForMs
 	OpRelease Op = "release" // stops throttling the Target
 	OpToken   Op = "token"   // creates a token with which a browser sees reports and owners for TokenTime
-	OpTrace   Op = "trace"   // returns the messages between the servers; without Request.Trace, like OpCheck
+	OpTrace   Op = "trace"   // returns the messages between the servers; if Request.Trace is nil, it acts like OpCheck
 
 	opSlowed Op = "slowed" // lists the throttled clients; only servers send it
 )
@@ -42,7 +42,7 @@ type Request struct {
 	Query  Query   `json:"query,omitzero"`
 	Rate   float64 `json:"rate,omitempty"`
 	ForMs  int64   `json:"for_ms,omitempty"`
-	// TimeoutMs is how long each server may take, without the round trip; 0 for DefaultTimeout.
+	// TimeoutMs is how long each server may take, not counting the round trip; 0 means DefaultTimeout.
 	TimeoutMs int64 `json:"timeout_ms,omitempty"`
 	// Token is set when the web page asks on behalf of a browser. The web page itself has an operator's rights, so the
 	// server also checks that the browser's token is valid.
@@ -62,7 +62,7 @@ type Query struct {
 	Path  string `json:"path,omitempty"`  // only traffic and subtrees below it count
 	Depth int    `json:"depth,omitempty"` // how many levels of subtrees below Path to show
 	Limit int    `json:"limit,omitempty"` // rows of each table
-	Sort  string `json:"sort,omitempty"`  // one of Columns; "" for the top rows of all columns
+	Sort  string `json:"sort,omitempty"`  // one of Columns; "" means the top rows of all columns
 }
 
 // Defaults and limits.
@@ -161,7 +161,7 @@ type ServerState struct {
 	Number  uint32 `json:"number"`
 	Role    string `json:"role,omitempty"`
 	TookMs  int64  `json:"took_ms"`
-	Problem string `json:"problem,omitempty"` // why the server has not done its part; "" for success
+	Problem string `json:"problem,omitempty"` // why the server has not done its part; empty if it has
 	Usage   *Usage `json:"usage,omitempty"`   // the total of its clients; only in a Report
 }
 
@@ -228,7 +228,8 @@ func Ask(ctx context.Context, nc net.Conn, r Request) (*Answer, error) {
 	text, err := client.Ask(ctx, dial, nc.RemoteAddr().String(), "oper "+Command+" "+string(line)+"\n")
 	var a Answer
 	switch {
-	case err != nil: // unwrap it: its text contains the request, including the login
+	// Unwrap the error, because its text contains the request, including the login.
+	case err != nil:
 		return nil, cmp.Or(errors.Unwrap(err), err)
 	case strings.HasPrefix(text, "refused: the command is too long"):
 		return nil, errors.New("the request is too long; name the session instead of the path")

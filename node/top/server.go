@@ -268,7 +268,7 @@ func newServerReply(id zxid.ServerID, began time.Time, a *Answer) serverReply {
 	return p
 }
 
-// timeOwnReply calls do, and returns the result as this server's reply, with the time that it took.
+// timeOwnReply calls the given function, and returns the result as this server's reply, with the time that it took.
 func (s *Server) timeOwnReply(do func() *Answer) serverReply {
 	began := time.Now()
 	return newServerReply(s.ID, began, s.withRole(do()))
@@ -331,7 +331,7 @@ func (a *Answer) complete() bool {
 // pollEvery is how often await checks its condition.
 const pollEvery = 5 * time.Millisecond
 
-// await reports whether done returned true before the timeout.
+// await polls a condition, and reports whether it became true before the timeout.
 func await(ctx context.Context, timeout time.Duration, done func() bool) bool {
 	for until := time.Now().Add(timeout); !done(); time.Sleep(pollEvery) {
 		if ctx.Err() != nil || time.Now().After(until) {

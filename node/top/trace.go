@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// traceBatchBytes is about as many bytes as fit into one reply between servers, once they are compressed.
+	// traceBatchBytes is roughly how many bytes of messages fit into one reply between servers after compression.
 	traceBatchBytes = 3 * peer.LetterBytesMax
 	// traceBatchesMax limits the batches that one request fetches from a server. It is enough for all that a server
 	// keeps, and makes the request end even if that server records faster than it is read.
@@ -60,7 +60,7 @@ func (s *Server) drainTrace(ctx context.Context, id zxid.ServerID, r *tracing.Re
 	return joined
 }
 
-// fetchTrace returns the next batch of any server.
+// fetchTrace returns the next batch of one server, which may be this one.
 func (s *Server) fetchTrace(ctx context.Context, id zxid.ServerID, periodic bool, from tracing.Cursor) (tracing.Batch, error) {
 	if id == s.ID {
 		return s.Engine.Recorder.Read(periodic, from, traceBatchBytes), nil

@@ -19,16 +19,17 @@ type State uint8
 
 // The states.
 const (
-	Again  State = iota // nothing: there is more work
-	Input               // bytes from its connection
-	Parked              // a call of wake
-	Done                // nothing: the worker has ended
+	Again  State = iota // it waits for nothing, because there is more work
+	Input               // it waits for bytes from its connection
+	Parked              // it waits for a call of the function that Host.Start has returned
+	Done                // it has ended
 )
 
 // Next says what a worker waits for after a step.
 type Next struct {
 	State State
-	// At is when to step a parked worker even if it is not woken, in the time of Host.Now; 0 for never.
+	// At is the time, on the clock of Host.Now, at which a parked worker gets a step even if nothing wakes it; 0 means
+	// never.
 	At time.Duration
 }
 

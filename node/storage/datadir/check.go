@@ -7,7 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// CheckCreate returns the error with which Create would refuse what is in a directory. It changes nothing.
+// CheckCreate returns the error that Create would return because of the directory's current content. It changes
+// nothing.
 func CheckCreate(fsys vfs.FS, dir string) error {
 	d := &Dir{fs: fsys, dir: path.Clean(dir)}
 	if err := d.checkFormat(); err != nil {

@@ -68,7 +68,8 @@ type Dir struct {
 type Beginning struct {
 	Cluster [16]byte
 	Meta    Meta
-	// Fill writes the log and the snapshots, in empty directories. The directory gets its identity afterwards.
+	// Fill writes the log and the snapshots into their empty directories. The data directory gets its identity only
+	// afterward.
 	Fill func(*Dir) error
 }
 
@@ -139,7 +140,8 @@ func (d *Dir) open(o Options) error {
 		return err
 	}
 	if inSync {
-		return d.meta.f.Sync() // it may have been read from the page cache only (rule sync-what-you-read)
+		// The meta file may have been read from the page cache only, so sync it (rule sync-what-you-read).
+		return d.meta.f.Sync()
 	}
 	return d.meta.write(d.meta.current)
 }
@@ -297,8 +299,9 @@ func (d *Dir) removeLeftovers() error {
 	return d.removeContent()
 }
 
-// Discard removes what a server has left in a directory whose identity was removed, so that Create can use it again. It can
-// be repeated after a crash. The operator has given these files up, by removing the identity and going back to ZooKeeper.
+// Discard removes what a server has left in a directory whose identity was removed, so that Create can use the
+// directory again. It can be repeated after a crash. Removing these files is safe, because the operator gave them up by
+// removing the identity and going back to ZooKeeper.
 func Discard(fsys vfs.FS, dir string) error {
 	d := &Dir{fs: fsys, dir: path.Clean(dir)}
 	err := d.removeContent()
@@ -380,9 +383,9 @@ func (d *Dir) changeIdentity(next Identity) error {
 	return nil
 }
 
-// Promise durably promises epoch e to leader to (rules two-copies-of-a-promise,
-// one-promise-per-epoch). A promise may be repeated. It returns ErrPromised for an earlier epoch,
-// or for another leader of the same epoch.
+// Promise durably promises the given leader to follow it in epoch e
+// (rules two-copies-of-a-promise, one-promise-per-epoch). A promise may be repeated. It returns ErrPromised for an
+// earlier epoch, or for another leader of the same epoch.
 func (d *Dir) Promise(e zxid.Epoch, to zxid.ServerID) error {
 	m := d.meta.current
 	if e < m.Accepted || e == m.Accepted && to != m.PromisedTo {

@@ -29,7 +29,8 @@ func (d *Dir) checkFormat() error {
 	return nil
 }
 
-// formatWithoutFile is the format of a directory that has no format file. Every version that reads the file supports it.
+// formatWithoutFile is the format of a directory that has no format file. Every release that reads format files
+// supports this format.
 const formatWithoutFile = 2
 
 // writeFormatFile records the format and this program's version. If the disk is full and only the version has changed, it
@@ -62,7 +63,8 @@ func (d *Dir) UseFormat3() error {
 		return err
 	}
 	id.Format3 = true
-	if err := d.writeFormatFile(id); err != nil { // first, because this file gives an earlier release the clearer error message
+	// Write the format file before the identity, because it gives an earlier release the clearer error message.
+	if err := d.writeFormatFile(id); err != nil {
 		return err
 	}
 	return d.changeIdentity(id)

@@ -65,13 +65,13 @@ type metaFile struct {
 	f          vfs.File
 	generation uint64
 	written    atomic.Uint64 // the generation that both slots have; other goroutines may read it
-	next       int64         // the slot to write first; never the only valid one
+	next       int64         // the slot to write first; if only one slot is valid, this is the other one
 	current    Meta
 	failed     error
 }
 
-// load reads both slots, and uses the newer one. found is false if neither is valid. inSync is false if one of them is older
-// or damaged.
+// load reads both slots, and uses the newer one. The result 'found' is false if neither slot is valid. The result
+// 'inSync' is false if one slot is older than the other, or damaged.
 func (m *metaFile) load() (found, inSync bool, err error) {
 	best := int64(-1)
 	inSync = true

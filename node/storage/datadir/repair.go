@@ -25,7 +25,8 @@ func (d *Dir) Check() error {
 	written := d.meta.written.Load()
 	slot := func(b []byte) bool {
 		generation, _, ok := decodeSlot(b)
-		return ok && generation >= written // otherwise an older copy has replaced the file
+		// A slot with a lower generation means that an older copy has replaced the file.
+		return ok && generation >= written
 	}
 	all := errors.Join(identity, d.check(metaFileName, 0, metaBytes, slot), d.check(metaFileName, slotBytes, metaBytes, slot))
 	if _, err := d.fs.Stat(d.SnapDir()); errors.Is(err, fs.ErrNotExist) {
@@ -37,7 +38,7 @@ func (d *Dir) Check() error {
 	return all
 }
 
-// check reads a part of a file from the disk, and returns an error unless valid accepts it.
+// check reads a part of a file from the disk. It returns an error unless the given function accepts the bytes.
 func (d *Dir) check(name string, off int64, size int, valid func([]byte) bool) error {
 	f, err := d.fs.Open(d.path(name))
 	if vfs.Lacks(err) {
@@ -113,7 +114,7 @@ func (d *Dir) Mend() error {
 		return fmt.Errorf("write the identity: %w", err)
 	}
 	b := make([]byte, metaBytes)
-	_, _ = d.meta.f.ReadAt(b, (1-d.meta.next)*slotBytes) // if it fails, the slot is not valid
+	_, _ = d.meta.f.ReadAt(b, (1-d.meta.next)*slotBytes) // if the read fails, the slot counts as invalid
 	if _, _, ok := decodeSlot(b); !ok {
 		d.meta.next = 1 - d.meta.next
 	}

@@ -27,21 +27,24 @@ func (d *Dir) Stop(last zxid.Zxid) error {
 		return err
 	}
 	err := vfs.WriteFile(d.fs, d.path(stoppedFile), []byte(d.stoppedNote(last)))
-	if err != nil && !vfs.Lacks(err) { // on a full disk, the shutdown is clean nevertheless
+	// If the disk is too full for this file, the shutdown still counts as clean.
+	if err != nil && !vfs.Lacks(err) {
 		return err
 	}
 	return d.SetClean(true)
 }
 
-// Stopped returns the last record at the clean shutdown after the last start, if that is known. Call it before Boot.
+// Stopped returns the record with which the log ended when the server last shut down. The second result is false if
+// that shutdown was not clean, or did not note the record. Call it before Boot.
 func (d *Dir) Stopped() (last zxid.Zxid, known bool) {
 	if !d.meta.current.Clean {
 		return 0, false
 	}
-	b, _ := vfs.ReadFile(d.fs, d.path(stoppedFile), slotBytes) // without the file, some damage goes unnoticed
+	// An error is ignored. Without the file, the server only fails to notice that its log has lost its end.
+	b, _ := vfs.ReadFile(d.fs, d.path(stoppedFile), slotBytes)
 	var incarnation []byte
 	var boots, z uint64
-	_, _ = fmt.Sscanf(string(b), stoppedText, &incarnation, &boots, &z) // the comparison below checks it
+	_, _ = fmt.Sscanf(string(b), stoppedText, &incarnation, &boots, &z) // the comparison below detects malformed content
 	if string(b) != d.stoppedNote(zxid.Zxid(z)) {
 		return 0, false
 	}

@@ -30,8 +30,9 @@ func CheckEnds(fsys vfs.FS, dir, name string) error {
 	return nil
 }
 
-// Skip reads about size bytes of the file and verifies their checksums, without decompressing them. It returns how many
-// bytes it has read, and 0 at the end of a valid file. That is much faster than Read, which cannot be used afterwards.
+// Skip reads about the given number of bytes and verifies their checksums, without decompressing them. It returns how
+// many bytes it has read, which is 0 at the end of a valid file. Skip is much faster than Read. After a call of Skip,
+// Read cannot be used.
 func (r *Reader) Skip(size int64) (read int64, err error) {
 	b := &r.blocks
 	from := b.off

@@ -31,11 +31,11 @@ func List(fsys vfs.FS, dir string) ([]Info, error) {
 	return found, nil
 }
 
-// Retain keeps the newest good snapshots, as many as keep says, and deletes everything older, including damaged
-// snapshots (rule keep-good-snapshots). It returns the good ones, newest first. If there are fewer than keep, it
-// deletes nothing. The log may be trimmed up to the last snapshot returned. Retain reads each snapshot that it keeps to
-// verify it, unless verified returns true for its name; verified may be nil. Nothing is lost, because a later snapshot
-// of the same history has all that an earlier one has.
+// Retain keeps the given number of the newest good snapshots, and deletes everything older, including damaged snapshots
+// (rule keep-good-snapshots). It returns the good ones, newest first. If there are not enough good ones, it deletes
+// nothing. The log may be trimmed up to the last snapshot returned. Retain reads each snapshot that it keeps in order
+// to verify it, unless the optional function 'verified' returns true for its name. Nothing is lost, because a later
+// snapshot of the same history has all that an earlier one has.
 func Retain(fsys vfs.FS, dir string, keep int, verified func(name string) bool) (good []Info, err error) {
 	all, err := List(fsys, dir)
 	if err != nil {

@@ -44,7 +44,7 @@ type Header struct {
 	Zxid      zxid.Zxid // the last record that it includes
 	Chain     uint64    // the hash of all records up to Zxid
 	Spans     []record.Span
-	Meta      []byte // for the caller, such as the configuration
+	Meta      []byte // opaque data of the caller, such as the configuration
 }
 
 // Info describes a finished file.

@@ -21,9 +21,9 @@ type Receiver struct {
 	off     int64
 }
 
-// Receive prepares to receive the snapshot as of z, a file of size bytes. It reserves the space
-// immediately, so a full disk is detected before anything is sent. A zero cluster id accepts a
-// snapshot of any cluster.
+// Receive prepares to receive the snapshot as of z, whose file has the given size in bytes. It reserves the space
+// immediately, so a full disk is detected before anything is sent. If the cluster id is zero, a snapshot of any cluster
+// is accepted.
 func Receive(fsys vfs.FS, dir string, cluster [16]byte, z zxid.Zxid, size int64) (*Receiver, error) {
 	temp := path.Join(dir, "receive."+Name(z)+tempSuffix)
 	f, err := fsys.Create(temp)

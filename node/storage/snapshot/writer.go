@@ -15,8 +15,8 @@ import (
 // windowBytes is the size of the pieces that are compressed together.
 const windowBytes = 256 << 10
 
-// Writer writes a snapshot. Finish it with Commit or Abort. A caller that works in small steps uses
-// Finish, Check until it reports true, and Install instead.
+// Writer writes a snapshot. End it with Commit or Abort. A caller that works in small steps replaces Commit with three
+// calls: first Finish, then Check until it returns true, and then Install.
 type Writer struct {
 	fs        vfs.FS
 	dir       string
@@ -98,7 +98,7 @@ func (w *Writer) Finish() error {
 	return nil
 }
 
-// Check reads back the next piece of the file. done is true once the whole file has been verified.
+// Check reads back the next piece of the file. It returns true once the whole file has been verified.
 func (w *Writer) Check() (done bool, err error) {
 	_, err = w.readBack.Read(w.checkBuf)
 	if err == nil {
@@ -147,7 +147,8 @@ func (w *Writer) Abort() error {
 	return err
 }
 
-// install gives a verified and synced temporary file its name. A file that it replaces has the same zxid, and so the same state.
+// install gives a verified and synced temporary file its final name. If that replaces a file, nothing is lost, because
+// the old file has the same zxid, and so the same state.
 func install(fsys vfs.FS, dir, temp, name string, size int64) (Info, error) {
 	z, _ := ParseName(name)
 	err := fsys.Rename(temp, path.Join(dir, name))

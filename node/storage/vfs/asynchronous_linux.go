@@ -36,7 +36,8 @@ type ioEvent struct {
 	_      int64
 }
 
-// syncRing carries out one sync at a time. The kernel uses its memory during a sync, so it must be on the heap.
+// syncRing is a context for Linux's asynchronous I/O that carries out one sync at a time. The kernel uses its memory
+// during a sync, so it must be on the heap.
 type syncRing struct {
 	id      uintptr
 	event   *os.File
@@ -46,7 +47,7 @@ type syncRing struct {
 	batch   [1]*iocb
 	outcome ioEvent
 	counter [8]byte
-	isDone  func(fd uintptr) bool // the method read, bound once so that a sync does not allocate
+	isDone  func(fd uintptr) bool // syncRing.read, bound once so that a sync does not allocate
 }
 
 // ringPool holds the unused rings of one kind. It never shrinks, so there are as many rings as were ever in use at the same
@@ -55,7 +56,7 @@ type ringPool[R any] struct {
 	create      func() (*R, error)
 	mu          sync.Mutex
 	free        []*R
-	unsupported bool // this system does not support them
+	unsupported bool // this system does not support this kind of ring
 }
 
 var syncRings = ringPool[syncRing]{create: newSyncRing}
@@ -73,7 +74,8 @@ func (r *ringPool[R]) acquire() *R {
 		return nil
 	}
 	ring, err := r.create()
-	r.unsupported = err != nil && !Lacks(err) // not permitted or not supported
+	// Unless the machine has only run out of a resource, a failure means that rings are not permitted or not supported.
+	r.unsupported = err != nil && !Lacks(err)
 	return ring
 }
 
@@ -99,7 +101,8 @@ func newSyncRing() (*syncRing, error) {
 	return r, nil
 }
 
-// read returns false while the eventfd is zero; it is then called again when that changes.
+// read reads the eventfd. It returns false while the eventfd is zero, and Go's poller then calls it again when that
+// changes.
 func (r *syncRing) read(fd uintptr) bool {
 	_, _, e := unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&r.counter[0])), uintptr(len(r.counter)))
 	return e != unix.EAGAIN

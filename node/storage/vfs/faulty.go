@@ -65,7 +65,7 @@ type faultyFile struct {
 	name string
 }
 
-// withHook calls base unless the hook returns an error.
+// withHook calls the hook, and then the given function, unless the hook has returned an error.
 func withHook[T any](f Faulty, op Op, name string, base func(string) (T, error)) (result T, err error) {
 	if err = f.Hook(op, name); err != nil {
 		return result, err

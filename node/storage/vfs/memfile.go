@@ -60,7 +60,7 @@ func (n *inode) sectorOf(b []byte, s int64) []byte {
 	return c
 }
 
-// putSector writes one sector, unless it begins after the end of disk.
+// putSector writes sector s into a file's content on disk, unless the sector begins beyond the end of that content.
 func putSector(disk []byte, s int64, content []byte) {
 	if s*sector < int64(len(disk)) {
 		copy(disk[s*sector:], content)

@@ -16,7 +16,8 @@ type openPath struct {
 	buffer []byte // nil while link is not open
 }
 
-// read returns the path, which is valid until the next call; nil if it is unknown, for example without /proc.
+// read returns the path, which is valid until the next call. It returns nil if the path is unknown, for example because
+// /proc is not mounted.
 func (p *openPath) read(f *os.File) []byte {
 	if p.buffer == nil {
 		link, err := unix.Open(fmt.Sprint("/proc/self/fd/", f.Fd()), unix.O_PATH|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)

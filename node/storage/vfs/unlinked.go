@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// Unlinked reports whether name no longer leads to the open file or lock, because the file was deleted, moved or
-// replaced. Writes to such a file succeed, but are lost when the process ends. Unlinked returns false if it cannot
+// Unlinked reports whether the given name no longer leads to an open file or lock, because the file was deleted, moved
+// or replaced. Writes to such a file succeed, but are lost when the process ends. Unlinked returns false if it cannot
 // tell. A File that wraps another File must have a method Unwrap that returns the inner one.
 func Unlinked(open io.Closer, name string) bool {
 	switch f := open.(type) {
@@ -35,8 +35,9 @@ func Unlinked(open io.Closer, name string) bool {
 	return false
 }
 
-// Locate reports whether name still leads to the open file. Unlike Unlinked, it never uses a cached lookup. If named is
-// false, elsewhere reports that the file still exists, because it was moved or hidden by a mount rather than deleted.
+// Locate reports whether the given name still leads to the open file. Unlike Unlinked, it never uses a cached lookup.
+// If the name does not lead there, the second result reports whether the file still exists, because it was moved or
+// hidden by a mount rather than deleted.
 func Locate(open File, name string) (named, elsewhere bool) {
 	switch f := open.(type) {
 	case osFile:
@@ -53,9 +54,9 @@ func Locate(open File, name string) (named, elsewhere bool) {
 	return !Unlinked(open, name), false
 }
 
-// SizeIfDue returns the size of an open file, for a caller that asks before every write. For a file of the operating system
-// it checks only once a second, for the reason given at nameCheck. due is false if it has not checked, or if the size is
-// unknown.
+// SizeIfDue returns the size of an open file, for a caller that asks before every write. For a file of the operating
+// system it checks only once a second, for the reason given at nameCheck. The second result is false if it has not
+// checked, or if the size is unknown.
 func SizeIfDue(open File) (size int64, due bool) {
 	switch f := open.(type) {
 	case osFile:
@@ -92,7 +93,8 @@ func leadsTo(name string, f *os.File) (bool, error) {
 // to the cost of a write (design note "Sockets and the log bypass the Go scheduler").
 type nameCheck struct {
 	mu sync.Mutex
-	// name led to the file at the time checkedAt, when the kernel's own path for the file was kernelPath.
+	// These fields describe the last successful lookup: the name that led to the file, when that was checked, and the
+	// path that the kernel had for the file then.
 	name       string
 	checkedAt  time.Time
 	kernelPath []byte

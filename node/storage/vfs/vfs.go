@@ -34,8 +34,8 @@ type File interface {
 	Size() (int64, error)
 }
 
-// SyncWriter is implemented by files that can write and sync in one step, which is faster. If done is false, that was
-// not possible, and the caller must use WriteAt and Sync. Treat any error as a failed sync.
+// SyncWriter is implemented by files that can write and sync in one step, which is faster. If WriteSync returns false,
+// that was not possible, and the caller must use WriteAt and Sync. Treat any error as a failed sync.
 type SyncWriter interface {
 	WriteSync(b []byte, at int64) (done bool, err error)
 }
@@ -97,7 +97,7 @@ func ReadFile(fsys FS, name string, limit int64) (data []byte, err error) {
 	return data[:n], err
 }
 
-// NumberedName returns the name of a file that belongs to a record: prefix and z in hexadecimal.
+// NumberedName returns the name of a file that belongs to record z: the prefix, followed by z in hexadecimal.
 func NumberedName(prefix string, z uint64) string { return fmt.Sprintf("%s%016x", prefix, z) }
 
 // ParseNumberedName is the inverse of NumberedName.

@@ -20,7 +20,7 @@ const (
 	ringLink        = 1 << 2    // the next request begins when this one has succeeded completely
 	ringAsync       = 1 << 4    // a kernel thread executes the request, even if it would not block
 	ringSkipSuccess = 1 << 6    // posts no result if it succeeds; if it fails, the linked request posts none
-	ringFeatures    = 1 | 1<<11 // one mapping for both queues, and ringSkipSuccess (5.17)
+	ringFeatures    = 1 | 1<<11 // the required features: one mapping for both queues, and ringSkipSuccess (Linux 5.17)
 	ringRequestsAt  = 0x10000000
 	ringRequests    = 2
 	ringResults     = 2 * ringRequests
@@ -102,7 +102,8 @@ func newWriteRing() (*writeRing, error) {
 	r.requests = (*[ringRequests]ringRequest)(unsafe.Pointer(&r.mappings[1][0]))
 	r.submitted, r.consumed, r.completed = (*uint32)(at(layout.requests.tail)), (*uint32)(at(layout.completed.head)), (*uint32)(at(layout.completed.tail))
 	r.results = (*[ringResults]ringResult)(at(layout.completed.results))
-	*(*[ringRequests]uint32)(at(layout.requests.indexes)) = [ringRequests]uint32{0, 1} // always submitted together
+	// The two requests are always submitted together, so the queue's index array never changes.
+	*(*[ringRequests]uint32)(at(layout.requests.indexes)) = [ringRequests]uint32{0, 1}
 	r.isDone = func(uintptr) bool { return atomic.LoadUint32(r.completed) != *r.consumed }
 	return r, nil
 }

@@ -19,7 +19,8 @@ type Position struct {
 	Chain uint64
 }
 
-// Bases returns the bases of all segment files in a directory, oldest first. It opens none.
+// Bases returns the bases of all segment files in a directory, oldest first. A base is the zxid before a segment's
+// first record. Bases opens no file.
 func Bases(fsys vfs.FS, dir string) (bases []zxid.Zxid, err error) {
 	names, err := segmentNames(fsys, dir)
 	for _, name := range names {
@@ -29,8 +30,8 @@ func Bases(fsys vfs.FS, dir string) (bases []zxid.Zxid, err error) {
 	return bases, err
 }
 
-// Find returns the last readable position up to z in the files of a log; zero for none. It reads one segment, and passes its records up to
-// there to visit, which may be nil.
+// Find returns the last readable position at or before z in the files of a log, or the zero Position if there is none.
+// It reads only one segment, and passes that segment's records up to z to the given function, which may be nil.
 func Find(fsys vfs.FS, dir string, z zxid.Zxid, visit func(record.Record)) (Position, error) {
 	bases, err := Bases(fsys, dir)
 	bases = slices.DeleteFunc(bases, func(base zxid.Zxid) bool { return base > z })
@@ -105,7 +106,9 @@ func (l *Log) IsSupplanted() (bool, error) {
 		if isCopy, err = l.Has(end); err == nil {
 			return !isCopy, nil
 		}
-	} else if err == nil { // earlier segments are not open, so their names may lead to the other log
+		// The files end before the active segment. Earlier segments are not open, so their names may lead to the other log.
+		// Compare the files with the remembered landmarks instead.
+	} else if err == nil {
 		if isCopy, err = known.recognize(l.fs, l.o.Dir, end.Zxid); isCopy {
 			return false, nil
 		}

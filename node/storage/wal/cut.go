@@ -82,7 +82,8 @@ func (l *Log) TruncateAfter(z zxid.Zxid) error {
 	}
 	i := l.segmentOf(z)
 	later, old, active := slices.Clone(l.segs[i+1:]), l.segs[i], l.active()
-	if err := l.hold(old); err != nil { // otherwise its readers could open the file that replaces it
+	// Open the old segment first. Otherwise one of its readers could open the file that replaces it.
+	if err := l.hold(old); err != nil {
 		return err
 	}
 	defer l.release(old)

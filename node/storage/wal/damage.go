@@ -14,11 +14,13 @@ import (
 type Place struct {
 	generation uint64
 	off        int64
-	cursor     *cursor // kept to reuse its buffers: a server that allocates does not count as idle, and then frees no memory
+	// The cursor is kept so that its buffers are reused. Allocating new ones would keep the server from counting as
+	// idle, and only an idle server returns memory to the system.
+	cursor *cursor
 }
 
-// Check reads about size bytes of the log from the disk, and notes damage for Damage. It returns where to continue and how much
-// it has read, which is 0 at the end of the log.
+// Check reads about the given number of bytes of the log from the disk, and notes any damage, which Damage then
+// reports. It returns where to continue and how much it has read, which is 0 at the end of the log.
 func (l *Log) Check(from Place, size int64) (next Place, read int64) {
 	l.mu.Lock()
 	i := slices.IndexFunc(l.segs, func(s *segment) bool { return s.generation >= from.generation && s.damage == nil })
@@ -38,7 +40,8 @@ func (l *Log) Check(from Place, size int64) (next Place, read int64) {
 	err := l.open(s)
 	off := end
 	if err == nil {
-		if off, err = l.check(s, from.cursor, from.off, end, size); err != nil { // a disk may fail to read once
+		// Try again after a failure, because a disk may fail a single read.
+		if off, err = l.check(s, from.cursor, from.off, end, size); err != nil {
 			off, err = l.check(s, from.cursor, from.off, end, size)
 		}
 		l.release(s)
@@ -90,7 +93,8 @@ func (l *Log) checkHeader(s *segment) error {
 	return nil
 }
 
-// check reads the frames of s from one offset on, and its header if that is 0. It returns the offset of the next frame.
+// check reads the frames of s, starting at the given offset. If that offset is 0, it checks the header too. It returns
+// the offset of the next frame.
 func (l *Log) check(s *segment, c *cursor, from, end, size int64) (int64, error) {
 	vfs.Evict(s.f, from, min(end-from, size+windowSize))
 	if from == 0 {
@@ -117,7 +121,7 @@ func (l *Log) noteDamage(s *segment, err error) {
 
 // Damage is what Read and Check have found in the segments that are still part of the log.
 type Damage struct {
-	Err error // nil for none
+	Err error // nil if there is no damage
 	// Through is the last record of the last damaged segment. To remove the damage, call TrimThrough with this zxid or
 	// a later one.
 	Through zxid.Zxid
@@ -149,8 +153,8 @@ func (l *Log) LeaveDamage() error {
 	return l.rotate()
 }
 
-// AfterDamage returns the base of the segment that follows the one in which Open has found damage, if a snapshot as of z contains all
-// earlier records. Otherwise it returns false.
+// AfterDamage returns the base of the segment that follows the one in which Open has found damage. The second result is
+// true if there is such a segment, and a snapshot as of z contains all records before it.
 func AfterDamage(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (base zxid.Zxid, covered bool) {
 	names, err := segmentNames(fsys, dir)
 	i := slices.Index(names, damage.File)

@@ -6,19 +6,17 @@
 //
 //	magic u32 | crc32c u32 | generation u64 | durable u64 | length u32 | count u32 | committed u64 | records
 //
-// The CRC covers the rest of the header and the offset of the frame, which is not stored, so a
-// misdirected write is detected. The highest bit of length says that the records are compressed
-// into an S2 block, as most are, because the records of a batch resemble each other. The block has
-// no checksum of its own. Each record has a CRC and a chain, and count says how many records there
-// are, so damage to a block is detected after decompression. A frame has up to 64 KiB of records
-// before compression, or a single longer one that is never compressed. That bounds how much a
-// reader decompresses at a time.
+// The CRC covers the rest of the header and the offset of the frame, which is not stored, so a misdirected write is
+// detected. The highest bit of the field 'length' says that the records are compressed into an S2 block, as most are,
+// because the records of a batch resemble each other. The block has no checksum of its own. Each record has a CRC and a
+// chain hash, and the field 'count' says how many records there are, so damage to a block is detected after
+// decompression. A frame has up to 64 KiB of records before compression, or a single longer one that is never
+// compressed. That bounds how much a reader decompresses at a time.
 //
-// durable is the offset up to which the segment was known to be durable when the frame was written.
-// committed is a record that was known to be committed by then, so that a restarted server can
-// apply it without waiting for a leader. When the log is idle, it writes a frame without records (a
-// seal), which records these two values. Every new segment has a new generation, so old frames in a
-// recycled file are never mistaken for content.
+// The field 'durable' is the offset up to which the segment was known to be durable when the frame was written. The
+// field 'committed' is a record that was known to be committed by then, so that a restarted server can apply it without
+// waiting for a leader. When the log is idle, it writes a frame without records (a seal), which stores these two
+// values. Every new segment has a new generation, so old frames in a recycled file are never mistaken for content.
 //
 // # What is durable when
 //

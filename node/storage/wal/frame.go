@@ -121,7 +121,7 @@ type cursor struct {
 	blocks  unpacker
 	recs    []record.Record // for walk
 	segment header
-	at      int64 // offset of the frame that next returned last
+	at      int64 // the offset of the frame that cursor.next returned last
 	off     int64 // offset of the following frame
 }
 

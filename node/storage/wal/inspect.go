@@ -43,8 +43,8 @@ func (i *inspection) run() (base, committed zxid.Zxid, err error) {
 	return i.base, i.committed, err
 }
 
-// readUntilStable repeats a read as long as its error may have been caused by a server that is writing to the log. It stops
-// at once if read reports its result as final.
+// readUntilStable repeats a read as long as its error may have been caused by a server that is writing to the log. It
+// stops at once if the given function reports its result as final.
 func readUntilStable(read func() (final bool, err error)) error {
 	var last CorruptError
 	for range inspectTries {
@@ -59,7 +59,9 @@ func readUntilStable(read func() (final bool, err error)) error {
 		case !damaged:
 			return err
 		case damage.File == last.File && damage.Offset == last.Offset && damage.After == last.After:
-			return err // real damage stays where it is, unlike a frame that is being written, or a segment that is being reused
+			// The error is at the same place as before, so the damage is real. A frame that is being written, or a
+			// segment that is being reused, would have changed in the meantime.
+			return err
 		default:
 			last = *damage
 		}
@@ -137,7 +139,7 @@ func inspect(fsys vfs.FS, o Options) (*Log, Recovered, error) {
 		err = fmt.Errorf("%w: %s has no segment", ErrMissing, o.Dir)
 	}
 	for i := 0; err == nil && i < len(l.segs); i++ {
-		err = l.hold(l.segs[i]) // the server may remove it
+		err = l.hold(l.segs[i]) // keep the file open, because the running server may remove it
 	}
 	scan := scanner{clean: o.Clean}
 	if err == nil {

@@ -27,7 +27,8 @@ func (m *landmarks) add(p Position) {
 	*m = append(*m, p)
 }
 
-// addFrom adds the landmarks among records that follow previous.
+// addFrom adds those of the records that are landmarks. The argument 'previous' is the position just before the first
+// record.
 func (m *landmarks) addFrom(previous Position, recs []record.Record) {
 	if len(recs) == 0 || previous.Zxid.Counter() >= firstRecords && recs[len(recs)-1].Zxid.Epoch() == previous.Zxid.Epoch() {
 		return
@@ -43,7 +44,7 @@ func (m *landmarks) addFrom(previous Position, recs []record.Record) {
 	}
 }
 
-// recognize reports whether the log in dir, which ends at end, has only records that this log has had.
+// recognize reports whether the log in dir, which ends at the given zxid, has only records that this log has had.
 func (m landmarks) recognize(fsys vfs.FS, dir string, end zxid.Zxid) (bool, error) {
 	bases, err := Bases(fsys, dir)
 	if err != nil || len(bases) == 0 {

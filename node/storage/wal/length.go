@@ -6,8 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// BytesAfter returns about how long the records after z are, without compression. The index is sparse, so the result may lack
-// the first few of them. It does not use the disk.
+// BytesAfter estimates the uncompressed size of the records after z. The index is sparse, so the estimate may miss the
+// first few of them. It does not use the disk.
 func (l *Log) BytesAfter(z zxid.Zxid) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

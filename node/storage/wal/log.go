@@ -56,16 +56,16 @@ type Log struct {
 	buf             []byte
 	frames          []bufferedFrame // the frames in buf
 	packer          packer
-	durable         int64      // offset in the active segment
+	durable         int64      // the offset up to which the active segment is durable
 	sealed          bool       // the active segment ends with a seal (an empty frame) that marks all earlier frames as durable
-	onlySealsDirty  bool       // every frame after durable is a seal
-	partialWriteEnd int64      // the end of a write that a full disk has cut short; 0 for none
+	onlySealsDirty  bool       // all frames that are not durable yet are seals
+	partialWriteEnd int64      // the end of a write that a full disk has cut short; 0 if there is none
 	committed       zxid.Zxid  // stored in frames, as a hint for recovery
 	generation      uint64     // the highest generation used so far
 	floor           uint64     // see header.floor
 	next            spare      // the file of the next segment, if it is ready
 	spares          []string   // further files for segments
-	obsolete        []*segment // files that have left the log, and wait for purge; oldest first
+	obsolete        []*segment // files that are no longer part of the log, and wait for Log.purge; oldest first
 	spareCount      int        // number for the next spare's name
 	noFileIdentity  bool       // the file system cannot tell whether a name still refers to an open file
 	// activePath caches the path of the active segment, so that Unlinked need not build it before every write.
@@ -142,7 +142,7 @@ func (l *Log) append(recs []record.Record, syncNext bool) error {
 		last = r.Zxid
 		size += int64(len(r.Raw))
 	}
-	size += (3 + 2*size/frameTarget) * frameHeader // the maximum for frame headers and a seal
+	size += (3 + 2*size/frameTarget) * frameHeader // allow for the most that frame headers and a seal can add
 	// Do not begin a new segment if the active one has no records (it may have a seal), because both would have the
 	// same name.
 	if s := l.active(); s.end+size > l.o.SegmentBytes && l.last != s.base {
@@ -186,7 +186,9 @@ func (l *Log) write(s *segment, syncNext bool) error {
 		_, err = s.f.WriteAt(l.buf, s.end)
 	}
 	switch {
-	case vfs.Lacks(err): // a copy-on-write file system can run out of space here; the next write overwrites this one
+	// A copy-on-write file system can run out of space here. That is not final, because the next write overwrites this
+	// partial one.
+	case vfs.Lacks(err):
 		l.partialWriteEnd = max(l.partialWriteEnd, end)
 		return fmt.Errorf("write %s: %w", s.name, withoutSpareName(err))
 	case err != nil:
@@ -292,10 +294,12 @@ func (l *Log) SealLazily() error {
 	return l.writeSeal(false)
 }
 
-// writeSeal adds a seal, a frame without records, to the active segment. syncNext is as for write.
+// writeSeal adds a seal, a frame without records, to the active segment. syncNext means the same as in Log.write.
 func (l *Log) writeSeal(syncNext bool) error {
 	s := l.active()
-	coversAll := l.durable == s.end // if not, Seal adds another seal later; without it, older releases would copy the segment
+	// If earlier frames are not durable yet, this seal cannot vouch for them, so Seal must add another one later.
+	// Without that second seal, older releases would copy the segment when they open the log.
+	coversAll := l.durable == s.end
 	l.buf = append(l.buf[:0], make([]byte, frameHeader)...)
 	putFrame(l.buf, s.end, s.generation, frame{durable: l.durable, committed: l.committed})
 	if err := l.write(s, syncNext); err != nil {

@@ -42,7 +42,8 @@ func (l *Log) renameSpare(s *segment) error {
 			err = l.fs.Rename(l.path(s.name), l.path(name))
 		}
 	}
-	if err == nil { // an obsolete file with this name was replaced, so purge must leave the name alone
+	// If an obsolete file had this name, the rename has replaced it, so purge must not remove that name any more.
+	if err == nil {
 		l.obsolete = slices.DeleteFunc(l.obsolete, func(old *segment) bool { return old.name == name })
 	}
 	return err
@@ -66,5 +67,5 @@ func (l *Log) moveToNewFile(s *segment) error {
 	return nil
 }
 
-// giveUpSpare leaves a spare file that is in use to the next purge.
+// giveUpSpare stops using a spare file that another program has open, and lets the next purge remove it.
 func (l *Log) giveUpSpare(name string) { l.obsolete = append(l.obsolete, &segment{name: name}) }

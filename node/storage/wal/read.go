@@ -74,7 +74,7 @@ func (l *Log) segmentOf(z zxid.Zxid) int {
 	return i
 }
 
-// Read appends to dst the encoded records that follow the zxid after: as many as fit into maxBytes, but at least one if
+// Read appends to dst the encoded records that follow the given zxid: as many as fit into maxBytes, but at least one if
 // there is one. It includes records that are not durable yet.
 func (l *Log) Read(after zxid.Zxid, maxBytes int, dst []byte) ([]byte, error) {
 	start := len(dst)
@@ -106,7 +106,7 @@ func (l *Log) Read(after zxid.Zxid, maxBytes int, dst []byte) ([]byte, error) {
 	}
 }
 
-// ForEach calls fn for all records that follow the zxid after, several at a time. They are valid only during the call.
+// ForEach calls fn for all records that follow the given zxid, several at a time. They are valid only during the call.
 func (l *Log) ForEach(after zxid.Zxid, fn func([]record.Record) error) error {
 	for {
 		s, from, end, err := l.locate(after)

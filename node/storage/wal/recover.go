@@ -56,7 +56,8 @@ type scanned struct {
 	invalidated []*segment
 }
 
-// Scan is the first half of Open, and changes no file. So the caller can read the log before it decides to Repair or to Close it.
+// Scan is the first half of Open, and changes no file. So the caller can read the log before it decides whether to call
+// Repair or Close.
 func Scan(fsys vfs.FS, o Options) (*Log, error) {
 	o = o.withDefaults()
 	if o.ReadOnly {
@@ -150,7 +151,9 @@ func (l *Log) Repair() (Recovered, error) {
 	}
 	l.noFileIdentity = vfs.Unlinked(l.active().f, l.path(l.active().name))
 	l.durable = l.active().end
-	for range scan.seals { // rewrite every seal, because one left beyond the end would look like a torn tail
+	// Write each of the trailing seals again, because an old seal that remained beyond the new end would look like a
+	// torn tail.
+	for range scan.seals {
 		l.sealed = false
 		if err := l.Seal(); err != nil {
 			return Recovered{}, err
@@ -212,7 +215,7 @@ func (l *Log) openSegment(name string, base zxid.Zxid) (*segment, error) {
 }
 
 // adoptSpares keeps the reusable files of earlier runs and removes the others. New segments get higher generations than
-// the spares, so that the old frames in a reused file are recognised as stale. A spare is a retired segment or one that
+// the spares, so that the old frames in a reused file are recognized as stale. A spare is a retired segment or one that
 // was never installed, so no record in it is needed.
 func (l *Log) adoptSpares(names []string) error {
 	for _, name := range names {

@@ -22,9 +22,9 @@ func (l *Log) Unlinked() bool {
 	return vfs.Unlinked(active.f, l.activePath.path)
 }
 
-// NoteCutShort reports whether the active segment's file has become shorter, and notes that for Damage. Further writes
-// would succeed, but no start could read them. Call it before every change that will be acknowledged, and call
-// LeaveDamage if it returns true.
+// NoteCutShort reports whether the active segment's file has become shorter, and notes that as damage. Further writes
+// would succeed, but a restarted server could not read them. Call it before every change that will be acknowledged, and
+// call LeaveDamage if it returns true.
 func (l *Log) NoteCutShort() bool {
 	if l.failed != nil {
 		return false
@@ -42,7 +42,8 @@ func (l *Log) NoteCutShort() bool {
 	return active.cutShort
 }
 
-// NoteDeleted looks for the files of the segments before the active one, and notes those that are missing for Damage.
+// NoteDeleted checks that the files of all segments before the active one still exist. It notes each missing file as
+// damage, which Damage then reports.
 func (l *Log) NoteDeleted() {
 	l.mu.Lock()
 	older := slices.Clone(l.segs[:len(l.segs)-1])
@@ -87,7 +88,7 @@ func (l *Log) Relink() error {
 		return err
 	}
 	if err != nil {
-		return l.rotate() // its content is damaged too
+		return l.rotate() // the old segment cannot be copied, because its content is damaged too
 	}
 	if err := l.install(fresh); err != nil {
 		return l.fail("replace "+old.name, err)

@@ -72,7 +72,7 @@ func (l *Log) createSpare() (spare, error) {
 	return spare{name, f}, nil
 }
 
-// begin turns a spare into a segment. The segment becomes part of the log with install.
+// begin turns a spare file into a segment. The segment becomes part of the log only when Log.install is called.
 func (l *Log) begin(h header) (*segment, error) {
 	if err := l.prepare(); err != nil {
 		return nil, err

@@ -25,7 +25,8 @@ func Salvage(fsys vfs.FS, dir string, fn func(record.Record) error) (damage []*C
 	}
 	floor := uint64(0)
 	for _, name := range names {
-		if f, err := fsys.Open(path.Join(dir, name)); err == nil { // otherwise the next loop fails
+		// A file that cannot be opened is skipped here, because the next loop returns that error.
+		if f, err := fsys.Open(path.Join(dir, name)); err == nil {
 			h, _ := readHeader(f) // zero if it is damaged
 			floor = max(floor, h.floor)
 			_ = f.Close() // read only
@@ -71,7 +72,7 @@ type salvager struct {
 	fn     func(record.Record) error
 	last   zxid.Zxid
 	blocks unpacker
-	damage *CorruptError // the first one
+	damage *CorruptError // the first damage found in the segment
 }
 
 func (s *salvager) skip(off int64, reason string) {
@@ -102,7 +103,7 @@ func (s *salvager) read(f vfs.File, floor uint64) error {
 		h.generation = binary.LittleEndian.Uint64(first[8:])
 	}
 	if h.generation < floor {
-		return nil // see Rebase
+		return nil // a Rebase has invalidated this segment
 	}
 	for off := int64(segmentHeader); off >= 0; {
 		off, err = s.frame(w, off, h)
@@ -110,7 +111,8 @@ func (s *salvager) read(f vfs.File, floor uint64) error {
 	return err
 }
 
-// frame reads the first frame at or after off. It returns the offset at which to continue, or -1 at the end.
+// frame reads the first frame at or after the given offset. It returns the offset at which to continue, or -1 at the
+// end.
 func (s *salvager) frame(w *window, off int64, segment header) (next int64, err error) {
 	at, err := nextFrame(w, off, segment)
 	if err != nil || at < 0 {
@@ -159,12 +161,14 @@ func (s *salvager) decode(body []byte, h frame) (records []record.Record, err er
 	return records, err
 }
 
-// nextFrame returns the offset of this segment's first frame, valid or not, at or after off; -1 for none.
+// nextFrame returns the offset of this segment's first frame, valid or not, at or after the given offset. It returns -1
+// if there is none.
 func nextFrame(w *window, off int64, s header) (int64, error) {
 	var needle [12]byte
 	binary.LittleEndian.PutUint32(needle[:], frameMagic)
 	binary.LittleEndian.PutUint64(needle[4:], s.generation)
-	for size := int64(frameHeader); w.limit-off >= frameHeader; size = windowSize { // usually it is at off
+	// The first read covers only one header, because the frame usually begins right at the given offset.
+	for size := int64(frameHeader); w.limit-off >= frameHeader; size = windowSize {
 		b, err := w.at(off, int(min(size, w.limit-off)))
 		if err != nil {
 			return -1, err

@@ -182,8 +182,8 @@ func (sc *scanner) checkEnd(s *segment, w *window, st scanEnd) error {
 	return nil
 }
 
-// search looks for frames of the segment's generation at or after off. It reports whether there are any, valid or not,
-// and the highest offset that the valid frames report as durable.
+// search looks for frames of the segment's generation at or after the given offset. It reports whether there are any,
+// valid or not, and the highest offset that the valid frames report as durable.
 func search(w *window, off int64, s header) (hasFrames bool, durable int64, err error) {
 	var needle [12]byte
 	binary.LittleEndian.PutUint32(needle[:], frameMagic)

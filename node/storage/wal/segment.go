@@ -74,7 +74,7 @@ func readHeader(f vfs.File) (header, error) {
 
 // indexEntry is one entry of a segment's sparse index.
 type indexEntry struct {
-	first zxid.Zxid // the first record of the frame at off
+	first zxid.Zxid // the first record of the frame at this offset
 	off   int64
 }
 
@@ -82,8 +82,8 @@ type indexEntry struct {
 type segment struct {
 	header
 	name           string
-	f              vfs.File // nil without users
-	users          int      // the readers, and the writer if the segment is active
+	f              vfs.File // nil while the segment has no users
+	users          int      // counts the readers, and the writer if the segment is active
 	end            int64    // the end of the last frame
 	damage         error    // why it could not be read; nil if it could
 	index          []indexEntry
@@ -96,8 +96,8 @@ type segment struct {
 	cutShort bool
 }
 
-// hold keeps the file of s open until release. Segments are open only while they are in use, so the number of open
-// files does not grow with the log.
+// hold keeps the file of s open until the caller calls release. Segments are open only while they are in use, so the
+// number of open files does not grow with the log.
 func (l *Log) hold(s *segment) error {
 	l.mu.Lock()
 	s.users++
@@ -117,7 +117,9 @@ func (l *Log) open(s *segment) error {
 		return nil
 	}
 	f, err := l.fs.OpenWrite(l.path(s.name))
-	if errors.Is(err, vfs.ErrInUse) { // the active segment is always open, and others are only read
+	// If another program has the file open, open it read-only. That is enough, because only the active segment is
+	// written, and it is always open already.
+	if errors.Is(err, vfs.ErrInUse) {
 		f, err = l.fs.Open(l.path(s.name))
 	}
 	opened := err == nil
@@ -172,7 +174,7 @@ func (s *segment) noteFrame(m indexEntry, size int64) {
 	s.frameBytes += size
 }
 
-// seek returns the offset of a frame at or before the record that follows the zxid after.
+// seek returns the offset of a frame at or before the record that follows the given zxid.
 func (s *segment) seek(after zxid.Zxid) int64 {
 	i := sort.Search(len(s.index), func(i int) bool { return s.index[i].first > after })
 	if i == 0 {
@@ -192,7 +194,7 @@ func (c *cursor) move(s *segment, from, end int64) {
 	c.w, c.segment, c.off = window{f: s.f, limit: end, buf: c.w.buf[:0]}, s.header, from
 }
 
-// walk calls fn for the cursor's records that follow the zxid after, frame by frame, until fn returns false. Records
+// walk calls fn for the cursor's records that follow the given zxid, frame by frame, until fn returns false. Records
 // are valid only during the call.
 //
 // One damaged byte in a compressed block can turn a record into a valid copy of another one. So

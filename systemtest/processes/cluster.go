@@ -21,7 +21,7 @@ type Cluster struct {
 	t        testing.TB
 	dir      string
 	table    string // the node table
-	settings string // file; empty for the defaults
+	settings string // the file with the settings; empty for the defaults
 	added    int    // number of calls of Add
 	Program  string // the binary that servers run from their next start on
 	Servers  []*Server
@@ -124,7 +124,7 @@ func (c *Cluster) server(id int, name, host string, ports [3]int) *Server {
 	}
 }
 
-// serverFrom is server with the addresses, directory and command line of a spec.
+// serverFrom is like Cluster.server, but takes the addresses, the directory and the command line from a spec.
 func (c *Cluster) serverFrom(id int, spec Spec) *Server {
 	s := c.server(id, strconv.Itoa(id), spec.Host, spec.Ports)
 	s.Data = cmp.Or(spec.Data, s.Data)
@@ -174,7 +174,8 @@ func (c *Cluster) Plan(n int) {
 	c.PlanAt(Loopback(c.t, n)...)
 }
 
-// PlanAt is Plan for servers whose addresses are given. Of a spec, Name, Words and Settings are not used.
+// PlanAt is like Plan, for servers whose addresses are given. It ignores the fields Name, Words and Settings of each
+// spec.
 func (c *Cluster) PlanAt(specs ...Spec) {
 	for _, spec := range specs {
 		s := c.serverFrom(len(c.Servers)+len(c.Planned)+1, spec)

@@ -34,7 +34,9 @@ func (c *Cluster) SameHistories() {
 	c.t.Helper()
 	c.Settle()
 	histories := make([][]string, len(c.Servers))
-	last := uint64(1<<64 - 1) // the last zxid that all of them have: a session may expire in the meantime
+	// last becomes the last zxid that all histories have. They may end differently, because a session may expire while
+	// they are read.
+	last := uint64(1<<64 - 1)
 	for i, s := range c.Servers {
 		// An idle server logs its commit point a moment after the last record.
 		Eventually(c.t, fmt.Sprintf("the log of server %d has every committed record", s.ID), func() bool {

@@ -34,8 +34,9 @@ import (
 // Binary is the program under test. Main sets it.
 var Binary string
 
-// Main builds the program, runs the tests, and then the given functions. TestMain calls it. If ZABKEEPER_TEST_PROGRAM names a build
-// of the program, the tests use a copy of that, so that not every package has to link it.
+// Main builds the program, runs the tests, and then calls the given functions. TestMain calls it. If
+// ZABKEEPER_TEST_PROGRAM names a build of the program, the tests use a copy of that build, so that each package does
+// not have to link the program again.
 func Main(m *testing.M, after ...func()) {
 	dir, err := os.MkdirTemp("", "zabkeeper-test")
 	if err != nil {
@@ -133,8 +134,8 @@ func Lacking(programs ...string) string {
 	return programs[i]
 }
 
-// Abandoned reports whether a name begins with prefix and the number of a process that no longer runs. So a
-// test finds what an aborted run has left on the machine.
+// Abandoned reports whether a name consists of prefix, the id of a process that no longer runs, and possibly more.
+// Tests use it to find what an aborted run has left on the machine.
 func Abandoned(name, prefix string) bool {
 	rest, ours := strings.CutPrefix(name, prefix)
 	number := rest[:len(rest)-len(strings.TrimLeft(rest, "0123456789"))]

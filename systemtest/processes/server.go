@@ -43,7 +43,8 @@ type Server struct {
 }
 
 // NewServer returns a server that keeps its files in dir, and belongs to no Cluster. It creates nothing. The caller
-// sets Args, calls Launch, and must end the process. Of the spec, Name, Words, Settings and Flags are not used.
+// sets Args, calls Launch, and must end the process. NewServer ignores the fields Name, Words, Settings and Flags of
+// the spec.
 func NewServer(id int, dir string, spec Spec) *Server {
 	return &Server{
 		ID:      id,

@@ -71,8 +71,8 @@ func (s *Server) ZooKeeperArgs(jars string, flags ...string) []string {
 	return append(Java(jars, flags...), s.ZooCfg)
 }
 
-// Java returns the command that runs ZooKeeper, except for its zoo.cfg. Without jars, it is Debian's. The flags are
-// for the JVM.
+// Java returns the command that runs ZooKeeper, except for its zoo.cfg. If the class path 'jars' is empty, it runs
+// Debian's ZooKeeper. The flags are for the JVM.
 func Java(jars string, flags ...string) []string {
 	const mainClass = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
 	return slices.Concat([]string{"java"}, flags, []string{"-cp", cmp.Or(jars, ZooKeeperJars), mainClass})

@@ -34,7 +34,7 @@ func randomValue(n int) []byte {
 	return b
 }
 
-// withClients connects to every server, calls do, and ends the sessions.
+// withClients connects to every server, calls the given function, and ends the sessions.
 func withClients(ctx context.Context, servers *ensemble, do func(*clients) error) error {
 	dialling, cancel := context.WithTimeout(ctx, clientsTimeout)
 	defer cancel()
@@ -70,8 +70,8 @@ func createBenchNode(ctx context.Context, c *client.Client) error {
 
 var roles = []string{"leader", "follower"}
 
-// timeWrites adds the median time of a write to result, for each role. It makes one write at a time.
-// kind and ms are parts of the row's ID.
+// timeWrites measures the median time of a write at the leader and at a follower, and stores both in the result. It
+// makes one write at a time. The arguments 'kind' and 'ms' only serve to build the IDs of the rows.
 func (c *clients) timeWrites(ctx context.Context, result values, kind string, ms int, d time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, d+clientsTimeout)
 	defer cancel()
@@ -138,8 +138,9 @@ func (c *clients) handOvers(ctx context.Context, d time.Duration) (float64, erro
 	return float64(n) / acquired[n].Sub(acquired[0]).Seconds(), nil
 }
 
-// withLock calls holding while it holds a lock. It follows the recipe in ZooKeeper's manual, as Curator and kazoo do.
-// It avoids recipes.Lock, which would send different requests to zabkeeper than to ZooKeeper.
+// withLock acquires a lock, calls the given function, and releases the lock. It follows the recipe in ZooKeeper's
+// manual, as Curator and kazoo do. It avoids recipes.Lock, which would send different requests to zabkeeper than to
+// ZooKeeper.
 func withLock(ctx context.Context, session *client.Client, holding func()) error {
 	lockNode, err := session.Create(ctx, benchNode+"/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
 	if err != nil {

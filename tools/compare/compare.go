@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// compare runs the measures (experiments) of a plan. It logs its progress to out, and calls save with all results so
-// far, after every round and every measure.
+// compare runs the measures (experiments) of a plan, and logs its progress. After every round and every measure, it
+// calls the function 'save' with all results so far.
 func compare(ctx context.Context, p plan, out io.Writer, save func(report) error) (err error) {
 	list, err := selectMeasures(p.only)
 	if err != nil {
@@ -92,8 +92,8 @@ func (l *lab) takeAll(ctx context.Context, m *measure, result *report) {
 	}
 }
 
-// takeOne takes a measure on a peer and adds its runs to result. A failure is also recorded as a run. If failure is not nil,
-// the peer's ensemble could not be prepared, and only that error is recorded.
+// takeOne takes a measure on a peer and adds its runs to the report. A failure is also recorded as a run. If the
+// argument 'failure' is not nil, the peer's ensemble could not be prepared, and only that error is recorded.
 func (l *lab) takeOne(ctx context.Context, m *measure, peer string, round int, failure error, result *report) {
 	if ctx.Err() != nil {
 		return

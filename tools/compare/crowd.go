@@ -24,8 +24,8 @@ import (
 // session timeout, because they send no pings.
 const crowdTimeout = 3 * time.Minute
 
-// crowdSettings are the settings that a crowd needs. With its default backlog of 50, ZooKeeper would make most clients wait for the
-// retries of their kernel.
+// crowdSettings are the settings that a crowd needs. With ZooKeeper's default backlog of 50, most clients would have to
+// wait until their kernel retries the connection.
 var crowdSettings = fmt.Sprintf("clientPortListenBacklog=4096\nmaxSessionTimeout=%d\n", crowdTimeout.Milliseconds())
 
 // crowdClient is one client of a crowd.
@@ -114,7 +114,8 @@ type crowd []*crowdClient
 // crowdBatchSize is how many clients act at once while a crowd is prepared or closed.
 const crowdBatchSize = 50
 
-// withCrowd connects n clients, lets each prepare itself, calls do, and ends their sessions.
+// withCrowd connects n clients, and calls the function 'prepare' for each of them. It then calls the function 'do' with
+// the whole crowd, and ends the sessions.
 func withCrowd(ctx context.Context, e *ensemble, n int, prepare func(*crowdClient) error, do func(crowd) error) error {
 	tlsConfig, err := e.clientTLS()
 	if err != nil {
@@ -143,7 +144,8 @@ func (c crowd) allAtOnce(act func(*crowdClient) error) error {
 	return inParallel(len(c), func(i int) error { return act(c[i]) })
 }
 
-// inParallel calls do with 0 to n-1, each on its own goroutine, and returns the first error.
+// inParallel calls the given function for each number from 0 to n-1, each on its own goroutine, and returns the first
+// error.
 func inParallel(n int, do func(i int) error) error {
 	errs := make([]error, n)
 	var wg sync.WaitGroup
@@ -156,7 +158,8 @@ func inParallel(n int, do func(i int) error) error {
 
 func (c crowd) closeAll() {
 	for group := range slices.Chunk(c, crowdBatchSize) {
-		_ = group.allAtOnce(func(m *crowdClient) error { // a session that is not closed times out
+		// Errors are ignored, because a session that could not be closed expires anyway.
+		_ = group.allAtOnce(func(m *crowdClient) error {
 			if m.conn == nil {
 				return nil
 			}

@@ -29,14 +29,14 @@ const (
 
 // options of an ensemble beyond the defaults.
 type options struct {
-	size          int    // 0 for ensembleSize
+	size          int    // 0 means ensembleSize
 	extraSettings string // additional lines of zoo.cfg
 	slowSyncs     bool   // a measure can delay the servers' syncs
 	// roundTrip, unless it is 0, gives the ensemble its own network. After the warm-up, lab.prepare sets the round-trip
 	// time between the servers to this value.
 	roundTrip time.Duration
 	tls       bool // for the load generator and between servers
-	memoryMiB int  // of each server; 0 for no limit
+	memoryMiB int  // of each server; 0 means no limit
 	largeTree bool // ZooKeeper needs more than its usual heap, and gets Java's default
 }
 

@@ -98,7 +98,7 @@ func (l *lab) ensemble(peer string, o options) (*ensemble, error) {
 	return newEnsemble(l.kindByPeer[peer], filepath.Join(l.dir, fmt.Sprintf("%s-%d", peer, l.ensembleCount)), o)
 }
 
-// withEnsemble starts a new ensemble, calls do with it, and removes it.
+// withEnsemble starts a new ensemble, calls the given function with it, and removes it.
 func (l *lab) withEnsemble(ctx context.Context, peer string, o options, do func(e *ensemble) error) error {
 	e, err := l.ensemble(peer, o)
 	if err != nil {
@@ -110,7 +110,7 @@ func (l *lab) withEnsemble(ctx context.Context, peer string, o options, do func(
 	return errors.Join(err, e.remove())
 }
 
-// inRounds adds the values of take for every round. It ends at the first error.
+// inRounds calls the function 'take' once for each round, and passes its values to 'add'. It stops at the first error.
 func (l *lab) inRounds(add func(values), take func() (values, error)) error {
 	for range l.plan.rounds {
 		v, err := take()

@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	// roundTrips are the distances between servers, in milliseconds. They descend, because zabkeeper averages the round trips that it
-	// measures, and would need seconds to notice a step from 0 to 2.
+	// roundTrips are the round-trip times between servers, in milliseconds. They are in descending order, because
+	// zabkeeper averages the round trips that it measures, and would need seconds to notice a rise from 0 to 2.
 	roundTrips = []int{30, 2, 0}
 	// syncDelays are added to every sync, in milliseconds.
 	syncDelays = []int{2, 10}
@@ -36,7 +36,7 @@ func takeDistance(ctx context.Context, l *lab, peer string, add func(values)) er
 	})
 }
 
-// takeDistantSync measures the request sync, one at a time, with a client that is next to its server.
+// takeDistantSync measures sync requests, one at a time, with a client that is next to its server.
 func takeDistantSync(ctx context.Context, l *lab, peer string, add func(values)) error {
 	result := values{}
 	for _, role := range roles {
@@ -54,7 +54,7 @@ func takeDistantSync(ctx context.Context, l *lab, peer string, add func(values))
 	return nil
 }
 
-// timeSyncs returns the median time of the request sync at a server, in milliseconds.
+// timeSyncs returns the median time of a sync request at a server, in milliseconds.
 func timeSyncs(ctx context.Context, address string, d time.Duration) (float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, d+clientsTimeout)
 	defer cancel()

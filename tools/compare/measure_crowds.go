@@ -20,7 +20,8 @@ type herd struct {
 	// Each herd has a znode, with this much data and this many children.
 	valueBytes int
 	children   int
-	// read is how each client reads that znode after a change. If it is 0, each reconnects and renews a watch on every child.
+	// read is the operation with which each client reads that znode after a change. If it is 0, each client instead
+	// reconnects and renews a watch on every child.
 	read wire.OpCode
 }
 
@@ -45,7 +46,8 @@ func crowdRows() (list []tableRow) {
 		list = append(list,
 			tableRow{id: r.id + "-cpu", measure: r.id, title: r.title + ": CPU for each", unit: "µs", lowerIsBetter: true},
 			tableRow{id: r.id + "-wait", measure: r.id, title: r.title + ": longest write", unit: "ms", lowerIsBetter: true})
-		if r.setup == small { // without a limit, a JVM takes far more than it needs
+		// Memory is reported only where it is limited, because without a limit a JVM takes far more than it needs.
+		if r.setup == small {
 			list = append(list, tableRow{id: r.id + "-memory", measure: r.id, title: r.title + ": memory", unit: "MB", lowerIsBetter: true})
 		}
 	}
@@ -97,8 +99,8 @@ func (r herd) create(ctx context.Context, c *client.Client) error {
 	return createChildren(ctx, c, r.children, r.childPath)
 }
 
-// actions returns what a client does to prepare, and during the measurement. Both use the same requests, so the JVM has
-// compiled their code.
+// actions returns what a client does to prepare, and what it does during the measurement. Both use the same requests,
+// so that the JVM has compiled the code for them before the measurement begins.
 func (r herd) actions(ctx context.Context) (prepare, act func(*crowdClient) error) {
 	if r.read != 0 {
 		request := &wire.PathWatchRequest{Path: []byte(r.path()), Watch: true}

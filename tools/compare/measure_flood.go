@@ -8,15 +8,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// A flood is floodMultis multis of writesPerMulti writes, which one client keeps in flight. After floodRampUp, the flood has filled
-// the server's queues.
+// In a flood, one client keeps floodMultis multis in flight, each with writesPerMulti writes. After floodRampUp, the
+// flood has filled the server's queues.
 const (
 	floodMultis    = 500
 	writesPerMulti = 1000
 	floodRampUp    = 500 * time.Millisecond
 )
 
-// takeFlood measures the writes of a quiet client beside a flood on the same follower.
+// takeFlood measures the writes of a client that makes one write at a time, while another client floods the same
+// follower.
 func takeFlood(ctx context.Context, l *lab, peer string, add func(values)) error {
 	return withClients(ctx, l.loaded[peer], func(c *clients) error {
 		s, err := c.ensemble.serverWithRole("follower")

@@ -13,10 +13,10 @@ import (
 // sizes are the numbers of znodes with which servers are measured.
 var sizes = []int{10_000, million}
 
-// million is the number of nodes in the other measures with many nodes.
+// million is the number of znodes in the measures that need a large tree.
 const million = 1_000_000
 
-// nodesWritten is how many znodes the load writes to, or all of them if there are fewer.
+// nodesWritten is how many znodes the load writes to. If the tree has fewer, the load writes to all of them.
 const nodesWritten = 100_000
 
 // takeGrowth creates more and more znodes. For each number it measures a write, the memory, and how long the servers take
@@ -67,7 +67,8 @@ func (l *lab) atSize(ctx context.Context, servers *ensemble, n int, add func(val
 	})
 }
 
-// rowOf returns the row of a figure that is measured with n znodes.
+// rowOf returns the ID of the row for a figure that is measured with the parameter n, such as a number of znodes or a
+// delay.
 func rowOf(figure string, n int) string { return fmt.Sprintf("%s-%d", figure, n) }
 
 // catchUpRate is the load while a follower catches up, in writes per second.

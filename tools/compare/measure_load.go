@@ -17,7 +17,8 @@ const warmup = "500ms"
 // ZooKeeper still gets 25 % faster. The other systems are warmed up for a tenth as long.
 const jvmWarmup = 40 * time.Second
 
-// underLoad returns a measure's take function that puts load on the ensemble that stays up. pick selects the values from the result.
+// underLoad returns a function for measure.take, which puts load on the ensemble that stays up between rounds. The
+// function 'pick' selects the values from the load's result.
 func underLoad(pick func(r *load.Result) values, workload string, args ...string) func(context.Context, *lab, string,
 	func(values)) error {
 	return func(ctx context.Context, l *lab, peer string, add func(values)) error {
@@ -38,7 +39,8 @@ func perSecond(row string) func(*load.Result) values {
 	return func(r *load.Result) values { return values{row: r.PerSecond} }
 }
 
-// withCPUTime also returns the CPU time of an operation, as the row cpu.
+// withCPUTime is like perSecond, but also reports the CPU time of an operation, in the row that the second argument
+// names.
 func withCPUTime(row, cpu string) func(*load.Result) values {
 	return func(r *load.Result) values { return values{row: r.PerSecond, cpu: r.Use.CPUPerOperation} }
 }

@@ -26,7 +26,8 @@ const (
 	snapshotTimeout = 90 * time.Second
 )
 
-// timedWrite is a write of an open loop. Its time counts from when it was due, so a stall shows in all writes that it delays.
+// timedWrite is one of the writes that are sent at a fixed rate, without waiting for earlier replies. Its time counts
+// from when it was due, so a stall shows in all writes that it delays.
 type timedWrite struct {
 	due  time.Time
 	took time.Duration
@@ -45,7 +46,7 @@ func takeSnapshot(ctx context.Context, l *lab, peer string, add func(values)) er
 	})
 }
 
-// createMany creates n znodes, below a parent for each thousand.
+// createMany creates n znodes, a thousand below each parent.
 func createMany(ctx context.Context, c *client.Client, n int) error {
 	const children = 1000
 	for d := range n / children {
@@ -78,7 +79,8 @@ func createChildren(ctx context.Context, c *client.Client, n int, path func(i in
 
 func (l *lab) snapshots(ctx context.Context, e *ensemble, add func(values)) error {
 	return l.inRounds(add, func() (v values, err error) {
-		for range 2 { // the first start may find a long log, and take its snapshot at once
+		// Do this twice, because after its first restart zabkeeper may find a long log, and take its snapshot at once.
+		for range 2 {
 			if err := expectSnapshot(ctx, e); err != nil {
 				return nil, err
 			}
@@ -91,8 +93,9 @@ func (l *lab) snapshots(ctx context.Context, e *ensemble, add func(values)) erro
 	})
 }
 
-// expectSnapshot returns when no snapshot is being written, and the next is due within snapCount writes. For that zabkeeper must
-// restart: with such a tree, it waits for more than 250,000 writes before any snapshot but the first.
+// expectSnapshot returns when no snapshot is being written, and the next is due within snapCount writes. To get there,
+// it restarts zabkeeper: with such a large tree, zabkeeper waits for more than 250,000 writes before each snapshot
+// except the first one after a start.
 func expectSnapshot(ctx context.Context, e *ensemble) error {
 	if e.kind.name == zabkeeper {
 		e.stop()
@@ -124,7 +127,7 @@ func (c *clients) duringSnapshot(ctx context.Context) (values, error) {
 	return snapshotValues(writes, from, to)
 }
 
-// atFixedRate writes through all clients in turn until stop is closed, and waits for the replies.
+// atFixedRate writes through all clients in turn until the channel 'stop' is closed, and waits for the replies.
 func (c *clients) atFixedRate(ctx context.Context, stop <-chan struct{}) (writes []timedWrite, lastErr error) {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -165,7 +168,9 @@ func nextSnapshot(ctx context.Context, e *ensemble) (from, to time.Time, err err
 	if err != nil {
 		return from, to, err
 	}
-	from = time.Now().Add(-2 * snapshotPoll) // it began since the previous check, and a server may pause before it opens the file
+	// The snapshot is dated back by two polls: it began at some time since the previous poll, and a server may pause
+	// before it opens the file.
+	from = time.Now().Add(-2 * snapshotPoll)
 	err = poll(ctx, "the end of the snapshot", func() bool { return !slices.Contains(openSnapshots(writer, forAnything), file) })
 	return from, time.Now(), err
 }
@@ -181,7 +186,8 @@ func poll(ctx context.Context, what string, condition func() bool) error {
 	}
 }
 
-// The permissions of an open file's link say how it was opened. zabkeeper reads a snapshot to complete it, and later to check it for damage.
+// The permissions of a link in /proc/PID/fd say how the file was opened. That matters because zabkeeper also opens a
+// snapshot for reading: first to complete it, and later to check it for damage.
 const (
 	forWriting  os.FileMode = 0o200
 	forAnything os.FileMode = 0o600
@@ -203,7 +209,7 @@ func openSnapshots(s *processes.Server, purpose os.FileMode) (files []string) {
 	return files
 }
 
-// snapshotValues evaluates the writes that were due between from and to.
+// snapshotValues evaluates the writes that were due between the two given times.
 func snapshotValues(writes []timedWrite, from, to time.Time) (values, error) {
 	var took []float64
 	for _, w := range writes {

@@ -73,7 +73,7 @@ func (l *lab) gap(ctx context.Context, servers *ensemble) (float64, error) {
 	if r.Failover == nil || r.Operations == 0 {
 		return 0, errors.New("nothing was written")
 	}
-	return r.Failover.LongestGapMs / 1e3, servers.start(ctx) // all servers must run the next time
+	return r.Failover.LongestGapMs / 1e3, servers.start(ctx) // restarts the killed server for the next round
 }
 
 const (
@@ -87,7 +87,7 @@ const (
 	fillAttempts = 3
 )
 
-// fill creates nodes and leaves them.
+// fill creates znodes, and does not delete them afterwards.
 func (l *lab) fill(ctx context.Context, e *ensemble, nodes int) error {
 	for made := 0; made < nodes; made += fillPiece {
 		if err := l.fillPiece(ctx, e, min(fillPiece, nodes-made)); err != nil {

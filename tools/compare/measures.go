@@ -14,9 +14,10 @@ type values map[string]float64
 type measure struct {
 	id    string
 	title string
-	// setup describes the ensembles on which take runs one round. If it is nil, take starts its own and runs all rounds.
+	// setup describes the ensembles on which the function 'take' runs one round. If setup is nil, that function starts
+	// its own ensembles and runs all rounds.
 	setup *setup
-	peers []string // the peers that it can measure; nil for all except floor
+	peers []string // the peers that it can measure; nil means all except floor
 	take  func(ctx context.Context, l *lab, peer string, add func(values)) error
 }
 
@@ -44,7 +45,7 @@ func onFresh(take func(ctx context.Context, l *lab, e *ensemble, add func(values
 // zooKeepers are the peers that implement all of ZooKeeper's protocol.
 var zooKeepers = []string{zabkeeper, zooKeeper}
 
-// withFloor is for the operations that floor knows.
+// withFloor lists the peers for measures that use only operations that the program floor implements.
 var withFloor = peerNames
 
 // zabkeeperOnly is for measures that only compare zabkeeper with itself.

@@ -14,12 +14,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// quietVariable is the environment variable that turns this program into a quiet client of the server that it names. A quiet
-// client makes one write after the other, to measure the delay that other clients cause. In the process of a crowd, such a
-// client would wait for Go's scheduler, behind thousands of goroutines.
+// quietVariable is the environment variable that turns this program into a quiet client of the server that it names. A
+// quiet client makes one write after the other, to measure the delay that other clients cause. It needs a process of
+// its own: in the process of a crowd, it would wait for Go's scheduler behind thousands of goroutines.
 const quietVariable = "COMPARE_QUIET_CLIENT_OF"
 
-// longestWrite returns the milliseconds of the longest write that a quiet client in another process makes during load.
+// longestWrite starts a quiet client in another process, and calls the function 'load'. It returns the time of the
+// client's longest write during that call, in milliseconds.
 func longestWrite(ctx context.Context, server string, load func() error) (longest float64, err error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -85,7 +86,8 @@ func runQuietClient(ctx context.Context, server string, in io.Reader, out io.Wri
 // quietPause is the time between two writes of a quiet client.
 const quietPause = 20 * time.Millisecond
 
-// writesDuring makes one write after the other, at least one, until load returns. It returns their times in milliseconds.
+// writesDuring makes one write after the other, at least one, until the function 'load' returns. It returns the times
+// of the writes in milliseconds.
 func writesDuring(ctx context.Context, c *client.Client, load func() error) (took []float64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, crowdTimeout)
 	defer cancel()

@@ -70,7 +70,7 @@ func (p *report) summarize() {
 	}
 }
 
-// summaryOf summarizes the runs for one row. found is false if there are none.
+// summaryOf summarizes the runs for one row. The second result is false if there are none.
 func summaryOf(r *tableRow, runs []run) (s summary, found bool) {
 	s = summary{Row: r.id, Title: r.title, Unit: r.unit, Medians: map[string]float64{}, Ranges: map[string][2]float64{}}
 	figures := map[string][]float64{}

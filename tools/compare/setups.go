@@ -24,7 +24,7 @@ type setup struct {
 // mixedLoad warms up both reads and writes.
 var mixedLoad = []string{"--workload", "mixed"}
 
-// syncRoundTrip is the distance between the servers of the setup distant, in milliseconds.
+// syncRoundTrip is the round-trip time between the servers in the setup named distant, in milliseconds.
 const syncRoundTrip = 60
 
 var (
@@ -34,8 +34,8 @@ var (
 	encrypted = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings, tls: true}}
 	// forLargeValues keeps large values away from the ensembles whose memory is measured.
 	forLargeValues = &setup{warmWith: append([]string{"--workload", "set"}, largeValues...)}
-	// crowded also keeps crowds of clients away from those ensembles. small is a single server with as little memory
-	// as a small container has.
+	// The setup 'crowded' also keeps crowds of clients away from those ensembles. The setup 'small' is a single
+	// server with as little memory as a small container has.
 	crowded = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings}}
 	small   = &setup{warmWith: mixedLoad, options: options{extraSettings: crowdSettings, size: 1, memoryMiB: 512}}
 	// movable and slowDisks are for measures that change the distance and the delay of syncs.
@@ -76,7 +76,8 @@ func (l *lab) prepareOne(ctx context.Context, s *setup, peer string) error {
 	if err := l.warmWith(ctx, servers, s.warmWith); err != nil {
 		return err
 	}
-	if servers.links != nil { // only now, because distant servers would get too few requests to warm up
+	// Add the delay only now, because distant servers would get too few requests to warm up.
+	if servers.links != nil {
 		servers.links.Shape(network.Everywhere(network.Link{Delay: s.options.roundTrip / 2}))
 	}
 	return nil

@@ -1,11 +1,12 @@
-// Program conditions finds the conditions of a package that none of its tests guards. It negates each condition, and drops
-// each term of && and ||, one at a time, and prints the mutants with which the package's tests still pass. Further
-// folders add the tests of other packages.
+// Program conditions finds the conditions of a package that none of its tests guards. It negates each condition, and
+// drops each term of && and ||, one at a time. Each such change is a mutant, and the program prints the mutants with
+// which the package's tests still pass. Further folders add the tests of other packages.
 //
 //	conditions [-files REGEXP] [-run REGEXP] [-time DURATION] FOLDER [FOLDER...]
 //
-// The package is compiled once, through an overlay, with a switch at every mutant. A first run of each test shows which mutants
-// would change a value in it, and only those tests are run for a mutant, the quickest first.
+// The package is compiled once, through an overlay, with a switch that can turn on each mutant at run time. A first run
+// of each test shows which mutants would change a value in that test. For each mutant, only the tests that it can
+// affect are run, the quickest first.
 package main
 
 import (

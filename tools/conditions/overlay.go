@@ -147,7 +147,7 @@ func (m *mutator) mutateCondition(condition ast.Expr) {
 // operand counts.
 func (m *mutator) dropTerm(term ast.Expr, op token.Token) {
 	if chain, ok := term.(*ast.BinaryExpr); ok && chain.Op == op {
-		return // its own terms are dropped
+		return // each term of the chain gets its own mutant
 	}
 	m.wrap(term, "drop", "mutantForce(%d, "+fmt.Sprint(op == token.LAND)+", ")
 }
@@ -157,8 +157,8 @@ func isLogical(e ast.Expr) bool {
 	return ok && (binary.Op == token.LAND || binary.Op == token.LOR)
 }
 
-// wrap adds a mutant by making expression e the last argument of a call. call is the beginning of that call, with a %d
-// for the mutant's number.
+// wrap adds a mutant by making expression e the last argument of a function call. The argument 'call' is the text with
+// which that call begins, with a %d for the mutant's number.
 func (m *mutator) wrap(e ast.Expr, verb, call string) {
 	from, to := m.positions.Position(e.Pos()), m.positions.Position(e.End())
 	m.insertions = append(m.insertions, insertion{from.Offset, fmt.Sprintf(call, len(m.mutants))}, insertion{to.Offset, ")"})

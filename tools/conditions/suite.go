@@ -36,7 +36,8 @@ type program struct{ folder, binary string }
 func (p program) command(ctx context.Context, variable string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, p.binary, args...)
 	cmd.Dir = p.folder
-	cmd.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(p.binary), variable) // a test that is killed leaves its files
+	// TMPDIR is inside the work directory, because a test that is killed leaves its temporary files behind.
+	cmd.Env = append(os.Environ(), "TMPDIR="+filepath.Dir(p.binary), variable)
 	return cmd
 }
 

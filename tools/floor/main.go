@@ -97,10 +97,11 @@ func (m *member) accept(address string) error {
 	return err
 }
 
-// framed reads and writes with zabkeeper's system calls, which are cheaper than those of package net.
+// framed returns a connection that reads and writes with zabkeeper's system calls, which are cheaper than those of
+// package net.
 func framed(nc net.Conn) *rawclient.Conn { return rawclient.New(socket.NewConn(nc), 64<<10) }
 
-// takeBatch waits for records, and returns them as a frame. The buffer spare collects the next batch.
+// takeBatch waits for records, and returns them as a frame. The given buffer is reused to collect the next batch.
 func (m *member) takeBatch(spare []byte) []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -22,7 +22,7 @@ import (
 
 // listedPackage is what 'go list' says of a package.
 type listedPackage struct {
-	ImportPath string // a variant for tests has their name after it, in brackets
+	ImportPath string // for a variant that is compiled for tests, their name follows in brackets
 	Dir        string
 	GoFiles    []string
 	ImportMap  map[string]string // the ImportPath of each import that the source writes in another way

@@ -70,7 +70,8 @@ func (s *cClient) tests() ([]string, error) {
 }
 
 func (s *cClient) command(server, group, _, _ string) command {
-	const start = `mkdir root && ln -s "$0" root/bin && ZKROOT=$PWD/root exec "$@"` // the tests with three servers write there
+	// The tests with three servers write into ZKROOT, so each run gets its own.
+	const start = `mkdir root && ln -s "$0" root/bin && ZKROOT=$PWD/root exec "$@"`
 	env := append(s.w.javaEnvironment(zabkeeper), "CLASSPATH="+s.w.jars)
 	if server == zookeeper {
 		env = append(env, "JAVA="+s.java)

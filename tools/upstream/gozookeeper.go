@@ -43,8 +43,8 @@ func (s *goZooKeeper) prepare(ctx context.Context, w *workspace) ([]string, erro
 	return strings.Fields(list), err
 }
 
-// Before a test begins, its server has to answer srvr with a date as ZooKeeper 3.5 wrote it. Newer versions write dates in
-// another way, so the copy waits only for the mode.
+// Before a test begins, it waits until its server answers srvr with a date in the format of ZooKeeper 3.5. Newer
+// versions write dates in another way, so our copy of the tests is patched to wait only for the line with the mode.
 const (
 	waitsForDate = "_, ok := FLWSrvr(serverAddrs, time.Second)"
 	waitsForMode = `ok := true

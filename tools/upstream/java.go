@@ -97,7 +97,7 @@ func (s *javaTests) command(server, group, test, dir string) command {
 		classPath = s.classes + ":" + classPath
 	}
 	if test != "" {
-		method, _, _ := strings.Cut(test, "[") // the number of a run with other parameters
+		method, _, _ := strings.Cut(test, "[") // cuts off the index of a parameterized test
 		selected = []string{"-m", group + "#" + method}
 	}
 	args := []string{"java", "-cp", classPath, "-Dzabkeeper=" + s.w.program, "-Djava.io.tmpdir=" + filepath.Join(dir, "tmp"),
@@ -110,7 +110,8 @@ func (s *javaTests) command(server, group, test, dir string) command {
 	return command{args: append(args, selected...)}
 }
 
-// needsInProcessServer is the failure of a test that looks for the server's objects in its own process. Such a test counts as skipped.
+// needsInProcessServer matches the failure message of a test that looks for the server's objects in its own process.
+// Such a test counts as skipped.
 var needsInProcessServer = regexp.MustCompile(`^Cannot invoke .* because .* is null|^looks inside the server`)
 
 func (s *javaTests) results(group, dir string) ([]result, error) {

@@ -90,7 +90,8 @@ func (w *workspace) write(name, text string) error {
 	return os.WriteFile(file, []byte(text), 0o755)
 }
 
-// link makes a link below the directory. The name zkServer.sh makes zabkeeper understand the command line of ZooKeeper's script.
+// link creates a symbolic link below the directory. If the link is named zkServer.sh, zabkeeper understands the command
+// line of ZooKeeper's script.
 func (w *workspace) link(target, name string) error {
 	file := filepath.Join(w.dir, name)
 	return errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.RemoveAll(file), os.Symlink(target, file))
@@ -111,7 +112,7 @@ JVMFLAGS=$flags exec "$ZABKEEPER" serve --zoocfg "$last"
 func (w *workspace) writeJava() error { return w.write("java/java", javaWrapper) }
 
 // javaEnvironment returns the environment in which the tests start zabkeeper through javaWrapper, or nil for ZooKeeper,
-// which uses the real java. It clears the setting operators, because some tests expect that clients on the server's
+// which uses the real java. It clears the setting "operators", because some tests expect that clients on the server's
 // machine must log in too.
 func (w *workspace) javaEnvironment(server string) []string {
 	if server == zookeeper {

@@ -28,7 +28,8 @@ const (
 	// partWeightMax is the weight at which clients switch to a new part. Checking a part twice as large may take far
 	// more than twice as long.
 	partWeightMax = 400
-	// unknownWeight is the weight of an operation of unknown outcome. Each may double the time for the check.
+	// unknownWeight is the weight of an operation of unknown outcome. Each such operation may double the time that the
+	// check takes.
 	unknownWeight = 40
 )
 
@@ -75,8 +76,8 @@ func (p *parts) fresh(m model) *part {
 }
 
 // pick returns one of the current parts of a model. Until the client calls release, the part carries the extra weight
-// of one unknown outcome, in case the client's operation ends that way. Otherwise, any number of clients could be
-// waiting in one part when the network fails.
+// of one unknown outcome, in case the client's operation ends that way. Otherwise, any number of clients could have
+// requests in flight on one part when the network fails, and the part would become too expensive to check.
 func (p *parts) pick(m model, choice int) *part {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -22,9 +22,9 @@ type record struct {
 	all      []*operation        // in the order of invocation
 	data     map[string][]change // of a path, in the order of zxids
 	children map[string][]change // changes of the children, by parent
-	// uncertain holds the paths that have writes with an unknown zxid. maybeDeleted holds the paths that have deletions
-	// with an unknown zxid. uncertainChildren holds the parents of nodes that were created or deleted with an unknown
-	// zxid.
+	// These sets hold paths whose history is not fully known. The first has the paths that were written at an unknown
+	// zxid. The second has the paths that may have been deleted at an unknown zxid, which includes every ephemeral
+	// node. The third has the parents of nodes that were created or deleted at an unknown zxid.
 	uncertain, maybeDeleted, uncertainChildren map[string]bool
 	writers                                    map[string]*operation // by path and value
 }
@@ -92,8 +92,8 @@ func (r *record) indexWriteAt(op *operation, at string) {
 	}
 }
 
-// byPart returns the operations of each part for which keep holds. The lists are in the order of their first
-// operations, so that errors are reproducible.
+// byPart returns, for each part, the operations that the function 'keep' accepts. The lists are in the order of their
+// first operations, so that errors are reproducible.
 func (r *record) byPart(keep func(*operation) bool) (lists [][]*operation) {
 	at := map[*part]int{}
 	for _, o := range r.all {

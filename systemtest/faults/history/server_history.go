@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// ErrLines says that lines are not the output of zabkeeper history -o json.
+// ErrLines says that the given lines are not the output of "zabkeeper history -o json".
 var ErrLines = errors.New("not the history of a server")
 
 // entry is a line of a server's history.
@@ -30,10 +30,10 @@ type step struct {
 	Data []byte
 }
 
-// CheckAgainst compares the record with a server's log: the output of zabkeeper history -o json, after the server has
-// logged everything. Every acknowledged write must be there once, with the zxid of its reply, and a write of unknown
-// outcome at most once. There must be no other writes. The order must respect real time. Unlike in Check, that includes
-// writes whose replies had no zxid. Writes before the first line are ignored.
+// CheckAgainst compares the record with a server's log. The lines are the output of "zabkeeper history -o json", taken
+// after the server has logged everything. Every acknowledged write must be there once, with the zxid of its reply, and
+// a write of unknown outcome at most once. There must be no other writes. The order must respect real time. Unlike
+// Check, CheckAgainst also tests that for writes whose replies had no zxid. Writes before the first line are ignored.
 func (h *History) CheckAgainst(lines []string) error {
 	a := &matcher{history: h, at: map[int64]*entry{}, count: map[string]int{}, requests: map[string]int{},
 		last: map[string]*entry{}}
@@ -149,7 +149,7 @@ func (a *matcher) zxidOfWrite(o *operation) int64 {
 }
 
 // key describes what a transaction does. Each value is written only once, so a key belongs to one request, except for
-// deletions. ours says whether the transaction belongs to the load.
+// deletions. The second result says whether the transaction belongs to the load.
 func (e *entry) key(root string) (key string, ours bool) {
 	e.step.Op = e.Op
 	if e.Op != "multi" {

@@ -30,7 +30,7 @@ type session struct {
 	id       int64
 	password [wire.PasswordBytes]byte
 	timeout  time.Duration
-	zxid     int64 // the highest in a reply
+	zxid     int64 // the highest zxid that any reply has had
 
 	nc          *rawclient.Conn
 	server      string
@@ -53,8 +53,8 @@ func newSession(l *Load, random *rand.Rand, note func(*operation)) *session {
 	return &session{load: l, random: random, note: note, timeout: l.options.Session, watches: newWatches()}
 }
 
-// connect tries a random server if there is no connection. After a failure it waits first. If remember is false, the
-// client forgets its watches.
+// connect tries a random server if there is no connection. If the previous attempt failed, it waits first. If the
+// argument 'remember' is false, the client forgets its watches.
 func (s *session) connect(ctx context.Context, remember bool) error {
 	if s.nc != nil {
 		return nil

@@ -38,7 +38,8 @@ func (w *worker) register(p *part) {
 	switch n := w.random.IntN(20); {
 	case n < 3:
 		w.do(&operation{part: p, kind: kindCreate, path: p.path, value: w.value()})
-	case n < 5 && w.raw != nil: // the libraries do not return the zxid of a delete
+	// Only the package's own client deletes, because the libraries do not return the zxid of a delete.
+	case n < 5 && w.raw != nil:
 		w.do(&operation{part: p, kind: kindDelete, path: p.path, version: version})
 	case n < 11:
 		o := w.do(&operation{part: p, kind: kindSet, path: p.path, value: w.value(), version: version})
@@ -88,15 +89,15 @@ func (w *worker) counter(p *part) {
 	}
 }
 
-// connectedDo is like do, but reconnects first if necessary. It is for the second request of a step, because the first
-// one may have lost the connection.
+// connectedDo is like worker.do, but reconnects first if necessary. It is for the second of two requests in a row,
+// because the first one may have lost the connection.
 func (w *worker) connectedDo(o *operation) {
 	if w.driver.open(w.load.ctx) {
 		w.do(o)
 	}
 }
 
-// childNames is small, so that clients often use the same child.
+// childNames is the number of different names for children. It is small, so that clients often use the same child.
 const childNames = 6
 
 func (w *worker) children(p *part) {

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// These constants are the average number of a client's steps between two events of each kind.
+// A step is one action of a client; see worker.step. Each of these constants says how many steps a client takes, on
+// average, between two events of one kind.
 const (
 	stepsPerMove  = 150  // the client moves to another server
 	stepsPerClose = 600  // it closes its session and starts another
@@ -80,10 +81,11 @@ func (w *worker) run() {
 	}
 }
 
-// oneIn is true once in n times.
+// oneIn returns true with a probability of 1/n.
 func (w *worker) oneIn(n int) bool { return w.random.IntN(n) == 0 }
 
-// choices are the models for a step. Some are listed several times, to make them more likely.
+// choices are the models from which a worker picks one for each action. Some are listed several times, to make them
+// more likely.
 var choices = []model{
 	modelRegister, modelRegister, modelRegister, modelRegister, modelRegister, modelCounter, modelCounter, modelCounter,
 	modelChildren, modelChildren, modelChildren, modelBank, modelBank, modelBank, modelSequence, modelLock, modelLock,
@@ -185,7 +187,7 @@ func (w *worker) do(o *operation) *operation {
 	return o
 }
 
-// reading turns o into a local, synced or linearizable read.
+// reading turns o into a local, synced or linearizable read, at random.
 func (w *worker) reading(o *operation) *operation {
 	switch w.random.IntN(4) {
 	case 0:

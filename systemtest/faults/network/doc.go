@@ -54,7 +54,7 @@ func Around(id, n int) []Cut {
 	return cuts
 }
 
-// Except cuts every pair of n servers, except those that are linked.
+// Except cuts every pair of n servers, except the pairs for which the function 'linked' returns true.
 func Except(n int, linked func(a, b int) bool) []Cut {
 	var cuts []Cut
 	for a := 1; a <= n; a++ {

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// Apart creates a network for machines with these addresses, such as 10.0.0.1/24. It is connected to nothing else, so all
-// addresses are free. For each machine it returns a command that runs a program there.
+// Apart creates a network for machines with these addresses, such as 10.0.0.1/24. The network is connected to nothing
+// else, so the caller may choose any addresses. For each machine it returns a command that runs a program there.
 func Apart(t testing.TB, addresses ...string) (enter [][]string) {
 	t.Helper()
 	sweep()

@@ -12,7 +12,7 @@ type Link struct {
 	Delay       time.Duration
 	Jitter      time.Duration // the maximum random delay added to Delay
 	LossPercent float64
-	Megabits    float64 // per second; 0 for no limit
+	Megabits    float64 // per second; 0 means no limit
 }
 
 // routerBuffer is how long a frame may wait for bandwidth before it is dropped.
@@ -45,7 +45,8 @@ func (w *wire) transmit(link Link, now time.Time, bytes int) (due time.Time, arr
 	return w.lastArrival, true
 }
 
-// Shape sets the links between all servers. Those of clients stay perfect. The network must have been created as delayable.
+// Shape sets the properties of the links between all servers. The links to clients keep having no delay, loss or limit.
+// The network must have been created as delayable.
 func (s *Namespaces) Shape(link func(from, to int) Link) {
 	for from := 1; from <= s.servers; from++ {
 		for to := 1; to <= s.servers; to++ {

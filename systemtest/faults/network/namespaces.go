@@ -150,7 +150,8 @@ func (s *Namespaces) add(id int) {
 	s.run("ip", "-n", ns, "link", "set", "inside", "address", macAddress(id), "up")
 	s.run("ip", "-n", ns, "link", "set", "lo", "up")
 	s.run("ip", "-n", ns, "addr", "add", s.host(id)+"/24", "dev", "inside")
-	if s.frames != nil { // so that results do not depend on the machine's default
+	// Choose the congestion control explicitly, so that results do not depend on the machine's default.
+	if s.frames != nil {
 		s.run("ip", "-n", ns, "route", "change", s.subnet+".0/24", "dev", "inside", "congctl", "cubic")
 	}
 	for other := 0; other <= s.servers; other++ {
@@ -178,8 +179,8 @@ func macAddress(id int) string { return fmt.Sprintf("02:7a:6b:00:00:%02x", id+1)
 
 func (s *Namespaces) namespace(id int) string { return fmt.Sprintf("%s-%d", s.name, id) }
 
-// Enter returns a command that runs a program in a server's namespace. (ip netns exec would also copy the mounts, and
-// keep file systems mounted.)
+// Enter returns a command that runs a program in a server's namespace. It does not use "ip netns exec", which would
+// also copy the mounts, and so keep file systems mounted.
 func (s *Namespaces) Enter(id int) []string {
 	return []string{"nsenter", "--net=/run/netns/" + s.namespace(id)}
 }

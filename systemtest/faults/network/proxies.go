@@ -20,7 +20,7 @@ const (
 	copyBytes     = 32 << 10
 )
 
-// ErrHello says that a connection does not begin as one from a server does.
+// ErrHello says that a connection does not begin with the hello frame that servers send.
 var ErrHello = errors.New("not the first frame of a server")
 
 // Proxies is a network with proxies in front of the ports of every server.

@@ -23,7 +23,7 @@ const (
 
 // frameSwitch connects TAP devices, and delays or drops frames as their links say. It keeps the order of frames between two members.
 type frameSwitch struct {
-	links   [membersMax][membersMax]atomic.Pointer[Link] // by sender and receiver; nil for a perfect one
+	links   [membersMax][membersMax]atomic.Pointer[Link] // by sender and receiver; nil means no delay, loss or limit
 	mu      sync.Mutex
 	members [membersMax]*tapMember
 	wg      sync.WaitGroup

@@ -1,5 +1,5 @@
-// Package releases gives tests the released versions as an oracle: their programs, packages and files, and the one list of differences
-// between them and today's code that are accepted.
+// Package releases lets tests compare today's code with the released versions. It provides their programs, packages and
+// files, and the one list of accepted differences between them and today's code.
 //
 // Contract: tests run in a folder of systemtest, in a clone with its history. Each release is built once, in bin/releases.
 package releases
@@ -34,7 +34,7 @@ func All(t testing.TB) []string {
 	return shortened(listed(t))
 }
 
-// Before is All for the releases before a version.
+// Before is like All, but returns only the releases that are older than the given version.
 func Before(t testing.TB, version string) []string {
 	t.Helper()
 	versions := listed(t)

@@ -15,7 +15,8 @@ import (
 // that pause or isolate servers, and for tests that check whether load makes the leader lose its leadership.
 const Real = "# This test needs the default timeouts.\n"
 
-// long has keys of [timing] that every release knows. The values are below the default of sync_limit.
+// long lists the long timeouts. It uses only keys of [timing] that every release knows. The values are below the
+// default of sync_limit.
 var long = []struct{ key, value string }{
 	{"link_timeout", "8s"},
 	{"follow_timeout", "8s"},

@@ -85,7 +85,7 @@ func (w *Watcher) Expect(kind client.EventType, path string) {
 	}
 }
 
-// Create creates a znode through a server, with another session than any Watcher's.
+// Create creates a znode through a server. It uses a new session, not that of a Watcher.
 func Create(t *testing.T, server, path string) {
 	t.Helper()
 	k := processes.Connect(t, client.Options{Servers: []string{server}})

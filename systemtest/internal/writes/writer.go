@@ -20,7 +20,7 @@ import (
 
 const (
 	pauseAfterError = 2 * time.Millisecond // while the client reconnects
-	zxidsSampled    = 50                   // about how many znodes of a writer Check reads one by one
+	zxidsSampled    = 50                   // Check reads the zxids of about this many of a writer's znodes
 )
 
 // creator is a session of our client library or of another one.
@@ -178,7 +178,8 @@ func CheckServers(t testing.TB, servers []*processes.Server, writers ...*Writer)
 		for _, w := range writers {
 			w.Check(reader)
 		}
-		_ = reader.Close(t.Context()) // otherwise, its session would expire at some later moment of the test
+		// Close the session now. Otherwise it would expire at some later moment of the test.
+		_ = reader.Close(t.Context())
 	}
 	t.Logf("each server has all %d acknowledged writes", total)
 }

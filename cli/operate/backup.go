@@ -119,9 +119,9 @@ is 1 unless a backup is that current, so that you can alert on it.`,
 	return c
 }
 
-// checkAge returns an error unless a backup was recent enough either when the listing began, or now. Time spent waiting
-// for a slow store, or for a slow reader of the output, must not count towards the backup's age, because a continuous
-// backup keeps advancing after it was listed.
+// checkAge returns an error unless a backup is recent enough, measured either from the start of the listing or from
+// now. Time spent waiting for a slow store, or for a slow reader of the output, must not count toward the backup's age,
+// because a continuous backup keeps advancing after it was listed.
 func checkAge(list []backup.Kept, listedAt time.Time, ageMax time.Duration) error {
 	if backup.CheckAge(list, listedAt, ageMax) == nil {
 		return nil
@@ -172,8 +172,9 @@ func readBackup(ctx context.Context, env *cluster.Environment, address string, u
 	return state, err
 }
 
-// salvageIfComplete returns the state of a data directory that could not be read normally, provided that it has only lost
-// the server's identity or its promised epochs. The tree does not need those. Otherwise it returns failure.
+// salvageIfComplete returns the state of a data directory that could not be read normally, provided that the directory
+// has only lost the server's identity or its promised epochs. The tree does not need those. In all other cases it
+// returns the original error, which is the argument 'failure'.
 func salvageIfComplete(env *cluster.Environment, dir string, failure error) (backup.Loaded, error) {
 	if !errors.Is(failure, datadir.ErrIdentityLost) && !errors.Is(failure, datadir.ErrMetaLost) {
 		return backup.Loaded{}, failure
@@ -186,7 +187,7 @@ func salvageIfComplete(env *cluster.Environment, dir string, failure error) (bac
 	return state, nil
 }
 
-// nodeJSON is a znode of a snapshot with all its numbers.
+// nodeJSON is a znode of a snapshot, with its zxids, times and versions.
 type nodeJSON struct {
 	Path     string   `json:"path"`
 	Kind     string   `json:"kind"`

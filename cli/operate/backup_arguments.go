@@ -12,15 +12,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 )
 
-// argument is what a command about backups expects at one position of its command line. A missing or misplaced argument
-// must not be taken for the name of another cluster or folder.
+// argument is the kind of argument that a backup command expects at one position of its command line. The kinds are
+// checked so that a missing or misplaced argument is not taken for the name of another cluster or folder.
 type argument uint8
 
 const (
-	folderArgument    argument = iota // of backups
-	backupArgument                    // or a folder of backups, or a data directory
-	directoryArgument                 // for the output
-	serversArgument                   // may be omitted
+	folderArgument    argument = iota // a folder of backups
+	backupArgument                    // a backup, a folder of backups, or a data directory
+	directoryArgument                 // a directory for the output
+	serversArgument                   // the address of servers, which may be omitted
 )
 
 func (a argument) String() string {
@@ -61,8 +61,8 @@ func namesFolder(arg string) bool { return cluster.IsPath(arg) || backup.IsName(
 // USER@HOST:/PATH of other tools. It does not match a Windows drive letter.
 var urlStart = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.@-]+:/|s3:)`)
 
-// checkDestination refuses a URL that would become the name of a local folder. Commands that read
-// accept such names, because versions before 0.13.0 have put backups there.
+// checkDestination refuses a URL that would be taken for the name of a local folder. Commands that only read backups
+// accept such names, because versions before 0.13.0 wrote backups to such folders.
 func checkDestination(_ *cobra.Command, args []string) error {
 	folder := args[0]
 	start := urlStart.FindString(folder)

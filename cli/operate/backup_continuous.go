@@ -20,11 +20,11 @@ import (
 type archiver struct {
 	*backupMaker
 	follower  *serve.Follower
-	dataDir   string // the data directory of follower, the server inside this command
+	dataDir   string // the follower's data directory; the follower is a server inside this command
 	freshness freshness
 
 	current *archive
-	next    *archive       // replaces current once the folder has its snapshot
+	next    *archive       // replaces the current archive once its snapshot is stored in the folder
 	adding  chan addResult // nil unless the next backup is being written
 	pruning sync.WaitGroup
 	pruneMu sync.Mutex // held while old backups are being deleted
@@ -63,7 +63,7 @@ const (
 // errArchiveIncomplete makes the command fail even after a signal, which is otherwise its normal end.
 var errArchiveIncomplete = errors.New("the last transactions may be missing")
 
-// archive follows the cluster until ctx or the follower ends.
+// archive follows the cluster and archives its transactions, until ctx or the follower ends.
 func (m *backupMaker) archive(ctx context.Context) (err error) {
 	part, remove, err := m.folder.Unfinished()
 	if err != nil {
@@ -103,7 +103,8 @@ func (m *backupMaker) archive(ctx context.Context) (err error) {
 			a.next = late.archive
 		}
 	}
-	if finished := a.finish(ctx, graceCtx); !errors.Is(err, backup.ErrRefused) { // otherwise both errors are the same
+	// If the store has refused access, a.finish fails for the same reason, so do not report that twice.
+	if finished := a.finish(ctx, graceCtx); !errors.Is(err, backup.ErrRefused) {
 		err = errors.Join(err, finished)
 	}
 	return err
@@ -154,8 +155,8 @@ func (a *archiver) run(ctx, graceCtx context.Context) error {
 }
 
 // add starts a new backup, to which transactions can be appended. It first waits until a quorum has confirmed that the
-// follower is up to date. It fails if the folder cannot be listed, because otherwise two archives would each have to
-// buffer and send everything that is written during the outage.
+// follower is up to date. It fails if the folder cannot be listed. Otherwise, during an outage of the store, both the
+// old and the new archive would have to buffer, and later send, everything that the cluster writes.
 func (a *archiver) add(ctx, graceCtx context.Context) addResult {
 	list, err := a.list(ctx)
 	if err != nil {
@@ -192,14 +193,14 @@ func (a *archiver) follow(graceCtx context.Context) error {
 		}
 	}
 	if a.next != nil && a.next.abandoned {
-		_ = a.next.Leave() // there will be another one
+		_ = a.next.Leave() // an error does no harm, because another backup will be started
 		a.next = nil
 	}
 	// Switch only when the old archive has reached the start of the next backup, or can get no further, so that the
 	// history has no gap.
 	if a.next != nil && a.next.Sent() != 0 && a.current.Sent() >= min(a.next.Zxid, a.current.end) {
 		a.pruneAt = max(a.next.Zxid, a.current.Sent())
-		_ = a.current.Leave() // the folder has all of it
+		_ = a.current.Leave() // an error does no harm, because the folder has the whole archive
 		a.current = a.next
 		a.next = nil
 		a.current.Explain()
@@ -229,7 +230,8 @@ func (a *archiver) extend(target *archive) error {
 		target.printed = true
 		a.printBackup(target.Kept, target.nodes)
 	}
-	if err == nil || errors.Is(err, backup.ErrFull) { // ErrFull ends by itself when the store works again
+	// ErrFull does not count as a failure of this machine, because it ends by itself when the store works again.
+	if err == nil || errors.Is(err, backup.ErrFull) {
 		target.failingSince = time.Time{}
 	} else if target.failingSince.IsZero() {
 		target.failingSince = time.Now()
@@ -247,7 +249,8 @@ func (a *archiver) extend(target *archive) error {
 	return nil
 }
 
-// abandon lets a new backup replace an archive, once the folder has the archive's transactions up to end.
+// abandon gives an archive up. A new backup replaces it once the folder has the archive's transactions up to the zxid
+// in the argument 'end'.
 func (a *archiver) abandon(target *archive, end zxid.Zxid, why error) {
 	target.abandoned = true
 	target.end = end
@@ -291,7 +294,8 @@ func (a *archiver) finish(ctx, graceCtx context.Context) error {
 			err = errors.Join(err, a.next.Close(graceCtx))
 		}
 	}
-	if err != nil { // the cause is not wrapped, because the caller would replace this error by advice on a full disk
+	// Do not wrap the cause. If it is a full disk, the caller would replace this whole error with advice on disk space.
+	if err != nil {
 		return fmt.Errorf("%w: %s", errArchiveIncomplete, err.Error())
 	}
 	return nil

@@ -23,16 +23,16 @@ import (
 type backupMaker struct {
 	dataDir   string           // directory of a server on this machine, or empty
 	given     *cluster.Cluster // as the user has named it
-	source    *cluster.Cluster // the same, with the addresses of all members that are known
-	joinFlags serve.Flags      // with which this command joins the cluster to copy its tree
+	source    *cluster.Cluster // the same cluster, with the addresses of all known members
+	joinFlags serve.Flags      // the flags with which this command joins the cluster to copy its tree
 	env       *cluster.Environment
 	folder    *backup.Folder
-	every     time.Duration // between two backups; 0 for a single one
-	keep      int           // how many backups to keep; 0 for all
+	every     time.Duration // the time between two backups; 0 means a single backup
+	keep      int           // how many backups to keep; 0 means all
 
 	exportCommand string // suggested to the user if only the client port can be reached
 
-	treeBytes int64 // the estimated snapshot size of the state loaded last; 0 before the first
+	treeBytes int64 // the estimated snapshot size of the last state loaded; 0 until one is loaded
 
 	continuous bool
 	output     console.Format
@@ -85,7 +85,8 @@ other machine can follow it. For a server that does not run, name its data direc
 					return console.Failed(err)
 				}
 			} else if m.joinFlags.TLS == "" && m.source.Table() != nil { // the source is this machine's server
-				_ = m.joinFlags.UseKeysOf("", cluster.InstalledSettings, env, m.source) // if keys are missing, the follower says so
+				// An error can be ignored here: if the keys are needed, the follower reports that they are missing.
+				_ = m.joinFlags.UseKeysOf("", cluster.InstalledSettings, env, m.source)
 			}
 			if m.folder, err = backup.Open(args[0], backupPrinter(env)); err != nil {
 				return console.Exit(console.StatusFailed, err)
@@ -126,7 +127,8 @@ other machine can follow it. For a server that does not run, name its data direc
 	return c
 }
 
-// createOnce fails unless it has made a backup. With --every or --continuous, a signal is the normal end.
+// createOnce makes a single backup. If a signal interrupts it, it fails. That differs from --every and --continuous,
+// where a signal is the normal way to end the command.
 func (m *backupMaker) createOnce(ctx context.Context) error {
 	err := m.explainSpace(ctx, m.create(ctx))
 	if err != nil && ctx.Err() != nil {
@@ -135,11 +137,13 @@ func (m *backupMaker) createOnce(ctx context.Context) error {
 	return console.Failed(err)
 }
 
-// repeat runs work until ctx ends. It waits for period after a success, and at most that long after a failure.
+// repeat calls the function 'work' again and again until ctx ends. After a success it waits for the given period. After
+// a failure it backs off, but never for longer than that period.
 func (m *backupMaker) repeat(ctx context.Context, period time.Duration, work func(context.Context) error) error {
 	for retry := retryDelayMin; ; {
 		err := work(ctx)
-		if ctx.Err() == nil { // after a signal, the original error decides the exit status
+		// After a signal, leave the error as it is, because it decides the exit status below.
+		if ctx.Err() == nil {
 			err = m.explainSpace(ctx, err)
 		}
 		pause := period
@@ -148,9 +152,13 @@ func (m *backupMaker) repeat(ctx context.Context, period time.Duration, work fun
 			return console.Exit(console.StatusFailed, err)
 		case ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)):
 			return nil
-		case m.continuous && errors.Is(err, backup.ErrRefused): // exit, so that a service manager shows the failure, and a restart reads new credentials
+		// The store has refused access. Exit, so that a service manager shows the failure, and so that a restart reads
+		// new credentials.
+		case m.continuous && errors.Is(err, backup.ErrRefused):
 			return console.Exit(console.StatusFailed, err)
-		case ctx.Err() != nil: // an interrupted step may report what it was waiting for, and not the signal
+		// A signal has interrupted the backup. The error may name what the backup was waiting for instead of the
+		// signal, so it does not count as a failure.
+		case ctx.Err() != nil:
 			backupPrinter(m.env)(fmt.Sprintf("stopped during a backup: %v", err))
 			return nil
 		case err != nil:

@@ -10,7 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 )
 
-// freshness tracks whether a continuous backup is up to date. Only record and latest are safe for concurrent use.
+// freshness tracks whether a continuous backup is up to date. Only the methods 'record' and 'latest' are safe for
+// concurrent use.
 type freshness struct {
 	latestProof      atomic.Pointer[confirmation]
 	lastWarning      time.Time // zero while the backup is current
@@ -30,14 +31,15 @@ const (
 	// unconfirmedMax is how long a backup may go without a quorum's confirmation before the command warns. It is longer
 	// than a normal leader election.
 	unconfirmedMax = 3 * time.Second
-	// The command gives up on a follower that has failed to find an existing leader in leaderlessChecksMax checks, made
-	// leaderCheckEvery apart.
+	// The command gives up on its follower if, in leaderlessChecksMax checks in a row, the servers have a leader that
+	// the follower does not follow. The checks are leaderCheckEvery apart.
 	leaderCheckEvery    = 5 * time.Second
 	leaderlessChecksMax = 3
 )
 
-// checkFreshness warns while no quorum confirms the backup. It returns an error if only a new follower can help. During
-// an outage of the cluster it keeps the follower, because that can catch up afterwards without a gap in the archive.
+// checkFreshness warns for as long as no quorum confirms the backup. It returns an error if only a new follower can
+// help. During an outage of the cluster it keeps the existing follower, which can catch up afterwards without a gap in
+// the archive.
 func (a *archiver) checkFreshness(ctx context.Context) error {
 	f, report := &a.freshness, backupPrinter(a.env)
 	last := f.latest()

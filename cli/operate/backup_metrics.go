@@ -15,21 +15,23 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 )
 
-// backupMetrics tells Prometheus how current a folder is. It lists the folder, so that it reports what a restore would find.
+// backupMetrics tells Prometheus how up to date the backups in a folder are. It lists the folder, so that it reports
+// what a restore would find.
 type backupMetrics struct {
 	env     *cluster.Environment
 	address string        // of the folder
-	every   time.Duration // between two backups; 0 for a continuous one
+	every   time.Duration // the time between two backups; 0 means a continuous backup
 
 	mu       sync.Mutex
 	listedAt time.Time
-	current  time.Time // of the most current backup; zero for none
+	current  time.Time // the folder has every write up to this time; zero if it has no backup
 }
 
 const (
-	// listEvery limits the requests to a store, however often Prometheus asks.
+	// listEvery is the shortest time between two listings of the folder. It limits the requests to a store, no matter
+	// how often Prometheus asks.
 	listEvery = time.Minute
-	// listTimeout is below the time for which Prometheus waits by default.
+	// listTimeout limits a listing of the folder. It is shorter than Prometheus's default scrape timeout.
 	listTimeout = 8 * time.Second
 	// usualLag is how long the newest backup may be overdue before older backups are examined too. The Prometheus alert
 	// allows more than usualLag plus listEvery.
@@ -45,7 +47,7 @@ func withMetrics(env *cluster.Environment, create *cobra.Command) *cobra.Command
 			return run(c, args)
 		}
 		m := &backupMetrics{env: env, address: args[0]}
-		if continuous, _ := c.Flags().GetBool("continuous"); !continuous { // both flags exist
+		if continuous, _ := c.Flags().GetBool("continuous"); !continuous { // both flags are defined, so reading them cannot fail
 			m.every, _ = c.Flags().GetDuration("every")
 		}
 		stop, err := m.serve(c.Context(), *address)
@@ -58,7 +60,7 @@ func withMetrics(env *cluster.Environment, create *cobra.Command) *cobra.Command
 	return create
 }
 
-// serve serves /metrics until stop is called.
+// serve serves /metrics until the returned function is called.
 func (m *backupMetrics) serve(ctx context.Context, address string) (stop func(), err error) {
 	listener, err := resolver.ListenContext(ctx, address)
 	if err != nil {

@@ -26,7 +26,7 @@ import (
 type restorer struct {
 	env               *cluster.Environment
 	target            *cluster.Cluster // nil with --data
-	server            server.Flags     // of the server whose directory --data names
+	server            server.Flags     // the flags of the server whose directory --data names
 	at, path          string
 	dryRun, salvage   bool
 	sessions, replace bool
@@ -145,7 +145,8 @@ func namesCertificates(l *flagcheck.Line) bool {
 	return l.Has("ca", "cert") || os.Getenv("ZABKEEPER_CA") != "" || os.Getenv("ZABKEEPER_CERT") != ""
 }
 
-// checkClusterName keeps --replace from deleting the default cluster because the name of another one is empty.
+// checkClusterName refuses --replace if the cluster's name was given but is empty, as with an unset shell variable. The
+// command would otherwise delete the data of the default cluster.
 func (r *restorer) checkClusterName(c *cobra.Command, args []string) error {
 	if !r.replace || len(args) > 1 || emptyname.NamedByFlags(c) {
 		return nil
@@ -197,8 +198,8 @@ func (r *restorer) read(ctx context.Context, from string, until time.Time, last 
 	return state, err
 }
 
-// noteFormat prints a note if the backup uses data format 3, which is off in the cluster. The restore does not turn it
-// on, because that cannot be undone, and so is the operator's decision.
+// noteFormat prints a note if the backup uses data format 3, and the cluster has that format turned off. The restore
+// does not turn it on: that cannot be undone, so the operator must decide.
 func (r *restorer) noteFormat(ctx context.Context, state backup.Loaded) {
 	if !state.Tree.Format3() {
 		return
@@ -211,8 +212,9 @@ func (r *restorer) noteFormat(ctx context.Context, state backup.Loaded) {
 const format3StaysOff = "the backup has data format 3, which is off in this cluster and stays off; " +
 	"if ClickHouse needs it, run 'zabkeeper node format 3'"
 
-// noteNames prints a note if this cluster may give Kerberos clients other rights than the backup's cluster did. It asks
-// only the server at address, which has just replied, so that an unresponsive server cannot delay the restore.
+// noteNames prints a note if this cluster may give Kerberos clients different rights than the backup's cluster did. It
+// asks only the server at the given address, which has just replied, so that an unresponsive server cannot delay the
+// restore.
 func (r *restorer) noteNames(ctx context.Context, address string) {
 	self := r.target.Asker().Server(ctx, address).Self
 	if self == nil {
@@ -223,9 +225,9 @@ func (r *restorer) noteNames(ctx context.Context, address string) {
 	}
 }
 
-// checkNotPresent warns if state is the newest state in the target cluster's own continuous backup. That state already
-// contains the mistake that the user wants to undo. For a restore of a subtree, it returns an error instead if the
-// backup is certainly still running.
+// checkNotPresent guards against restoring the present. It warns if the given state is the newest one in the target
+// cluster's own continuous backup, because that state already contains the mistake that the user wants to undo. For a
+// restore of a subtree, it returns an error instead if the backup is certainly still running.
 func (r *restorer) checkNotPresent(ctx context.Context, state backup.Loaded, server string) error {
 	archived := state.ArchivedCluster()
 	if archived == "" {
@@ -268,7 +270,9 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 	if errors.Is(err, migration.ErrInUse) {
 		return errors.New("the cluster is not empty; --replace deletes what it has")
 	}
-	if err != nil && r.cleared && state.ArchivedCluster() != "" { // the archive may now end with the incomplete tree
+	// The restore failed after it deleted the cluster's tree. A continuous backup of this cluster may now end with the
+	// incomplete tree, so the next attempt must name the zxid to restore.
+	if err != nil && r.cleared && state.ArchivedCluster() != "" {
 		return fmt.Errorf("%w; run this again with --at %s", err, state.Zxid)
 	}
 	if err != nil {

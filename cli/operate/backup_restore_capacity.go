@@ -23,7 +23,8 @@ const (
 	serverSlackBytes = 96 << 20 // how far a server lets its heap grow between collections, unless the tree is smaller
 )
 
-// shortageCheckEvery is short, because the tree keeps growing between two checks, and little memory is in reserve.
+// shortageCheckEvery is the time between two checks of free memory. It is short, because the tree keeps growing between
+// checks, and little memory is in reserve.
 const shortageCheckEvery = 5 * time.Millisecond
 
 const runElsewhere = "run it on another machine or in a container of its own, with --auth for the super user; " +
@@ -41,9 +42,9 @@ func spareMemory() {
 	gctune.Limit(resources.Memory().Bytes)
 }
 
-// readUntilShort calls read, but gives up when free memory runs low, before the OOM killer ends a server on the same
-// machine. It cannot check in advance, because the size of a tree is known only after it has been read. read cannot be
-// canceled, so the process must exit after errMemoryShort.
+// readUntilShort calls the function 'read', but gives up when free memory runs low, before the OOM killer ends a server
+// on the same machine. It cannot check in advance, because the size of a tree is known only after it has been read. The
+// reading cannot be canceled, so the process must exit after errMemoryShort.
 func readUntilShort(isShort func() bool, read func() (backup.Loaded, error)) (backup.Loaded, error) {
 	var state backup.Loaded
 	done := make(chan error, 1)
@@ -82,7 +83,7 @@ func checkCapacity(ctx context.Context, members []*remote.Self, treeBytes int64)
 	return checkSharedMemory(treeBytes, local, resources.SharedMemory())
 }
 
-// checkTreeLimit refuses a tree that exceeds a server's limit, which is 0 if it is unknown.
+// checkTreeLimit refuses a tree that exceeds a server's limit. A limit of 0 means that the limit is unknown.
 func checkTreeLimit(treeBytes, limit int64, server string) error {
 	// A full tree is somewhat above its limit, because the server keeps reserves. Allow 25 % for that.
 	if limit == 0 || treeBytes <= limit+limit/4 {
@@ -93,7 +94,8 @@ func checkTreeLimit(treeBytes, limit int64, server string) error {
 }
 
 // checkSharedMemory refuses a restore on a machine that also runs servers, unless the memory they share can hold one
-// copy of the tree for each server, and one for this command. shared is 0 if it is unknown.
+// copy of the tree for each server, and one for this command. The argument 'shared' is the size of that memory, or 0 if
+// it is unknown.
 func checkSharedMemory(treeBytes int64, servers int, shared int64) error {
 	command := processBytes + treeBytes + treeBytes/5
 	server := processBytes + treeBytes + max(treeBytes/5, min(treeBytes, serverSlackBytes))

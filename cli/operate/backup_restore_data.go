@@ -13,7 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// checkDataFlags refuses what cannot be combined with --data, or needs it. A mistake here could restore into a running cluster.
+// checkDataFlags refuses arguments that cannot be combined with --data, and flags that need --data if it is missing.
+// Otherwise a mistake could restore into a running cluster.
 func (r *restorer) checkDataFlags(given func(name string) bool, args []string) error {
 	switch {
 	case !given("data") && (given("config") || given("zoocfg") || given("id")):
@@ -32,7 +33,7 @@ func (r *restorer) checkDataFlags(given func(name string) bool, args []string) e
 	return nil
 }
 
-// restoreDirectory fills a data directory. load reads the source.
+// restoreDirectory fills a data directory with the state that the function 'load' returns.
 func (r *restorer) restoreDirectory(ctx context.Context, load func() (backup.Loaded, error)) error {
 	r.server.SourceVersion = console.SourceVersion()
 	r.server.Isolated = true

@@ -13,7 +13,7 @@ import (
 func asService(env *cluster.Environment, create *cobra.Command) *cobra.Command {
 	run := create.RunE
 	create.RunE = func(c *cobra.Command, args []string) error {
-		continuous, _ := c.Flags().GetBool("continuous") // both flags exist
+		continuous, _ := c.Flags().GetBool("continuous") // both flags are defined, so reading them cannot fail
 		every, _ := c.Flags().GetDuration("every")
 		if !continuous && every == 0 {
 			return run(c, args)

@@ -51,7 +51,9 @@ func (m *backupMaker) load(ctx context.Context) (state backup.Loaded, err error)
 	if err = errors.Join(err, follower.Close()); err != nil {
 		return state, err
 	}
-	debug.FreeOSMemory() // otherwise the follower's tree would stay in memory until the next one is almost complete
+	// Free the follower's tree now. Otherwise it would stay in memory until the tree that is loaded next is almost
+	// complete.
+	debug.FreeOSMemory()
 	if state, err = backup.LoadCommitted(data); err == nil && state.Zxid < proof.Zxid {
 		err = fmt.Errorf("the follower's files end at %s, before %s; try again", state.Zxid, proof.Zxid)
 		if diskFull {
@@ -114,7 +116,7 @@ func explainBrokenLink(dir string, failure error) error {
 		link, target)
 }
 
-// list returns the folder's backups, none if it does not exist yet.
+// list returns the folder's backups, or nil if the folder does not exist yet.
 func (m *backupMaker) list(ctx context.Context) ([]backup.Kept, error) {
 	list, err := m.folder.List(ctx)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -123,9 +125,9 @@ func (m *backupMaker) list(ctx context.Context) ([]backup.Kept, error) {
 	return list, err
 }
 
-// admit returns an error if state must not be added to a folder that has the backups in list, for example because they
-// belong to another cluster. It only warns if the folder already has backups of this cluster too, or if the user has
-// asked for a single backup.
+// admit returns an error if the state must not be added to the folder, for example because the folder's backups belong
+// to another cluster. The argument 'list' holds those backups. Backups of another cluster cause only a warning if the
+// folder also has backups of this cluster, or if the user has asked for a single backup.
 func (m *backupMaker) admit(ctx context.Context, state *backup.Loaded, list []backup.Kept) error {
 	err := m.folder.Admit(ctx, state, list)
 	single := m.every == 0 && m.keep == 0
@@ -138,7 +140,8 @@ func (m *backupMaker) admit(ctx context.Context, state *backup.Loaded, list []ba
 	return nil
 }
 
-// learnMembers lets later attempts use every member, so that the backup does not depend on the server that it was given.
+// learnMembers lets later attempts use every member, so that the backup does not depend on the server that the user has
+// named.
 func (m *backupMaker) learnMembers(follower *serve.Follower) {
 	if known := follower.Addresses(m.given.Servers); len(known) > len(m.given.Servers) {
 		m.source = m.given.At(known)

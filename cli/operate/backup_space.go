@@ -9,9 +9,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// These constants estimate the disk space that a backup's follower needs, as a multiple of the tree's size plus log
-// files. For a single backup, the follower may receive the tree up to three times, and may take three snapshots of its
-// own. For a continuous backup, it keeps as many files as a server does. Log files are preallocated.
+// These constants estimate the disk space that a backup's follower needs: a multiple of the tree's size, plus a fixed
+// amount for log files. For a single backup, the follower may receive the tree up to three times, and may take three
+// snapshots of its own. For a continuous backup, it keeps as many files as a server does. Log files are preallocated.
 const (
 	singleTrees        = 6
 	singleLogBytes     = 200e6

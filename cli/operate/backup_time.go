@@ -11,7 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// The notations of a time, with and without a zone. The last one with a zone is that of a backup's name.
+// These are the accepted notations of a time, with and without a zone. The last of zonedLayouts is the one used in the
+// names of backups.
 var (
 	zonedLayouts = []string{time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02T15-04-05Z"}
 	plainLayouts = []string{time.DateTime, "2006-01-02T15:04:05"}
@@ -20,7 +21,7 @@ var (
 // clockSkewMax is a generous bound on the difference between the cluster's clock and this machine's.
 const clockSkewMax = 10 * time.Minute
 
-// parseTimeOrZxid reads the value of --at. At most one of the results is set.
+// parseTimeOrZxid parses the value of --at. It returns either a time or a zxid, or neither if the text is empty.
 func parseTimeOrZxid(text string, now time.Time) (time.Time, zxid.Zxid, error) {
 	digits, isZxid := strings.CutPrefix(text, "0x")
 	if !isZxid {
@@ -34,7 +35,7 @@ func parseTimeOrZxid(text string, now time.Time) (time.Time, zxid.Zxid, error) {
 	return time.Time{}, zxid.Zxid(z), nil
 }
 
-// parseTime reads a time, or how long ago it was; "" is the zero time.
+// parseTime parses a time, or a duration that says how long ago it was. An empty text yields the zero time.
 func parseTime(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
@@ -56,10 +57,10 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("%q is not a time; write it as '2026-01-31 12:34:56Z', in UTC; or say how long ago, such as 15m", text)
 }
 
-// chooseZone returns what a time without a zone means. People copy such times from messages, which are in UTC, but in
-// release 0.2.0 they were local, and scripts may rely on that. An interpretation that lies in the future is ruled out.
-// If both remain possible, the user has to say which one is meant, because a restore of the wrong moment would go
-// unnoticed.
+// chooseZone decides whether a time without a zone means UTC or local time. People copy such times from messages, which
+// are in UTC. But release 0.2.0 read them as local times, and scripts may rely on that. An interpretation that lies in
+// the future is ruled out. If both remain possible, the user has to say which one is meant, because a restore of the
+// wrong moment would go unnoticed.
 func chooseZone(utc, local, latest time.Time) (time.Time, error) {
 	switch {
 	case local.Equal(utc) || local.After(latest):
@@ -71,7 +72,8 @@ func chooseZone(utc, local, latest time.Time) (time.Time, error) {
 		utc.Format(time.RFC3339), local.Format(time.RFC3339))
 }
 
-// backupPrinter returns a function that prints a message of a command that may run for long.
+// backupPrinter returns a function that prints a message with a timestamp, because backup commands may run for a long
+// time.
 func backupPrinter(env *cluster.Environment) func(string) {
 	return func(text string) {
 		_, _ = fmt.Fprintf(env.Stderr, "%s %s\n", backup.FormatTime(time.Now().Truncate(time.Second)), text)

@@ -109,7 +109,8 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	listen, err := resolver.ListenAddress(ctx, f.listen)
-	if err != nil { // check it now, because the port is opened only once the servers are up
+	// Check the address now, because the port is opened only once the servers are up.
+	if err != nil {
 		return fmt.Errorf("--listen %s: give HOST:PORT or :PORT: %w", f.listen, err)
 	}
 	if err := f.checkListen(listen); err != nil {
@@ -155,7 +156,8 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	if f.jaas != "" {
 		o.Login = func() (user, password string) { return login.current(log) }
 	}
-	if limit := resources.FitClients(o.ClientsMax, 2); limit != o.ClientsMax { // each has a connection to a server, too
+	// Each client takes two file descriptors: one for its own connection, and one for the connection to a server.
+	if limit := resources.FitClients(o.ClientsMax, 2); limit != o.ClientsMax {
 		o.ClientsMax = limit
 		log.Info().Int("clients", limit).Int("descriptors", resources.Descriptors()).
 			Msg("the limit of open files (LimitNOFILE, ulimit -n) decides how many clients can connect")
@@ -208,8 +210,8 @@ func (f *balanceFlags) checkListen(address *net.TCPAddr) error {
 	return nil
 }
 
-// serversRequireTLS reports whether servers answer with TLS, but none does without. Encrypted health checks would then pass, although no
-// client can be relayed.
+// serversRequireTLS reports whether some server answers with TLS, but none answers without it. Encrypted health checks
+// would then pass, although no plaintext client could be relayed.
 func serversRequireTLS(ctx context.Context, o *balancer.Options) bool {
 	var servers []diagnosis.Server
 	for _, b := range o.Servers {

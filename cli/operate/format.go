@@ -82,7 +82,7 @@ func (r formatReport) refusal() error {
 
 func describeFormat(format int) string { return fmt.Sprintf("The cluster has data format %d.", format) }
 
-// formatTurnedOn returns the format that an operator has turned on; 0 for none.
+// formatTurnedOn returns the data format that an operator has turned on, or 0 if there is none.
 func formatTurnedOn(servers []diagnosis.Server) (format int) {
 	for _, s := range servers {
 		if s.Self != nil && !s.Foreign {
@@ -155,7 +155,8 @@ func (f *memberFlags) switchFormat(ctx context.Context, env *cluster.Environment
 	case errors.Is(err, client.ErrNoAuth), errors.Is(err, client.ErrReconfigDisabled):
 		return cluster.NotOperator(client.ErrNoAuth)
 	case errors.Is(err, client.ErrNewConfigNoQuorum), errors.Is(err, client.ErrBadArguments):
-		now, _ := f.askFormat(ctx) // if this fails, the error names no server
+		// Ask again to learn what prevents the format. If that fails, the error just gives no specific reason.
+		now, _ := f.askFormat(ctx)
 		return now.refusal()
 	case err != nil:
 		return fmt.Errorf("it is unknown whether format 3 is on; run the command again: %w", err)

@@ -40,8 +40,8 @@ type historyStep struct {
 	historyDetails
 }
 
-// historyDetails has the arguments of an operation. The path of a sequential create has no number, because that follows from
-// earlier transactions. After a replay, Created has it.
+// historyDetails has the arguments of an operation. For a sequential create, Path lacks the sequence number, because
+// that number depends on earlier transactions. After a replay, Created has the complete path.
 type historyDetails struct {
 	Path    string `json:"path,omitempty"`
 	Data    []byte `json:"data,omitempty"`
@@ -56,8 +56,8 @@ type historyDetails struct {
 // historyReader turns the records of a log into entries, in order.
 type historyReader struct {
 	// clients has the last known client of each open session. It is used for transactions that name no client: an
-	// operator's ending of a session, and an expiry if the leader did not know the client. The map is nil without a
-	// replay. Each line is then independent of where the log starts, and identical on all servers.
+	// operator's ending of a session, and an expiry if the leader did not know the client. Without a replay the map is
+	// nil, so that each printed line is independent of where the log starts, and identical on all servers.
 	clients map[uint64]tree.Client
 }
 
@@ -100,7 +100,9 @@ func (h *historyReader) nameClient(e *historyEntry, t *tree.Transaction) {
 			c = last
 		}
 		delete(h.clients, e.session)
-	case h.clients == nil || c.Address == "" || t.Settings&tree.SettingLocalSession != 0: // the log does not have the end of a local session
+	// Remember nothing in these cases. The log does not record the end of a local session, so its entry would never be
+	// removed.
+	case h.clients == nil || c.Address == "" || t.Settings&tree.SettingLocalSession != 0:
 	case t.Op == tree.OpAttachSession && len(c.Identities) == 0: // the client has not logged in again yet
 		h.clients[e.session] = tree.Client{Address: c.Address, Identities: h.clients[e.session].Identities}
 	default:

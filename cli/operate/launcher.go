@@ -16,7 +16,8 @@ import (
 // newLauncherCommand returns the hidden command 'launcher'. It queries the servers exactly as 'status --nodes' does.
 func newLauncherCommand(env *cluster.Environment) *cobra.Command {
 	return launcher.Command(func(ctx context.Context, table *config.Table) ([]diagnosis.Server, error) {
-		target, err := env.Cluster.FindTable(table.Name, io.Discard) // the scripts poll, so a warning would repeat
+		// Discard warnings. The scripts run this command in a loop, so a warning would be printed again and again.
+		target, err := env.Cluster.FindTable(table.Name, io.Discard)
 		if err != nil {
 			return nil, err
 		}

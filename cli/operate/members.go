@@ -28,7 +28,7 @@ type memberFlags struct {
 	observer bool
 	timeout  time.Duration
 	target   *cluster.Cluster // its TLS settings are also used to query the new servers
-	named    bool             // the command line names target
+	named    bool             // the command line names the target cluster
 	hasZero  bool             // a server has said that its node table has a server 0
 }
 
@@ -135,8 +135,9 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 		last = self
 	}
 	contact := last
-	// The named server runs at other addresses than its members have, as in a copy of a cluster. A server that has
-	// joined the copy may know only the original's addresses, so send the change to the named server.
+	// The server that the user has named runs at a different address than the member list says, as in a copy of a
+	// cluster. A server that has joined the copy may know only the original's addresses, so send the change to the
+	// named server.
 	if named != nil && len(named.Elsewhere) > 0 {
 		contact = named
 	}
@@ -176,7 +177,8 @@ const (
 	failedPollsMax = 25
 )
 
-// awaitUpToDate waits until the server at address has joined and caught up. number is 0 unless it has answered before.
+// awaitUpToDate waits until the server at the given address has joined and caught up. The argument 'number' is the
+// server's number, or 0 if the server has not answered before.
 func (f *memberFlags) awaitUpToDate(ctx context.Context, env *cluster.Environment, address string, number uint32) (*cluster.ServerSelf, error) {
 	reason := ""
 	announced := false
@@ -184,7 +186,9 @@ func (f *memberFlags) awaitUpToDate(ctx context.Context, env *cluster.Environmen
 	for polls := 0; ; polls++ {
 		self, err := f.target.Asker().Self(ctx, address)
 		switch {
-		case number != 0 && errors.Is(err, context.DeadlineExceeded): // it is busy with a snapshot, or its link is full
+		// A timeout is no failure for a server that has answered before. It may be busy with a snapshot, or its network
+		// link may be saturated.
+		case number != 0 && errors.Is(err, context.DeadlineExceeded):
 		case number != 0 && err != nil && failures < failedPollsMax:
 			failures++
 		case err != nil:
@@ -280,7 +284,7 @@ func isNumber(name string) bool {
 	return err == nil
 }
 
-// addressesOf replaces server numbers in names by the servers' addresses.
+// addressesOf returns the names with each server number replaced by that server's address.
 func (f *memberFlags) addressesOf(ctx context.Context, names []string) ([]string, error) {
 	addresses := slices.Clone(names)
 	for i, name := range names {
@@ -325,8 +329,8 @@ func memberLine(self *cluster.ServerSelf) (wire.EnsembleServer, error) {
 // is unresponsive.
 const reachTimeout = time.Second
 
-// reachable returns the addresses of those members that reply promptly. If none does, it returns the address of
-// contact.
+// reachable returns the addresses of those members that reply promptly. If none does, it returns the address of the
+// server in the argument 'contact'.
 func (f *memberFlags) reachable(ctx context.Context, contact *cluster.ServerSelf, members []wire.EnsembleServer) (addresses []string) {
 	var advertised []string
 	for _, m := range members {
@@ -348,9 +352,9 @@ func (f *memberFlags) reachable(ctx context.Context, contact *cluster.ServerSelf
 // them as down.
 const quorumTimeout = 5 * time.Second
 
-// reconfigure sends the change to the given members of contact's cluster. Behind NAT, a connection to a member's
-// advertised address does not get operator rights. After such a refusal, reconfigure therefore tries the address that
-// the user gave for a server on this machine.
+// reconfigure sends the change to the given members. The argument 'contact' is a server of their cluster that has
+// already replied. Behind NAT, a connection to a member's advertised address does not get operator rights. After such a
+// refusal, reconfigure therefore tries the address that the user gave for a server on this machine.
 func (f *memberFlags) reconfigure(ctx context.Context, contact *cluster.ServerSelf, ensemble []wire.EnsembleServer,
 	change client.Reconfig, done func([]wire.EnsembleServer) bool) (string, error) {
 	text, err := f.reconfigureAt(ctx, f.reachable(ctx, contact, ensemble), change, done)
@@ -370,7 +374,8 @@ func (f *memberFlags) reconfigure(ctx context.Context, contact *cluster.ServerSe
 }
 
 // reconfigureAt sends the change until it is committed or refused. If the connection is lost, for example because the
-// leader changed, the result is unknown. Then done checks the configuration.
+// leader changed, the result is unknown. reconfigureAt then reads the configuration, and calls the function 'done' to
+// find out whether it contains the change.
 func (f *memberFlags) reconfigureAt(ctx context.Context, servers []string, change client.Reconfig,
 	done func([]wire.EnsembleServer) bool) (string, error) {
 	zk, err := cluster.AsOperator(ctx, f.target, servers).Dial(ctx, client.Options{Operator: true})
@@ -437,7 +442,8 @@ type memberRow struct {
 	Zxid    string `json:"zxid,omitempty"`
 }
 
-// survey asks the members of contact's cluster as status does, and returns them by number.
+// survey queries all members of the given server's cluster, as 'zabkeeper status' does. It returns them sorted by
+// number.
 func (f *memberFlags) survey(ctx context.Context, contact *cluster.ServerSelf) []diagnosis.Server {
 	var given []diagnosis.Server
 	for _, address := range f.target.Servers {

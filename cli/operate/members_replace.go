@@ -39,7 +39,8 @@ server restarts, and the member keeps its role, weight and group.`,
 	}
 }
 
-// replace gives the server at address the place of the member with its number. It changes nothing if that has happened already.
+// replace makes the server at the given address take the place of the member that has the same number. It changes
+// nothing if that has happened already.
 func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, running *cluster.ServerSelf, address string) error {
 	members := running.Ensemble()
 	if len(members) == 0 {
@@ -49,8 +50,8 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 		return fmt.Errorf("%s runs at a new address, and has no leader; if it is a copy, start the other copies instead; "+
 			"if it has moved, name only members that have not with --server", running.Address)
 	}
-	// Ask the leader first. If it counts the member's vote, and the server at address is still empty after that, then the
-	// old server must still be running.
+	// Ask the leader first, and the new server second. If the leader counts the member's vote although the new server
+	// is still empty afterwards, the old server must still be running.
 	leader := f.askLeader(ctx, running)
 	successor, err := f.target.Asker().Self(ctx, address)
 	if err != nil {
@@ -78,7 +79,9 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 			return f.stillRuns(member)
 		}
 		change := client.Reconfig{Joining: []string{line.Line()}, IfConfig: client.AnyConfig}
-		others := slices.Delete(slices.Clone(members), i, i+1) // a lost host may not even refuse connections
+		// Do not contact the lost member: its host may not even refuse connections, so the attempt would have to time
+		// out.
+		others := slices.Delete(slices.Clone(members), i, i+1)
 		_, err := f.reconfigure(ctx, running, others, change, func(now []wire.EnsembleServer) bool {
 			return slices.ContainsFunc(now, func(s wire.EnsembleServer) bool { return s.Line() == line.Line() })
 		})
@@ -99,14 +102,14 @@ func (f *memberFlags) stillRuns(member *wire.EnsembleServer) error {
 }
 
 // runsElsewhere reports whether the old member still replies at its address, and is a different server from its
-// replacement, successor.
+// successor.
 func (f *memberFlags) runsElsewhere(ctx context.Context, contact *cluster.ServerSelf, member *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
 	answer := f.target.Asker().Member(ctx, contact, member.Number)
 	return answer != nil && answer.Row != successor.Row
 }
 
-// addressLeadsTo reports whether the member's address already reaches its replacement, successor. line is the
-// successor's own server line. The two lines may name the same host in different ways.
+// addressLeadsTo reports whether the member's address already reaches its successor. The argument 'line' is the
+// successor's own server line. That line and the member's may name the same host in different ways.
 func (f *memberFlags) addressLeadsTo(ctx context.Context, member, line *wire.EnsembleServer, successor *cluster.ServerSelf) bool {
 	if member.ElectionPort != line.ElectionPort || member.QuorumPort != line.QuorumPort || member.ClientPort != line.ClientPort {
 		return false
@@ -145,7 +148,7 @@ func (f *memberFlags) awaitService(ctx context.Context, env *cluster.Environment
 	}
 }
 
-// askLeader returns the status of the leader that self follows, or nil if there is no leader or it does not reply.
+// askLeader returns the status of the given server's leader, or nil if there is no leader or it does not reply.
 func (f *memberFlags) askLeader(ctx context.Context, self *cluster.ServerSelf) *cluster.ServerSelf {
 	if self.Leader == self.Number {
 		return self
@@ -154,7 +157,7 @@ func (f *memberFlags) askLeader(ctx context.Context, self *cluster.ServerSelf) *
 }
 
 // inService reports whether the leader regards a member as working. That is the case if the member is the leader
-// itself, or if it is in sync and the leader has no doubt about its vote. leader may be nil.
+// itself, or if it is in sync and the leader has no doubt about its vote. If the leader is nil, the result is false.
 func inService(leader *cluster.ServerSelf, member *wire.EnsembleServer) bool {
 	if leader == nil {
 		return false

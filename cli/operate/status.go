@@ -77,7 +77,9 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 			ask := source.servers
 			table := target.Table()
 			servers := source.find(ctx, named, table, nodes != "")
-			if isInstalled := nodes == "" && table != nil; isInstalled { // the table is that of the package's service
+			// A table without --nodes comes from the settings of the installed service, so the advice can refer to
+			// systemd.
+			if isInstalled := nodes == "" && table != nil; isInstalled {
 				servers = adviseForService(servers)
 				ask = func(ctx context.Context, known []diagnosis.Server) []diagnosis.Server {
 					return adviseForService(source.servers(ctx, known))
@@ -145,8 +147,8 @@ func (s *statusSource) asker() remote.Asker {
 	return remote.Asker{Dial: s.cluster.Dialer, Timeout: s.timeout}
 }
 
-// servers asks the servers. With mayBePlain, it drops the certificates and the login once servers answer only without TLS. While
-// none answers at all, it keeps trying both.
+// servers queries the named servers. If mayBePlain is set and they answer only without TLS, it drops the certificates
+// and the login for all later calls. As long as no server answers at all, each call tries both ways.
 func (s *statusSource) servers(ctx context.Context, named []diagnosis.Server) []diagnosis.Server {
 	asked := s.asker().Servers(ctx, named)
 	if anyAnswered(asked) || !s.mayBePlain {
@@ -161,7 +163,8 @@ func (s *statusSource) servers(ctx context.Context, named []diagnosis.Server) []
 	return plain
 }
 
-// withLeader adds a leader that has no row in the node table, because it has joined by command.
+// withLeader adds the leader to the rows if the node table lacks it. That happens if the leader was added with a
+// command, such as 'zabkeeper node add'.
 func (s *statusSource) withLeader(ctx context.Context, rows []diagnosis.Server, t *config.Table) []diagnosis.Server {
 	followed := diagnosis.Followed(rows)
 	if diagnosis.Leader(rows) != nil || followed == 0 || t.Row(followed) != nil {
@@ -225,7 +228,8 @@ func describeUnreached(servers []diagnosis.Server) (note string, hasLeader bool)
 	return note, false
 }
 
-// statusRow is a server in the JSON of status. The last two fields are missing if the server has not reported them.
+// statusRow is a server in the JSON output of 'zabkeeper status'. The last two fields are omitted if the server has not
+// reported them.
 type statusRow struct {
 	cluster.ServerStatus
 	ReloadFailed   *bool    `json:"reload_failed,omitempty"`
@@ -241,7 +245,7 @@ func newStatusRow(s, leader *diagnosis.Server) statusRow {
 	return row
 }
 
-// statusDocument returns what status prints as JSON or YAML.
+// statusDocument returns what 'zabkeeper status' prints as JSON or YAML.
 func statusDocument(servers []diagnosis.Server, verdict diagnosis.Verdict) map[string]any {
 	leader := diagnosis.Leader(servers)
 	rows := make([]statusRow, len(servers))
@@ -279,7 +283,7 @@ func leaderOutOfReach(servers []diagnosis.Server) uint32 {
 	return 0
 }
 
-// lagWarningMs is the lag, in milliseconds, from which --local warns.
+// lagWarningMs is the smallest lag, in milliseconds, that --local warns about.
 const lagWarningMs = 1000
 
 // checkLocal returns an error unless one server is ready, in the sense of /readyz.
@@ -288,7 +292,9 @@ func checkLocal(ctx context.Context, env *cluster.Environment, c *cluster.Cluste
 		return err
 	}
 	self, err := remote.Asker{Dial: c.Dialer, Timeout: timeout}.Self(ctx, c.Servers[0])
-	if remote.Mute(err) { // unlike srvr, the word self needs the server's event loop
+	// Probe has sent the four-letter word 'srvr', which a server answers even if its event loop is stuck. The word
+	// 'self' needs that loop, so silence means that the loop does not run.
+	if remote.Mute(err) {
 		return console.Exit(console.StatusFailed, fmt.Errorf("the server has not handled a request within %v", timeout))
 	}
 	if err != nil {
@@ -372,9 +378,9 @@ func serversOf(table *config.Table) (servers []diagnosis.Server) {
 	return servers
 }
 
-// withOthers adds the other members of the cluster to servers. table is the node table of this machine's server, or
-// nil. It supplies the other members if that server cannot name them, because it is down or has not been in a cluster
-// yet.
+// withOthers adds the other members of the cluster to the given servers. The argument 'table' is the node table of this
+// machine's server, or nil. The table supplies the other members if that server cannot name them, because it is down or
+// has not been in a cluster yet.
 func withOthers(ctx context.Context, asker remote.Asker, servers []diagnosis.Server, table *config.Table) []diagnosis.Server {
 	own := &servers[0]
 	knowsMembers := own.Self != nil && len(own.Self.Members) > 0

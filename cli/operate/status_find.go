@@ -9,9 +9,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 )
 
-// status and trace find the servers of a cluster in the same way.
+// The commands 'status' and 'trace' share this code to find the servers of a cluster.
 
-// newStatusSource returns a source for the cluster that statusServers has returned for nodes.
+// newStatusSource returns a source for a cluster that statusServers has returned. The argument 'nodes' is the value of
+// --nodes.
 func newStatusSource(env *cluster.Environment, c *cluster.Cluster, nodes string, timeout time.Duration) *statusSource {
 	return &statusSource{
 		cluster:    c,
@@ -20,7 +21,8 @@ func newStatusSource(env *cluster.Environment, c *cluster.Cluster, nodes string,
 	}
 }
 
-// find asks the named servers, and adds the others. isWhole is true if named already has every row of the table.
+// find queries the named servers, and adds the other members. isWhole must be true if the named servers already include
+// every row of the table.
 func (s *statusSource) find(ctx context.Context, named []diagnosis.Server, table *config.Table, isWhole bool) []diagnosis.Server {
 	servers := s.servers(ctx, named)
 	if isWhole {

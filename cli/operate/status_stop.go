@@ -21,7 +21,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// rollCallTimeout is how long a leader waits for its voters to store a test record before it answers the four-letter word roll.
+// rollCallTimeout is how long a leader waits for its voters to store a test record before it answers the four-letter
+// word 'roll'.
 const rollCallTimeout = 2 * time.Second
 
 const (
@@ -44,7 +45,7 @@ type stopCheck struct {
 
 // stopWarning is a risk that does not change the leader's verdict.
 type stopWarning struct {
-	Code diagnosis.Code `json:"code"` // that of a finding, or disksUntested
+	Code diagnosis.Code `json:"code"` // the code of a finding, or disksUntested
 	Text string         `json:"text"`
 }
 
@@ -150,9 +151,9 @@ func (check *stopCheck) ask(ctx context.Context) (*wire.StopVerdict, error) {
 	return nil, fmt.Errorf("this cluster has no server %s; 'zabkeeper node list' shows its servers", check.server)
 }
 
-// awaitLinkTests returns the leader's verdict on stopping the leader itself. While a yes is pending, because the voters
-// are still testing their connections to each other, it polls. It polls with the four-letter word self, because the
-// word roll would start new tests.
+// awaitLinkTests returns the leader's final verdict. A verdict on stopping the leader itself may be a pending yes,
+// because the voters are still testing their connections to each other. awaitLinkTests then polls until they are done.
+// It polls with the four-letter word 'self', because the word 'roll' would start new tests.
 func (check *stopCheck) awaitLinkTests(ctx context.Context, leader *diagnosis.Server, verdict *wire.StopVerdict) (*wire.StopVerdict, error) {
 	if !verdict.MayStop || !verdict.Pending {
 		return verdict, nil
@@ -203,7 +204,8 @@ func (check *stopCheck) askForMargin(ctx context.Context, leader *diagnosis.Serv
 		return nil, fmt.Errorf("the leader %s does not answer", leader.Address)
 	}
 	noLongerLeads := fmt.Errorf("%s no longer leads; ask again", leader.Address)
-	if before.Margin == nil { // only leaders that report a margin know the word roll
+	// Only a leader that reports a Margin is new enough to know the four-letter word 'roll'.
+	if before.Margin == nil {
 		if before.Serving && before.Leader == before.Number {
 			return check.askOldLeaderForMargin(ctx, leader.Address)
 		}
@@ -227,7 +229,7 @@ func (check *stopCheck) askForMargin(ctx context.Context, leader *diagnosis.Serv
 // chooses one of seven servers at random.
 const rollAttemptsMax = 100
 
-// callRoll sends the four-letter word roll, which makes the leader test its voters' disks. It repeats the word until
+// callRoll sends the four-letter word 'roll', which makes the leader test its voters' disks. It repeats the word until
 // the leader replies, because a load balancer may pass it to another server.
 func (check *stopCheck) callRoll(ctx context.Context, leader *diagnosis.Server) (*diagnosis.Self, error) {
 	for range rollAttemptsMax {
@@ -247,7 +249,7 @@ func (check *stopCheck) callRoll(ctx context.Context, leader *diagnosis.Server) 
 }
 
 // writeWithLogin makes the test write from this command if the leader requires a login, because the four-letter word
-// roll cannot log in. It returns false if no login is required, if the user has given none, or if the write fails.
+// 'roll' cannot log in. It returns false if no login is required, if the user has given none, or if the write fails.
 func (check *stopCheck) writeWithLogin(ctx context.Context, leader *diagnosis.Server) bool {
 	if len(leader.Self.Clients.Logins) == 0 || !check.cluster.LogsIn() {
 		return false
@@ -259,7 +261,8 @@ func (check *stopCheck) writeWithLogin(ctx context.Context, leader *diagnosis.Se
 	return true
 }
 
-// number returns the number of the server in question; 0 if it does not belong to the cluster with this id.
+// number returns the number of the server that --may-stop names. It returns 0 if the server was named by an address
+// that does not belong to the cluster with the given ID.
 func (check *stopCheck) number(ctx context.Context, id string) uint32 {
 	if n, err := strconv.ParseUint(check.server, 10, 32); err == nil {
 		return cmp.Or(uint32(n), wire.NumberOfZero)

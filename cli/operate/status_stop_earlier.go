@@ -101,7 +101,7 @@ func parseVotes(text string) (map[uint32]quorum.Vote, error) {
 	return votes, nil
 }
 
-// missingVoters returns the voters that the leader does not know to have stored a record.
+// missingVoters returns the voters that, as far as the leader knows, have not stored the record with the given zxid.
 func missingVoters(leader *wire.ServerStatus, record int64) (missing []uint32) {
 	for _, m := range leader.Ensemble() {
 		if m.Observer || m.Number == leader.Number {

@@ -19,14 +19,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// The size of the output of status if no terminal says otherwise.
+// This is the screen size that 'zabkeeper status' assumes if no terminal reports one.
 const (
 	defaultWidth  = 80
 	defaultHeight = 24
 )
 
-// statusScreen is where status prints. Columns are dropped and evidence is wrapped only on a terminal, because scripts
-// count the columns and search for the words.
+// statusScreen describes the output to which 'zabkeeper status' prints. Columns are dropped and evidence is wrapped
+// only on a terminal, because scripts count the columns and search for the words.
 type statusScreen struct {
 	width    int
 	height   int
@@ -52,7 +52,8 @@ func (screen statusScreen) lines(servers []diagnosis.Server, verdict diagnosis.V
 	lines := screen.fit(statusCells(servers, leader))
 	screen.paint(lines[1:], servers, verdict)
 	findings := verdict.Findings
-	if screen.terminal && len(findings) > 1 { // the line on fault tolerance below says the same
+	// Leave out the finding NoSpare, because the line on fault tolerance below says the same.
+	if screen.terminal && len(findings) > 1 {
 		findings = slices.DeleteFunc(slices.Clone(findings), func(f diagnosis.Finding) bool { return f.Code == diagnosis.NoSpare })
 	}
 	if format := formatTurnedOn(servers); format != 0 {
@@ -116,7 +117,7 @@ func (screen statusScreen) next(f *diagnosis.Finding) string {
 	return step
 }
 
-// paint colours the rows of the leader and of the servers that have a problem.
+// paint colors the rows of the leader and of the servers that have a problem.
 func (screen statusScreen) paint(rows []string, servers []diagnosis.Server, verdict diagnosis.Verdict) {
 	leader := diagnosis.Leader(servers)
 	for i := range servers {
@@ -247,13 +248,16 @@ func byCode(all []diagnosis.Finding) (groups [][]diagnosis.Finding) {
 	return groups
 }
 
-// unbreakable matches a word, or a chain of shell commands in quotes. Pasted with a line break, only a part of the chain would run.
+// unbreakable matches a word, or a chain of shell commands in quotes. Such a chain must stay on one line: if it were
+// pasted with a line break, only a part of it would run.
 var unbreakable = regexp.MustCompile(`'[^']* && [^']*'\S*|\S+`)
 
 // wordsOf splits a text where a line may end.
 func wordsOf(text string) []string {
 	if !strings.Contains(text, " && ") {
-		return strings.Fields(text) // far faster, and status --watch wraps every finding for each frame
+		// This is far faster than the regular expression. That matters, because 'status --watch' wraps every finding
+		// for each frame.
+		return strings.Fields(text)
 	}
 	return unbreakable.FindAllString(text, -1)
 }

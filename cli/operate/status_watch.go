@@ -22,7 +22,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// changesShown is how many changes are shown at most below the table on a terminal.
+// changesShown is the maximum number of changes that a terminal shows below the table.
 const changesShown = 12
 
 // Escape sequences of terminals.
@@ -55,13 +55,14 @@ type position struct {
 	leader, epoch uint32
 }
 
-// run shows changes until a signal or a key ends it. The servers have been asked once.
+// run shows changes until a signal or a key ends it. The caller must already have queried the servers once, and stored
+// their replies in w.servers.
 func (w *statusWatch) run(ctx context.Context) error {
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
 	if w.drawsTable() {
 		defer cancelOnKey(w.env.Stdin, cancel)()
-		_, _ = io.WriteString(w.env.Stdout, cursorHome+eraseBelow) // show reports a terminal that has gone
+		_, _ = io.WriteString(w.env.Stdout, cursorHome+eraseBelow) // if the terminal is gone, w.show reports that
 	}
 	w.positions = map[string]position{}
 	w.reported = map[string][]diagnosis.Code{}
@@ -138,7 +139,7 @@ func (w *statusWatch) show(changes []string) error {
 	return w.output.Write(w.env.Stdout, document)
 }
 
-// cancelOnKey calls end when q is pressed, or Ctrl-C, until the function it returns is called.
+// cancelOnKey calls the function 'end' when the user presses q or Ctrl-C. The returned function restores the terminal.
 func cancelOnKey(stdin io.Reader, end func()) (stop func()) {
 	tty, is := console.Terminal(stdin)
 	if !is {
@@ -196,7 +197,8 @@ func (w *statusWatch) findChanges() (lines []string) {
 // impliedByPosition are the problems that a server's change of position has already shown.
 var impliedByPosition = []diagnosis.Code{diagnosis.ServerDown, diagnosis.NoService}
 
-// problemChanges returns the new problems of a server, or that the earlier ones are over.
+// problemChanges returns a text for each new problem of server i, or one text that says that its earlier problems are
+// over.
 func (w *statusWatch) problemChanges(i int) (texts []string) {
 	s := &w.servers[i]
 	hasProblem := false

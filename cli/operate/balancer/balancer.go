@@ -57,10 +57,10 @@ type Options struct {
 	// ProxyProtocol tells zabkeeper servers the address of each client. Their setting
 	// "proxies" must name this machine.
 	ProxyProtocol bool
-	// Dialer opens the connections of probes; nil is client.DefaultDialer.
+	// Dialer opens the connections for probes. If it is nil, client.DefaultDialer is used.
 	Dialer client.Dialer
-	// Encrypt makes Dialer open the clients' connections to the servers, too. They all get the identity of its certificate. It
-	// excludes ProxyProtocol.
+	// Encrypt makes the balancer also use Dialer to connect its clients to the servers. All clients then get the
+	// identity of the dialer's certificate. Encrypt cannot be combined with ProxyProtocol.
 	Encrypt bool
 	// KeepConnections moves clients to another server without disconnecting them. It needs servers that store the
 	// results of recent writes.
@@ -68,8 +68,8 @@ type Options struct {
 	// PipelineWrites applies with KeepConnections. It forwards a write without waiting for the replies to earlier
 	// reads. If the server then crashes, the client may be disconnected.
 	PipelineWrites bool
-	// Login returns the application's SASL credentials, and is called for each new connection that is to be kept. A client that logs in
-	// with exactly these can move. It may be nil.
+	// Login returns the application's SASL credentials. With KeepConnections, it is called for each new connection. A
+	// client that logs in with exactly these credentials can move to another server. Login may be nil.
 	Login func() (user, password string)
 	Log   zerolog.Logger
 
@@ -88,20 +88,20 @@ type Balancer struct {
 	ledgers    ledgerMemory
 
 	mu       sync.Mutex
-	backends []*backend    // by number
+	backends []*backend    // one for each server
 	version  uint64        // of the configuration that the backends come from
 	changed  chan struct{} // closed and replaced when there is news of a server
 	named    namedCluster
-	// listedID is the ID of the cluster in use if named has none, as with a node table. It is "" until a server reports
-	// an ID.
+	// listedID is the ID of the cluster in use if the field 'named' has no ID, which is the case with a node table. It
+	// is "" until a server reports an ID.
 	listedID string
-	hasZero  bool // by Options, or because a member says so
+	hasZero  bool // the cluster has a server 0, according to Options or to a member
 	sessions routes.Sessions
 	serving  bool
 	refused  uint64 // connections that could not be routed
 	counts   moveCounts
 	random   *rand.Rand
-	warnedAt [conntrack.Reasons]time.Time // when the last warning about a client that cannot move was logged
+	warnedAt [conntrack.Reasons]time.Time // when each reason why a client cannot move was last logged
 }
 
 // New checks o and starts to probe the servers.
@@ -234,7 +234,8 @@ func (b *Balancer) Close() {
 // nowMs returns the milliseconds since b was created.
 func (b *Balancer) nowMs() int64 { return time.Since(b.started).Milliseconds() }
 
-// find returns a server by its number. The caller holds b.mu, or is New.
+// find returns the server with the given number, or nil. The caller holds b.mu, except in New, where no other goroutine
+// runs yet.
 func (b *Balancer) find(id uint32) *backend {
 	for _, s := range b.backends {
 		if s.id == id {

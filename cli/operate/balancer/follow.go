@@ -23,7 +23,7 @@ var ErrDiscovery = errors.New("cannot find out the servers of the cluster")
 // discoverTimeout is how long Discover waits for each server.
 const discoverTimeout = 5 * time.Second
 
-// Discover returns the Servers and the ConfigVersion that Options.Discover finds without TLS.
+// Discover calls Options.Discover without TLS, and returns the Servers and the ConfigVersion that it finds.
 func Discover(ctx context.Context, addresses []string) ([]Server, uint64, error) {
 	var o Options
 	err := o.Discover(ctx, addresses)
@@ -31,8 +31,8 @@ func Discover(ctx context.Context, addresses []string) ([]Server, uint64, error)
 }
 
 // Discover asks the given servers in turn for the members of their cluster, and sets Servers and ConfigVersion.
-// ZooKeeper does not tell the version. If a server's advertised address does not work from this machine, Expected
-// defaults to at most the number of given addresses.
+// ZooKeeper does not report the version. If a server's advertised address does not work from this machine, the default
+// of Expected is capped at the number of given addresses.
 func (o *Options) Discover(ctx context.Context, addresses []string) error {
 	var problems []error
 	resolver.Await(ctx, addresses...)
@@ -42,14 +42,16 @@ func (o *Options) Discover(ctx context.Context, addresses []string) error {
 			o.named = namedCluster{given: addresses, id: self.status.Cluster, members: self.members}
 			o.named.reach(self.number, o.addressOf(ctx, self))
 			o.Servers, o.ConfigVersion = o.named.servers(), self.version
-			if o.Expected == 0 && len(o.named.detours) > 0 { // from here, only the given addresses may work
+			// The given addresses may be the only ones that work from this machine, so do not wait for more servers
+			// than that.
+			if o.Expected == 0 && len(o.named.detours) > 0 {
 				o.Expected = min(len(o.Servers)/2+1, len(addresses))
 			}
 			return nil
 		}
-		// Fall back to conf, as for ZooKeeper, but not after a refused connection or a timeout. A server that has only
-		// just opened its port may belong to a copy of a cluster, and its reply to conf would name the original's
-		// servers.
+		// Fall back to the four-letter word conf, which ZooKeeper answers, but not after a refused connection or a
+		// timeout. A server that has only just opened its port may belong to a copy of a cluster, and its reply to conf
+		// would name the original's servers.
 		if err != nil && !errors.Is(err, errTimeout) && !errno.Is(err, syscall.ECONNREFUSED) {
 			var text string
 			if text, err = o.sendWord(ctx, a, "conf", discoverTimeout); err == nil {
@@ -75,10 +77,11 @@ func (o *Options) Discover(ctx context.Context, addresses []string) error {
 	return fmt.Errorf("%w: %w", ErrDiscovery, errors.Join(problems...))
 }
 
-// namesCluster reports whether this reply lists the members well enough to start with. given is the number of addresses
-// that the user has named.
+// namesCluster reports whether this reply lists the members well enough for the balancer to start. The argument 'given'
+// is the number of addresses that the user has named.
 func (a *selfReply) namesCluster(given int) bool {
-	if len(a.status.Members) == 0 && given > 1 { // it has no node table, so the others are not its members
+	// This server has no node table, so the other given addresses cannot be members of its cluster.
+	if len(a.status.Members) == 0 && given > 1 {
 		return false
 	}
 	return slices.ContainsFunc(a.members, hasAddress)
@@ -89,14 +92,15 @@ func hasAddress(s Server) bool { return s.Address != "" }
 // addressOf returns the address to use for a server that has replied at one of the given addresses. That is its
 // advertised address if it works from here, and otherwise the given one.
 func (o *Options) addressOf(ctx context.Context, self selfReply) string {
-	if len(self.status.Members) == 0 { // it advertises none
+	if len(self.status.Members) == 0 { // the server advertises no address
 		return self.status.Address
 	}
 	asker := remote.Asker{Dial: o.Dialer, Timeout: remote.AskTime}
 	return cmp.Or(asker.Member(ctx, &self.status, self.number), &self.status).Address
 }
 
-// isStandalone reports whether a server that names no members is the only one. self is empty for a ZooKeeper.
+// isStandalone reports whether a server that names no members is a standalone server. The argument 'self' is empty if
+// the server is a ZooKeeper.
 func (o *Options) isStandalone(ctx context.Context, address string, self selfReply) bool {
 	if self.standalone {
 		return true
@@ -172,7 +176,8 @@ func (b *Balancer) useServers(servers []Server) {
 		if s == nil || s.address != m.Address {
 			old := s
 			s = b.newBackend(m)
-			s.draining = old != nil && old.draining // it has a new address; perhaps it was drained in order to move it
+			// A server whose address has changed stays drained, because it may have been drained in order to move it.
+			s.draining = old != nil && old.draining
 			b.log.Info().Uint32("server", m.ID).Str("address", m.Address).Msg("server has joined the cluster")
 			b.goroutines.Go(func() { b.probeLoop(s) })
 		}

@@ -37,11 +37,11 @@ type mover struct {
 	progress sync.Cond  // signals that replies have arrived, or that the connection has ended
 	ledger   *conntrack.Ledger
 	relay    *relay // the connection to the current server
-	delivery uint64 // identifies the batch of replies being written to the client; 0 for none
+	delivery uint64 // identifies the batch of replies being written to the client; 0 means none
 	ended    bool
 
-	recalledUntil time.Time // the deadline for a return to home (see recallTime); zero if none is due
-	returning     bool      // the connection has left its server in order to return to home
+	recalledUntil time.Time // the deadline for returning to the first server; zero if no return is due
+	returning     bool      // the connection has left its server in order to return to the first one
 }
 
 // serveMovable serves a client whose session is open, and moves it between servers as needed, until its
@@ -56,8 +56,9 @@ func (b *Balancer) serveMovable(r *relay, s *backend, l *conntrack.Ledger) {
 		returned := c.settle(r, s)
 		why, err := c.relayReplies(r, s)
 		b.release(r, s)
-		// The first server has restarted with other passwords. The return was voluntary, so do not disconnect the
-		// client: make the previous server its home, and move again.
+		// The connection has returned to its first server, which refused its login because it has restarted with
+		// different passwords. The return was voluntary, so do not disconnect the client: make the previous server its
+		// home, and move again.
 		if returned && why == conntrack.LoginRefused {
 			c.home = previous
 			why = conntrack.None
@@ -84,7 +85,9 @@ func (c *mover) settle(r *relay, s *backend) (returned bool) {
 	defer c.mu.Unlock()
 	returned = c.returning
 	if returned {
-		c.home = s // if home has refused the connection, do not keep trying it
+		// After an attempt to return, the server that the connection has reached becomes its home. If the first server
+		// refused the connection, it is therefore not tried again.
+		c.home = s
 	}
 	c.returning = false
 	c.recalledUntil = time.Time{}
@@ -191,7 +194,7 @@ func (c *mover) forward(requests []byte) (rest []byte) {
 	return requests
 }
 
-// awaitReplies waits until the ledger may take more requests. mu is held.
+// awaitReplies waits until the ledger may take more requests. The caller holds c.mu.
 func (c *mover) awaitReplies() {
 	delivery := c.delivery
 	timer := time.AfterFunc(stallTime, func() {
@@ -268,7 +271,8 @@ func (c *mover) relayReplies(r *relay, s *backend) (conntrack.Reason, error) {
 			c.b.noteStay(r, stays)
 			c.b.mu.Unlock()
 		}
-		// Only a short batch allows a return, because the move begins only after the client has read these replies.
+		// Return to the first server only after a short batch of replies, because the move cannot begin until the
+		// client has read them.
 		if recalled && len(replies) <= requestBufferBytes {
 			c.returnIfAtRest()
 		}

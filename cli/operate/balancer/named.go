@@ -8,7 +8,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
-// namedCluster is the cluster at the addresses that the user gave. Balancer.mu guards all fields but given.
+// namedCluster is the cluster at the addresses that the user gave. Balancer.mu guards all fields except 'given'.
 type namedCluster struct {
 	given []string
 	id    string // the cluster ID; "" until a member reports it
@@ -23,7 +23,8 @@ type namedCluster struct {
 	metOther bool // a probe has found another cluster since the given addresses were last checked
 }
 
-// servers returns the members that have an address, each with the one to use.
+// servers returns the members that have an address. A member that has a detour gets that address instead of its
+// advertised one.
 func (c *namedCluster) servers() (servers []Server) {
 	for _, m := range c.members {
 		if detour, ok := c.detours[m]; ok {
@@ -99,7 +100,8 @@ func (b *Balancer) revisitAll(addresses []string, replaced bool) {
 	}
 }
 
-// planRevisit returns the addresses that are worth asking. replaced is true if another cluster has taken the known one's place.
+// planRevisit returns the addresses that are worth asking again. The result 'replaced' is true if another cluster has
+// taken the known one's place.
 func (b *Balancer) planRevisit() (addresses []string, replaced bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -166,7 +168,7 @@ func (b *Balancer) misses(number uint32) bool {
 	return s == nil || !s.healthy && !s.awaitsLeader
 }
 
-// revisit handles one server's reply to revisitLoop. address is the best address for that server.
+// revisit handles one server's reply to revisitLoop. The argument 'address' is the best address for that server.
 func (b *Balancer) revisit(self selfReply, address string, replaced bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

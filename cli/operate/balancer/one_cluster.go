@@ -6,14 +6,14 @@ import (
 	"fmt"
 )
 
-// This file keeps all clients in one cluster. Otherwise, two of them could hold the same lock.
+// This file keeps all clients in one cluster. Otherwise, two clients could hold the same lock.
 
 var errClusterChanged = errors.New("not probed since the balancer has changed its cluster")
 
-// clusterID returns the cluster in use; "" if no server has reported one. The caller holds b.mu.
+// clusterID returns the ID of the cluster in use, or "" if no server has reported one. The caller holds b.mu.
 func (b *Balancer) clusterID() string { return cmp.Or(b.named.id, b.listedID) }
 
-// isForeign reports whether a server has last named another cluster than the one in use. The caller holds b.mu.
+// isForeign reports whether the cluster that a server last reported differs from the one in use. The caller holds b.mu.
 func (b *Balancer) isForeign(s *backend) bool { return s.cluster != "" && s.cluster != b.clusterID() }
 
 // checkCluster notes the cluster of a server. If that is not the one in use, it closes the server's connections, and
@@ -37,7 +37,9 @@ func (b *Balancer) checkCluster(s *backend, self selfReply) error {
 		return nil
 	}
 	b.named.metOther = b.named.id != ""
-	if !s.refused { // the others may have been replaced too
+	// This server has just turned out to belong to another cluster. Probe the other servers, which may have been
+	// replaced too.
+	if !s.refused {
 		b.probeAll()
 	}
 	err := b.foreignError(s)
@@ -82,15 +84,16 @@ func (b *Balancer) preferLargerCluster(answered *backend) {
 	b.leaveOtherClusters()
 }
 
-// leaveOtherClusters disconnects all clients after a change of the cluster. A server gets new ones only after its next
-// probe. The caller holds b.mu.
+// leaveOtherClusters disconnects all clients after the balancer has switched to another cluster. A server gets new
+// clients only after its next probe. The caller holds b.mu.
 func (b *Balancer) leaveOtherClusters() {
 	for _, s := range b.backends {
 		if s.healthy {
 			b.markDown(s, errClusterChanged)
 		}
 		for r := range s.conns {
-			_ = r.client.Close() // a sidecar must not try to move it
+			// Close the client's side too, so that the balancer does not try to move the connection to another server.
+			_ = r.client.Close()
 			r.close()
 		}
 	}

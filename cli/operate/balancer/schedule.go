@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 )
 
-// This file decides when a server is probed. There may be hundreds of sidecars, so they probe rarely, and probe again
-// just before they rely on a server. A sidecar is a balancer with Options.KeepConnections.
+// This file decides when a server is probed. A sidecar is a balancer with Options.KeepConnections. A cluster may have
+// hundreds of sidecars, so they probe rarely, and probe again just before they rely on a server.
 
 // Times, in units of Options.ProbeInterval.
 const (
@@ -58,7 +58,8 @@ func (b *Balancer) rest(s *backend) time.Duration {
 	if !s.healthy || s.misses > 0 {
 		return b.o.ProbeInterval * time.Duration(min(s.misses/downIntervals, downIntervals))
 	}
-	spread := 0.75 + b.random.Float64()/2 // sidecars often start together
+	// Vary the pause at random. Sidecars often start together, and would otherwise all probe at the same time.
+	spread := 0.75 + b.random.Float64()/2
 	return time.Duration(float64(idleIntervals*b.o.ProbeInterval) * spread)
 }
 
@@ -70,7 +71,7 @@ func (s *backend) probeSoon() {
 	}
 }
 
-// probeUnhealthy looks for servers that have come back.
+// probeUnhealthy asks for a probe of every unhealthy server, in order to find those that have recovered.
 func (b *Balancer) probeUnhealthy() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -103,8 +104,8 @@ func (b *Balancer) isRecent(t time.Time) bool {
 	return time.Since(t) < freshIntervals*b.o.ProbeInterval
 }
 
-// awaitProbe waits until known returns true, for at most limit. Unless known is true at once, it asks for a probe. It
-// calls known with b.mu held.
+// awaitProbe waits until the function 'known' returns true, but no longer than the given limit. Unless the function
+// returns true at once, awaitProbe asks for a probe of the server. It calls the function with b.mu held.
 func (b *Balancer) awaitProbe(ctx context.Context, s *backend, limit time.Duration, known func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

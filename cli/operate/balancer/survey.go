@@ -59,7 +59,8 @@ func (b *Balancer) planSurvey() (limit time.Duration, needed bool) {
 		}
 		for r := range s.conns {
 			w := r.wait(now)
-			limitMs = min(limitMs, w.SurveyMs()) // of all connections, because any of them may start waiting during the survey
+			// Use the shortest limit of all connections, because any of them may start waiting during the survey.
+			limitMs = min(limitMs, w.SurveyMs())
 			needed = needed || w.NeedsSurvey() || r.absence(s, now).NeedsSurvey()
 		}
 	}
@@ -176,7 +177,8 @@ func (r *relay) wait(now time.Time) steering.Wait {
 // processStart is the origin of relay.waitsSince, which must not follow changes of the wall clock.
 var processStart = time.Now()
 
-// elapsedMs returns the milliseconds from since, which counts from processStart, until now. It returns 0 if since is 0.
+// elapsedMs returns the milliseconds between its two arguments. The first one is in nanoseconds after processStart. If
+// it is 0, the result is 0.
 func elapsedMs(since int64, now time.Time) int64 {
 	if since == 0 {
 		return 0

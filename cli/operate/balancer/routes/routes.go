@@ -36,9 +36,9 @@ type session struct {
 	disconnectedMs int64 // when its last connection ended
 }
 
-// Choose returns the index of the server for a new connection of session id, or -1 if no
-// server takes clients. It prefers the session's server, then the one with the fewest
-// connections, then the first in the list. A new client has id 0.
+// Choose returns the index of the server for a new connection of the session with the given ID, or -1 if no server
+// takes clients. It prefers the session's server, then the one with the fewest connections, then the first in the list.
+// A new client has the session ID 0.
 func (s *Sessions) Choose(id int64, servers []Server) int {
 	entry, best := s.byID[id], -1
 	for i := range servers {

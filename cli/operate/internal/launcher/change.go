@@ -36,7 +36,8 @@ func (s *subject) change(ctx context.Context) ([]string, error) {
 	}
 	restart := s.restartFor(ctx, all)
 	if restart == noChange {
-		return []string{noChange}, nil // without reading the trees, which may be large
+		// Return without reading the trees, which may be large.
+		return []string{noChange}, nil
 	}
 	newest, unreadable := readNewest(own)
 	// No cluster has been bootstrapped yet, and all servers that bootstrap one need the same table.
@@ -59,8 +60,8 @@ func (s *subject) change(ctx context.Context) ([]string, error) {
 	return []string{newCluster}, unreadable
 }
 
-// checkZero refuses to renumber server 0 as 256, or the reverse. Both numbers mean the same voter internally, and it
-// would restart with an empty directory.
+// checkZero refuses a table that renumbers server 0 as 256, or the reverse. Both numbers mean the same voter
+// internally, but their data directories differ, so that voter would restart with an empty directory.
 func (s *subject) checkZero(dirs []directory) error {
 	for _, dir := range dirs {
 		if row := s.table.Row(dir.number); row != nil && (row.Number() == 0) != (dir.name == "0") {
@@ -79,10 +80,13 @@ func (s *subject) restartFor(ctx context.Context, dirs []directory) string {
 	for _, dir := range dirs {
 		earlier, isCertain := s.startedWith(dir.name)
 		if isCertain && slices.Equal(rows, canonicalRows(earlier)) {
-			continue // also if it runs on another machine, which shares DATA_DIR
+			// This server needs no restart. That also holds if it runs on another machine that shares DATA_DIR.
+			continue
 		}
 		if row := s.table.Row(dir.number); row == nil || !s.isLocal(ctx, row) {
-			restart = rollingRestart // it may have left long ago, so its table is no reason to stop the others
+			// This server is not one of this machine's rows. It may have left the cluster long ago, so its outdated
+			// table is no reason to stop all the others.
+			restart = rollingRestart
 			continue
 		}
 		if earlier == nil {
@@ -105,8 +109,8 @@ func includes(rows, others []string) bool {
 type voter struct {
 	number  uint32
 	vote    quorum.Vote
-	host    string // "" for a standalone server without ports for others
-	hasData bool   // in the scripts' DATA_DIR
+	host    string // "" for a standalone server, which has no ports for other servers
+	hasData bool   // the scripts' DATA_DIR has this voter's data
 }
 
 func votersOf(c content, dirs []directory) (voters []voter, err error) {
@@ -128,7 +132,8 @@ func votersOf(c content, dirs []directory) (voters []voter, err error) {
 	return voters, nil
 }
 
-// canFollow reports whether a quorum of the voters will run with the table (rule quorum-of-tables).
+// canFollow reports whether the existing cluster can adopt the node table. That requires a quorum of its voters to keep
+// their votes under the table (rule quorum-of-tables).
 func (s *subject) canFollow(ctx context.Context, voters []voter) bool {
 	var staying quorum.Count
 	for _, v := range voters {
@@ -172,7 +177,8 @@ func (s *subject) checkDepartures(ctx context.Context, voters []voter) error {
 	return nil
 }
 
-// checkOneMachine refuses a new cluster if other machines are involved. They may have later writes, or go on with the old cluster.
+// checkOneMachine refuses to start a new cluster if other machines are involved. Their servers may have later writes,
+// or may keep running the old cluster.
 func (s *subject) checkOneMachine(ctx context.Context, voters []voter) error {
 	_, remote := s.splitRows(ctx)
 	isElsewhere := func(v voter) bool { return !v.hasData && !isHere(ctx, v.host) }

@@ -29,7 +29,7 @@ type Survey func(context.Context, *config.Table) ([]diagnosis.Server, error)
 // subject holds the inputs of a question from the scripts: the node table, the data directories and the flags.
 type subject struct {
 	table    *config.Table
-	chosen   []config.Row // the rows of the servers that the arguments name, or else all
+	chosen   []config.Row // the rows of the servers that the arguments name, or else all rows
 	data     string       // the scripts' DATA_DIR
 	script   string       // the path of run3.sh
 	running  []uint       // the servers in DATA_DIR that have a running process

@@ -50,8 +50,9 @@ func (s *subject) directories() (dirs []directory, err error) {
 	return dirs, nil
 }
 
-// startedWith returns the table with which a server was last started, or nil if that is unknown. The file N.table has a line
-// about the program, and then the rows. Up to 0.8.0 it had only the path of a table, which may have been edited since.
+// startedWith returns the table with which a server was last started, or nil if that is unknown. The file N.table has a
+// line about the program, and then the rows. Up to 0.8.0 the file had only the path of a table. That table may have
+// been edited since, so isCertain is false for it.
 func (s *subject) startedWith(name string) (table *config.Table, isCertain bool) {
 	file := filepath.Join(s.data, name+".table")
 	text, err := textfile.ReadBytes(file, textfile.BytesMax)
@@ -67,7 +68,8 @@ func (s *subject) startedWith(name string) (table *config.Table, isCertain bool)
 	return table, err == nil
 }
 
-// commonCluster refuses directories of different clusters, because their zxids do not say which tree the user wants.
+// commonCluster returns the cluster to which the directories belong. It refuses directories of different clusters,
+// because their zxids cannot be compared to find the tree that the user wants.
 func commonCluster(dirs []directory) (clusterID, error) {
 	var first directory
 	for _, dir := range dirs {
@@ -105,8 +107,8 @@ type content struct {
 	hasFormat3    bool
 }
 
-// readNewest returns the content with the highest zxid, which is 0 if all directories are empty. The error names those that it
-// could not read; the result is then the newest of the others.
+// readNewest returns the content of the directory with the highest zxid. That zxid is 0 if all directories are empty.
+// The error names any directories that could not be read; the result is then the newest of the others.
 func readNewest(dirs []directory) (newest content, unreadable error) {
 	for _, dir := range dirs {
 		state, err := backup.Load(dir.path, time.Time{})

@@ -127,8 +127,9 @@ func isHere(ctx context.Context, host string) bool {
 	return host == "" || cluster.IsHere(ctx, net.JoinHostPort(host, "0")) || isRoutedHere(ctx, host)
 }
 
-// isRoutedHere reports whether a local route gives this machine an IPv4 address that no interface
-// has. Only then can a socket connect from that address, even with ip_nonlocal_bind. No packet is sent.
+// isRoutedHere reports whether a local route gives this machine an IPv4 address that no interface has. It connects a
+// UDP socket from that address, which works only if the address is local, even with ip_nonlocal_bind. No packet is
+// sent.
 func isRoutedHere(ctx context.Context, host string) bool {
 	addresses, _ := resolver.Lookup(ctx, host) // a name without an address is not here
 	return slices.ContainsFunc(addresses, func(a netip.Addr) bool {

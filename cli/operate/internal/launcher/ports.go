@@ -37,7 +37,8 @@ func (s *subject) checkPorts(ctx context.Context) ([]string, error) {
 			address := net.JoinHostPort(host, fmt.Sprint(port))
 			var err error
 			if port == 0 || slices.Contains(own, port) {
-				err = tryListening(ctx, net.JoinHostPort(host, "0")) // only the host can be wrong
+				// The port is either unset or held by one of our own servers, so check only that the host is valid.
+				err = tryListening(ctx, net.JoinHostPort(host, "0"))
 			} else {
 				err = awaitPort(ctx, address)
 			}
@@ -87,7 +88,8 @@ func (s *subject) runsElsewhere(ctx context.Context, row config.Row) bool {
 	return err == nil && servers[0].Self != nil && servers[0].Self.Number == row.ID
 }
 
-// checkAdminPort only warns, because a server runs without its web page.
+// checkAdminPort warns if the admin port is not available. That is no error, because a server can run without its web
+// page.
 func (s *subject) checkAdminPort(ctx context.Context, row config.Row) {
 	if err := tryListening(ctx, fmt.Sprintf("localhost:%d", row.AdminPort)); err != nil {
 		_, _ = fmt.Fprintf(s.warnings, "warning: server %d gets no web page: %v\n", row.Number(), err)
@@ -112,7 +114,9 @@ func awaitPort(ctx context.Context, address string) error {
 	deadline := time.Now().Add(releaseTime)
 	for {
 		err := tryListening(ctx, address)
-		if err == nil && accepts(ctx, address) { // macOS lets us listen beside a program that listens on all addresses
+		// A successful listen is no proof: macOS allows it even if another program listens on that port on all
+		// addresses.
+		if err == nil && accepts(ctx, address) {
 			err = syscall.EADDRINUSE
 		}
 		if !errno.Is(err, syscall.EADDRINUSE) || time.Now().After(deadline) {

@@ -36,7 +36,7 @@ func (s *subject) addresses(context.Context) (addresses []string, err error) {
 	return addresses, nil
 }
 
-// inOrder returns the rows by their numbers in the node table.
+// inOrder returns the rows, sorted by their numbers in the node table.
 func inOrder(table *config.Table) []config.Row {
 	byNumber := func(a, b config.Row) int { return cmp.Compare(a.Number(), b.Number()) }
 	return slices.SortedFunc(slices.Values(table.Rows), byNumber)

@@ -19,7 +19,7 @@ type Layout struct {
 	HasZero bool // see package serverzero
 }
 
-// line is a message, or the same message from or to several servers.
+// line is one line of output. It shows one message, or several identical ones from or to different servers.
 type line struct {
 	from, to []uint32
 	content
@@ -37,7 +37,7 @@ func (l Layout) Text(messages []tracing.Message) string {
 	for i := range messages {
 		lines = merge(lines, &messages[i])
 	}
-	width := max(3, 2*l.Servers-3) // for all servers but one, with commas
+	width := max(3, 2*l.Servers-3) // enough to list all servers but one, with commas
 	zxidWidth := 0
 	for _, next := range lines {
 		zxidWidth = max(zxidWidth, len(pair(next.zxid)))
@@ -92,7 +92,7 @@ func merge(lines []line, m *tracing.Message) []line {
 
 func operationsText(m *tracing.Message) string {
 	if m.Name == leaderport.Name(leaderport.Proposal) && m.Transactions == 0 {
-		return "(empty)" // it begins a synchronization
+		return "(empty)" // an empty proposal begins a synchronization
 	}
 	var parts []string
 	for _, o := range m.Operations {

@@ -3,7 +3,9 @@
 // Contract.
 //
 //   - A message appears once, although its sender and its receiver both record it. Either record is enough.
-//   - Messages are in the order of their servers' clocks. If those are one clock, a cause precedes its effect.
+//
+//   - Messages are sorted by their servers' clocks. If the servers share a clock, a cause precedes its effect.
+//
 //   - Memory is bounded. The package has no clock, and counts time in rounds: each call of Add is one.
 package timeline
 
@@ -18,8 +20,8 @@ import (
 
 // Timeline takes the batches of all servers, round by round. Its zero value is ready.
 type Timeline struct {
-	// held are the records of the last round that are not released yet. The servers answer at different moments, so the cause
-	// of a message may come one round after that message.
+	// held has the records of the last round that are not released yet. The servers answer at different moments, so the
+	// cause of a message may arrive one round after that message.
 	held []tracing.Message
 	ends unmatched
 
@@ -29,10 +31,11 @@ type Timeline struct {
 	roundsWhole int // rounds since a batch was last incomplete
 }
 
-// lossyRounds is how many rounds it takes until both records of a missed message are out of the way.
+// lossyRounds is the number of rounds after which neither record of a missed message can still appear.
 const lossyRounds = 3
 
-// Add takes the batches of one round. It returns the messages whose place is certain now, and how many were missed.
+// Add takes the batches of one round. It returns the messages whose position in the order is now certain, and the
+// number of messages that were missed.
 func (t *Timeline) Add(batches []tracing.Batch) (messages []tracing.Message, missed uint64) {
 	// Everything that happened before the newest held record has been fetched by now.
 	certainUntil := int64(math.MinInt64)
@@ -48,7 +51,7 @@ func (t *Timeline) Add(batches []tracing.Batch) (messages []tracing.Message, mis
 	return t.release(certainUntil), missed
 }
 
-// Flush returns the remaining messages, when no further round is to be expected soon.
+// Flush returns the remaining messages. Call it when no further round will follow soon.
 func (t *Timeline) Flush() []tracing.Message { return t.release(math.MaxInt64) }
 
 func (t *Timeline) noteLosses(batches []tracing.Batch) {
@@ -130,7 +133,7 @@ func (u *unmatched) add(m *tracing.Message) {
 	u.newer[recordOf(m, m.Received)]++
 }
 
-// match reports whether the other end's record of m was released, and then forgets that one.
+// match reports whether the other end's record of m has already been released. If so, it forgets that record.
 func (u *unmatched) match(m *tracing.Message) bool {
 	other := recordOf(m, !m.Received)
 	for _, counts := range []map[record]int{u.older, u.newer} {

@@ -13,7 +13,7 @@ import (
 // frame is what the terminal shows.
 type frame struct {
 	lines []line
-	rows  []listedRow // that the arrows can reach
+	rows  []listedRow // the rows that the arrow keys can select
 }
 
 var helpLines = []string{
@@ -38,10 +38,10 @@ var footerKeys = []struct{ key, does string }{
 // slowedMax limits the lines about slowed clients.
 const slowedMax = 3
 
-// draw returns exactly height lines.
+// draw returns a frame with exactly as many lines as the given height.
 func (m *model) draw(columns, height int) frame {
 	header := m.header(columns)
-	available := height - len(header) - 2 // for the details and the keys
+	available := height - len(header) - 2 // 2 lines are for the details and the keys
 	var f frame
 	if m.help {
 		for _, text := range helpLines {
@@ -95,7 +95,7 @@ func (m *model) header(columns int) []line {
 	return lines
 }
 
-// body returns the tables of the view in at most the available lines.
+// body returns the tables of the view. They take at most the given number of lines.
 func (m *model) body(columns, available int) (f frame) {
 	l := newLayout(m.report, columns, m.reportQuery.Sort)
 	tables := views[m.view].tables
@@ -109,7 +109,7 @@ func (m *model) body(columns, available int) (f frame) {
 		}
 		var part []listedRow
 		switch {
-		case len(tables) == 1: // it scrolls
+		case len(tables) == 1: // a single table scrolls
 			f.rows = list(t, rows)
 			first := max(m.selection(f.rows)+1-lineCount, 0)
 			part = f.rows[first : first+lineCount]
@@ -139,8 +139,9 @@ func (m *model) noRows() line {
 	return lineOf(faint, "  none with %s above 0", m.reportQuery.Sort)
 }
 
-// topRows returns n rows in their order. It prefers those with the largest share of any column, so that a leak without traffic
-// is on the screen, however many clients are busy.
+// topRows picks n rows, and keeps their order. It prefers the rows with the largest share of any column's total. That
+// way, a client that leaks znodes or watches but has little traffic stays on the screen, no matter how many other
+// clients are busy.
 func topRows(rows []listedRow, n int) []listedRow {
 	shares := map[*top.Row]float64{}
 	for _, c := range usageColumns {
@@ -157,7 +158,8 @@ func topRows(rows []listedRow, n int) []listedRow {
 	return slices.DeleteFunc(rows, func(l listedRow) bool { return !slices.Contains(ranked[:n], l) })
 }
 
-// divideLines divides lines among tables, one at a time, so that a short table leaves its lines to the others.
+// divideLines returns how many lines each table gets. It deals the lines out one at a time, so that a short table
+// leaves its spare lines to the others.
 func (m *model) divideLines(tables []*table, lines int) []int {
 	shares := make([]int, len(tables))
 	for round := 0; lines > 0; round++ {

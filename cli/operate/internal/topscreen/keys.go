@@ -27,7 +27,7 @@ var oneKey = regexp.MustCompile(`(?s)\x1b\[[0-?]*[ -/]*[@-~]|\x1bO.|.`)
 // synonyms are what other terminals send for the same keys.
 var synonyms = map[key]key{"\x1bOA": keyUp, "\x1bOB": keyDown, "\x1bOC": keyRight, "\x1bOD": keyLeft, "\b": keyBackspace, "\n": keyEnter}
 
-// parseKeys splits what one read returned. Terminals send a sequence in one piece.
+// parseKeys splits the bytes of one read into keys. It relies on terminals sending each escape sequence in one piece.
 func parseKeys(input []byte) (keys []key) {
 	for _, text := range oneKey.FindAll(input, -1) {
 		k := key(text)

@@ -38,7 +38,7 @@ func (v view) orders() []string {
 type model struct {
 	query       top.Query // what the user wants to see
 	view        int
-	selectedKey string // the key of the selected row; "" for none
+	selectedKey string // the key of the selected row; "" if no row is selected
 	paused      bool
 	help        bool
 
@@ -64,7 +64,7 @@ func list(t *table, rows []top.Row) (all []listedRow) {
 // key identifies a row across reports, so that the selection follows it.
 func (l listedRow) key() string { return cmp.Or(l.row.Session, l.row.Path, l.row.Address) }
 
-// press handles a key. visible has the rows that the arrows can reach.
+// press handles a key. The argument 'visible' has the rows that the arrow keys can select.
 func (m *model) press(k key, visible []listedRow) {
 	if m.help {
 		m.help = false

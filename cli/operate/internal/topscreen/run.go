@@ -120,7 +120,8 @@ func (s *screen) receive(a answer) {
 	if a.err != nil {
 		return
 	}
-	if m.paused && a.query == m.reportQuery { // it was under way when the user paused
+	// Drop a report whose request was already under way when the user paused.
+	if m.paused && a.query == m.reportQuery {
 		return
 	}
 	m.report = a.report

@@ -14,7 +14,7 @@ func suspend() {
 	continued := make(chan os.Signal, 1)
 	signal.Notify(continued, syscall.SIGCONT)
 	defer signal.Stop(continued)
-	_ = syscall.Kill(0, syscall.SIGTSTP) // to the own process group, which exists
+	_ = syscall.Kill(0, syscall.SIGTSTP) // signals this process's own group, so it cannot fail
 	select {
 	case <-continued:
 	case <-time.After(time.Second): // without a shell that controls jobs, the signal is ignored

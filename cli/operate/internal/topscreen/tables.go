@@ -35,10 +35,11 @@ var (
 	}
 )
 
-// table is one of the lists of a report. A row has its first column, usageColumns, and then its name.
+// table is one of the lists of a report. Each row shows the table's first column, then the usageColumns, and then the
+// row's name.
 type table struct {
-	first   column // without a name if it is not a number
-	heading string // of the name
+	first   column // has no name if the column is not numeric
+	heading string // the heading of the column with the rows' names
 	rows    func(*top.Report) []top.Row
 	name    func(r *top.Row, whole bool) string
 	details func(*top.Row) string // for the selected row
@@ -76,7 +77,8 @@ var subtrees = &table{
 // hasLeft reports whether a row has only the recent traffic of a session that is gone.
 func hasLeft(r *top.Row) bool { return r.Session != "" && r.Sessions == 0 }
 
-// clientName returns the address and the identities. If that is too wide, it omits the port and the schemes.
+// clientName returns a client's address and identities. Unless the argument 'whole' is true, it omits the port and the
+// schemes to save space.
 func clientName(r *top.Row, whole bool) string {
 	address := cmp.Or(r.Address, "unknown")
 	if whole {
@@ -93,10 +95,10 @@ func clientName(r *top.Row, whole bool) string {
 	return strings.Join(names, " ")
 }
 
-// wideWidthMin is the width from which tables have long headings, and clients their whole names.
+// wideWidthMin is the smallest terminal width at which tables have long headings, and show the clients' full names.
 const wideWidthMin = 110
 
-// layout places the cells of all tables, so that their columns are below each other.
+// layout places the cells of all tables, so that their columns line up.
 type layout struct {
 	wide       bool
 	wholeNames bool
@@ -104,7 +106,8 @@ type layout struct {
 	sort       string
 }
 
-// The widths of the longest heading of a first column with the sort arrow, and of the longest number.
+// firstWidthMin is the width of the longest first-column heading, including the sort arrow. numberWidthMin is the width
+// of the longest number.
 const (
 	firstWidthMin  = len(" SESSIONS")
 	numberWidthMin = 5
@@ -150,7 +153,7 @@ func (l layout) heading(t *table) line {
 	return append(heading, span{bold, "  " + t.heading})
 }
 
-// numbers returns a row up to its name.
+// numbers returns the text of a row without the name at its end.
 func (l layout) numbers(t *table, r *top.Row) string {
 	first := wording.PrintableLine(r.Session)
 	if t.first.value != nil {
@@ -179,7 +182,7 @@ func (l layout) row(t *table, r *top.Row) line {
 	return line{{s, l.numbers(t, r) + l.name(t, r)}}
 }
 
-// slowAnswer is the time from which a server is shown as slow.
+// slowAnswer is the response time at which a server begins to be shown as slow.
 const slowAnswer = 500 * time.Millisecond
 
 func serverLines(servers []top.ServerState, columns int) []line {

@@ -9,13 +9,13 @@ import (
 	"golang.org/x/term"
 )
 
-// Escape sequences for the alternate screen, without a cursor and without wrapping, and for the way back.
+// enterScreen switches to the alternate screen, hides the cursor and turns line wrapping off. leaveScreen undoes that.
 const (
 	enterScreen = "\x1b[?1049h\x1b[?25l\x1b[?7l"
 	leaveScreen = "\x1b[?7h\x1b[?25h\x1b[?1049l"
 )
 
-// Size returns the columns and lines of a terminal, or the traditional ones if it does not tell.
+// Size returns the columns and lines of a terminal, or 80 and 24 if the terminal does not report them.
 func Size(tty *os.File) (columns, lines int) {
 	columns, lines, err := term.GetSize(int(tty.Fd()))
 	if err != nil || columns <= 0 || lines <= 0 {
@@ -29,7 +29,7 @@ type terminal struct {
 	in, out *os.File // in is nil without a keyboard
 	colours bool
 	cooked  *term.State // to restore; nil if the mode is unchanged
-	shown   string      // what paint wrote last
+	shown   string      // the text that the method paint wrote last
 }
 
 func (t *terminal) enter() {
@@ -37,7 +37,7 @@ func (t *terminal) enter() {
 		t.cooked, _ = term.MakeRaw(int(t.in.Fd())) // if this fails, Ctrl-C still works
 	}
 	t.shown = ""
-	_, _ = io.WriteString(t.out, enterScreen) // paint reports a terminal that has gone
+	_, _ = io.WriteString(t.out, enterScreen) // if the terminal is gone, t.paint reports that
 }
 
 func (t *terminal) leave() {

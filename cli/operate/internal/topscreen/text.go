@@ -10,7 +10,7 @@ import (
 	"golang.org/x/text/width"
 )
 
-// style is the parameter of the escape sequence that selects it.
+// style is a text style. Its value is the parameter of the escape sequence that selects it.
 type style string
 
 const (
@@ -122,7 +122,7 @@ func wrap(s style, text string, columns int) (lines []line) {
 
 func spaces(n int) string { return strings.Repeat(" ", max(n, 0)) }
 
-// count returns a number in at most five characters.
+// count formats a number in at most five characters.
 func count(v float64) string {
 	switch {
 	case v < 100:
@@ -133,7 +133,7 @@ func count(v float64) string {
 	return scaled(v, "k", "M", "G")
 }
 
-// size returns bytes in at most six characters.
+// size formats a number of bytes in at most six characters.
 func size(v float64) string {
 	if v < 999.5 {
 		return fmt.Sprintf("%.0f B", v)

@@ -2,9 +2,9 @@ package parallel
 
 import "slices"
 
-// Levels walks trees breadth first. It calls read concurrently for up to limit paths, so that a slow link costs one
-// round trip per limit nodes, whatever the shape of the trees. It then calls visit for each of those paths, in order
-// and in the caller's goroutine. visit returns the paths of the children.
+// Levels walks trees breadth first. It calls the function 'read' concurrently for batches of up to 'limit' paths, so
+// that a slow link costs one round trip per batch, whatever the shape of the trees. It then calls the function 'visit'
+// for each path of the batch, in order and in the caller's goroutine. That function returns the paths of the children.
 func Levels[T any](
 	roots []string,
 	limit int,

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 )
 
-// For calls do for 0 to n-1, at most limit at a time. limit must be positive.
+// For calls do(i) for each i from 0 to n-1. At most 'limit' calls run at a time, and that limit must be positive.
 func For(n, limit int, do func(i int)) {
 	var next atomic.Int64
 	var workers sync.WaitGroup

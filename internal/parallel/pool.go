@@ -11,10 +11,10 @@ type Pool struct {
 	running        sync.WaitGroup
 }
 
-// NewPool returns a Pool that runs at most limit iterations at a time. limit must be positive.
+// NewPool returns a Pool that runs at most 'limit' iterations at a time. The limit must be positive.
 func NewPool(limit int) *Pool { return &Pool{limit: limit, iterations: make(chan int, limit)} }
 
-// For calls do for 0 to n-1.
+// For calls do(i) for each i from 0 to n-1.
 func (p *Pool) For(n int, do func(i int)) {
 	for ; p.workers < min(n, p.limit); p.workers++ {
 		go p.work()

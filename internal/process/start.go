@@ -13,15 +13,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
-// Process is a program that Start has started. A nil Process does not run.
+// Process is a program that Start has started. A nil Process counts as not running.
 type Process struct {
 	cmd   *exec.Cmd
 	log   string
 	ended chan struct{}
 }
 
-// Start starts a program, which is killed if this process ends first. Its output is appended to the
-// file log.
+// Start starts a program, which is killed if this process ends first. Its output is appended to the given log file.
 func Start(cmd *exec.Cmd, log string) (*Process, error) {
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {

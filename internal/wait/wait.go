@@ -3,7 +3,7 @@ package wait
 
 import "time"
 
-// For returns true after d, or false as soon as done is closed.
+// For returns true after d, or false as soon as the channel is closed.
 func For(d time.Duration, done <-chan struct{}) bool {
 	select {
 	case <-time.After(d):

@@ -97,5 +97,6 @@ func (r *Receiver) readRecords(b []byte) (n int, err error) {
 	return n, err
 }
 
-// LongestRecord returns the size of the longest TLS record so far, as far as a single Read has returned it.
+// LongestRecord returns the size of the longest TLS record so far. If a record did not fit into the buffer of one Read,
+// only its longest part counts.
 func (r *Receiver) LongestRecord() int { return r.longestRecord }

@@ -15,16 +15,17 @@ type recordWriter struct {
 	// mu is held while a write waits for the socket. Callers that must not wait use TryLock.
 	mu     sync.Mutex
 	socket *Sender
-	err    error // of a failed write, after which the stream has a gap
+	err    error // the error of a failed write, after which the stream has a gap
 
 	// unsent holds the bytes that release could not send without blocking. They go out before the collected records.
 	unsent    []byte
 	collected *[]byte // from recordBuffers; nil if there are none
 
-	corked  bool        // collect records, up to corkedBytesMax
-	held    bool        // collect all records
-	closing bool        // drop what the socket does not take at once
-	permit  *LongWrites // the limit from which the current write has a permit; nil for none
+	corked  bool // collect records, up to corkedBytesMax
+	held    bool // collect all records
+	closing bool // drop what the socket does not take at once
+	// permit is the limiter that has granted the current write a permit, or nil if the write has no permit.
+	permit *LongWrites
 }
 
 const corkedBytesMax = 64 << 10
@@ -87,7 +88,7 @@ func (w *recordWriter) uncork() error {
 	return w.err
 }
 
-// beginClosing makes sure that no later write waits. It returns false if one may be waiting now.
+// beginClosing makes sure that no later write waits. It returns false if a write may already be waiting.
 func (w *recordWriter) beginClosing() bool {
 	if !w.mu.TryLock() {
 		return false

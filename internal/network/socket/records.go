@@ -15,7 +15,7 @@ type Framed struct {
 	*tls.Conn
 	transport      *transport
 	limit          *LongWrites
-	frameRemaining int // bytes still to come of the frame that the last Write left incomplete
+	frameRemaining int // the bytes that are missing from the frame that the last Write left incomplete
 }
 
 // NewFramed returns the server's side of a TLS connection over nc.

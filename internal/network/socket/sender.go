@@ -23,7 +23,7 @@ type Sender struct {
 	single [1][]byte // lets Try pass one piece without an allocation
 }
 
-// NewSender returns a sender for nc. If that uses TLS, its handshake must be complete.
+// NewSender returns a sender for nc. If nc uses TLS, its handshake must be complete.
 func NewSender(nc net.Conn) *Sender {
 	if u, ok := nc.(*unified); ok {
 		nc = u.NetConn()
@@ -39,7 +39,8 @@ func NewSender(nc net.Conn) *Sender {
 // Raw returns access to nc's descriptor, or nil if nc is not a plain socket.
 func Raw(nc net.Conn) syscall.RawConn {
 	var c syscall.Conn
-	switch nc := nc.(type) { // a wrapper can embed a socket, and still expect its own methods to be called
+	// Match the concrete types, because a wrapper that embeds a socket expects its own methods to be called.
+	switch nc := nc.(type) {
 	case *net.TCPConn:
 		c = nc
 	case *accepted:
@@ -71,8 +72,7 @@ func (s *Sender) Try(b []byte) (int, error) {
 	return n, err
 }
 
-// Send sends all pieces, and waits for the socket if necessary. It modifies the slice
-// pieces, but not the bytes.
+// Send sends all pieces, and waits for the socket if necessary. It modifies the list of pieces, but not their bytes.
 func (s *Sender) Send(pieces net.Buffers) error {
 	if s.records != nil {
 		return s.sendEncrypted(pieces)

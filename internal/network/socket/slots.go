@@ -24,11 +24,11 @@ func newSlots(n int, grace time.Duration) *slots {
 	return &slots{taken: make(chan struct{}, n), offered: make(chan struct{}), grace: grace}
 }
 
-// slot is one handshake's share of a slots limit. Only the goroutine that performs the handshake uses it. The zero
-// value holds no slot.
+// slot is the place that one handshake holds among the slots. Only the goroutine that performs the handshake uses it.
+// The zero value holds no place.
 type slot struct {
 	of     *slots
-	waited time.Duration // for the client, since the slot was taken
+	waited time.Duration // how long the handshake has waited for its client since it took the slot
 }
 
 // take waits for a slot, unless s has one.
@@ -50,9 +50,9 @@ func (s *slot) take(ctx context.Context, from *slots) error {
 	return nil
 }
 
-// awaitClient marks the start of a wait for the client; call end when the wait is over. Once the handshake has used up
-// its grace period, its slot is offered to other handshakes. If one takes the slot, interrupt is called, and end
-// returns errDisplaced.
+// awaitClient marks the start of a wait for the client. Call the returned function when the wait is over. Once the
+// handshake has used up its grace period, its slot is offered to other handshakes. If one of them takes the slot, the
+// callback 'interrupt' is called, and the returned function returns errDisplaced.
 func (s *slot) awaitClient(interrupt func()) (end func() error) {
 	if s.of == nil {
 		return func() error { return nil }

@@ -25,7 +25,8 @@ type attempts struct {
 // during a partition may notice the end of the partition only seconds later.
 const doublings = 2
 
-// Allowance returns the extra time for a distant destination: twice the duration of the last successful attempt, up to twice First.
+// Allowance returns the extra time for a distant destination: twice the duration of the last successful attempt, but at
+// most 2*t.First.
 func (t *Timeouts[K]) Allowance(to K) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -57,7 +58,7 @@ func (t *Timeouts[K]) Note(to K, took time.Duration, err error) {
 	}
 }
 
-// Keep forgets the destinations for which wanted returns false.
+// Keep forgets the destinations for which the callback returns false.
 func (t *Timeouts[K]) Keep(wanted func(K) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -14,8 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/network/localauth"
 )
 
-// LocalProgram looks for the program on this machine that has connected from the address theirs to the address ours. It
-// can take milliseconds.
+// LocalProgram looks for the program on this machine that has opened a connection. The arguments are the program's
+// address and this process's address. The search can take milliseconds.
 func LocalProgram(theirs, ours netip.AddrPort) (p Program) {
 	for range 3 { // an entry can be missed while the table changes
 		if socket, listed := lookUp(theirs, ours); listed {

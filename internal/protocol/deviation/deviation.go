@@ -14,7 +14,7 @@ import (
 // Set is a set of situations. Each constant is a set of one.
 type Set uint32
 
-// The situations, in the order of names.
+// The situations, in the same order as the array 'names'.
 const (
 	EpochRecord     Set = 1 << iota // the leader is established by a record in its log
 	Founding                        // that record bootstraps the cluster

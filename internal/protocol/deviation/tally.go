@@ -12,8 +12,8 @@ type Tally struct {
 	reached [count][count]int // symmetric; the diagonal has the single situations
 }
 
-// Note counts the situations and pairs that one server has newly reached in a step. before and after are the situations
-// of its current leadership before and after that step.
+// Note counts the situations and pairs that one server has newly reached while it handled one event. The arguments are
+// the situations of its current leadership before and after that event.
 func (t *Tally) Note(before, after Set) {
 	if before&^after != 0 {
 		before = 0 // another leadership has begun

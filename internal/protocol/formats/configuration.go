@@ -13,8 +13,11 @@ const (
 	memberHeaderBytes        = 4 + 1
 	voteBytes                = 2 + 2
 	incarnationBytes         = 16
-	requestBytes             = 4 + 8 // follows the members if a client asked for the configuration, or if a table's hash follows
-	tableBytes               = 8     // the hash of a node table, which comes last; release 0.2.0 accepts and ignores it
+	// requestBytes is the length of the field that follows the members if a client asked for the configuration. The
+	// field is also present if the hash of a node table follows.
+	requestBytes = 4 + 8
+	// tableBytes is the length of the hash of a node table, which comes last. Release 0.2.0 accepts and ignores it.
+	tableBytes = 8
 )
 
 // Configuration converts an encoded configuration of an earlier version to the current format. It returns anything else unchanged.

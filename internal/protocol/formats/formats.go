@@ -92,8 +92,8 @@ func Check(what string, format, known int) error {
 type Rules struct {
 	// Unbounded means that a transaction has no budget for its work, and that ACLs and sessions have no limits.
 	Unbounded bool
-	// DeletionsMax is how many znodes the recursive deletions of one transaction may remove; 0 if only
-	// the budget limits them.
+	// DeletionsMax is how many znodes the recursive deletions of one transaction may remove. 0 means that only the
+	// budget limits them.
 	DeletionsMax int
 	// AnyConnection accepts a session's write from every connection of the session's server, not only
 	// from the one that the session is attached to.

@@ -1,8 +1,9 @@
 // Package leaderport assigns the numbers of all messages on leader_port. Four packages send messages on that port, and
 // each documents what its own messages mean and carry.
 //
-// Contract. Released servers know these numbers, so none changes or is used again. A new message gets a free number of its range,
-// and a name. The names are in an array by number, so two messages with one number do not compile.
+// Contract. Released servers know these numbers, so none changes or is used again. A new message gets a free number of
+// its range, and a name. The names are in an array that is indexed by number, so the package does not compile if two
+// messages share a number.
 package leaderport
 
 // The broadcast, in package zab: 1 to 47. Each needs a layout in package node/peer.

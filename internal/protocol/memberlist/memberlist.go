@@ -45,14 +45,16 @@ func (p *Policy) Show(text string, c Client) string {
 		return text
 	}
 	switch {
-	case p.ZooKeeper != nil && c.Routed: // Curator would bypass its load balancer from then on
+	// Remove the addresses afterwards, or Curator would use them and bypass the client's load balancer.
+	case p.ZooKeeper != nil && c.Routed:
 		text = p.ZooKeeper.show(text, len(members))
 	case p.ZooKeeper != nil:
 		return p.ZooKeeper.show(text, len(members))
 	case p.addressesWork(members, c):
 		return text
 	}
-	return rewrite(text, removeAddress) // from all lines, or the client would depend on the few that keep one
+	// Remove the address from every line. Otherwise the client would depend on the few servers that keep theirs.
+	return rewrite(text, removeAddress)
 }
 
 // addressesWork reports whether a client could use the members' addresses in place of the one that it has connected to.
@@ -87,9 +89,9 @@ func (f *Files) show(text string, members int) string {
 	return text
 }
 
-// ClientAddress returns a member's address for clients as ZooKeeper's admin commands show it, or "". own is true if m
-// is the server that replies. ZooKeeper adds its clientPort setting to its own line, but drops it again if reconfig is
-// enabled.
+// ClientAddress returns a member's address for clients as ZooKeeper's admin commands show it, or "". The argument 'own'
+// is true if m is the server that replies. ZooKeeper adds its clientPort setting to its own line, but drops it again if
+// reconfig is enabled.
 func (f *Files) ClientAddress(m wire.EnsembleServer, own bool) string {
 	stored := m.ClientAddress()
 	f.restoreAddress(&m)
@@ -124,7 +126,7 @@ func (f *Files) restoreAddress(m *wire.EnsembleServer) {
 	switch written := &f.Lines[i]; {
 	case written.ClientPort == 0:
 		removeAddress(m)
-	case m.ClientHost != m.Host || m.ClientPort != written.ClientPort: // it has a host of its own, or a reconfig has changed it
+	case m.ClientHost != m.Host || m.ClientPort != written.ClientPort: // the client address has its own host, or a reconfig changed it
 	case written.ClientHost == "":
 		m.ClientHost = anyHost
 	case wire.EnsembleAddress{Host: written.ClientHost}.Anywhere():

@@ -34,8 +34,8 @@ func (c *Conn) NetConn() net.Conn { return c.Conn }
 // New returns a connection whose read buffer begins with this size.
 func New(nc net.Conn, buffer int) *Conn { return &Conn{Conn: nc, in: make([]byte, buffer)} }
 
-// Whole returns the payload of the next frame if all of it has arrived. Otherwise need is how many bytes the buffer
-// must hold.
+// Whole returns the payload of the next frame if all of it has arrived. Otherwise the result 'need' says how many bytes
+// the buffer must hold.
 func (c *Conn) Whole() (payload []byte, need int, err error) {
 	b := c.in[c.start:c.end]
 	if len(b) < wire.FrameHeaderBytes {

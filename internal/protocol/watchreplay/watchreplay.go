@@ -19,8 +19,8 @@ const tag = "resume"
 // Complete is the body of the reply if the server has sent all missed events.
 const Complete = tag
 
-// Append appends to a request the tag that asks for the events after the zxid since. If since is 0, it asks the server
-// to replay no events, whatever the server's settings are.
+// Append appends to a request the tag that asks for the events after the given zxid. A zxid of 0 asks the server to
+// replay no events, whatever the server's settings are.
 func Append(request []byte, since int64) []byte {
 	return wire.AppendLong(append(request, tag...), since)
 }

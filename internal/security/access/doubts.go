@@ -9,7 +9,7 @@ import (
 // Doubt is a part of a rule that is probably a mistake. It causes only a warning, because earlier versions accepted it,
 // and because removing a user must not prevent a reload.
 type Doubt struct {
-	Rule      string // its path
+	Rule      string // the rule's path
 	What, Fix string // neither quotes anything that may be a password
 }
 

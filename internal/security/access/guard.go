@@ -97,7 +97,7 @@ func (g *Guard) check(v *view, path []byte, need Need) (refused bool) {
 	return true
 }
 
-// ExcusesExisting reports whether the refusal that Take would return has UnlessExists.
+// ExcusesExisting reports whether a refusal is waiting for Take, and its field UnlessExists is set.
 func (g *Guard) ExcusesExisting() bool { return g.Refused() && g.refusal.UnlessExists }
 
 // Refused reports whether there is a refusal to take.

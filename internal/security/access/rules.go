@@ -23,7 +23,7 @@ type Rules struct {
 
 	// There are two tables, because the nearest rule decides: in a single table, a dry-run rule would open a part of a
 	// subtree that an enforced rule has closed.
-	enforced    *table // without the dry-run rules; nil if there are no others
+	enforced    *table // without the dry-run rules; nil if all rules are dry runs
 	withDryRuns *table // all rules; nil if none is a dry run
 }
 

@@ -26,7 +26,8 @@ var sequenceNumber = regexp.MustCompile(`(a[0-9]{19}|[0-9]{10})$`)
 func newTable(list []Rule) *table {
 	t := &table{byPath: map[string]*Rule{}, below: map[string][]*Rule{}, bySequencePrefix: map[string][]*Rule{}}
 	anyone := []Member{{Identity: Identity{"world", "anyone"}}}
-	system := &Rule{Path: SystemPath, Read: anyone} // otherwise anyone could change quotas, or invite a server
+	// Without this rule, anyone could change quotas or invite a server.
+	system := &Rule{Path: SystemPath, Read: anyone}
 	for i := range list {
 		rule := &list[i]
 		if rule.Path == SystemPath {

@@ -20,9 +20,9 @@ func NeedsCertificate(server *tls.Config) bool {
 	return currentConfig(server).ClientAuth == tls.RequireAndVerifyClientCert
 }
 
-// AsSeenBy returns the TLS state of a connection that was accepted on another port, as if the port with the
-// configuration server had accepted it. The two ports may trust different CAs, so it removes the client's certificate
-// if server would refuse it.
+// AsSeenBy returns the TLS state of a connection that was accepted on another port, as if a port with the given TLS
+// configuration had accepted it. The two ports may trust different CAs, so AsSeenBy removes the client's certificate if
+// that configuration would refuse it.
 func AsSeenBy(server *tls.Config, state *tls.ConnectionState) *tls.ConnectionState {
 	if server == nil || state == nil || len(state.PeerCertificates) == 0 {
 		return state

@@ -90,8 +90,8 @@ func (e *HandshakeError) Error() string { return fmt.Sprintf("TLS with %s: %v", 
 // Unwrap returns the cause.
 func (e *HandshakeError) Unwrap() error { return e.Err }
 
-// Listener returns l with TLS on every connection. If plain is set, clients may also connect without TLS. The
-// first Read makes the handshake.
+// Listener returns l with TLS on every connection. If the argument 'plain' is true, clients may also connect without
+// TLS. The first Read makes the handshake.
 func (m *Manager) Listener(l net.Listener, plain bool) net.Listener {
 	return &listener{Listener: l, config: m.Server(), plain: plain}
 }

@@ -25,7 +25,9 @@ var ErrNotTrusted = errors.New("it is not signed by one of the trusted certifica
 func (m *Manager) Rehearse(ctx context.Context, host string) error {
 	ctx, cancel := context.WithTimeout(ctx, dryRunTimeout)
 	defer cancel()
-	server := m.server.Clone() // CheckClient needs a real connection, and accepts every certificate that is valid for host
+	// This configuration skips Options.CheckClient, which needs a real connection. That check would accept every
+	// certificate that is valid for the host.
+	server := m.server.Clone()
 	return m.handshakeInMemory(ctx, server, m.clientFor(host, func(c *x509.Certificate) error {
 		if host == "" {
 			return nil
@@ -40,7 +42,7 @@ func (m *Manager) validAs(ctx context.Context, c *x509.Certificate, host string)
 	if err == nil || !m.options.ByAddress {
 		return err
 	}
-	addresses, _ := resolver.LookupHost(ctx, host) // without any, only the name counts
+	addresses, _ := resolver.LookupHost(ctx, host) // if the lookup fails, only the host name counts
 	for _, address := range addresses {
 		if ValidAt(ctx, c, address) {
 			return nil

@@ -55,7 +55,7 @@ func (m *Manager) Expiry() (Expiry, bool) {
 		return Expiry{}, false
 	}
 	sent := parseChain(own)
-	var firstToExpire []*x509.Certificate // of each chain
+	var firstToExpire []*x509.Certificate // the first certificate to expire in each chain
 	for _, chain := range chainsOf(sent, roots, trusted, time.Now()) {
 		firstToExpire = append(firstToExpire, slices.MinFunc(chain, byExpiry))
 	}

@@ -21,12 +21,12 @@ type Options struct {
 	// Certificate is the file with the program's own certificate, its key and the chain of authorities. Key
 	// is a PEM file with the key if it is separate. Password opens PKCS12 and JKS files.
 	Certificate, Key, Password string
-	// Trusted is the file with the trusted authorities; empty for the system's.
+	// Trusted is the file with the trusted authorities. If it is empty, the system's authorities are trusted.
 	Trusted, TrustedPassword string
 
 	// ClientAuth says whether servers require client certificates (mTLS).
 	ClientAuth tls.ClientAuthType
-	// CheckClient checks a client after its certificate was verified; nil to accept all.
+	// CheckClient checks a client after its certificate was verified. If it is nil, all such clients are accepted.
 	CheckClient func(c *x509.Certificate, address string) error
 	// AnyHost trusts every server with a certificate of a trusted authority. Otherwise the certificate must be
 	// valid for the host that the program connects to.
@@ -35,8 +35,8 @@ type Options struct {
 	AlsoValid func(c *x509.Certificate, host string) bool
 	// ByAddress also accepts a certificate for the address that Dial has reached, or for a name of that address, as ZooKeeper does.
 	ByAddress  bool
-	VersionMin uint16   // 0 for TLS 1.2
-	Ciphers    []uint16 // for TLS 1.2; nil for Go's defaults
+	VersionMin uint16   // 0 means TLS 1.2
+	Ciphers    []uint16 // the cipher suites for TLS 1.2; nil means Go's defaults
 
 	// RehearseRenewals tests a renewed certificate in a dry run (see Rehearse) before using it. A certificate passes if
 	// the dry run succeeds for one of the hosts that DialledAs returns. If the renewed certificate fails and the
@@ -44,7 +44,8 @@ type Options struct {
 	RehearseRenewals bool
 	DialledAs        func() []string
 
-	// Expired is called if the program's own certificate has expired when New reads it; nil to return an error.
+	// Expired is called if the program's own certificate has expired when New reads it. If it is nil, New returns an
+	// error instead.
 	Expired func(err error)
 	// Skipped is called for each certificate in the trust store that is not trusted, because it is unreadable or
 	// appears only in the chain of a private key. It is also called with ErrRevocationList. It may be nil.
@@ -65,12 +66,14 @@ type Manager struct {
 	failure      string    // why the changed files could not be used at the last try; "" if they could
 	server       *tls.Config
 	own          *tls.Certificate // this program's certificate and key; nil for none
-	roots        *x509.CertPool   // nil for the system's
+	roots        *x509.CertPool   // nil means the system's authorities
 	trusted      []*x509.Certificate
 
-	trustedAsOf string          // the fileVersions with which the trust store was read
-	dryRun      context.Context // of a renewal; done once handshakes stop waiting for it; nil if none runs
-	rejection   *rejection      // nil unless the certificate in the files has failed its dry run
+	trustedAsOf string // the fileVersions with which the trust store was read
+	// dryRun belongs to the running dry run of a renewed certificate, and is nil if none runs. It is done once
+	// handshakes should stop waiting for the dry run.
+	dryRun    context.Context
+	rejection *rejection // nil unless the certificate in the files has failed its dry run
 }
 
 // checkEvery is how often the files are checked for changes, at most.
@@ -247,7 +250,8 @@ func (m *Manager) reload() {
 	m.fileVersions = versions
 	m.dryRun = nil
 	err := m.load()
-	if !unchanged || m.dryRun == nil { // otherwise the rejection stands until the new dry run ends
+	// If the same files are being tested again, their rejection stands until the new dry run ends.
+	if !unchanged || m.dryRun == nil {
 		m.rejection = nil
 	}
 	isRepeated := err != nil && err.Error() == m.failure && unchanged

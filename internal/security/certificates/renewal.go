@@ -61,13 +61,15 @@ func (m *Manager) startDryRun(renewed *tls.Certificate) {
 	}()
 }
 
-// whyWorse returns the error from the dry run of next, or nil if current fails its dry run too. A server can work
-// although it fails the dry run, for example if it trusts only the other servers' certificates.
+// whyWorse returns the error from the dry run of the renewed certificate, or nil if the current certificate fails its
+// dry run too. A server can work although it fails the dry run, for example if it trusts only the other servers'
+// certificates.
 func whyWorse(next, current *Manager, hosts []string) error {
 	if next.dryRunAsAny(hosts) == nil || current.dryRunAsAny(hosts) != nil {
 		return nil
 	}
-	return next.dryRunAsAny(hosts) // retry, because a slow DNS lookup may have ended only in time for current
+	// Try again, because a slow DNS lookup may have finished only in time for the current certificate's dry run.
+	return next.dryRunAsAny(hosts)
 }
 
 // dryRunAsAny returns nil if the dry run passes for one of the hosts, or else the last error.

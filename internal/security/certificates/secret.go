@@ -35,7 +35,7 @@ var (
 // FromSecret returns a Manager for programs that share a secret in a file. The key of a certificate authority is
 // derived from the secret. Each program signs its own certificate with that key, and accepts only certificates signed
 // by it. Certificates from the secrets on later lines of the file are accepted too, so the secret can be replaced while
-// the programs run. For changed, see Options.Changed.
+// the programs run. The callback has the same meaning as Options.Changed.
 func FromSecret(path string, changed func(error)) (*Manager, error) {
 	m := &Manager{options: Options{Trusted: path, Changed: changed}, sharedHost: secretName, lastCheck: time.Now()}
 	m.fileVersions = m.options.fileVersions()

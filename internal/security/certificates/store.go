@@ -48,7 +48,8 @@ func (s *store) trusted() []*x509.Certificate {
 	})
 }
 
-// checkIssuers returns an error if the store has an authority that roots do not cover. Version 0.4.0 trusted such authorities.
+// checkIssuers returns an error if the store has an authority that is neither trusted nor signed by a trusted
+// authority. Version 0.4.0 trusted such authorities.
 func (s *store) checkIssuers(roots *x509.CertPool) error {
 	for _, c := range s.certificates {
 		_, err := c.Verify(x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
@@ -198,7 +199,7 @@ func chooseKey(keys []crypto.PrivateKey, all []*x509.Certificate) (expired *tls.
 	return expired
 }
 
-// withIssuers returns a certificate, followed by those of its authorities that are among all.
+// withIssuers returns a certificate, followed by the chain of its issuers, as far as the given list contains them.
 func withIssuers(c *x509.Certificate, all []*x509.Certificate) []*x509.Certificate {
 	chain := []*x509.Certificate{c}
 	for {

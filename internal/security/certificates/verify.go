@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 )
 
-// verifyChain verifies that a trusted authority has signed a server's certificate. roots is nil for the
-// system's authorities.
+// verifyChain verifies that a trusted authority has signed a server's certificate. A nil pool means the system's
+// authorities.
 func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
 	if len(chain) == 0 {
 		return errors.New("the server sent no certificate")

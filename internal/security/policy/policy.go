@@ -16,7 +16,7 @@ type Policy struct {
 	Passwords *sasl.DigestMD5 // nil if no user has one
 
 	SuperDigest    string // user:hash; "" for none
-	SuperSubject   string // of a certificate; "" for none
+	SuperSubject   string // the subject of a certificate; "" for none
 	SASLSuperUsers []string
 
 	Rules *access.Rules // nil for none

@@ -31,7 +31,7 @@ const nonceCount = "00000001"
 type DigestMD5 struct {
 	realm, uri string
 	passwords  map[string]string
-	old        map[string]string // second passwords, accepted only for users who are in passwords
+	old        map[string]string // second passwords, accepted only for users who have a first one
 }
 
 // NewDigestMD5 returns DIGEST-MD5 for the given users and their passwords.
@@ -44,10 +44,11 @@ func NewDigestMD5ForLearners(passwords map[string]string) *DigestMD5 {
 	return &DigestMD5{realm: quorumRealm, uri: quorumURI, passwords: passwords}
 }
 
-// Revokes reports whether d removes a user that earlier has, or changes such a user's password.
+// Revokes reports whether d removes a user of the earlier mechanism, or changes such a user's password.
 func (d *DigestMD5) Revokes(earlier *DigestMD5) bool { return Revokes(earlier.passwords, d.passwords) }
 
-// Revokes reports whether next removes a user that earlier has, or changes such a user's password.
+// Revokes reports whether the second map of passwords lacks a user of the first one, or has another password for such a
+// user.
 func Revokes(earlier, next map[string]string) bool {
 	for user, password := range earlier {
 		if now, exists := next[user]; !exists || now != password {
@@ -62,9 +63,9 @@ func (d *DigestMD5) WithOld(old map[string]string) *DigestMD5 {
 	return &DigestMD5{realm: d.realm, uri: d.uri, passwords: d.passwords, old: old}
 }
 
-// Outdated reports whether a completed login used a password other than the user's current one in d. accepted reports
-// whether d still accepts that password as the old one. The login may belong to any mechanism. Both d and the login may be
-// nil.
+// Outdated reports whether a completed login used a password other than the user's current one in d. The second result
+// reports whether d still accepts that password as the old one. The login may belong to any mechanism. Both d and the
+// login may be nil.
 func (d *DigestMD5) Outdated(login Conversation) (outdated, accepted bool) {
 	s, is := login.(*digestServer)
 	if !is || s.phase != digestComplete {
@@ -99,7 +100,7 @@ type digestServer struct {
 	nonce     string
 	phase     digestPhase
 	user      string
-	password  string // with which the user has logged in
+	password  string // the password with which the user has logged in
 }
 
 func (s *digestServer) Name() (string, bool) { return s.user, s.phase == digestComplete }
@@ -175,7 +176,8 @@ func (s *digestServer) verify(token []byte) ([]byte, error) {
 		hasAuthzid: hasAuthzid,
 	}
 	old := current
-	old.password = cmp.Or(s.mechanism.old[current.user], password) // a user without an old password must take as long
+	// Check a second password even for a user who has no old one, so that the time of a login does not reveal that.
+	old.password = cmp.Or(s.mechanism.old[current.user], password)
 	isCurrent, isOld := current.matches(directives["response"]), old.matches(directives["response"])
 	if isOld {
 		current = old

@@ -53,7 +53,7 @@ type Aliased interface {
 type ClientConversation interface {
 	// First returns the first token.
 	First() ([]byte, error)
-	// Respond answers the server's token. When done, the login is complete and the server
-	// has proved its identity.
+	// Respond answers the server's token. If the result 'done' is true, the login is complete and the server has proved
+	// its identity.
 	Respond(token []byte) (answer []byte, done bool, err error)
 }

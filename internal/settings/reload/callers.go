@@ -13,7 +13,7 @@ import (
 const greeting = "\n"
 
 const (
-	callersMax   = 32                     // further callers displace the earliest, which have probably given up
+	callersMax   = 32                     // the oldest caller is dropped for a new one; it has probably given up
 	writeTimeout = time.Second            // for all callers of one reload together
 	acceptPause  = 100 * time.Millisecond // after an error, such as a lack of file descriptors
 )

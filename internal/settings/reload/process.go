@@ -20,11 +20,14 @@ func checkIsServer(pid int) error {
 		return nil //nolint:nilerr // if the process does not exist, the signal fails
 	}
 	args := strings.Split(string(line), "\x00")
-	program, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid)) // a link may have given it the name of one of ZooKeeper's scripts
+	// Look at the executable too, because the server may have been started through a link that is named like one of
+	// ZooKeeper's scripts.
+	program, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
 	isZabkeeper := namesZabkeeper(args[0]) || namesZabkeeper(program)
 	serves := slices.ContainsFunc(args, func(arg string) bool { return slices.Contains(serverCommands, arg) })
 	switch {
-	case !isZabkeeper || !serves: // other programs have such arguments too, and so has sudo in front of a server
+	// The arguments alone prove nothing: other programs have such arguments too, and so does a sudo that runs a server.
+	case !isZabkeeper || !serves:
 		return fmt.Errorf("process %d is not a zabkeeper server; give the process ID of one, or run 'systemctl reload zabkeeper'", pid)
 	case slices.Contains(args, "--ephemeral"):
 		return fmt.Errorf("process %d runs with --ephemeral, so it has no settings to reload", pid)

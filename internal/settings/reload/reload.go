@@ -53,7 +53,8 @@ func Request(pid int, timeout time.Duration) (Result, error) {
 	defer conn.Close() //nolint:errcheck // it was only read
 	began := time.Now()
 	_ = conn.SetDeadline(began.Add(timeout / 2))
-	_, _ = conn.Read(make([]byte, len(greeting))) // the greeting; if this fails, so does readResult
+	// Wait for the greeting. If this read fails, readResult fails too, and reports it.
+	_, _ = conn.Read(make([]byte, len(greeting)))
 	if err := hangUp(pid); err != nil {
 		return Result{}, err
 	}

@@ -15,13 +15,13 @@ import (
 // Folder has the files that are about to be installed.
 type Folder struct {
 	staged, installed string // absolute
-	target            string // installed without symbolic links
+	target            string // the installed folder, with symbolic links resolved
 
 	used atomic.Bool // Path has returned a staged file
 }
 
-// New returns a Folder for the files in staged, which would replace the files of the same names in installed. installed
-// need not exist.
+// New returns a Folder for the files in the staged folder, which would replace the files of the same names in the
+// installed folder. The installed folder need not exist.
 func New(staged, installed string) (*Folder, error) {
 	if info, err := os.Stat(staged); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("%s is a file; name the folder that contains the new files", staged)
@@ -43,7 +43,9 @@ func New(staged, installed string) (*Folder, error) {
 	if f.target, err = filepath.EvalSymlinks(f.installed); err != nil {
 		f.target = f.installed
 	}
-	if target, _ := filepath.EvalSymlinks(f.staged); target == f.target { // absolute paths would lead to the old files
+	// Refuse to treat the staged folder as the installed one, because absolute paths in the settings would then lead to
+	// the old files.
+	if target, _ := filepath.EvalSymlinks(f.staged); target == f.target {
 		return nil, fmt.Errorf("the settings are in %s itself; name the path that they will have once they are installed", staged)
 	}
 	return f, nil

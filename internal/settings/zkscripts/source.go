@@ -74,7 +74,8 @@ func (s *Sourcing) Run(ctx context.Context, dir string, dirIsFixed bool) (map[st
 	}
 	variables, err := s.readVariables(ctx, cmd, sourced[0])
 	if err == nil && zkEnv == "" {
-		variables["ZOOCFGDIR"] = dir // a copy of Debian's directory still names the original
+		// If the directory is a copy of Debian's, its files still set ZOOCFGDIR to the original directory.
+		variables["ZOOCFGDIR"] = dir
 	}
 	return variables, err
 }
@@ -119,7 +120,7 @@ func (s *Sourcing) readVariables(ctx context.Context, cmd *exec.Cmd, file string
 	return variables, nil
 }
 
-// limitedBuffer fails beyond variablesBytesMax.
+// limitedBuffer is a buffer whose Write fails if it would hold more than variablesBytesMax bytes.
 type limitedBuffer struct{ text bytes.Buffer }
 
 func (b *limitedBuffer) Write(p []byte) (int, error) {

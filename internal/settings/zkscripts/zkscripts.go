@@ -24,7 +24,8 @@ func InOwnImage() bool {
 
 // binDirectory returns the directory of the link by which this program was started, or "" if that is unknown.
 func binDirectory() string {
-	link, _ := exec.LookPath(os.Args[0]) // also set with ErrDot, for a link in the working directory
+	// For a link in the working directory, LookPath returns ErrDot, but also the path.
+	link, _ := exec.LookPath(os.Args[0])
 	if link == "" {
 		return ""
 	}
@@ -81,7 +82,8 @@ func (i Installation) Settings() string {
 		return ""
 	}
 	prefixes := []string{filepath.Dir(bin)}
-	if physical, err := filepath.EvalSymlinks(bin); err == nil { // for the scripts, the kernel resolves bin/..
+	// Try the parent of the real directory first, because that is where the kernel takes the scripts' path "bin/..".
+	if physical, err := filepath.EvalSymlinks(bin); err == nil {
 		prefixes = append([]string{filepath.Dir(physical)}, prefixes...)
 	}
 	for _, prefix := range prefixes {

@@ -30,7 +30,7 @@ type Options struct {
 // Ledger is the state of one client connection that a balancer needs in order to move it to another server.
 type Ledger struct {
 	session wire.ConnectRequest // the request that resumes the session
-	terms   resume.Terms        // of the latest server
+	terms   resume.Terms        // what the latest server has offered
 	options Options
 	memory  account
 

@@ -64,7 +64,9 @@ func (l *Ledger) continueLogin(code wire.ErrorCode, reply []byte) (end Reason) {
 		return None
 	}
 	l.sendToken(token)
-	l.sendSetup() // saves a round trip; the proof still arrives before any frame for the client
+	// Send the setup requests now, to save a round trip. The server's proof still arrives before any frame for the
+	// client.
+	l.sendSetup()
 	return None
 }
 

@@ -2,7 +2,7 @@ package conntrack
 
 // Memory counts what the ledgers of a balancer hold, besides their small buffers.
 type Memory interface {
-	// Add adds bytes, which may be negative, and reports whether the sum is within its limit.
+	// Add adds a number of bytes, which may be negative, and reports whether the sum is within its limit.
 	Add(bytes int) (fits bool)
 }
 

@@ -13,7 +13,7 @@ import (
 type move struct {
 	searching bool                    // no server has the session yet
 	unsent    []byte                  // the ledger's own requests
-	awaited   int                     // replies to those
+	awaited   int                     // how many replies to those requests are outstanding
 	login     sasl.ClientConversation // nil unless the next reply belongs to the ledger's own login
 
 	count    int
@@ -22,7 +22,7 @@ type move struct {
 
 const (
 	// patienceShare limits a move to 1/8 of the session timeout; for that long, the loss of a server is hidden from the
-	// client. A server disconnects its client while at least 1/5 - 1/32 of the timeout is left
+	// client. When a server disconnects its client, at least (1/5 - 1/32) of the timeout is still left
 	// (rule leave-before-expiry), and a move must take less than that.
 	patienceShare = 8
 	// unstableMs is the period within which a connection may move only twice. Servers that are all short of memory may

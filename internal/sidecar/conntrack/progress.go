@@ -7,9 +7,9 @@ import "hash/crc32"
 type progress struct {
 	position int64 // the client has all replies to writes and all events up to this zxid
 
-	// Of the events of the next transaction:
-	passed tally // those that the client has
-	seen   tally // those that the present server has sent
+	// These fields summarize events of the transaction after that position.
+	passed tally // the events that the client has received
+	seen   tally // the events that the present server has sent
 }
 
 // tally summarizes a series of events, so that two series can be compared.

@@ -17,7 +17,8 @@ func (l *Ledger) Space() []byte {
 }
 
 // FromServer processes n bytes that were read into Space, and returns the bytes to send to the client. They are valid
-// until the next call of Space. If end is not None, the caller must close the connection after sending them.
+// until the next call of Space. If the returned Reason is not None, the caller must close the connection after sending
+// them.
 func (l *Ledger) FromServer(n int) (forClient []byte, end Reason) {
 	in := &l.input
 	in.received(n)

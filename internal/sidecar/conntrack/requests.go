@@ -17,8 +17,8 @@ const (
 )
 
 // FromClient consumes bytes from the client, and returns how many it has consumed. The caller must offer the rest again
-// later. If waits is false, it does so when more bytes have arrived. If waits is true, it first sends Unsent and waits
-// for a reply from the server.
+// later. If the result 'waits' is false, the caller does so when more bytes have arrived. Otherwise it first sends the
+// bytes from Unsent, and waits for a reply from the server.
 func (l *Ledger) FromClient(b []byte, nowMs int64) (n int, waits bool) {
 	l.heardMs = nowMs
 	if l.Moving() {
@@ -48,8 +48,8 @@ func (l *Ledger) FromClient(b []byte, nowMs int64) (n int, waits bool) {
 	return n, waits
 }
 
-// beginRequest starts tracking the request that begins with head, or returns false if that request must wait. held is
-// the number of bytes of earlier requests that await a reply.
+// beginRequest starts tracking the request that begins with the given bytes, or returns false if that request must
+// wait. The argument 'held' is the size of the earlier requests that await a reply.
 func (l *Ledger) beginRequest(head []byte, held int) (begun bool) {
 	q := &l.requests
 	length, ok := wire.FrameLength([wire.FrameHeaderBytes]byte(head), frameBytesMax)

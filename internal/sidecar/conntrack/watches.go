@@ -12,7 +12,7 @@ import (
 type kinds uint8
 
 const (
-	dataWatch kinds = 1 << iota // of getData and exists
+	dataWatch kinds = 1 << iota // set by getData and exists
 	childWatch
 	persistentWatch
 	recursiveWatch
@@ -21,7 +21,7 @@ const (
 const (
 	// watchesBytesMax keeps the request that sets all watches again within the servers' limit of 8 MiB.
 	watchesBytesMax = 8<<20 - 1<<10
-	watchBytes      = 64 // the memory of a path, besides its text
+	watchBytes      = 64 // the memory for one path, in addition to its text
 )
 
 // watches is the set of watches that the client has set.
@@ -32,7 +32,7 @@ type watches struct {
 	fired []watch
 
 	pathBytes    int
-	encodedBytes int // of the paths in a renewal
+	encodedBytes int // the size of the paths in the request that sets all watches again
 }
 
 type watch struct {
@@ -49,7 +49,7 @@ func (w *watches) add(path []byte, k kinds) {
 	w.change(path, had, had|k)
 }
 
-// remove removes kinds, and returns those that the path had.
+// remove removes the given kinds of watches from a path, and returns those of them that the path had.
 func (w *watches) remove(path []byte, k kinds) kinds {
 	had := w.byPath[string(path)]
 	w.change(path, had, had&^k)

@@ -32,7 +32,8 @@ const (
 	surveyMsMax = 1500
 )
 
-// heartbeatLateMs is the silence after which a heartbeat is missing. With a survey, an idle client leaves a dead server within 5 s.
+// heartbeatLateMs is the silence after which a heartbeat is missing. Including the survey that follows, an idle client
+// leaves a dead server within 5 s.
 const heartbeatLateMs = 3000
 
 // missesHeartbeat is false for a connection that cannot move, because only its client decides when to give up.
@@ -44,8 +45,8 @@ func (w Wait) SurveyMs() int64 { return min(max(w.TimeoutMs/surveyShare, surveyM
 // NeedsSurvey reports whether the connection has waited long enough to suspect its server.
 func (w Wait) NeedsSurvey() bool { return w.SilentMs >= w.SurveyMs() || w.missesHeartbeat() }
 
-// Leaves reports, after a survey, whether the balancer should close the connection to its server. own is that server's
-// Answer, and best is the best Answer among the servers that could take the connection.
+// Leaves reports, after a survey, whether the balancer should close the connection to its server. The first argument is
+// that server's Answer. The second is the best Answer among the servers that could take the connection.
 func (w Wait) Leaves(own, best Answer) bool {
 	if own != Silent || best != Ready {
 		return false
@@ -53,7 +54,9 @@ func (w Wait) Leaves(own, best Answer) bool {
 	if w.MayMove {
 		return w.SilentMs >= 2*w.SurveyMs() || w.missesHeartbeat()
 	}
-	if w.Plain { // as an idle client would; that leaves time to reconnect through the same address
+	// Give up after a third of the timeout, as an idle client would. That leaves the client time to reconnect through
+	// the same address.
+	if w.Plain {
 		return w.SilentMs >= w.TimeoutMs/3
 	}
 	return w.SilentMs >= w.TimeoutMs*2/3
@@ -87,9 +90,9 @@ func (a Absence) NeedsSurvey() bool {
 	return a.TimeoutMs >= returnTimeoutMsMin && a.CalmMs >= a.DelayMs && a.Surplus > 0
 }
 
-// Returns reports, after a survey, whether the connection goes back to its first server, whose Answer is home. The
-// present server, whose Answer is own, must be ready too, because it takes the connection again if the first server
-// refuses.
+// Returns reports, after a survey, whether the connection goes back to its first server. The argument 'home' is that
+// server's Answer, and 'own' is the present server's. The present server must be ready too, because it takes the
+// connection again if the first server refuses.
 func (a Absence) Returns(own, home Answer) bool {
 	return a.NeedsSurvey() && own == Ready && home == Ready
 }

@@ -21,7 +21,7 @@ type Candidate struct {
 	Lost        bool // the connection has just lost this server
 	Doubtful    bool // it has missed a probe, or had no leader
 	Home        bool // the connection began there
-	Connections int  // through this balancer
+	Connections int  // how many connections it has through this balancer
 }
 
 func (c Candidate) rank() int {

@@ -40,8 +40,8 @@ func Relax() { setPercent(gcPercentMax) }
 func Tighten() { setPercent(gcPercentMin) }
 
 // Limit sets the runtime's soft memory limit, so that the collector works harder before the process runs out of memory.
-// memory is the available memory in bytes, or 0 if unknown. Limit leaves headroom for the program's code and the
-// kernel's buffers. It keeps any limit that the operator has set, including GOMEMLIMIT=off.
+// The argument is the available memory in bytes, or 0 if that is unknown. Limit leaves headroom for the program's code
+// and the kernel's buffers. It keeps any limit that the operator has set, including GOMEMLIMIT=off.
 func Limit(memory int64) {
 	if memory > 0 && os.Getenv("GOMEMLIMIT") == "" && debug.SetMemoryLimit(-1) == math.MaxInt64 {
 		debug.SetMemoryLimit(memory - min(max(memory/10, 48<<20), memory/4))
@@ -54,9 +54,9 @@ func setPercent(percent int) {
 	}
 }
 
-// Pace adjusts the garbage collector to the size of the live heap, and
-// returns memory to the operating system when the server is idle, until stop is
-// closed. memory is as for Limit. It does nothing if the operator has set GOGC.
+// Pace adjusts the garbage collector to the size of the live heap, and returns memory to the operating system when the
+// server is idle, until the channel is closed. The argument 'memory' is the available memory, as for Limit. Pace does
+// nothing if the operator has set GOGC.
 func Pace(memory int64, stop <-chan struct{}) {
 	if os.Getenv(gcPercentEnvVar) != "" {
 		return
@@ -70,7 +70,8 @@ func Pace(memory int64, stop <-chan struct{}) {
 // percentage for a small heap, a growing heap could multiply between two of them.
 func pace(memory int64, ticks <-chan time.Time, stop <-chan struct{}) {
 	current := 0
-	idle := idleDetector{checked: sumOf("/gc/heap/allocs:bytes")} // recovery does not recur, so it is not a burst
+	// Ignore what was allocated so far. Recovery happens only once, so it does not count as a burst that may recur.
+	idle := idleDetector{checked: sumOf("/gc/heap/allocs:bytes")}
 	collected := nextCollection()
 	for {
 		// GOGC is a percentage of the live heap and the roots.
@@ -92,8 +93,8 @@ func pace(memory int64, ticks <-chan time.Time, stop <-chan struct{}) {
 	}
 }
 
-// isScarce reports whether the process holds more than two thirds of the available memory. memory is in bytes, or 0 if
-// unknown.
+// isScarce reports whether the process holds more than two thirds of the available memory. The argument is that memory
+// in bytes, or 0 if it is unknown.
 func isScarce(memory int64) bool {
 	held := int64(sumOf("/memory/classes/total:bytes")) - int64(sumOf("/memory/classes/heap/released:bytes"))
 	return memory > 0 && held > memory/3*2
@@ -147,7 +148,9 @@ func (d *idleDetector) check(allocated uint64, scarce bool) bool {
 	if added := allocated - d.checked; added > idleAllocatedBytes {
 		d.idle = 0
 		d.burst += added
-		if d.burst >= loadAllocatedBytes { // otherwise regular small work, such as monitoring, would keep the memory for ever
+		// Keep the memory only after a real load. Otherwise regular small work, such as monitoring, would keep it
+		// forever.
+		if d.burst >= loadAllocatedBytes {
 			d.keep = keepChecks
 		}
 	}

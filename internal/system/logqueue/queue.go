@@ -31,7 +31,7 @@ type Queue struct {
 	closed  bool
 }
 
-// New returns a queue that writes to out until it is closed.
+// New returns a queue that writes to the given output until it is closed.
 func New(out io.Writer) *Queue {
 	q := &Queue{written: make(chan struct{})}
 	q.changed.L = &q.mu
@@ -46,7 +46,8 @@ func (q *Queue) Write(line []byte) (int, error) {
 	if q.closed {
 		return len(line), nil
 	}
-	if len(q.lines) == LinesMax { // dropping single lines would fill a slow output with reports
+	// Drop half of the queue at once. Dropping single lines would fill a slow output with reports about dropped lines.
+	if len(q.lines) == LinesMax {
 		q.removeOldest(LinesMax / 2)
 		q.dropped += LinesMax / 2
 	}

@@ -83,7 +83,7 @@ func exists(root fs.FS, file string) bool {
 	return err == nil
 }
 
-// field returns the first word after name, in the line that begins with it.
+// field finds the line that begins with the given name, and returns the first word after that name.
 func field(text, name string) string {
 	for line := range strings.Lines(text) {
 		if rest, ok := strings.CutPrefix(line, name); ok {
@@ -94,7 +94,7 @@ func field(text, name string) string {
 	return ""
 }
 
-// number returns 0 for a text like "max".
+// number parses an integer. It returns 0 for any other text, such as "max".
 func number(s string) int64 {
 	n, _ := strconv.ParseInt(s, 10, 64)
 	return n

@@ -8,7 +8,7 @@ package resources
 // other servers, and the admin port.
 const reservedDescriptors = 100
 
-// FitClients lowers limit, the maximum number of clients, so that enough file descriptors remain for the program's own
+// FitClients lowers the limit on the number of clients, so that enough file descriptors remain for the program's own
 // needs. Each client uses perClient descriptors. A limit of 0 means no limit.
 func FitClients(limit, perClient int) int { return fitClients(limit, perClient, Descriptors()) }
 

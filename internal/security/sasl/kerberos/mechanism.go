@@ -33,14 +33,16 @@ var ErrKeytab = errors.New("keytab")
 
 // Options are the settings of the mechanism.
 type Options struct {
-	Keytab    string // name of the file
-	Principal string // of the server, such as zookeeper/host.example.org@EXAMPLE.ORG; the realm defaults to the one in the keytab
+	Keytab string // name of the file
+	// Principal is the server's principal, such as zookeeper/host.example.org@EXAMPLE.ORG. The realm defaults to the
+	// one in the keytab.
+	Principal string
 	// RemoveHost and RemoveRealm shorten bob/host@REALM to bob@REALM and bob/host.
 	RemoveHost  bool
 	RemoveRealm bool
 	// Rules replace the first component of a name. Without rules, clients of other realms are refused.
 	Rules authtolocal.Rules
-	// Mode returns how far Rules apply to a login; nil for realms.Mapped.
+	// Mode returns the mode that decides how Rules apply to a login. A nil function means realms.Mapped.
 	Mode func() realms.Mode
 }
 
@@ -49,7 +51,7 @@ type Mechanism struct {
 	opt   Options
 	name  types.PrincipalName
 	realm string
-	keys  atomic.Pointer[keytab.Keytab] // of the principal; Reload replaces them
+	keys  atomic.Pointer[keytab.Keytab] // the principal's keys; Reload replaces them
 }
 
 // New reads the keytab, which must contain a key of the principal.

@@ -31,7 +31,7 @@ var (
 
 // Login has both sides of a server's logins. A nil Login neither reads nor writes.
 type Login struct {
-	Own      *sasl.Credentials // with which this server logs in; nil if it does not
+	Own      *sasl.Credentials // what this server logs in with; nil if it does not log in
 	Callers  *sasl.DigestMD5   // who may log in to this server; nil if it expects no logins
 	Required bool              // callers that do not log in are refused; it needs Callers
 }
@@ -78,8 +78,8 @@ func ask(conn io.ReadWriter, token []byte) (record, error) {
 	return readRecord(conn)
 }
 
-// Admit checks an incoming connection, and returns nil if the caller may proceed. in must be the buffered reader of
-// conn. If the next bytes begin a login, Admit performs the server's side of it.
+// Admit checks an incoming connection, and returns nil if the caller may proceed. The argument 'in' must be the
+// buffered reader of conn. If the next bytes begin a login, Admit performs the server's side of it.
 func (l *Login) Admit(conn net.Conn, in *bufio.Reader) error {
 	if l == nil || l.Callers == nil {
 		return nil
@@ -88,7 +88,8 @@ func (l *Login) Admit(conn net.Conn, in *bufio.Reader) error {
 	switch {
 	case Begins(first):
 		return l.answer(conn, in)
-	case !l.Required: // even if the connection has ended: a ZooKeeper hangs up to ask for a call back
+	// Admit the caller even if the connection has ended, because a ZooKeeper hangs up to ask for a call back.
+	case !l.Required:
 		return nil
 	case err != nil:
 		return err

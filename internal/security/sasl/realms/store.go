@@ -62,7 +62,7 @@ func FillEmptyFiles(dir string) {
 	for _, name := range []string{unmappedFile, mappedFile} {
 		file := filepath.Join(dir, name)
 		if info, err := os.Lstat(file); err == nil && info.Mode().IsRegular() && info.Size() == 0 {
-			_ = os.WriteFile(file, []byte(markerText), fileMode) // the file means the same without it
+			_ = os.WriteFile(file, []byte(markerText), fileMode) // an empty file has the same meaning
 		}
 	}
 }

@@ -50,7 +50,8 @@ func (b *HandOver) announce(ctx context.Context) error {
 	return err
 }
 
-// announcement returns the configuration lines that add the client addresses of ZooKeeper servers to those of members.
+// announcement returns the configuration lines that add the ZooKeeper servers, with their client addresses, to the
+// cluster's members.
 func announcement(members, ensemble []wire.EnsembleServer) (lines []string) {
 	// The new numbers are above those of all members.
 	highest, hasAddress := uint32(announcedBase), make(map[string]bool)
@@ -59,7 +60,7 @@ func announcement(members, ensemble []wire.EnsembleServer) (lines []string) {
 	}
 	for i, s := range ensemble {
 		if hasAddress[s.ClientAddress()] {
-			continue // from an earlier run
+			continue // an earlier run has added it
 		}
 		host, _, _ := net.SplitHostPort(s.ClientAddress()) // the line may only have a port
 		observer := wire.EnsembleServer{
@@ -81,7 +82,9 @@ func announcement(members, ensemble []wire.EnsembleServer) (lines []string) {
 // again. The cluster stores how far the hand-over has got, so Run can be repeated after a crash.
 func (b *HandOver) Run(ctx context.Context) error {
 	status, err := b.From.Status()
-	if err == nil && status.Phase == wire.MirrorHandedOver { // an earlier run was killed; new copies can take minutes
+	// An earlier run was killed after it had turned the clients away. Serve them again for now, because the ZooKeeper
+	// servers may need minutes to get new copies.
+	if err == nil && status.Phase == wire.MirrorHandedOver {
 		err = b.resumeServing()
 	}
 	if err == nil && status.Phase != wire.MirrorGone {
@@ -131,7 +134,8 @@ func (b *HandOver) handOver(ctx context.Context) (last wire.MirrorResponse, err 
 func (b *HandOver) awaitUpToDate(ctx context.Context) error {
 	for {
 		began, last := time.Now(), b.To.Last()
-		if _, err := b.From.Status(); err != nil { // a transaction that the servers can confirm
+		// The status request causes a transaction, which the ZooKeeper servers can then confirm.
+		if _, err := b.From.Status(); err != nil {
 			return err
 		}
 		if err := b.await(ctx, last); err != nil || time.Since(began) < time.Second {

@@ -40,12 +40,12 @@ type Copier struct {
 	spare    []byte
 	inFlight chan error
 
-	// See Progress; applied is its Zxid.
+	// These are the counters that Progress returns. The field 'applied' becomes Progress.Zxid.
 	sessions, nodes, applied atomic.Int64
-	ownSession               atomic.Int64 // the id of client's session
+	ownSession               atomic.Int64 // the id of the Copier's own session
 }
 
-// NewCopier returns a Copier for the cluster that dial connects to. ctx ends its requests.
+// NewCopier returns a Copier that connects to its cluster with the given function. Its requests end when ctx does.
 func NewCopier(ctx context.Context, dial func(context.Context) (*client.Client, error)) *Copier {
 	return &Copier{ctx: ctx, dial: dial}
 }
@@ -173,8 +173,8 @@ func (c *Copier) Begin() error {
 	return c.clear(false)
 }
 
-// Load replaces the cluster's tree by the files of a stopped ZooKeeper, and lets the cluster take over. found is the
-// result of dir.Check.
+// Load replaces the cluster's tree by the files of a stopped ZooKeeper, and lets the cluster take over. The argument
+// 'found' is the result of dir.Check.
 func (c *Copier) Load(dir *files.Directory, found *files.Found) error {
 	if _, err := c.begin(); err != nil {
 		return err
@@ -185,8 +185,8 @@ func (c *Copier) Load(dir *files.Directory, found *files.Found) error {
 	return nil
 }
 
-// load completes a copy that has begun. fill must pass the data, up to the transaction last, to the Copier. After an error, the
-// cluster serves no clients.
+// load completes a copy that has begun. The function 'fill' must pass all data to the Copier, up to the given last
+// transaction. After an error, the cluster serves no clients.
 func (c *Copier) load(endSessions bool, last int64, fill func() error) error {
 	if err := c.clear(endSessions); err != nil {
 		return err
@@ -199,7 +199,7 @@ func (c *Copier) load(endSessions bool, last int64, fill func() error) error {
 
 // begin marks the cluster's tree as an unfinished copy. It returns MirrorResponse.LeaseMs.
 func (c *Copier) begin() (leaseMs int32, err error) {
-	_ = c.awaitBatch() // of an earlier copy
+	_ = c.awaitBatch() // an earlier copy may still have a batch in flight
 	c.batch, c.step = c.batch[:0], wire.MirrorSessions
 	if err := c.awaitOthers(); err != nil {
 		return 0, err
@@ -219,7 +219,7 @@ func (c *Copier) begin() (leaseMs int32, err error) {
 	return res.LeaseMs, c.forward()
 }
 
-// clear removes all znodes. If sessions is set, it also ends the cluster's sessions, which have seen those znodes.
+// clear removes all znodes. If its argument is true, it also ends the cluster's sessions, which have seen those znodes.
 func (c *Copier) clear(sessions bool) (err error) {
 	for res := (wire.MirrorResponse{More: true}); res.More && err == nil; {
 		res, err = c.do(&wire.MirrorRequest{Step: wire.MirrorClear, Copy: c.copyID, Replace: sessions})
@@ -293,7 +293,9 @@ func (c *Copier) Flush() error {
 
 // Session implements zookeeper.Receiver.
 func (c *Copier) Session(session *wire.MirrorSession) error {
-	if int64(session.ID) == c.ownSession.Load() { // session ids are zxids, so a new cluster reuses the ids of the backed-up one
+	// The copied session can have the same id as the Copier's own session. Session ids are zxids, so a new cluster
+	// reuses the ids of the cluster that was backed up.
+	if int64(session.ID) == c.ownSession.Load() {
 		if err := c.Flush(); err != nil {
 			return err
 		}
@@ -357,7 +359,8 @@ func (c *Copier) TakeOver(zxid int64) error {
 		switch {
 		case err != nil:
 			return err
-		case res.Phase == wire.MirrorNone: // even if the reply to the first try was lost
+		// The cluster has taken over. This also covers an earlier attempt whose reply was lost.
+		case res.Phase == wire.MirrorNone:
 			c.nodes.Store(res.Nodes) // transactions have changed the number
 			return nil
 		case res.Zxid != zxid || time.Since(began) > takeOverTime:

@@ -30,7 +30,8 @@ type Comparison struct {
 	// Unreadable is called for a znode that one of the clients may not read. Run then leaves it out,
 	// with what is below it. If Unreadable is nil, Run fails instead.
 	Unreadable func(path string)
-	// HiddenDigests is called for a znode whose ACLs look the same only as far as the servers show them.
+	// HiddenDigests is called for a znode whose ACLs look the same, but cannot be compared completely, because the
+	// servers hide their password hashes.
 	HiddenDigests func(path string)
 }
 
@@ -45,8 +46,8 @@ const (
 	attemptPause = 200 * time.Millisecond
 )
 
-// Run walks both trees level by level, and calls each for every difference. It ignores nodes that describe the
-// cluster itself: its members, and the statistics of quotas.
+// Run walks both trees level by level, and calls the given function for every difference. It ignores nodes that
+// describe the cluster itself: its members, and the statistics of quotas.
 func (c *Comparison) Run(ctx context.Context, each func(Difference) error) error {
 	nodes := 0
 	for level := []string{"/"}; len(level) > 0; {

@@ -34,8 +34,8 @@ func ensembleMembers(ctx context.Context, ensemble *client.Client) ([]wire.Ensem
 	return members, nil
 }
 
-// FindLeaders asks an ensemble, through a client of it, where its servers accept followers. named are the servers' client
-// addresses, HOST:PORT, as far as the user knows them.
+// FindLeaders asks an ensemble, through a client of it, where its servers accept followers. The argument 'named' lists
+// the servers' client addresses, HOST:PORT, as far as the user knows them.
 func FindLeaders(ctx context.Context, ensemble *client.Client, named []string) (*learner.Learner, error) {
 	members, err := ensembleMembers(ctx, ensemble)
 	if err != nil {
@@ -122,7 +122,8 @@ func Complete(l *learner.Learner, members []wire.EnsembleServer) {
 	l.Dialer, l.Timeout = resolver.Dial, leaderTimeout
 	l.Number = firstNumber
 	for _, m := range members {
-		if !m.Observer { // an interrupted migration leaves observers with higher numbers
+		// Ignore the observers, because an interrupted migration leaves some behind that have higher numbers.
+		if !m.Observer {
 			l.Number = max(l.Number, int64(m.Number)+1)
 		}
 	}

@@ -43,7 +43,7 @@ func (c *Copier) Finish(dir *files.Directory) (files.Found, error) {
 	return found, c.TakeOver(found.Zxid)
 }
 
-// CheckFinish is a dry run of Finish, for a copy whose last transaction is copied.
+// CheckFinish is a dry run of Finish, for a copy that ends with the given transaction.
 func (c *Copier) CheckFinish(dir *files.Directory, copied int64) (files.Found, error) {
 	found, err := dir.Replay(copied, files.Discard{})
 	if errors.Is(err, files.ErrMissing) {

@@ -27,7 +27,8 @@ func (c *Copier) Follow(l *learner.Learner, onDisconnect func(error)) error {
 		switch status.Phase {
 		case wire.MirrorFollowing:
 			last = status.Zxid
-			if err := c.forward(); err != nil { // the ensemble may have new servers
+			// Send the forwarding addresses again, because the ensemble may have new servers.
+			if err := c.forward(); err != nil {
 				return err
 			}
 		case wire.MirrorNone:
@@ -45,7 +46,9 @@ func (c *Copier) Follow(l *learner.Learner, onDisconnect func(error)) error {
 		}
 		switch {
 		case errors.Is(err, ErrInUse):
-			return ErrInUse // without the address of the ensemble's leader
+			// Return the bare error, because the wrapped one names the ensemble's leader, which has nothing to do with
+			// it.
+			return ErrInUse
 		case errors.Is(err, errTooLong):
 			return err
 		}

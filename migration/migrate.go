@@ -18,7 +18,7 @@ type Move struct {
 	Addresses []string
 	// Log prints messages for people.
 	Log func(format string, args ...any)
-	// Show shows the progress of a Copier until done is called.
+	// Show shows the progress of a Copier until the returned function is called.
 	Show func(*Copier) (done func())
 }
 
@@ -26,9 +26,8 @@ type Move struct {
 const pollPause = 50 * time.Millisecond
 
 // Run copies the ensemble to the cluster, waits until the copy is up to date, ends the ensemble, and lets the cluster
-// take over. If the context named interrupted is canceled before the ensemble ends, Run aborts the move, and the
-// ensemble continues as before. last is the ensemble's last transaction, and paused is how long neither side served
-// clients.
+// take over. If the given context is canceled before the ensemble ends, Run aborts the move, and the ensemble continues
+// as before. Run returns the ensemble's last transaction, and how long neither side served clients.
 func (m *Move) Run(interrupted context.Context) (last int64, paused time.Duration, err error) {
 	ctx, stop := context.WithCancelCause(m.To.ctx)
 	ignoreInterrupts := context.AfterFunc(interrupted, func() { stop(context.Cause(interrupted)) })
@@ -156,7 +155,8 @@ func (m *Move) takeOver(fence *learner.Fence, copied int64) error {
 	return nil
 }
 
-// notTakenOver explains what to do if the ensemble has ended with the transaction last, and the cluster has not taken over.
+// notTakenOver explains what to do if the ensemble has ended with the given transaction, and the cluster has not taken
+// over.
 func notTakenOver(last int64, err error) error {
 	return fmt.Errorf("the ensemble has ended, but the new cluster has not taken over yet. "+
 		"Run 'zabkeeper migrate --finish DIRECTORY' with the data directory of an old server "+

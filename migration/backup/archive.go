@@ -30,7 +30,7 @@ const (
 type Server interface {
 	// Applied returns the last committed transaction.
 	Applied() zxid.Zxid
-	// ReadLog returns the encoded records that follow the zxid after.
+	// ReadLog returns the encoded records that follow the given zxid.
 	ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error)
 }
 
@@ -48,7 +48,7 @@ type Archive struct {
 	records   []record.Record // a buffer that follow reuses
 	sender    *sender         // nil for a directory
 
-	mu  sync.Mutex // the sender reads log
+	mu  sync.Mutex // guards the field below, which the sender reads too
 	log *wal.Log   // nil after a failure
 }
 
@@ -135,7 +135,7 @@ func (a *Archive) Follow(from Server, waitingMax int64) error {
 	if errors.Is(err, wal.ErrFailed) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		_ = a.log.Close() // err says why
+		_ = a.log.Close() // the log has already failed, and err has the cause
 		a.log = nil
 	}
 	return err
@@ -158,7 +158,7 @@ func (a *Archive) follow(from Server, waitingMax int64) error {
 			n++
 		}
 		if n == 0 {
-			break // the server has applied them, but its own disk does not have them yet
+			break // the server has applied more transactions, but its own disk does not have them yet
 		}
 		a.log.NoteCommitted(a.records[n-1].Zxid)
 		if err := a.log.Append(a.records[:n]); err != nil {

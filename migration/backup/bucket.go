@@ -107,7 +107,7 @@ func openBucket(address string, report func(string)) (*bucket, error) {
 // pieceBytes is the size from which a file is sent as a multipart upload, so that a failure repeats only one piece.
 const pieceBytes = 16 << 20
 
-// putFile stores a file. The parameter forever is passed to retry.
+// putFile stores a file. For the argument 'forever', see the method retry.
 func (b *bucket) putFile(ctx context.Context, forever bool, key, file string) error {
 	f, err := os.Open(file)
 	if err != nil {
@@ -149,7 +149,9 @@ func (b *bucket) upload(ctx context.Context, forever bool, key string, content i
 		if !isPermanent(err) {
 			return err
 		}
-		if stored, _ := b.has(ctx, key, size); stored { // the library's retry may be refused as an overwrite
+		// The library may have repeated an upload that had succeeded, and the store may have refused that as an
+		// overwrite.
+		if stored, _ := b.has(ctx, key, size); stored {
 			return nil
 		}
 		return err
@@ -223,7 +225,7 @@ func (b *bucket) entries(ctx context.Context, under string, recursive bool) (fil
 	return files, folders, err
 }
 
-// inParallel calls do for all names, requestsMax at a time, until one fails.
+// inParallel calls a function for each name, with up to requestsMax calls at a time, until one call fails.
 func inParallel(names []string, do func(string) error) error {
 	return parallel.UntilError(len(names), requestsMax, func(i int) error { return do(names[i]) })
 }

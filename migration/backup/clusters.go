@@ -75,10 +75,13 @@ func (f *Folder) wasRestored(ctx context.Context, state *Loaded, from []Kept) (b
 	oldest := oldestZnode(state.Tree)
 	isYounger := oldest.created.Epoch() > from[0].end.Epoch()+restoredEpochs && time.UnixMilli(oldest.timeMs).After(from[0].Current)
 	if oldest.created == 0 || isYounger {
-		return skippedEpochs, nil // the restored znodes are gone, as those of locks and queues soon are
+		// No restored znode is left. That soon happens in a cluster that holds only locks and queues.
+		return skippedEpochs, nil
 	}
 	candidates := []Kept{from[0]}
-	for _, backup := range slices.Backward(from[1:]) { // the newest backup may be from after the znode's accidental deletion
+	// Also try the oldest backup that can contain the znode. The newest one may have been made after the znode was
+	// deleted by accident.
+	for _, backup := range slices.Backward(from[1:]) {
 		if backup.end >= oldest.created {
 			candidates = append(candidates, backup)
 			break
@@ -207,8 +210,8 @@ func checkOneHistory(list []Kept, now time.Time) error {
 		ErrSeveralClusters, strings.Join(names, " and "))
 }
 
-// hasConcurrentCluster reports whether another cluster was still being backed up after the first backup of newest's
-// cluster. Then both clusters ran at the same time, and neither has superseded the other.
+// hasConcurrentCluster reports whether another cluster was still being backed up after the first backup of the cluster
+// that has the newest backup. Then both clusters ran at the same time, and neither has superseded the other.
 func hasConcurrentCluster(list []Kept, newest Kept, now time.Time) bool {
 	since := newest.Made
 	for _, backup := range ofCluster(list, newest.cluster) {

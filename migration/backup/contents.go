@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
-// Pass passes everything in the tree to a Receiver. If sessions is false, it leaves out the sessions and their
-// ephemeral znodes.
+// Pass passes everything in the tree to a Receiver. If the argument 'sessions' is false, it leaves out the sessions and
+// their ephemeral znodes.
 func Pass(t *tree.Tree, sessions bool, to zookeeper.Receiver) error {
 	if err := Fill(t, sessions, to); err != nil {
 		return err

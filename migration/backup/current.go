@@ -11,8 +11,8 @@ import (
 )
 
 // CurrentUntil returns the latest time up to which a backup in the folder has every write, or zero if there is none.
-// Times in the future do not count. In a store, it stops searching as soon as it finds a time whose age is at most
-// enough.
+// Times in the future do not count. In a store, it stops searching as soon as it finds a time that is no older than the
+// duration 'enough'.
 //
 // Unlike List, it is cheap enough to call every minute. A month of archives has half a million objects, and a store
 // lists only a thousand at a time.

@@ -22,13 +22,14 @@ import (
 // Folder holds several backups: a directory, or a prefix in an S3-compatible store.
 type Folder struct {
 	address string
-	dir     string  // where backups are written
-	bucket  *bucket // nil for a directory; otherwise dir is temporary, and is uploaded here
-	remove  func()  // removes a temporary dir
+	dir     string // where backups are written
+	// bucket is nil for a directory. For a store, dir is temporary, and its backups are uploaded to this bucket.
+	bucket *bucket
+	remove func() // removes a temporary dir
 }
 
-// Open opens a folder, which need not exist yet. The address is a directory, or s3://BUCKET/PREFIX. If the
-// store fails, report is called with a text for people, and the folder tries again.
+// Open opens a folder, which need not exist yet. The address is a directory, or s3://BUCKET/PREFIX. If the store fails,
+// the callback gets a text for people, and the folder tries again.
 func Open(address string, report func(text string)) (*Folder, error) {
 	if !isStoreAddress(address) {
 		return &Folder{address: address, dir: address}, nil
@@ -59,8 +60,8 @@ const (
 	temporaryPrefix  = "zabkeeper-backup-"
 )
 
-// Unfinished creates a temporary directory in which to prepare a backup. The caller must call remove. Unfinished also
-// removes such directories of processes that were killed.
+// Unfinished creates a temporary directory in which to prepare a backup. The caller must call the returned function to
+// remove it. Unfinished also removes such directories of processes that were killed.
 func (f *Folder) Unfinished() (dir string, remove func(), err error) {
 	if err := os.MkdirAll(f.dir, 0o700); err != nil {
 		return "", nil, err
@@ -147,8 +148,8 @@ func (f *Folder) Add(ctx context.Context, state Loaded) (Kept, error) {
 }
 
 // confirm returns an error unless the store lists a backup that it has accepted. It retries for a while, because some
-// stores list new objects late. It makes the same request as write does to choose the name, so it needs no further
-// permission.
+// stores list new objects late. It makes the same request as the method write does to choose the name, so it needs no
+// further permission.
 func (f *Folder) confirm(ctx context.Context, backup Kept) error {
 	policy := &f.bucket.retryPolicy
 	for began := time.Now(); ; {

@@ -31,7 +31,7 @@ const (
 type Kept struct {
 	Address string
 	Made    time.Time // the time in its name
-	Zxid    zxid.Zxid // of its snapshot
+	Zxid    zxid.Zxid // the last transaction in its snapshot
 	Bytes   int64     // the size of its files
 	// Current is the latest time up to which the backup is known to have every write. It is zero for backups of
 	// versions before 0.4.0.
@@ -40,7 +40,7 @@ type Kept struct {
 	name        string
 	cluster     string    // the cluster's id, as in proofFile; empty if it cannot be read
 	end         zxid.Zxid // the last transaction that its files have
-	provenZxid  zxid.Zxid // the last transaction that its proof files cover; above end if files were lost
+	provenZxid  zxid.Zxid // the last one that its proof files cover; higher if files were lost
 	lastWritten time.Time // when its last file was written, by the clock of the store or the file system
 
 	continuous bool // it has a continuousFile, or a log
@@ -162,7 +162,7 @@ func (k *Kept) noteFile(file string) {
 		k.end = max(k.end, p.last)
 	}
 	switch {
-	case name == continuousFile, dir == logDir+"/": // earlier versions have only the log
+	case name == continuousFile, dir == logDir+"/": // earlier versions wrote a log, but no flag file
 		k.continuous = true
 	case name == closedFile:
 		k.closed = true
@@ -222,7 +222,8 @@ func (f *Folder) files(ctx context.Context) (map[string]object, error) {
 		if !IsName(e.Name()) || e.Type().IsRegular() {
 			continue
 		}
-		for _, dir := range []string{snapshotDir, logDir} { // proofs first, so the log listed later has what they cover
+		// List the proof files before the log. The log then has at least the transactions that those proofs cover.
+		for _, dir := range []string{snapshotDir, logDir} {
 			if err := f.addFiles(files, path.Join(e.Name(), dir)); err != nil {
 				return nil, err
 			}
@@ -238,7 +239,8 @@ func (f *Folder) addFiles(files map[string]object, dir string) error {
 	}
 	for _, e := range entries {
 		file := path.Join(dir, e.Name())
-		var o object // a proof file that a newer one has just replaced still counts
+		// Keep the name even if Stat fails, because a proof file still counts if a newer one has just replaced it.
+		var o object
 		if info, err := os.Stat(filepath.Join(f.dir, file)); err == nil {
 			o = object{info.Size(), info.ModTime()}
 		}

@@ -38,18 +38,18 @@ type dated struct {
 
 func (d dated) String() string { return fmt.Sprintf("%s is dated %s", d.zxid, FormatTime(d.at)) }
 
-// cut is the point at which a log was divided to get the state as of a time. Transactions up to end were kept, and
-// later ones omitted. Their times come from the leader's clock, and so need not be in order. Therefore check looks at
-// the transactions on both sides of the cut.
+// cut is the point at which a log was divided to get the state as of a time. The transactions up to the cut were kept,
+// and later ones omitted. Their times come from the leader's clock, and so need not be in order. Therefore the method
+// check looks at the transactions on both sides of the cut.
 type cut struct {
 	until time.Time
-	end   zxid.Zxid // of the state
+	end   zxid.Zxid // the last transaction of the state
 
 	lastKept, latestKept          dated
 	firstOmitted, earliestOmitted dated
-	lastOmittedInTime             zxid.Zxid // the last omitted transaction that is not dated after until
+	lastOmittedInTime             zxid.Zxid // the last omitted one that is dated at or before the requested time
 	begun                         time.Time // when the backup with lastKept began, by its machine's clock; zero for a data directory
-	proven                        time.Time // up to which proof files say that the state is current
+	proven                        time.Time // the proof files say that the state is current up to this time
 }
 
 // scan adds the transactions of one backup or data directory. Call it for the older backups first.

@@ -28,7 +28,7 @@ func NewOutcomes(dir string) *Outcomes {
 }
 
 func (o *Outcomes) use(s *replica.State) {
-	s.Watches = tree.NewWatchRegistry() // without it, results lack the names of new znodes
+	s.Watches = tree.NewWatchRegistry() // without a registry, results lack the names of new znodes
 	o.state = s
 }
 
@@ -44,7 +44,8 @@ func (o *Outcomes) Next(r record.Record) *tree.Result {
 		if !r.Zxid.Follows(info.Zxid) {
 			continue
 		}
-		if s, err := disk.ReadState(vfs.OS{}, o.folder, info.Name, tree.OneByOne); err == nil { // a running server removes old ones
+		// Skip a snapshot that cannot be read, because a running server removes its old snapshots.
+		if s, err := disk.ReadState(vfs.OS{}, o.folder, info.Name, tree.OneByOne); err == nil {
 			o.use(s)
 			if !o.continues(r) {
 				o.state = nil

@@ -113,7 +113,7 @@ func (s source) eachRecord(fn func(record.Record) error) (base zxid.Zxid, err er
 		return base, err
 	}
 	if _, statErr := os.Stat(filepath.Join(s.dir, "identity")); statErr != nil {
-		return base, nil //nolint:nilerr // only data directories have that file
+		return base, nil //nolint:nilerr // this is a backup, because only data directories have that file
 	}
 	return base, fmt.Errorf("the server's log is missing, and with it all writes since the last snapshot; put it at %s, "+
 		"or copy only %s into an empty directory to do without: %w", filepath.Join(s.dir, logDir), filepath.Join(s.dir, snapshotDir), err)

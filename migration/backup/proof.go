@@ -12,8 +12,8 @@ import (
 )
 
 // Proof says that the state as of Zxid has every write that was acknowledged before At. Either a quorum has confirmed
-// that, or At is the time of that transaction itself. Without a Proof, a backup without new transactions could mean
-// either that the cluster was idle or that it was unreachable.
+// this, or At is the time of the transaction Zxid itself. If a backup has no new transactions, only a Proof shows that
+// the cluster was idle, and not unreachable.
 type Proof struct {
 	Zxid zxid.Zxid
 	At   time.Time

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// abandonedAfter is how long no file of a backup must have been written before it counts as abandoned. A running archive writes a
+// abandonedAfter is the time without any write after which a backup counts as abandoned. A running archive writes a
 // proof file at least every proofInterval.
 const abandonedAfter = 10 * time.Minute
 
@@ -23,11 +23,12 @@ func (f *Folder) Prune(ctx context.Context, keep int) (deleted []Kept, err error
 	return f.PruneAfter(ctx, list[0], keep)
 }
 
-// PruneAfter deletes old backups after the backup made was added. It deletes the oldest backups of the same cluster,
-// until keep are left or a deletion fails. It returns the backups that it has deleted, even with an error.
+// PruneAfter deletes old backups after the given backup was added. It deletes the oldest backups of the same cluster,
+// until only 'keep' of them are left or a deletion fails. It returns the backups that it has deleted, even with an
+// error.
 //
-// It never deletes made, the newest state, an archive that is being written, or the backups of another cluster
-// (design note "Backups are ordered by their last transaction").
+// It never deletes the given backup, the newest state, an archive that is being written, or the backups of another
+// cluster (design note "Backups are ordered by their last transaction").
 func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted []Kept, err error) {
 	list, leftovers, err := f.list(ctx)
 	if err != nil {
@@ -36,9 +37,10 @@ func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted [
 	own := ofCluster(list, made.cluster)
 	i := slices.IndexFunc(own, func(k Kept) bool { return k.name == made.name })
 	if i < 0 {
-		return nil, nil // another command has deleted made, so the older backups may be needed
+		return nil, nil // another command has deleted the new backup, so the older backups may be needed
 	}
-	now := own[i].lastWritten // by the same clock as the times of the other files
+	// Take the present time from the new backup, so that it comes from the same clock as the times of the other files.
+	now := own[i].lastWritten
 	for _, old := range slices.Backward(own[min(max(keep, 1), len(own)):]) {
 		if old.name == made.name || old.beingWritten(now) {
 			continue

@@ -18,13 +18,15 @@ import (
 // retryPolicy says how failures of a store are handled.
 type retryPolicy struct {
 	grace        time.Duration // a failure that lasts this long is reported
-	remindEvery  time.Duration // between reports about the same outage
-	stallTimeout time.Duration // after which a request without progress is sent again
-	pause        time.Duration // before the second attempt; each further one doubles it
+	remindEvery  time.Duration // the time between reports about the same outage
+	stallTimeout time.Duration // a request without progress for this long is sent again
+	pause        time.Duration // the pause before the second attempt; it doubles with each further one
 	pauseMax     time.Duration
-	partInterval time.Duration // between the first uploads of an archive; see uploadPause
+	partInterval time.Duration // the time between the first uploads of an archive; see uploadPause
 	recheckFor   time.Duration // how long to look again for credentials or an upload that may not exist
-	giveUpAfter  time.Duration // a command gives up after failures for this long; an archive, only after refusals
+	// giveUpAfter is how long a command tolerates failures. An archive gives up only if the store has refused its
+	// requests for this long.
+	giveUpAfter time.Duration
 }
 
 var defaultRetryPolicy = retryPolicy{
@@ -80,8 +82,8 @@ var errSilent = errors.New("the store does not answer")
 var ErrRefused = errors.New("the store refuses this; check the bucket, the credentials and their rights")
 
 // retry repeats a request until it succeeds. It gives up when ctx ends, when the store refuses the request, or when the
-// store has been failing for giveUpAfter. With forever, it outlasts any failure, and gives up on a refusal only when
-// that has lasted for giveUpAfter.
+// store has been failing for giveUpAfter. If the argument 'forever' is true, it outlasts any failure, and gives up only
+// when the store has been refusing the request for giveUpAfter.
 func (b *bucket) retry(ctx context.Context, forever bool, what string, request func(context.Context) error) error {
 	policy := &b.retryPolicy
 	began := time.Now()

@@ -23,7 +23,8 @@ func IsDamaged(err error) bool {
 // Loss is what Salvage could not save.
 type Loss struct {
 	Damage []error
-	// The transactions after Saved are lost, at least those up to Last. SavedAt and LastAt are their times; the latter may be zero.
+	// The transactions after Saved are lost, at least those up to Last. SavedAt and LastAt are the times of these two
+	// transactions; LastAt may be zero.
 	Saved, Last     zxid.Zxid
 	SavedAt, LastAt time.Time
 	// Open is set if more transactions after Last may have been lost.

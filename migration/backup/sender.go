@@ -24,7 +24,7 @@ type sender struct {
 	mu              sync.Mutex
 	snapshotPending bool      // the store does not have the snapshot yet
 	last            zxid.Zxid // the last transaction in the store
-	at              time.Time // when last was ordered
+	at              time.Time // when the leader ordered that transaction
 	ending          bool      // finish was called
 	failed          error     // why the sender has given up
 	// newest is the latest proof that the backup is current. next is the proof to upload next, once the store has its
@@ -114,7 +114,9 @@ func uploadPause(first time.Duration, objects int) time.Duration {
 // sendNext waits for transactions and stores them. It returns false at the end.
 func (s *sender) sendNext(ctx context.Context) (more bool, err error) {
 	for {
-		ending := s.isEnding() // read first: the last transactions and proof are added before ending is set
+		// Read this flag first. The archive adds its last transactions and proof before it sets the flag, so the code
+		// below cannot miss them.
+		ending := s.isEnding()
 		if err := s.sendProof(ctx); err != nil {
 			return false, err
 		}
@@ -199,7 +201,8 @@ func (s *sender) send(ctx context.Context, raw []byte) error {
 	return nil
 }
 
-// pause waits before the next object, unless there is enough for a full one, or it is time to end.
+// pause waits before the next upload, unless enough transactions have accumulated for a large object, or the archive is
+// ending.
 func (s *sender) pause(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -43,8 +43,8 @@ type timeline struct {
 	nameTime    time.Time // the time in a backup's name, which can be used to ask for its state
 }
 
-// coversTime reports whether the backup is known to have every write up to until. The caller has found no transaction
-// after until. If the result is true, the newest state is therefore the state as of that time.
+// coversTime reports whether the backup is known to have every write up to the given time. The caller has found no
+// later transaction. If the result is true, the newest state is therefore the state as of that time.
 func (t *timeline) coversTime(until time.Time) bool {
 	return !until.After(t.last) || until.Equal(t.nameTime)
 }
@@ -52,7 +52,7 @@ func (t *timeline) coversTime(until time.Time) bool {
 // timeName returns the name of the file with the time of a snapshot's state.
 func timeName(z zxid.Zxid) string { return vfs.NumberedName("time.", uint64(z)) }
 
-// readTimes returns the timeline of a directory. list has its snapshots, the newest first.
+// readTimes returns the timeline of a directory. The list must hold the directory's snapshots, the newest first.
 func readTimes(from source, list []snapshot.Info) (times timeline, err error) {
 	dir := from.dir
 	times.snapshots = make([]time.Time, len(list))
@@ -91,14 +91,14 @@ func readTimes(from source, list []snapshot.Info) (times timeline, err error) {
 	if len(list) > 0 {
 		times.last = latest(latest(times.last, times.snapshots[0]), provenUntil(dir, max(end, list[0].Zxid)))
 	}
-	times.nameTime, _ = time.Parse(nameLayout, filepath.Base(dir)) // a data directory has another name
+	times.nameTime, _ = time.Parse(nameLayout, filepath.Base(dir)) // zero for a data directory, whose name is no time
 	return times, err
 }
 
 // savedAt returns the time of a snapshot whose last transaction is in no log. A backup has a file with that time.
 // Backups of earlier versions have the time only in their names. A data directory has only the snapshot file's
-// modification time, which is too late if the file was copied. In these two cases, next, the time of the following
-// transaction, is an upper bound.
+// modification time, which is too late if the file was copied. In these two cases, the result is no later than the
+// argument 'next', which is the time of the following transaction.
 func savedAt(dir string, info snapshot.Info, next time.Time) time.Time {
 	text, err := vfs.ReadFile(vfs.OS{}, filepath.Join(dir, snapshotDir, timeName(info.Zxid)), 100)
 	if err == nil {

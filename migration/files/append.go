@@ -13,7 +13,7 @@ import (
 // Log appends transactions to the logs of a ZooKeeper that does not run, so that it can be started again with them.
 type Log struct {
 	FS     vfs.FS
-	Folder string // with the logs
+	Folder string // the folder with the logs
 
 	file   vfs.File // nil before the first transaction
 	size   int64

@@ -56,14 +56,15 @@ type Directory struct {
 
 type file struct {
 	path string
-	zxid int64 // of a snapshot: the last transaction that is certainly in it; of a log: the first transaction
+	// For a snapshot, zxid is the last transaction that is certainly in it. For a log, it is the first transaction.
+	zxid int64
 }
 
 // ClosedLog is the name of a text file that keeps ZooKeeper from starting: ZooKeeper mistakes the file for its newest
 // log, and cannot read it.
 const ClosedLog = "log.7fffffffffffffff"
 
-// Find looks for ZooKeeper's files in data and, unless it is "", in logs, the dataLogDir. Both paths can include the
+// Find looks for ZooKeeper's files in its dataDir and in its dataLogDir, which may be "". Both paths can include the
 // folder version-2 or not, and can name the same directory.
 func Find(data, logs string) (*Directory, error) { return FindOn(vfs.OS{}, data, logs) }
 
@@ -150,7 +151,7 @@ func (d *Directory) list(folder string) error {
 type Found struct {
 	Snapshot string   // the snapshot's path; "" if the logs begin with the first transaction of all
 	Zxid     int64    // the last transaction
-	Sessions int      // that have not ended
+	Sessions int      // how many sessions have not ended
 	Skipped  []string // what was skipped, and why
 	// LostACLs are the znodes whose access list is neither in the snapshot nor in a log.
 	LostACLs []string
@@ -182,8 +183,9 @@ func (d *Directory) Check() (Found, error) {
 	return d.Load(func() zookeeper.Receiver { return Discard{} })
 }
 
-// Load passes the newest intact snapshot and all later transactions to a Receiver that begin returns. If a snapshot
-// turns out to be damaged, Load calls begin again, and starts over with an older snapshot.
+// Load passes the newest intact snapshot and all later transactions to a Receiver, which it gets from the given
+// function. If a snapshot turns out to be damaged, Load asks for a new Receiver, and starts over with an older
+// snapshot.
 func (d *Directory) Load(begin func() zookeeper.Receiver) (Found, error) {
 	var found Found
 	tracker, err := d.choose(&found, begin)
@@ -248,7 +250,7 @@ func (d *Directory) Read(found *Found, to zookeeper.Receiver) error {
 	return d.replay(found.start, to, &Found{})
 }
 
-// Replay passes all transactions after the zxid after to a Receiver.
+// Replay passes all transactions that follow the given zxid to a Receiver.
 func (d *Directory) Replay(after int64, to zookeeper.Receiver) (Found, error) {
 	var found Found
 	return found, d.replay(after, to, &found)

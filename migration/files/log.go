@@ -18,7 +18,8 @@ const (
 	entryBytesMax    = 1 << 30
 )
 
-// readLog calls each for every transaction of a log. torn describes the last transaction if a crash cut it off.
+// readLog calls the given function for every transaction of a log. If a crash cut off the last transaction, the result
+// 'torn' describes it.
 func (d *Directory) readLog(path string, each func(l *logReader, zxid int64, entry []byte) error) (torn string, err error) {
 	err = d.read(path, func(f io.ReaderAt) error {
 		l := &logReader{file: f, r: readerFrom(f, 0)}
@@ -136,7 +137,7 @@ func (l *logReader) classifyDamage(sum uint64, b []byte) error {
 	return fmt.Errorf("%w: wrong checksum of a transaction", ErrDamaged)
 }
 
-// beginsWithWhole reports whether b begins with a complete entry that has the checksum sum. In that case only the
+// beginsWithWhole reports whether b begins with a complete entry that has the given checksum. In that case only the
 // entry's length field is damaged, and the server may have acknowledged the entry.
 func beginsWithWhole(sum uint64, b []byte) bool {
 	h := adler32.New()

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// CopyTail writes a log with all transactions that follow the zxid after. It returns ErrMissing if no log in the
-// directory has the transaction after itself.
+// CopyTail writes a log with all transactions that follow the given zxid. It returns ErrMissing if no log in the
+// directory contains the transaction with exactly that zxid.
 func (d *Directory) CopyTail(to io.Writer, after int64) error {
 	w, last := bufio.NewWriter(to), int64(0)
 	_, _ = w.Write(appendLogHeader(nil)) // Flush returns the error

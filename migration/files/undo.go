@@ -10,9 +10,9 @@ import (
 // UndonePrefix begins the names of files that Undo has hidden from ZooKeeper.
 const UndonePrefix = "undone-"
 
-// Undo hides all files that contain transactions after the zxid last, because the ensemble has discarded those
-// transactions. There must be a snapshot of exactly last, because that snapshot is then the newest data. After a crash,
-// Undo can be repeated.
+// Undo hides all files that contain transactions after the given zxid, because the ensemble has discarded those
+// transactions. There must be a snapshot of exactly that zxid, because that snapshot is then the newest data. After a
+// crash, Undo can be repeated.
 func (d *Directory) Undo(last int64) error {
 	var later []file
 	for _, s := range d.snapshots {
@@ -33,13 +33,13 @@ func (d *Directory) Undo(last int64) error {
 	return err
 }
 
-// Truncate removes all transactions after the zxid last, because a new leader does not have them. It also removes the
-// snapshots that can contain them. It changes nothing and returns ErrMissing if last is in no log, or if the remaining
-// files could not rebuild the tree. After a crash, Truncate can be repeated.
+// Truncate removes all transactions after the given zxid, because a new leader does not have them. It also removes the
+// snapshots that can contain them. It changes nothing and returns ErrMissing if that zxid is in no log, or if the
+// remaining files could not rebuild the tree. After a crash, Truncate can be repeated.
 func (d *Directory) Truncate(last int64) error {
 	isLater := func(f file) bool { return f.zxid > last }
 	older := slices.DeleteFunc(slices.Clone(d.snapshots), isLater)
-	begin := slices.IndexFunc(d.logs, isLater) // of the logs that only have later transactions
+	begin := slices.IndexFunc(d.logs, isLater) // the index of the first log that has only later transactions
 	if begin < 0 {
 		begin = len(d.logs)
 	}
@@ -60,7 +60,7 @@ func (d *Directory) Truncate(last int64) error {
 		return err
 	}
 	logs := slices.Clone(d.logs[begin:])
-	slices.Reverse(logs) // so that no gap remains after a crash
+	slices.Reverse(logs) // remove the newest log first, so that a crash leaves no gap
 	if _, err := d.remove(append(d.snapshots[:len(d.snapshots)-len(older)], logs...)); err != nil {
 		return err
 	}

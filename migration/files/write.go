@@ -61,8 +61,8 @@ func WriteSnapshotOf(f io.Writer, last int64, tree func(io.Writer) (digest uint6
 	return err
 }
 
-// WriteTree writes a snapshot file, as ZooKeeper did before 3.6. The function tree must write the tree in the format in which a
-// leader sends it.
+// WriteTree writes a snapshot file, as ZooKeeper did before 3.6. The given function must write the tree in the format
+// in which a leader sends it.
 func WriteTree(f io.Writer, tree func(io.Writer) error) error {
 	b := bufio.NewWriterSize(f, 1<<18)
 	if err := (&checksumWriter{b, adler32.New()}).tree(tree); err != nil {

@@ -34,8 +34,8 @@ type Conversation struct {
 	conn        net.Conn
 	r           *bufio.Reader // reads through timeoutConn
 	readTimeout time.Duration // how long the other server may send nothing
-	packetLimit int32         // bytes of a packet that the other server may send
-	epoch       int64         // of the leader, after a handshake in this package
+	packetLimit int32         // the size of the longest packet that the other server may send
+	epoch       int64         // the leader's epoch; only this package's handshakes set it
 
 	sending      sync.Mutex
 	writeTimeout time.Duration // how long one write may take
@@ -86,7 +86,8 @@ func (l *Learner) Converse(ctx context.Context, address string) (*Conversation, 
 	return newConversation(conn, l.Timeout, packetBytesMax), nil
 }
 
-// Answer returns the Conversation on a connection that another server has opened. silence is the read timeout.
+// Answer returns the Conversation on a connection that another server has opened. The second argument is the read
+// timeout.
 func Answer(conn net.Conn, silence time.Duration) *Conversation {
 	return newConversation(conn, silence, followerPacketBytesMax)
 }
@@ -135,7 +136,8 @@ func (c *Conversation) Close() error {
 	return nil
 }
 
-// SendTree sends a tree that has all transactions up to last. It has the format of zookeeper.WriteTree.
+// SendTree sends a tree that has all transactions up to the given zxid. The function must write it in the format of
+// zookeeper.WriteTree.
 func (c *Conversation) SendTree(last int64, write func(io.Writer) error) error {
 	if err := c.send(packet{Kind: zookeeper.Snapshot, Zxid: last}); err != nil {
 		return err

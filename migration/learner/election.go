@@ -43,7 +43,8 @@ func (v *voter) echoVotes(conn net.Conn) {
 	for {
 		vote, err := zookeeper.ReadVote(conn)
 		if err == nil && vote.State == zookeeper.Looking {
-			vote.Rest = vote.Rest[:min(4, len(vote.Rest))] // only the version: a vote of this length has no configuration
+			// Keep only the version number, because a vote of this length carries no configuration.
+			vote.Rest = vote.Rest[:min(4, len(vote.Rest))]
 			_, err = conn.Write(vote.Append(nil))
 		}
 		if err != nil {

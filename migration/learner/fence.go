@@ -77,7 +77,7 @@ func (f *Fence) Prepare(ctx context.Context) error {
 			f.all.Go(func() { newVoter.joinElections(f.ctx, addresses) })
 		}
 	}
-	var observers []string // they never connect, and the ensemble does not wait for them
+	var observers []string // these members never connect, and the ensemble does not wait for them
 	for i := range f.Clients {
 		observers = append(observers, f.member(len(f.voters)+i, "observer", i))
 	}
@@ -89,7 +89,8 @@ func (f *Fence) Prepare(ctx context.Context) error {
 		select {
 		case <-f.ctx.Done():
 			return context.Cause(f.ctx)
-		case <-f.voters[1].ready: // a new leader; the clients were disconnected, too
+		// There is a new leader, so the clients were disconnected too. Start the wait again.
+		case <-f.voters[1].ready:
 		case f.leader = <-f.voters[0].ready:
 		case <-time.After(ReadingTime):
 			return nil
@@ -117,7 +118,7 @@ func (f *Fence) Raise() error {
 		}
 		members = append(members, f.member(i, role, i))
 	}
-	change := wire.AppendBuffer(wire.AppendBuffer(nil, nil), nil) // no joining or leaving servers, but a new list:
+	change := wire.AppendBuffer(wire.AppendBuffer(nil, nil), nil) // no joining or leaving servers; a whole new list follows
 	return f.reconfigure(fencing.FenceCxid, wire.AppendLong(wire.AppendString(change, strings.Join(members, ",")), -1))
 }
 
@@ -148,7 +149,7 @@ func (f *Fence) reconfigure(cxid int32, change []byte) error {
 	}
 }
 
-// evaluate checks the outcome of a request. again is true if the request must be repeated.
+// evaluate checks the outcome of a request. The result 'again' is true if the request must be repeated.
 func (f *Fence) evaluate(last outcome, cxid int32) (again bool, err error) {
 	var txn zookeeper.Transaction
 	if !txn.Decode(last.reply.Data) {

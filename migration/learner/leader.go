@@ -25,8 +25,8 @@ import (
 // A server that reconnects always gets a new copy. When ZooKeeper loses its leader, it can apply a part of its log a second
 // time (ZOOKEEPER-4712). It would then keep znodes that were deleted later.
 type Leader struct {
-	// Copy writes the whole tree as zookeeper.WriteTree does, and calls joined with its zxid. The caller then calls
-	// Broadcast for every transaction after that zxid, but never during Copy.
+	// Copy writes the whole tree as zookeeper.WriteTree does, and passes the tree's zxid to the callback. The caller
+	// then calls Broadcast for every transaction after that zxid, but never during Copy.
 	Copy func(to io.Writer, joined func(zxid int64)) error
 	// Ensemble is the configuration that the ZooKeeper servers get from Release.
 	Ensemble []wire.EnsembleServer
@@ -36,8 +36,8 @@ type Leader struct {
 	mu          sync.Mutex
 	last        int64               // the zxid of the cluster's last transaction
 	recent      []packet            // the newest transactions, for servers that are slow or load a copy
-	recentBytes int                 // of their data
-	dropped     int                 // the number of transactions that are no longer in recent
+	recentBytes int                 // the size of their data
+	dropped     int                 // the number of transactions that are no longer in that list
 	end         int64               // see Broadcast
 	observers   map[int64]*observer // by server number
 	released    []byte              // the configuration that makes them an ensemble; nil before Release
@@ -46,7 +46,7 @@ type Leader struct {
 const (
 	// recentBytesMax limits the transactions in memory. A server that needs older ones gets a new copy.
 	recentBytesMax      = 256 << 20
-	packetOverheadBytes = 64 // in memory, without data
+	packetOverheadBytes = 64 // the memory for a packet, apart from its data
 	// pingInterval is well below any syncLimit.
 	pingInterval = 300 * time.Millisecond
 	// endPingInterval applies at the end of the migration, while clients wait for the ZooKeeper servers to confirm the
@@ -62,7 +62,7 @@ type observer struct {
 	wake chan struct{}
 
 	// Protected by the leader's lock:
-	next    int   // the index of the next transaction to send, counting those dropped from recent
+	next    int   // the index of the next transaction to send, counting those that were dropped
 	applied int64 // it has applied all transactions up to this one, and perhaps more
 }
 
@@ -85,7 +85,7 @@ func (l *Leader) Serve(ctx context.Context, listener net.Listener) {
 		}
 		if err != nil {
 			l.Log("%v", err)
-			time.Sleep(electionPause) // too many open connections
+			time.Sleep(electionPause) // the process may have run out of file descriptors
 			continue
 		}
 		all.Go(func() {
@@ -102,9 +102,9 @@ func (l *Leader) Serve(ctx context.Context, listener net.Listener) {
 	}
 }
 
-// Broadcast sends a transaction to all observers. end is normally 0. While the cluster moves its clients to the
-// observers, end is the transaction that began that move. The observers get no transaction after end, so that they all
-// have the same history.
+// Broadcast sends a transaction to all observers. The argument 'end' is normally 0. While the cluster moves its clients
+// to the observers, it is the transaction that began that move. The observers get no later transaction, so that they
+// all have the same history.
 //
 // If transactions are missing, or a new epoch begins, the observers must join again: a ZooKeeper server only learns its
 // leader's epoch when it joins.
@@ -250,7 +250,7 @@ func (l *Leader) lead(o *observer, number int64) error {
 		}
 		// The reply to a ping names the sessions that the server has created since the last ping. A session's id is the
 		// zxid of its creation, so it shows how far the server has got. The ids of sessions that came from ZooKeeper
-		// are much higher, and confirm ignores them.
+		// are much higher, and the method confirm ignores them.
 		r := wire.NewReader(p.Data)
 		for r.OK() && len(r.Rest()) > 0 {
 			session := r.Long()

@@ -53,7 +53,7 @@ type Learner struct {
 	// Timeout is how long the leader may be silent. ZooKeeper allows syncLimit ticks.
 	Timeout time.Duration
 
-	voter    *voter // if this Learner is a voter of a Fence; nil for an observer
+	voter    *voter // set if this Learner is a voter of a Fence; nil for an observer
 	proposed atomic.Int64
 	joined   atomic.Pointer[string]
 }
@@ -73,8 +73,8 @@ func (l *Learner) Joined() string {
 // ErrNoLeader is returned if no server accepts followers.
 var ErrNoLeader = errors.New("no leader found")
 
-// Follow joins the leader and passes every transaction after last to the Receiver, until the connection fails or ctx
-// ends. If last is 0, it begins with a complete copy. The error is never nil.
+// Follow joins the leader and passes every transaction after the given zxid to the Receiver, until the connection fails
+// or ctx ends. If that zxid is 0, Follow begins with a complete copy. The error is never nil.
 func (l *Learner) Follow(ctx context.Context, last int64, to Receiver) error {
 	var failed []error
 	for _, address := range l.Leaders {
@@ -186,7 +186,9 @@ func (f *follower) synchronize(last int64) error {
 	case err != nil:
 		return err
 	case p.Kind == zookeeper.Truncate && last>>32 == f.epoch:
-		return nil // not a loss: the leader sends commits shortly before it counts them, and will resend them
+		// The copy is ahead of the leader within the leader's own epoch, so nothing was lost. The leader sends commits
+		// shortly before it counts them, and will send them again.
+		return nil
 	case p.Kind == zookeeper.Truncate:
 		return ErrStartAgain
 	case p.Kind == zookeeper.Diff && last != 0:
@@ -222,7 +224,8 @@ func (f *follower) handle(p packet) error {
 		return err
 	case zookeeper.Proposal:
 		f.pending[p.Zxid] = p.Data
-		if f.voter != nil && f.joined { // even before it is up to date, or the leader closes the connection
+		// A voter must acknowledge proposals even before it is up to date. Otherwise the leader closes the connection.
+		if f.voter != nil && f.joined {
 			return f.send(packet{Kind: zookeeper.Acknowledge, Zxid: p.Zxid})
 		}
 	case zookeeper.Commit, zookeeper.CommitAndActivate:

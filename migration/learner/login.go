@@ -20,7 +20,7 @@ func (l *Learner) logIn(conn net.Conn) error {
 	}
 	login := peerlogin.Login{Own: &sasl.Credentials{User: l.User, Password: l.Password}}
 	err := login.LogIn(conn)
-	if errors.Is(err, peerlogin.ErrRefused) { // it names the user
+	if errors.Is(err, peerlogin.ErrRefused) { // this error already names the user
 		return err
 	}
 	if err != nil {

@@ -41,7 +41,7 @@ func (d *draft) reader() io.Reader { return bufio.NewReader(io.NewSectionReader(
 
 func (d *draft) discard() error { return errors.Join(d.Close(), d.fs.Remove(d.name)) }
 
-// keep renames a draft, which must be synced, to the snapshot that ends with the transaction last.
+// keep renames a draft, which must be synced, to the snapshot that ends with the given transaction.
 func (d *draft) keep(last zxid.Zxid) error {
 	dir, err := filepath.Dir(d.name), d.Close()
 	if err == nil {

@@ -24,8 +24,8 @@ const (
 	currentEpochFile  = "currentEpoch"
 )
 
-// readEpochFile returns the content of one of these files. ZooKeeper before 3.4.7 may lack the file, so a missing file
-// yields the epoch otherwise.
+// readEpochFile returns the content of one of these files. ZooKeeper before 3.4.7 may lack the file, so for a missing
+// file it returns the given default epoch as text.
 func (o *Options) readEpochFile(name string, otherwise zxid.Epoch) ([]byte, error) {
 	text, err := vfs.ReadFile(o.fs(), filepath.Join(folder(o.Data), name), math.MaxInt32)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -34,8 +34,8 @@ func (o *Options) readEpochFile(name string, otherwise zxid.Epoch) ([]byte, erro
 	return text, err
 }
 
-// send sends ZooKeeper's tree to another stand-in, as a snapshot of ZooKeeper. If the receiver already has all transactions up
-// to after, it may get only a log with the later ones.
+// send sends ZooKeeper's tree to another stand-in, as a snapshot of ZooKeeper. If the receiver already has all
+// transactions up to the given zxid, it may get only a log with the later ones.
 func (s *server) send(link zab.LinkID, after zxid.Zxid) {
 	file, err := s.newDraft()
 	if err != nil {
@@ -59,7 +59,7 @@ func (s *server) send(link zab.LinkID, after zxid.Zxid) {
 // tailBytesMax is the longest log that a server sends instead of the tree, because the receiver reads the whole log into memory.
 const tailBytesMax = 64 << 20
 
-// writeTail writes the transactions that follow the zxid after. It returns false if the receiver needs the whole tree
+// writeTail writes the transactions that follow the given zxid. It returns false if the receiver needs the whole tree
 // instead. The transactions suffice if both logs end in the same epoch: both are then copies of one leader's log, so
 // the longer log continues the shorter.
 func (s *server) writeTail(f *draft, after zxid.Zxid) bool {
@@ -170,7 +170,7 @@ func (in *incoming) finishTail() error {
 	return nil
 }
 
-// extend adds transactions to this server's history, and reports whether the result is the history that want describes.
+// extend adds transactions to this server's history, and reports whether the result is the history that was requested.
 func (s *server) extend(all []standin.Transaction, want *standin.Disk) (same bool, err error) {
 	last := s.last
 	for _, t := range all {

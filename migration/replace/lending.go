@@ -66,7 +66,9 @@ func (s *server) lend() {
 		if b == nil {
 			continue
 		}
-		if out.Close { // at once, because a tree that is read slowly would hold up writes
+		// Close the connection at once, bypassing the queue, because a borrower that reads a tree slowly would hold up
+		// writes.
+		if out.Close {
 			_ = b.Close()
 			continue
 		}

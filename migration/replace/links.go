@@ -114,7 +114,7 @@ func (l *links) sendAll(m zab.Message) {
 
 // requestHistory asks the server w.Copy for its history, which w.Disk describes. It returns false if that server is not connected.
 //
-// If after is not 0, the transactions after it may suffice.
+// If the given zxid is not 0, that server may send only the transactions that follow it.
 func (l *links) requestHistory(w *standin.Work, after zxid.Zxid) bool {
 	id, ok := l.linked[w.Copy]
 	if ok {
@@ -196,7 +196,7 @@ func (l *links) PeerHello(hello peer.Hello) {
 
 // linkProblem is why there is no link with a server.
 type linkProblem struct {
-	text    string // continues the words "server N"
+	text    string // completes a sentence that begins with "server N"
 	refused bool
 }
 

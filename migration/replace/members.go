@@ -20,7 +20,7 @@ const membersPath = "/zookeeper/config"
 var errMembers = errors.New("the ensemble has changed its members, so zabkeeper cannot continue without ZooKeeper. Undo that change, put " +
 	"ZooKeeper back, or replace the server lines in this server's zoo.cfg, or in its dynamicConfigFile, and start it again. The members are")
 
-// wasReconfigured reports whether the ensemble has changed its members while it ran. text is the content of
+// wasReconfigured reports whether the ensemble has changed its members while it ran. The argument is the content of
 // membersPath. Until such a change, that content may be older than zoo.cfg.
 func wasReconfigured(text string) bool {
 	_, version, has := strings.Cut(text, "version=")
@@ -28,8 +28,8 @@ func wasReconfigured(text string) bool {
 }
 
 // checkMembers returns an error if the ensemble has been reconfigured, and its members now differ from the given ones.
-// A majority of the outdated members could otherwise bootstrap a second cluster while the ensemble still runs. text is
-// the content of membersPath.
+// A majority of the outdated members could otherwise bootstrap a second cluster while the ensemble still runs. The
+// first argument is the content of membersPath.
 func checkMembers(text string, members []zab.Member, numbering standin.Numbering) error {
 	if !wasReconfigured(text) {
 		return nil
@@ -75,9 +75,9 @@ func (s *server) checkMembersAreCurrent() error {
 	return checkVoters(s.leaderMembers, s.ensemble.Members, s.ensemble.Numbering)
 }
 
-// checkVoters returns an error if a leader's voters differ from the voters among members. text has the leader's server
-// lines. The check is needed because a leader accepts any server as a follower, so being accepted does not prove that
-// the lists agree.
+// checkVoters returns an error if a leader's voters differ from the voters among the given members. The first argument
+// has the leader's server lines. The check is needed because a leader accepts any server as a follower, so being
+// accepted does not prove that the lists agree.
 func checkVoters(text string, members []zab.Member, numbering standin.Numbering) error {
 	lines, err := wire.ParseEnsemble(text)
 	if err != nil || len(lines) == 0 {
@@ -105,7 +105,7 @@ func checkVoters(text string, members []zab.Member, numbering standin.Numbering)
 
 // membersIn returns the members that a transaction sets, or "".
 func membersIn(entry []byte) string {
-	const typeOffset = 8 + 4 + 8 + 8 // of its type, after the session, cxid, zxid and time
+	const typeOffset = 8 + 4 + 8 + 8 // the type follows the session, cxid, zxid and time
 	var txn zookeeper.Transaction
 	if len(entry) < typeOffset+4 || wire.OpCode(binary.BigEndian.Uint32(entry[typeOffset:])) != wire.OpReconfig || !txn.Decode(entry) {
 		return ""

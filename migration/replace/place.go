@@ -26,7 +26,7 @@ import (
 // Place is where a ZooKeeper keeps its data.
 type Place struct {
 	Data string // dataDir
-	Logs string // dataLogDir; "" for Data
+	Logs string // dataLogDir; "" means the same as Data
 }
 
 // logs returns the folder with ZooKeeper's logs.
@@ -55,7 +55,7 @@ type Owner int
 // The owners.
 const (
 	NoOwner   Owner = iota
-	Zabkeeper       // also if ZooKeeper's closed files are still there
+	Zabkeeper       // even if ZooKeeper's fenced files are still there
 	ZooKeeper
 )
 

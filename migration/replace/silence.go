@@ -19,7 +19,7 @@ type silences struct {
 	storing atomic.Int32
 }
 
-// excuseSender stops counting the silence of the server that sends a history, until done is called.
+// excuseSender stops counting the silence of the server that sends a history, until the returned function is called.
 func (s *silences) excuseSender() (done func()) {
 	s.storing.Add(1)
 	return func() { s.storing.Add(-1) }

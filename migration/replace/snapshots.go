@@ -21,12 +21,12 @@ type saving struct {
 	last  zxid.Zxid
 	stop  context.CancelFunc
 	ended chan struct{}
-	err   error // valid once ended is closed
+	err   error // valid once the channel above is closed
 }
 
 const (
 	pieceNodes = 200     // how many znodes a snapshot copies at a time, while transactions wait
-	syncEvery  = 1 << 20 // bytes between syncs of a snapshot; a sync of the log waits for them
+	syncEvery  = 1 << 20 // bytes between syncs of a snapshot, which delay the syncs of the log
 )
 
 // considerSnapshot begins a snapshot if the log has grown enough since the last one. If a snapshot is in progress, it

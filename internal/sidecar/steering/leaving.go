@@ -15,7 +15,7 @@ const (
 
 // Wait describes a connection whose server owes it a reply or a heartbeat.
 type Wait struct {
-	TimeoutMs int64 // of its session
+	TimeoutMs int64 // the timeout of its session
 	SilentMs  int64 // how long it has waited for a reply without receiving a byte
 	QuietMs   int64 // time since the last byte, even with no request; 0 without heartbeats
 	MayMove   bool  // its client would lose nothing if another server took it
@@ -65,7 +65,7 @@ func (w Wait) Leaves(own, best Answer) bool {
 // Absence describes a connection that has moved away from its first server. The connection must go back, because
 // otherwise a rolling restart would leave the last server without clients.
 type Absence struct {
-	TimeoutMs int64 // of its session
+	TimeoutMs int64 // the timeout of its session
 	CalmMs    int64 // how long it has been on its present server while its first one was healthy
 	DelayMs   int64 // from ReturnDelayMs
 	Surplus   int   // how many more connections of this balancer its present server has than its first one

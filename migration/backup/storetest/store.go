@@ -41,7 +41,7 @@ func (s *Store) Fail(how Failure) {
 	s.fail = how
 }
 
-// Rename gives every object the name that to returns for its bucket and key.
+// Rename renames every object. The function gets the object's bucket and key, and returns the new name.
 func (s *Store) Rename(to func(name string) string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -147,7 +147,7 @@ func content(r *http.Request) ([]byte, error) {
 		if err != nil || n == 0 {
 			return all, err
 		}
-		chunk := make([]byte, n+2) // and the end of the line
+		chunk := make([]byte, n+2) // with room for the line ending
 		if _, err := io.ReadFull(in, chunk); err != nil {
 			return nil, err
 		}

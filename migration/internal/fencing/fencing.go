@@ -17,14 +17,14 @@ const (
 const serverShift = 56
 
 // Session returns the ID of the session in which a server requests these changes. It cannot collide with ZooKeeper's
-// own IDs, which have the time where this ID has 1.
+// own IDs, which have a timestamp in the low bits, where this ID has the number 1.
 func Session(server int64) int64 { return server<<serverShift | 1 }
 
 // Attempt is what a log shows of the last attempt to end its ensemble. A zxid is 0 if the log has no such transaction.
 type Attempt struct {
 	Announced int64
 	Fenced    int64
-	// Expired is the end of the attempt's session.
+	// Expired is the transaction that ended the attempt's session.
 	Expired int64
 	// Members is the ensemble's configuration after the announcement.
 	Members string

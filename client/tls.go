@@ -16,7 +16,8 @@ func withTLS(dial Dialer, config *tls.Config) Dialer {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		perServer := config.Clone()
 		if perServer.ServerName == "" {
-			perServer.ServerName, _, _ = net.SplitHostPort(address) // without a name, the handshake says what is missing
+			// If the address has no host name, ServerName stays empty, and the handshake reports that.
+			perServer.ServerName, _, _ = net.SplitHostPort(address)
 		}
 		plain, err := dial(ctx, network, address)
 		if err != nil {

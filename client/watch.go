@@ -164,13 +164,15 @@ func (w *Watch) Close(ctx context.Context) error {
 	if ended {
 		return nil
 	}
-	err := w.removeIfLast(c.unpin(ctx)) // the watch now belongs to the current session
+	// Ignore any pin in ctx. A watch survives the renewal of its session, so it belongs to the current one.
+	err := w.removeIfLast(c.unpin(ctx))
 	if err == nil {
 		return nil
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.removeIfUnused(intent.path) // this needs no context, because it does not wait
+	// Try again without waiting for the reply. That works even if ctx has ended.
+	c.removeIfUnused(intent.path)
 	return &OpError{"removeWatches", intent.sink.path, err}
 }
 
@@ -203,7 +205,8 @@ func (w *Watch) removeIfLast(ctx context.Context) error {
 	switch {
 	case err == nil, errors.Is(err, ErrNoWatcher), errors.Is(err, ErrConnectionLoss), errors.Is(err, ErrClosed),
 		errors.Is(err, ErrSessionExpired):
-		return nil // the server dropped the watch together with the connection
+		// The server no longer has the watch. If the connection was lost, the server dropped the watch with it.
+		return nil
 	}
 	return err
 }

@@ -23,7 +23,7 @@ type backlog struct {
 	bytes  int
 }
 
-// sendOrQueue is send for a watch that may have a backlog. Only a replayed event starts one.
+// sendOrQueue is like the method send, for a watch that may have a backlog. Only a replayed event starts a backlog.
 func (s *sink) sendOrQueue(e Event, replayed bool) {
 	if s.ended {
 		return
@@ -56,7 +56,8 @@ func (b *backlog) empty() bool {
 	return len(b.events) == 0
 }
 
-// add queues e. If the backlog is full, add drops e, and makes sure that the last queued event is resync.
+// add queues e. If the backlog is full, add drops e, and makes sure that the last queued event is the given
+// EventResync.
 func (b *backlog) add(e, resync Event) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

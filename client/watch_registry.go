@@ -113,8 +113,8 @@ func (r *registry) init(eventsMax int) {
 	}
 }
 
-// register adds a watch if the server did: on success and, for exists, also if the
-// znode does not exist.
+// register adds a watch if the server has set it. The server sets a watch if the request succeeds. For an exists
+// request, it also does so if the znode does not exist.
 func (r *registry) register(w *watchIntent, err error) {
 	kind := w.kind
 	missing := kind == watchExist && errors.Is(err, ErrNoNode)
@@ -266,7 +266,7 @@ func (c *Client) initialRequests() []*request {
 	return requests
 }
 
-// finishFrame fills in the length of req's frame. Only requests that do not go through do need it.
+// finishFrame fills in the length of req's frame. It is needed only for requests that bypass Client.do.
 func (c *Client) finishFrame(req *request) *request {
 	req.frame = wire.EndFrame(req.frame, 0)
 	return req

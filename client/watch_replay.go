@@ -58,7 +58,9 @@ func (r *registry) deliver(s *sink, e Event) {
 	replayed := r.replaying && e.Zxid > 0
 	switch {
 	case !s.replays:
-		if !replayed { // skip events that were replayed for another watch; this one gets EventResync
+		// This watch has not asked for a replay. It skips the events that are replayed for another watch, and gets
+		// EventResync instead.
+		if !replayed {
 			s.send(e)
 		}
 	case r.renewing && !replayed:
@@ -78,7 +80,9 @@ func (r *registry) beginRenewal(packets int) (suffix []byte) {
 		wanted = wanted || s.replays
 		r.renewing = true
 	}
-	if packets > 1 || !wanted { // a server orders replayed events only within one packet
+	// Do not ask for a replay if no watch wants one, or if the renewal takes several packets. A server keeps replayed
+	// events in order only within one packet.
+	if packets > 1 || !wanted {
 		r.completeThrough = 0
 	}
 	r.replaying = r.completeThrough > 0

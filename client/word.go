@@ -32,7 +32,7 @@ func FourLetterWord(ctx context.Context, addr, word string) (string, error) {
 	return Ask(ctx, DefaultDialer, addr, word)
 }
 
-// Ask is FourLetterWord over a connection that dial opens.
+// Ask is FourLetterWord over a connection that the given Dialer opens.
 func Ask(ctx context.Context, dial Dialer, addr, word string) (string, error) {
 	return ask(ctx, dial, addr, strings.TrimSpace(word), word)
 }
@@ -40,7 +40,8 @@ func Ask(ctx context.Context, dial Dialer, addr, word string) (string, error) {
 // ErrNotZabkeeper is returned by Status if another program answers.
 var ErrNotZabkeeper = errors.New("does not answer like a zabkeeper server")
 
-// Status asks the server at addr about itself and its cluster, with the word self. ZooKeeper does not know that word.
+// Status asks the server at addr about itself and its cluster, with the four-letter word "self". ZooKeeper does not
+// know that word.
 func Status(ctx context.Context, dial Dialer, addr string) (*wire.ServerStatus, error) {
 	text, err := Ask(ctx, dial, addr, "self")
 	if err != nil {
@@ -66,7 +67,8 @@ func ask(ctx context.Context, dial Dialer, addr, command, text string) (string, 
 	}
 	defer nc.Close()                                                           //nolint:errcheck // nothing to flush
 	defer context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })() //nolint:errcheck // ends the read
-	if strings.HasPrefix(text, "oper") || text == "roll" {                     // the server treats operators differently
+	// These commands are for operators, so prove to the server that a local program is sending them.
+	if strings.HasPrefix(text, "oper") || text == "roll" {
 		defer localauth.For(nc)()
 	}
 	if _, err = io.WriteString(nc, text); err != nil {

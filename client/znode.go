@@ -32,7 +32,7 @@ const (
 // znode with the client's default ACL, which is open to everyone unless Options.DefaultACL is set.
 type CreateOptions struct {
 	Mode CreateMode
-	ACL  []ACL // nil is Client.DefaultACL
+	ACL  []ACL // nil means Client.DefaultACL
 	TTL  time.Duration
 	// Parents also creates missing parents in the same transaction: persistent znodes
 	// without data and with the same ACL. ZooKeeper cannot do that (ExtCreateParents), so there
@@ -44,7 +44,8 @@ type CreateOptions struct {
 // as create2, whose reply includes the Stat.
 func (o CreateOptions) record(c *Client, path string, data []byte) (wire.OpCode, wire.CreateRequest, error) {
 	final := path
-	if o.Mode.Sequential() { // check the path that it will have
+	// The server appends a number, so check the path with a digit appended.
+	if o.Mode.Sequential() {
 		final += "0"
 	}
 	if wire.CheckPath(final) != wire.OK {
@@ -103,7 +104,7 @@ func appendCreate(dst []byte, op wire.OpCode, rec *wire.CreateRequest) []byte {
 	return rec.Append(dst)
 }
 
-// call sends req and decodes the reply. name and path are for the error, and for Options.OnRequest.
+// call sends req and decodes the reply. The arguments 'name' and 'path' are for the error, and for Options.OnRequest.
 func (c *Client) call(ctx context.Context, name, path string, req *request, decode func(*wire.Reader)) error {
 	start := c.startRequest()
 	body, err := c.do(ctx, req)
@@ -113,7 +114,8 @@ func (c *Client) call(ctx context.Context, name, path string, req *request, deco
 			err = ErrProtocol
 		}
 	}
-	if name == "exists" && errors.Is(err, ErrNoNode) { // no failure: Exists turns it into false
+	// A missing znode is not reported as a failure of the request, because Exists turns it into the result false.
+	if name == "exists" && errors.Is(err, ErrNoNode) {
 		c.reportRequest(ctx, name, path, start, nil)
 		return &OpError{name, path, err}
 	}
@@ -124,7 +126,7 @@ func (c *Client) call(ctx context.Context, name, path string, req *request, deco
 	return nil
 }
 
-// pathCall is call for requests that begin with a path.
+// pathCall is like the method call, for requests that begin with a path.
 func (c *Client) pathCall(ctx context.Context, name, path string, op wire.OpCode, w *watchIntent,
 	record func(full []byte, dst []byte) []byte, decode func(*wire.Reader)) error {
 	full, err := c.full(name, path)

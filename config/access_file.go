@@ -38,7 +38,8 @@ func (c *Config) AccessRules() (*access.Rules, error) {
 	for _, path := range slices.Sorted(maps.Keys(tables)) {
 		rules = append(rules, f.rule(path, tables[path]))
 	}
-	if len(rules) == 0 && len(f.problems) == 0 { // it may have been cut short
+	// A file without rules is an error, because it may have been truncated by accident.
+	if len(rules) == 0 && len(f.problems) == 0 {
 		f.add(0, "", "the file has no rules", ruleExample+", or remove access_file and restart the server")
 	}
 	if len(f.problems) > 0 {
@@ -99,8 +100,8 @@ func (f *accessFile) decode(text []byte) (tables map[string]any) {
 	return tables
 }
 
-// lineOf returns the number of the first line, starting at from, that contains one of the texts. It is needed because the
-// decoder does not report lines. If there is no such line, it returns from.
+// lineOf returns the number of the first line, at or after the line number 'from', that contains one of the texts. It
+// is needed because the decoder does not report lines. If there is no such line, it returns that starting number.
 func (f *accessFile) lineOf(from int, texts ...string) int {
 	for i := max(from, 1); i <= len(f.lines); i++ {
 		line := f.lines[i-1]

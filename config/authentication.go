@@ -20,7 +20,7 @@ type SASL struct {
 	JAASSection   string   `toml:"jaas_section"`
 	SuperUsers    []string `toml:"super_users"`
 	AnyUser       string   `toml:"any_user"`
-	SuperPassword string   `toml:"super_password"` // of the user super; overrides the one in Users
+	SuperPassword string   `toml:"super_password"` // the password of the user "super"; overrides the one in Users
 	AllowFailed   bool     `toml:"allow_failed"`
 
 	Keytab      string `toml:"keytab"`
@@ -68,7 +68,8 @@ func (s *SASL) Passwords() map[string]string {
 	return users
 }
 
-// loadUsers adds the users or the keytab from JAASFile. properties are those of Java's command line, if there is one.
+// loadUsers adds the users or the keytab from JAASFile. The argument 'properties' has the system properties from Java's
+// command line, if there is one.
 func (s *SASL) loadUsers(read func(string) ([]byte, error), properties javaProperties) (warnings Problems, err error) {
 	if s.JAASFile == "" {
 		return nil, nil
@@ -108,7 +109,7 @@ func (s *SASL) loadUsers(read func(string) ([]byte, error), properties javaPrope
 	return login.warnings, p.orNil()
 }
 
-// checkAuthentication finds contradictions between the settings. line returns the line of a key.
+// checkAuthentication finds contradictions between the settings. The function 'line' returns the line of a key.
 func (c *Config) checkAuthentication(file string, line func(key string) int, p *Problems) {
 	add := func(key, value, what, fix string) { p.add(file, line(key), value, what, fix) }
 	schemes := []string{"ip"}

@@ -18,7 +18,7 @@ type Throttle struct {
 
 // ConnectionThrottle limits the rate of new connections with a token bucket.
 type ConnectionThrottle struct {
-	Tokens    int           `toml:"tokens" range:"0,1<<24"` // size of the bucket; 0 for no limit
+	Tokens    int           `toml:"tokens" range:"0,1<<24"` // size of the bucket; 0 means no limit
 	FillTime  time.Duration `toml:"fill_time" range:"1ms,1h"`
 	FillCount int           `toml:"fill_count" range:"1,1<<24"`
 
@@ -27,7 +27,7 @@ type ConnectionThrottle struct {
 	FreezeTime   time.Duration `toml:"freeze_time" range:"0,1h"`
 	DropIncrease float64       `toml:"drop_increase" range:"0,1"`
 	DropDecrease float64       `toml:"drop_decrease" range:"0,1"`
-	// DecreaseRatio is the fraction of the bucket that may be empty for the refused share to shrink.
+	// DecreaseRatio says when the refused share shrinks: only while no more than this fraction of the bucket is empty.
 	DecreaseRatio float64 `toml:"decrease_ratio" range:"0,1"`
 
 	WeightEnabled bool `toml:"weight_enabled"` // take tokens according to the cost of a connection

@@ -52,9 +52,9 @@ func (c *Container) Explain(warnings Problems, err error) (Problems, error) {
 }
 
 // FromEnvironment translates the environment variables of a ZooKeeper image into settings. It understands the official
-// image, Confluent's and Bitnami's. It chooses Bitnami's if bitnami is set, or if one of that image's variables is
-// present. A variable NAME_FILE names a file with the value of NAME; read returns its content. It chooses the image
-// only by the names of the variables; see ChooseContainer.
+// image, Confluent's and Bitnami's. It chooses Bitnami's if the argument 'bitnami' is set, or if one of that image's
+// variables is present. A variable NAME_FILE names a file with the value of NAME, and the function 'read' returns that
+// file's content. FromEnvironment chooses the image only by the names of the variables; see ChooseContainer.
 func FromEnvironment(environment []string, bitnami bool, read func(string) ([]byte, error)) (*Container, error) {
 	e, err := readEnvironment(environment, read)
 	if err != nil {
@@ -148,12 +148,12 @@ type containerEnvironment struct {
 	values     map[string]string
 	recognized map[string]bool // the variables that the translation has recognized
 	text       strings.Builder
-	origins    []string // for each line of text, the variable that it comes from
+	origins    []string // for each line of the generated text, the variable that it comes from
 
 	dirImage  *image // the image whose directories the server uses
 	data, log string // those directories; log is "" to keep the log with the data
-	// honorsVariable decides whether to use the directory that a variable names (named) instead of the image's usual
-	// one. It is for variables that the original image ignores.
+	// honorsVariable decides whether to use the directory that a variable names, instead of the image's usual one. It
+	// is for variables that the original image ignores.
 	honorsVariable func(named, usual string) bool
 }
 

@@ -28,7 +28,8 @@ var officialVariables = []imageVariable{
 }
 
 func (e *containerEnvironment) official() *Container {
-	operatorsFile := path.Join(e.get("ZOO_CONF_DIR", "/conf"), "zoo.cfg") // replaces the variables, if it exists
+	// If the operator has mounted this file, it takes the place of the variables.
+	operatorsFile := path.Join(e.get("ZOO_CONF_DIR", "/conf"), "zoo.cfg")
 	c := &Container{File: "zoo.cfg", Own: operatorsFile, Data: e.data,
 		Log: e.get("ZOO_DATA_LOG_DIR", e.log), Number: e.get("ZOO_MY_ID", ""), User: 1000}
 	for _, v := range officialVariables {
@@ -44,7 +45,8 @@ func (e *containerEnvironment) official() *Container {
 	if e.adminByDefault() {
 		e.writeSetting("admin.enableServer", "true", adminDefault)
 	}
-	servers := strings.Fields(strings.NewReplacer(`"`, "", `'`, "").Replace( // quotes from a list in YAML
+	// Remove quotation marks, because a list of variables in YAML passes them on as part of the value.
+	servers := strings.Fields(strings.NewReplacer(`"`, "", `'`, "").Replace(
 		e.get("ZOO_SERVERS", "server.1=localhost:2888:3888;2181")))
 	more := strings.Fields(e.get(extraSettings, ""))
 	hasPort := func(line string) bool {
@@ -84,7 +86,8 @@ const confluentPrefix = "ZOOKEEPER_"
 
 // confluentKeys returns the keys of zoo.cfg, indexed by plainName.
 var confluentKeys = sync.OnceValue(func() map[string]string {
-	keys := map[string]string{"sslocps": "ssl.ocsp", "sslquorumocps": "ssl.quorum.ocsp"} // typing errors of the image
+	// Confluent's image misspells "ocsp" in these two variables.
+	keys := map[string]string{"sslocps": "ssl.ocsp", "sslquorumocps": "ssl.quorum.ocsp"}
 	for i := range zooTable {
 		keys[plainName(zooTable[i].name)] = zooTable[i].name
 	}

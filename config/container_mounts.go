@@ -13,8 +13,8 @@ import (
 const (
 	searchDepth       = 2    // levels below a mount point, as from /opt to /opt/zookeeper/data
 	searchMounts      = 256  // mount points
-	searchDirectories = 256  // in each mount
-	searchEntries     = 4096 // of each directory
+	searchDirectories = 256  // directories in each mount
+	searchEntries     = 4096 // entries in each directory
 )
 
 // zooKeeperFolder is the subdirectory of dataDir and of dataLogDir in which ZooKeeper keeps its files.
@@ -72,7 +72,8 @@ var mountEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", 
 
 // mountPoints returns the mount points, without the root and those of the kernel.
 func mountPoints(root fs.FS) (points []string) {
-	table, _ := fs.ReadFile(root, "proc/self/mountinfo") // without it, no mount is known
+	// If the table cannot be read, no mounts are known.
+	table, _ := fs.ReadFile(root, "proc/self/mountinfo")
 	for line := range strings.Lines(string(table)) {
 		fields := strings.Fields(line)
 		if len(fields) < 5 {
@@ -91,7 +92,7 @@ func mountPoints(root fs.FS) (points []string) {
 func belowRoot(name string) string { return strings.TrimPrefix(name, "/") }
 
 // findZooKeeperFiles returns the directories that have ZooKeeper's files, sorted by name. It searches the mounts, and
-// the directories in others.
+// the directories in the argument 'others'.
 func findZooKeeperFiles(root fs.FS, others ...string) (found []zooKeeperFiles) {
 	dirs := slices.Clone(others)
 	for _, point := range mountPoints(root) {
@@ -117,7 +118,8 @@ func upperDirectories(root fs.FS, point string) []string {
 		if depth := strings.Count(all[i][len(point):], "/"); depth == searchDepth {
 			break
 		}
-		entries, _ := firstEntries(root, all[i]) // many volumes have an unreadable lost+found
+		// Ignore errors, because many volumes have an unreadable directory lost+found.
+		entries, _ := firstEntries(root, all[i])
 		for _, entry := range entries {
 			if entry.IsDir() && len(all) < searchDirectories {
 				all = append(all, path.Join(all[i], entry.Name()))

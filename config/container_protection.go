@@ -107,8 +107,8 @@ func (s settingsInForce) has(wanted protection) bool {
 	return false
 }
 
-// lacking returns those lines that turn on a protection which the settings in force lack. It returns at most one line
-// per protection.
+// lacking returns those of the given lines that turn on a protection which is missing from the settings in force. It
+// returns at most one line per protection.
 func (s settingsInForce) lacking(lines []property) (lost []property) {
 	for _, p := range lines {
 		wanted := protectionOf(p)
@@ -144,7 +144,7 @@ func (ch *containerChoice) inForce(l *layout) settingsInForce {
 	return all
 }
 
-// generated returns the settings that were generated from the variables. In each of them, the field file names the
+// generated returns the settings that were generated from the variables. In each of them, the field 'file' names the
 // variable, as in $ZOO_PORT.
 func (l *layout) generated() []property {
 	all := parseProperties([]byte(l.Text))

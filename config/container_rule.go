@@ -65,13 +65,14 @@ func (u unused) Unwrap() error { return u.cause }
 
 type unusedList []unused
 
-// add appends an entry. subject is a path, or a variable as in $ZOO_PORT.
+// add appends an entry. Its subject is a path, or a variable as in $ZOO_PORT.
 func (list *unusedList) add(kind unusedKind, subject, what, fix string) {
 	*list = append(*list, unused{kind: kind, Problem: Problem{File: subject, What: what, Fix: fix}})
 }
 
-// checkUnused calls refuses for everything that layout l leaves unused, and turns each item into an error or a warning.
-// The error also includes the warnings, so that the operator can fix the data and the settings in one edit.
+// checkUnused calls the function refuses for everything that layout l leaves unused, and turns each item into an error
+// or a warning. The error also includes the warnings, so that the operator can fix the data and the settings in one
+// edit.
 func (ch *containerChoice) checkUnused(l *layout) error {
 	inForce := ch.inForce(l)
 	var lines []error

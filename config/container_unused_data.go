@@ -28,7 +28,8 @@ func (ch *containerChoice) unusedData(l *layout) (list unusedList) {
 	found := findZooKeeperFiles(ch.files.Root, imageDirs...)
 	inUse := l.zooKeeperFilesInUse(ch.files.Root)
 	others := slices.DeleteFunc(slices.Clone(found), func(f zooKeeperFiles) bool {
-		isCopy := l.hasAnyData && ch.ignoresCopy(f.dir, found) // without data in use, the copy may be the only tree
+		// A copy is ignored only if the server has data in use. Otherwise the copy may be the only tree there is.
+		isCopy := l.hasAnyData && ch.ignoresCopy(f.dir, found)
 		return slices.ContainsFunc(inUse, f.isSame) || ch.ignores(f.dir) || isCopy || ch.ignoresVolumeSnapshot(f.dir, inUse)
 	})
 	if len(others) > 0 {
@@ -132,12 +133,13 @@ func (l *layout) describeUnused(inUse, others []zooKeeperFiles) string {
 	return "ZooKeeper's data is also in " + where + ", but this server would continue with that in " + l.data
 }
 
-// adviceForData says how to use the files in others, and how to ignore them. If there are several candidates, it does
-// not guess which snapshots and logs belong together.
+// adviceForData says how to use the files that the server would leave unused, and how to ignore them. If there are
+// several candidates, it does not guess which snapshots and logs belong together.
 func (ch *containerChoice) adviceForData(l *layout, inUse, others []zooKeeperFiles) string {
 	usedSnapshots, usedLogs := halvesOf(inUse)
 	snapshots, logs := halvesOf(others)
-	data := onlyDirectory(snapshots, usedSnapshots, logs) // ZooKeeper 3.4 begins without a snapshot
+	// Fall back to the directory with the logs, because ZooKeeper 3.4 begins without a snapshot.
+	data := onlyDirectory(snapshots, usedSnapshots, logs)
 	log := onlyDirectory(logs, usedLogs)
 	use := "set " + ch.settingsToUse(l, data, log)
 	replaced := slices.DeleteFunc(directoriesOf(inUse), func(dir string) bool { return dir == data || dir == log })
@@ -150,8 +152,8 @@ func (ch *containerChoice) adviceForData(l *layout, inUse, others []zooKeeperFil
 	return "to use it, " + use + "; to ignore it, set " + ch.settingToIgnore(directoriesOf(others)...)
 }
 
-// onlyDirectory returns the directory in the first list that has any, or a placeholder unless there
-// is exactly one.
+// onlyDirectory looks at the first list that is not empty. If that list has exactly one directory, it returns the
+// directory. Otherwise it returns a placeholder.
 func onlyDirectory(lists ...[]string) string {
 	first := slices.IndexFunc(lists, func(dirs []string) bool { return len(dirs) > 0 })
 	if first < 0 || len(lists[first]) > 1 {
@@ -171,7 +173,9 @@ func (ch *containerChoice) settingsToUse(l *layout, data, log string) string {
 		return inFile + ", as well as " + official
 	case l.hasZooCfg:
 		return inFile
-	case l.image == confluentImage && len(ch.findSettings(l, "zoo.cfg")) == 0: // ZOO_CONF_DIR is the official image's
+	// If a zoo.cfg is mounted, the operator is also advised to set ZOO_CONF_DIR, which switches to the official image.
+	// So Confluent's variables are the right advice only if there is no zoo.cfg.
+	case l.image == confluentImage && len(ch.findSettings(l, "zoo.cfg")) == 0:
 		return fmt.Sprintf("ZOOKEEPER_DATA_DIR=%s and ZOOKEEPER_DATA_LOG_DIR=%s", data, log)
 	}
 	return official
@@ -202,10 +206,14 @@ func (ch *containerChoice) unusedDirectory(l *layout, dir string) (list unusedLi
 // directory, and dir is merely the default of an image whose volume is not mounted. For example, Debian's ZooKeeper
 // uses the same path as Confluent's image.
 func (ch *containerChoice) isUnrelated(dir string, l *layout) bool {
-	if l.image != officialImage || l.data == l.dirImage.data { // for the other images, data in their default wins over a variable
+	// Only a directory named for the official image counts. With the other images, data in the default directory has
+	// precedence over a variable.
+	if l.image != officialImage || l.data == l.dirImage.data {
 		return false
 	}
-	if dir == officialImage.data || dir == officialImage.log { // always volumes, because this program's image declares them
+	// These two directories are always volumes, because zabkeeper's image declares them. So their being mounted proves
+	// nothing.
+	if dir == officialImage.data || dir == officialImage.log {
 		return true
 	}
 	for _, img := range images {

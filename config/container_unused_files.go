@@ -173,7 +173,7 @@ func (ch *containerChoice) settingsInFile(text []byte) []property {
 // These patterns match the two ways in which Confluent's template takes a value from a variable: an expression such as
 // key={{ env['NAME'] | default('x') }}, or a table with entries such as 'NAME' : 'key'.
 var (
-	templateValues = []*regexp.Regexp{ // without spaces and quotes
+	templateValues = []*regexp.Regexp{ // applied after spaces and quotes have been removed
 		regexp.MustCompile(`^\{\{env\[(\w+)\](?:\|default\((\w+)\))?\}\}$`),
 		regexp.MustCompile(`^\{\{env\.get\((\w+)(?:,(\w+))?\)\}\}$`),
 	}

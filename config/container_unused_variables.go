@@ -172,7 +172,8 @@ func (l *layout) overrules(p property, inForce settingsInForce) bool {
 	switch {
 	case p.key == jaasKey, p.file == "$"+adminDefault:
 		return false
-	case p.key == "dataDir": // the image presets the default
+	// The image itself sets this variable to the default directory, so that value is not the operator's choice.
+	case p.key == "dataDir":
 		return p.value != officialImage.data && path.Clean(p.value) != l.data
 	case p.key == "dataLogDir":
 		return path.Clean(p.value) != cmp.Or(l.log, l.data)
@@ -195,7 +196,8 @@ func (ch *containerChoice) unknownProtections(l *layout) (list unusedList) {
 
 // unusedServerCount reports the variable from which Debezium's image writes its server lines, if there are none.
 func (ch *containerChoice) unusedServerCount(l *layout) (list unusedList) {
-	count, _ := strconv.Atoi(ch.values["SERVER_COUNT"]) // anything else is not meant for that image
+	// A value that is not a number is not meant for Debezium's image, and counts as 0.
+	count, _ := strconv.Atoi(ch.values["SERVER_COUNT"])
 	if count > 1 && len(serverLine.FindAll(l.settings, 2)) < 2 {
 		list.add(unusedSetting, "$SERVER_COUNT", "it has no effect, so each server runs ALONE, with a tree of its own",
 			"list the servers in ZOO_SERVERS, or in your zoo.cfg if you have one")

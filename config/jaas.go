@@ -96,7 +96,9 @@ func readJAAS(name, section string, text []byte, properties javaProperties) (*ja
 			What:  "this section has no users",
 			Fix:   `write user_NAME="PASSWORD" after ` + digestLoginModule + " required",
 		}}
-		if login.principal != "" { // ZooKeeper takes the key from Java's default keytab or a ticket cache
+		// The section has a principal, but no keytab. ZooKeeper would take the key from Java's default keytab or from a
+		// ticket cache, but this server cannot.
+		if login.principal != "" {
 			empty[0].What = "this section has no keyTab"
 			empty[0].Fix = `write keyTab="FILE"`
 			return nil, empty
@@ -144,13 +146,13 @@ type jaasParser struct {
 	line     int
 	token    string // "" at the end
 	quoted   bool
-	inside   bool // in a section, where the file must not end
+	inside   bool // the parser is in a section, where the file must not end
 	problems Problems
 
 	properties javaProperties
 }
 
-// section reads the login modules up to the closing brace. It returns them if they are wanted.
+// section reads the login modules up to the closing brace. It returns them only if the argument 'wanted' is set.
 func (p *jaasParser) section(wanted bool) (modules []jaasModule) {
 	for p.next(); len(p.problems) == 0 && !p.is("}"); p.next() {
 		m := jaasModule{class: p.token, line: p.line}
@@ -171,7 +173,7 @@ func (p *jaasParser) section(wanted bool) (modules []jaasModule) {
 	return modules
 }
 
-// option adds the current token to a module, as the value of key.
+// option adds the current token to a module, as the value of the given key.
 func (p *jaasParser) option(m *jaasModule, key string) {
 	value, ok := p.properties.expand(p.token)
 	isPassword := strings.HasPrefix(key, userOption) || strings.HasPrefix(key, oldUserOption)
@@ -210,7 +212,8 @@ func (p *jaasParser) reportToken(what string) {
 // the caller handles it.
 func (p *jaasParser) next() {
 	kind := p.Scan()
-	for kind == '#' { // a comment in Java, but not in Go
+	// Java treats # as the start of a comment. Go's scanner does not, so skip the rest of the line here.
+	for kind == '#' {
 		for r := p.Next(); r != '\n' && r != scanner.EOF; r = p.Next() {
 			continue
 		}

@@ -27,9 +27,9 @@ func (e *javaEnvironment) addDefaults(dir string, files []string) []string {
 	return slices.Insert(files, 0, debianDefaults)
 }
 
-// evaluateServer is like evaluate, for a server. The file debianDefaults may add and change settings, but it cannot
-// remove one. If the file is not a readable shell script, the server still starts, because the file may be meant for
-// systemd, which accepts another syntax and reads it as root.
+// evaluateServer is like the method evaluate, for a server. The file debianDefaults may add and change settings, but it
+// cannot remove one. If the file is not a readable shell script, the server still starts, because the file may be meant
+// for systemd, which accepts another syntax and reads it as root.
 func (e *javaEnvironment) evaluateServer() (all []property, skipped *shellscript.Place, evalErr *shellscript.Error) {
 	if e.directory() != debianDirectory {
 		return e.evaluate(true)
@@ -63,7 +63,7 @@ func (e *javaEnvironment) ignoreDefaults(evalErr *shellscript.Error) {
 }
 
 // removedByDefaults returns the settings that debianDefaults has removed, and the required logins that it has turned
-// off. plain has the options without that file, and all has those with it.
+// off. The argument 'plain' has the options without that file, and 'all' has those with it.
 func (e *javaEnvironment) removedByDefaults(plain, all []property) (removed []property) {
 	before := e.settingsOf(plain)
 	after := e.settingsOf(all)

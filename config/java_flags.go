@@ -28,8 +28,9 @@ var (
 )
 
 // variables returns the names of the variables that hold Java's options; later ones win. ZooKeeper and Kafka each have
-// a start script: own has the variables of the script in use, and others has those of the other script. A file named
-// *.properties means Kafka. If the link zkServer.sh, which sets ZOOBINDIR, is given such a file, both sets apply.
+// a start script: the result 'own' has the variables of the script in use, and 'others' has those of the other script.
+// A file named *.properties means Kafka. If the link zkServer.sh, which sets ZOOBINDIR, is given such a file, both sets
+// apply.
 func (e *javaEnvironment) variables() (own, others []string) {
 	if e.client {
 		return clientVariables, nil
@@ -46,14 +47,14 @@ func (e *javaEnvironment) variables() (own, others []string) {
 	return slices.Concat([]string{toolOptions, launcherOptions}, own, []string{lastOptions}), others
 }
 
-// startScriptVariables are set by ZooKeeper's start script, from the place where it is installed.
+// startScriptVariables are set by ZooKeeper's start script, which derives them from its own location.
 var startScriptVariables = []string{"ZOOBIN", "ZOOBINDIR", "ZOOKEEPER_PREFIX"}
 
 // javaEnvironment finds the options that ZooKeeper's start script would pass to Java, from environment variables and
 // shell files.
 type javaEnvironment struct {
 	zoocfg string
-	dir    string // the directory of the shell files; empty for $ZOOCFGDIR, or that of zoocfg
+	dir    string // the directory of the shell files; if empty, $ZOOCFGDIR or else the directory of the zoo.cfg
 	client bool   // the script is zkCli.sh
 	read   func(string) ([]byte, error)
 	staged *staging.Folder // see Launch
@@ -206,11 +207,13 @@ func cannotEvaluate(cause *shellscript.Place) *shellscript.Error {
 // directory returns where the shell files are.
 func (e *javaEnvironment) directory() string {
 	dir, _ := e.lookUp("ZOOCFGDIR")
-	dir, _ = filepath.Abs(cmp.Or(e.dir, dir, filepath.Dir(e.zoocfg))) // only fails without a working directory, in which zoo.cfg was found
+	// Abs fails only if there is no working directory, but the zoo.cfg has already been found from there.
+	dir, _ = filepath.Abs(cmp.Or(e.dir, dir, filepath.Dir(e.zoocfg)))
 	return dir
 }
 
-// outcomes evaluates the files. Unless unsetIsEmpty, a variable that is not in the environment can have any value.
+// outcomes evaluates the files. A variable that is not in the environment counts as empty if unsetIsEmpty is set, and
+// as unknown otherwise.
 func (e *javaEnvironment) outcomes(unsetIsEmpty bool) ([]*shellscript.Outcome, error) {
 	dir := e.directory()
 	var files []string
@@ -242,7 +245,8 @@ func StartScriptVariable(zoocfg, name string) (string, error) { return Launch{}.
 func (l Launch) Variable(zoocfg, name string) (string, error) {
 	e := l.java(zoocfg)
 	outcomes, err := e.outcomes(true)
-	if err != nil { // as in evaluateServer
+	// As in evaluateServer, try again without the file debianDefaults, which may not be a shell script.
+	if err != nil {
 		e.withoutDefaults = true
 		outcomes, err = e.outcomes(true)
 	}
@@ -284,7 +288,8 @@ func (e *javaEnvironment) options(o *shellscript.Outcome) (all []property, evalE
 	bin, _ := e.lookUp("ZOOBINDIR")
 	ignore := func(name, why, fix string) {
 		harmless := e.lenient || bin != "" && !isJVMVariable(name)
-		options, _ := e.optionsOf(o, name) // it has no effect anyway
+		// An error does not matter here, because the variable has no effect anyway.
+		options, _ := e.optionsOf(o, name)
 		for _, p := range options {
 			if e.isSetting(p.key) && !slices.ContainsFunc(e.ignored, func(o ignoredOption) bool { return o.property == p }) {
 				e.ignored = append(e.ignored, ignoredOption{p, why, fix, harmless})

@@ -26,7 +26,8 @@ const (
 
 var errOpenQuote = errors.New("a closing quotation mark is missing, so Java would not start")
 
-// splitJavaOptions splits a variable of the JVM, or the file of -XX:VMOptionsFile. Quotation marks keep blanks.
+// splitJavaOptions splits a variable of the JVM, or the file of -XX:VMOptionsFile. Blanks between quotation marks do
+// not separate words.
 func splitJavaOptions(text string) (words []string, err error) {
 	var word strings.Builder
 	var quote rune

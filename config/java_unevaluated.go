@@ -18,7 +18,8 @@ func (e *javaEnvironment) readZkEnv() (obeyed []property) {
 	bin, _ := e.lookUp("ZOOBINDIR")
 	file := zkEnvFile(bin, e.directory())
 	options, err := zkEnvSettings(file, e.directory(), e.read)
-	if errors.Is(err, fs.ErrPermission) { // most servers have no such file
+	// Warn only about a file that cannot be read. A missing file is normal: most servers have no zkEnv.sh.
+	if errors.Is(err, fs.ErrPermission) {
 		e.warnings.add(file, 0, "", "the server cannot check this file for settings, which it would ignore", "make it readable for the server's user")
 	}
 	if e.lenient && slices.ContainsFunc(options, requiresLogin) {
@@ -33,7 +34,8 @@ func (e *javaEnvironment) readZkEnv() (obeyed []property) {
 	return nil
 }
 
-// zkEnvFile returns the zkEnv.sh in bin. If bin is "", it is the one that belongs to this directory of settings.
+// zkEnvFile returns the zkEnv.sh in the directory 'bin'. If that is "", it returns the one in ../bin, relative to the
+// settings directory 'conf'.
 func zkEnvFile(bin, conf string) string {
 	return filepath.Join(cmp.Or(bin, filepath.Join(conf, "..", "bin")), "zkEnv.sh")
 }
@@ -49,7 +51,8 @@ func zkEnvSettings(file, conf string, read func(string) ([]byte, error)) ([]prop
 		name := strings.NewReplacer(`"`, "", `'`, "", "{", "", "}", "").Replace(string(line[1]))
 		name = strings.NewReplacer("$ZOOCFGDIR", conf, "$ZOOBINDIR", filepath.Dir(file)).Replace(name)
 		if filepath.IsAbs(name) && !slices.Contains(shellFiles, filepath.Base(name)) {
-			included, _ := read(name) // it may be optional
+			// Ignore errors, because the script may source the file only if it exists.
+			included, _ := read(name)
 			options = append(options, apparentOptions(name, included)...)
 		}
 	}

@@ -66,7 +66,7 @@ func DataDirectory(zoocfg string) (dir string, err error) {
 }
 
 // ClientAddress returns where the server of a zoo.cfg listens for clients, whatever else is wrong with the settings, or
-// "" if that is unknown. It treats files that it cannot read as missing. See LoadZooCfg for hosts.
+// "" if that is unknown. It treats files that it cannot read as missing. LoadZooCfg explains the argument 'hosts'.
 func ClientAddress(zoocfg string, hosts ...string) (address string, onlyTLS bool) {
 	text, err := readFile(zoocfg)
 	if err != nil {
@@ -81,6 +81,7 @@ func ClientAddress(zoocfg string, hosts ...string) (address string, onlyTLS bool
 	}
 	z := newZooCfg(zoocfg)
 	z.hosts = hosts
-	_, _, _, _ = z.parse(text, read, nil) // it continues after a mistake
+	// Ignore the results. The parser continues after a mistake, so it still finds the address.
+	_, _, _, _ = z.parse(text, read, nil)
 	return z.config.ClientAddress, z.config.TLS.Required
 }

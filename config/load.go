@@ -36,12 +36,13 @@ var Sample []byte
 // Load reads settings in TOML. Keys that are not in the file have their defaults.
 func Load(path string) (*Config, error) { return LoadWith(path, func(*Config) {}) }
 
-// LoadWith is Load for a program with flags: complete may change the settings before they are checked against each other.
+// LoadWith is Load for a program with flags: the function 'complete' may change the settings before they are checked
+// against each other.
 func LoadWith(path string, complete func(*Config)) (*Config, error) {
 	return LoadStaged(path, nil, complete)
 }
 
-// LoadStaged is LoadWith for files that are about to be installed. staged may be nil.
+// LoadStaged is LoadWith for files that are about to be installed. The argument 'staged' may be nil.
 func LoadStaged(path string, staged *staging.Folder, complete func(*Config)) (*Config, error) {
 	read := stagedReader(staged)
 	text, err := read(path)
@@ -67,14 +68,15 @@ func LoadStaged(path string, staged *staging.Folder, complete func(*Config)) (*C
 	if err != nil {
 		return nil, err
 	}
-	if warnings != nil { // these are errors here; only a zoo.cfg must accept whatever ZooKeeper accepts
+	// In a TOML file, these warnings are errors. Only a zoo.cfg must accept whatever ZooKeeper accepts.
+	if warnings != nil {
 		return nil, warnings
 	}
 	c.useStaged(staged)
 	return c, nil
 }
 
-// include reads the file that c.Include names, and assigns its settings. path is the including file.
+// include reads the file that c.Include names, and assigns its settings. The argument 'path' names the including file.
 func (c *Config) include(path string, read func(string) ([]byte, error)) error {
 	resolve(path, []*string{&c.Include})
 	file := c.Include
@@ -94,7 +96,8 @@ func (c *Config) include(path string, read func(string) ([]byte, error)) error {
 
 func readFile(path string) ([]byte, error) {
 	if _, err := os.Stat(path); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, errors.Unwrap(err)) // without the name of the system call
+		// Unwrap the error, so that the message does not name the system call.
+		return nil, fmt.Errorf("%s: %w", path, errors.Unwrap(err))
 	}
 	b, err := textfile.ReadBytes(path, fileBytesMax)
 	return textfile.Decode(b), err
@@ -146,7 +149,8 @@ func (c *Config) assignAll(name string, text []byte) (lines map[string]int, prob
 	c.SnapshotCountSet = c.SnapshotCountSet || flat["snapshot_count"] != nil
 	c.SnapshotBytesSet = c.SnapshotBytesSet || flat["snapshot_bytes"] != nil
 	c.ResultHistoryBytesSet = c.ResultHistoryBytesSet || flat["result_history_bytes"] != nil
-	c.TLS.ClientsSet = c.TLS.ClientsSet || flat["tls.clients"] != nil // lines lacks the keys of inline tables
+	// Look in 'flat', because 'lines' lacks the keys of inline tables.
+	c.TLS.ClientsSet = c.TLS.ClientsSet || flat["tls.clients"] != nil
 	return lines, problems, nil
 }
 
@@ -186,7 +190,8 @@ func decode(name string, text []byte) (map[string]any, error) {
 		if parseErr, ok := errors.AsType[toml.ParseError](err); ok {
 			p := Problem{File: name, Line: parseErr.Position.Line, What: parseErr.Message, Fix: badSyntax(parseErr.Message, text, parseErr.Position.Line)}
 			for key, line := range keyLines(text) {
-				if line == p.Line && isSecret(key) { // both texts may quote the password
+				// Replace the description and the advice, because both may quote the password.
+				if line == p.Line && isSecret(key) {
 					p.What, p.Fix = "a password without quotation marks, or another mistake", `write KEY = "PASSWORD"`
 				}
 			}
@@ -345,7 +350,8 @@ func assignTable(field *map[string]string, v any) string {
 		return "not a table of strings"
 	}
 	all := map[string]string{}
-	maps.Copy(all, *field) // an included file adds its entries
+	// Keep the existing entries, because an included file adds to them.
+	maps.Copy(all, *field)
 	for key, v := range table {
 		text, ok := v.(string)
 		if !ok {

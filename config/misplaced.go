@@ -24,7 +24,7 @@ func unknownKey(key string, known []string, lines map[string]int) string {
 	if advice := adviceForZooKey(key, known); advice != "" {
 		return advice
 	}
-	var own, others []string // the names in the same section, and the sections with such a name
+	var own, others []string // the keys in the same section, and the sections that have a key of this name
 	for _, k := range known {
 		if in, same := strings.CutPrefix(k, section); same {
 			own = append(own, in)
@@ -68,7 +68,8 @@ func adviceForZooKey(key string, known []string) string {
 	if zoo == nil {
 		return ""
 	}
-	described, _, _ := strings.Cut(strings.TrimPrefix(zoo.effect.handledBy, "`"), "`") // most descriptions begin with our key
+	// Most descriptions begin with the name of our own setting, in backquotes.
+	described, _, _ := strings.Cut(strings.TrimPrefix(zoo.effect.handledBy, "`"), "`")
 	ours := cmp.Or(zoo.effect.sets, described)
 	switch {
 	case slices.Contains(known, ours):
@@ -129,7 +130,8 @@ func badSyntax(message string, text []byte, line int) string {
 	}
 	key, value = strings.TrimSpace(key), strings.TrimSpace(value)
 	var known []string
-	for _, s := range Defaults().settings() { // in whatever section
+	// Look for a setting with this key in any section.
+	for _, s := range Defaults().settings() {
 		known = append(known, s.key)
 		if strings.ContainsAny(value, `"'`) || s.key != key && !strings.HasSuffix(s.key, "."+key) {
 			continue

@@ -13,8 +13,8 @@ import (
 // "include" or has an underscore, no such user is created.
 func (s *SASL) MisplacedSettings() Problems { return s.misplaced }
 
-// noteSettingsAmongUsers finds the misplaced settings in one file (see MisplacedSettings). It removes the ones that
-// must not become users from flat.
+// noteSettingsAmongUsers finds the misplaced settings in one file (see MisplacedSettings). If such a setting must not
+// become a user, it is removed from the decoded values in 'flat'.
 func (c *Config) noteSettingsAmongUsers(file string, flat map[string]any, lines map[string]int) {
 	for _, table := range c.settings() {
 		if _, hasFreeKeys := table.field.(*map[string]string); !hasFreeKeys {
@@ -22,15 +22,18 @@ func (c *Config) noteSettingsAmongUsers(file string, flat map[string]any, lines 
 		}
 		header, exists := findHeader(lines, table.key)
 		if !exists {
-			continue // an inline table or dotted keys
+			// The table has no header. Its users, if any, are in an inline table or have dotted keys.
+			continue
 		}
-		users, _ := flat[table.key].(map[string]any) // assign reports any other value
+		// If the value is not a table, the method assign reports that.
+		users, _ := flat[table.key].(map[string]any)
 		for _, name := range slices.Sorted(maps.Keys(users)) {
 			if _, isText := users[name].(string); !isText || !c.isTopLevelText(name) {
 				continue
 			}
 			what := fmt.Sprintf("this setting has no effect below [%s], where it is a user whose password is its value", table.key)
-			if name == "include" || strings.Contains(name, "_") { // hardly a real user's name
+			// A real user is very unlikely to have such a name, so do not create one.
+			if name == "include" || strings.Contains(name, "_") {
 				what = fmt.Sprintf("this setting has no effect below [%s], and is no user either", table.key)
 				delete(users, name)
 				c.SASL.hasRefusedUsers = c.SASL.hasRefusedUsers || table.key == usersKey

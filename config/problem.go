@@ -68,7 +68,7 @@ func (p *Problems) add(file string, line int, value, what, fix string) {
 	*p = append(*p, Problem{File: file, Line: line, Value: value, What: what, Fix: fix})
 }
 
-// addUnreadable is add for a file that could not be read because of err.
+// addUnreadable is like the method add, for a file that could not be read because of err.
 func (p *Problems) addUnreadable(file string, line int, value string, err error, fix string) {
 	p.add(file, line, value, err.Error(), fix)
 	(*p)[len(*p)-1].denied = errors.Is(err, fs.ErrPermission)

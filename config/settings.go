@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
 )
 
-// setting connects a key with a field of Config. field points to that field, whose type is the type of the value. Numbers
-// and durations must be between lowest and highest.
+// setting connects a key with a field of Config. The member 'field' points to that field, whose type is the type of the
+// value. Numbers and durations must be between 'lowest' and 'highest'.
 type setting struct {
 	key             string
 	field           any // *string, *bool, *int, *int64, *uint32, *float64, *time.Duration, *[]string, *map[string]string
@@ -21,7 +21,8 @@ type setting struct {
 
 func (c *Config) settings() []setting { return settingsIn("", reflect.ValueOf(c).Elem()) }
 
-// settingsIn lists the fields of a struct that have a key. table is its table in the file, with a dot.
+// settingsIn lists the fields of a struct that have a key. The argument 'table' is the name of the struct's table in
+// the file, followed by a dot.
 func settingsIn(table string, structValue reflect.Value) (all []setting) {
 	for i := range structValue.NumField() {
 		field, value := structValue.Type().Field(i), structValue.Field(i)
@@ -57,7 +58,7 @@ func parseLimit(text string) int64 {
 	return n << bits
 }
 
-// Changed returns the keys of the settings that differ between a and b, without those in except.
+// Changed returns the keys of the settings that differ between a and b, without those in the list 'except'.
 func Changed(a, b *Config, except ...string) (keys []string) {
 	now := b.settings()
 	for i, s := range a.settings() {

@@ -6,7 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/settings/staging"
 )
 
-// stagedReader returns readFile for settings that are about to be installed. staged may be nil.
+// stagedReader returns a function like readFile that reads the staged version of a file, which is the one that is about
+// to be installed. The folder may be nil.
 func stagedReader(staged *staging.Folder) func(string) ([]byte, error) {
 	return func(path string) ([]byte, error) { return readFile(staged.Path(path)) }
 }
@@ -17,7 +18,7 @@ func (c *Config) inputFiles() []*string {
 		c.TLS.paths(), c.ServerTLS.paths(), c.HTTPTLS.paths(), c.AdminTLS.paths())
 }
 
-// useStaged makes the settings name the staged versions of their files. staged may be nil.
+// useStaged makes the settings name the staged versions of their files. The folder may be nil.
 func (c *Config) useStaged(staged *staging.Folder) {
 	for _, path := range c.inputFiles() {
 		*path = staged.Path(*path)

@@ -35,7 +35,7 @@ type Row struct {
 	Priority   int // 0 by default; not in Text, because a server uses only its own
 	Line       int // in the file
 
-	isZero bool // the node table calls it 0
+	isZero bool // the node table gives the server the number 0
 	valid  bool // parsing the row has found no problem
 	// Only a zoo.cfg sets these: the host for clients if it differs from Host, and the host and port for clients with
 	// TLS.
@@ -116,7 +116,8 @@ func (t *Table) HasZero() bool {
 	return row != nil && row.isZero
 }
 
-// Lines returns the rows as server lines. Unlike in Row.Server, a port for clients has a host only if the operator wrote one.
+// Lines returns the rows as server lines. Unlike Row.Server, it includes the host for clients only if the operator
+// wrote one.
 func (t *Table) Lines() []wire.EnsembleServer {
 	var lines []wire.EnsembleServer
 	for i := range t.Rows {

@@ -153,8 +153,8 @@ func (r *Row) takeAddress(from *Row) {
 	r.ClientPort = from.ClientPort
 }
 
-// Compare compares this server's table with text, the table of the server with the number from. own is this server's
-// number.
+// Compare compares this server's table with the table of another server, which is given as text. The argument 'from' is
+// the other server's number, and 'own' is this server's number.
 //
 // If this server's own row has an unspecified address and the other table has the real one, it returns a KnownAsError.
 // Otherwise it returns the differences. An unspecified address in the other server's own row is no difference, because

@@ -112,7 +112,7 @@ func (c *Config) validateTiming(p *Problems) {
 	mustBeLess("ping", t.Ping, "half of timing.quorum_timeout", t.QuorumTimeout/2, "leave room for two pings")
 	mustBeLess("ping", t.Ping, "half of timing.peer_timeout", t.PeerTimeout/2, "leave room for two pings")
 	mustBeLess("heartbeat", t.Heartbeat, "half of timing.link_timeout", t.LinkTimeout/2, "leave room for two heartbeats")
-	if t.PenaltyMin > t.PenaltyMax { // how long a failed leader may not stand for election again
+	if t.PenaltyMin > t.PenaltyMax { // a penalty is how long a failed leader may not stand for election again
 		p.add("", 0, fmt.Sprintf("timing.penalty_min = %v", t.PenaltyMin),
 			fmt.Sprintf("longer than timing.penalty_max = %v", t.PenaltyMax), "make it shorter")
 	}

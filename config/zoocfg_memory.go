@@ -28,7 +28,8 @@ func (z *zooCfg) warnOfHeapLimit(flags []property) {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
-	for _, p := range slices.Backward(flags) { // Java obeys the last one
+	// Search backward, because Java obeys the last -Xmx.
+	for _, p := range slices.Backward(flags) {
 		if strings.HasPrefix(p.key, "-Xmx") {
 			z.warnings.add(p.file, p.line, p.key, "has no effect, so the server may use all memory of its machine or container",
 				"to limit it, set GOMEMLIMIT in the server's environment, as in GOMEMLIMIT=2GiB; see docs/operate/sizing.md")

@@ -30,7 +30,7 @@ func (k *zooKey) classifySecurity(value any) (isSecurity, safe bool) {
 	return isSecurity, isSecurity && value == k.rule.read(safer)
 }
 
-// yesNoSwitches are the switches for which earlier versions accepted yes and no, in upper or lower case. They also
+// yesNoSwitches are the switches for which earlier versions accepted "yes" and "no", in upper or lower case. They also
 // accepted them for all switches with flagRule, although ZooKeeper refuses these words there.
 var yesNoSwitches = []string{"enforceQuota", "extendedTypesEnabled", "readonlymode.enabled", "fips-mode", "skipACL", "allowSaslFailedClients",
 	"connection_throttle_weight_enabled", "DigestAuthenticationProvider.enabled", "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal"}
@@ -47,7 +47,7 @@ func (k *zooKey) readLine(text string) any {
 	case word == "yes" && (k.name == "sslQuorum" || k.name == "portUnification"): // earlier versions read it as off
 	case isSwitch && (k.rule.text == flagRule.text || slices.Contains(yesNoSwitches, k.name)):
 		ours = on
-	case theirs == nil && err == nil && k.effect.sets != "" && k.rule.what == isNumber: // too large for Java
+	case theirs == nil && err == nil && k.effect.sets != "" && k.rule.what == isNumber: // the number is too large for Java
 		ours = number
 	}
 	if isSecurity, safe := k.classifySecurity(ours); ours == nil || isSecurity && !safe && theirs != nil {

@@ -14,14 +14,14 @@ import (
 // servers handles server.N, group.N and weight.N.
 func (z *zooCfg) servers() {
 	for _, v := range z.withPrefix("server.") {
-		if v.key.name == "server." { // not server.realm
+		if v.key.name == "server." { // skips keys such as server.realm
 			z.server(v.property, strings.TrimPrefix(v.property.key, "server."))
 		}
 	}
 	z.applyGroups()
 }
 
-// parseNumber returns the number of a server in a zoo.cfg or myid, or 0 if the text is none.
+// parseNumber returns the number of a server in a zoo.cfg or myid, or 0 if the text is not a valid number.
 func parseNumber(text string) uint32 {
 	id, err := strconv.ParseUint(text, 10, 31)
 	switch {
@@ -51,13 +51,16 @@ func (z *zooCfg) server(p property, number string) {
 	}
 	r := RowOf(&s)
 	r.Line = p.line
-	if !r.isUnspecified() { // common in containers, where every server writes 0.0.0.0 for itself
+	// Accept an unspecified address unchecked. It is common in containers, where every server writes 0.0.0.0 for
+	// itself.
+	if !r.isUnspecified() {
 		r.Host = parseHost(p.file, p.line, s.Host, &z.problems)
 	}
 	if before := z.row(r.ID); before != nil && r.ID == wire.NumberOfZero {
 		z.problem(p, fmt.Sprintf("servers 0 and %d cannot both exist here", wire.NumberOfZero), "give one another number")
 	} else if before != nil {
-		*before = r // server.01 after server.1
+		// Two keys have the same number, such as server.1 and server.01. The later line wins.
+		*before = r
 		return
 	}
 	z.table.Rows = append(z.table.Rows, r)

@@ -21,7 +21,7 @@ const (
 // zooKey is a setting of ZooKeeper's server: how ZooKeeper reads it, and what it does here.
 type zooKey struct {
 	name       string // in zoo.cfg; a final dot stands for any ending, as in authProvider.1
-	since      string // the first version with it, from 3.4
+	since      string // the first ZooKeeper version that has it; "3.4" includes earlier versions
 	readFrom   keySource
 	rule       rule
 	zooDefault string // ZooKeeper's default
@@ -37,13 +37,13 @@ type effect struct {
 	unsupported string // it is not supported; this is the warning if the value is not ZooKeeper's default
 	refused     string // why the server does not start, unless the value is ZooKeeper's default
 
-	difference string // with sets: how it differs from ZooKeeper
-	unit       int64  // with sets: the factor from ZooKeeper's unit to ours (nanoseconds for durations)
-	lowest     int64  // with sets: ZooKeeper replaces values below this one by fallback
+	difference string // how the effect differs from ZooKeeper's
+	unit       int64  // only with 'sets': the factor from ZooKeeper's unit to ours (nanoseconds for durations)
+	lowest     int64  // only with 'sets': ZooKeeper replaces values below this one by 'fallback'
 	// fallback is in our unit.
 	fallback      int64
-	fix           string // with refused or unsupported
-	ignoreInvalid bool   // with handledBy: an unreadable value is ignored, because earlier versions did not read it
+	fix           string // the advice that goes with 'refused' or 'unsupported'
+	ignoreInvalid bool   // only with 'handledBy': an unreadable value is ignored, because earlier versions did not read it
 }
 
 func sets(ours string) effect                    { return effect{sets: ours, unit: 1} }

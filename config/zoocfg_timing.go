@@ -54,7 +54,9 @@ func (z *zooCfg) applyPriorities() {
 		switch {
 		case err != nil || priority > PriorityMax:
 			z.problem(v.property, "not a priority", fmt.Sprintf("write a number from 0 to %d", PriorityMax))
-		case r == nil || r.Observer: // the members may have changed, and the server must start all the same
+		// This is only a warning, because the members may have changed since the line was written, and the server must
+		// still start.
+		case r == nil || r.Observer:
 			z.warn(v.property, "ignored: no voter has this number", "remove the line")
 		default:
 			r.Priority = int(priority)

@@ -85,7 +85,8 @@ func (z *zooCfg) hasPlainPort() bool {
 	return z.text("clientPort") != ""
 }
 
-// protocols sets the versions of TLS and the cipher suites. used is set if this TLS is on.
+// protocols sets the versions of TLS and the cipher suites. The argument 'used' says whether the TLS that these
+// settings are for is turned on.
 func (z *zooCfg) protocols(c *Certificates, prefix string, used bool) {
 	enabled := z.values[prefix+"enabledProtocols"]
 	if enabled.key == nil {

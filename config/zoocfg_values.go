@@ -43,7 +43,8 @@ func (z *zooCfg) collect(file string, text []byte) {
 	}
 }
 
-// warnOfUnknownKey warns about a line with an unknown key. It suggests the key in meant, unless that is empty.
+// warnOfUnknownKey warns about a line with an unknown key. It suggests the key in the argument 'meant', unless that is
+// empty.
 func (z *zooCfg) warnOfUnknownKey(p property, meant string) {
 	fix := ""
 	if meant != "" {
@@ -81,7 +82,8 @@ func zooNames() []string {
 	return names
 }
 
-// add adds a value, which is nil if it is unreadable. name is the full name, also for keys like authProvider.1.
+// add adds a value, which is nil if it is unreadable. The argument 'name' is the full name, also for keys like
+// authProvider.1.
 func (z *zooCfg) add(name string, key *zooKey, p property, value any) {
 	v := zooValue{property: p, key: key, parsed: value, order: len(z.values)}
 	if before, duplicate := z.values[name]; duplicate {
@@ -98,9 +100,11 @@ func (z *zooCfg) add(name string, key *zooKey, p property, value any) {
 	}
 	warning, fix := commentOrQuotes(p.value)
 	switch {
-	case v.parsed == nil && key.effect.needless != "" && key.readFrom != inFile: // ZooKeeper may not read it either
+	// Do not warn. This server does not need the setting, and ZooKeeper may not read it either.
+	case v.parsed == nil && key.effect.needless != "" && key.readFrom != inFile:
 	case v.parsed == nil && (key.effect.needless+key.effect.unsupported != "" || key.effect.ignoreInvalid) &&
-		key.rule.strict && key.rule.what != hoursRule.what: // earlier versions did not read it
+		// Only warn, because earlier versions of zabkeeper did not read this setting, and started with such a value.
+		key.rule.strict && key.rule.what != hoursRule.what:
 		z.warn(p, "ignored: not "+key.rule.what+", so ZooKeeper does not start with it", key.rule.want)
 	case warning != "" && v.parsed == nil && key.rule.strict:
 		z.problem(p, warning, fix)
@@ -174,8 +178,8 @@ func (z *zooCfg) apply() {
 	}
 }
 
-// assign stores a value in our setting. It replaces a number outside this server's limits by the limit,
-// because an unmodified zoo.cfg must work.
+// assign stores a value in our setting. It replaces a number outside this server's limits by the nearest limit, because
+// an unmodified zoo.cfg must work.
 func (z *zooCfg) assign(s setting, v zooValue) {
 	value, effect := v.parsed, &v.key.effect
 	n, isNumber := value.(int64)
@@ -197,7 +201,7 @@ func (z *zooCfg) assign(s setting, v zooValue) {
 		value = time.Duration(n).String()
 	}
 	if s.choices != nil {
-		value = strings.ToUpper(strings.ReplaceAll(v.value, "-", "")) // SHA-256
+		value = strings.ToUpper(strings.ReplaceAll(v.value, "-", "")) // for example, SHA-256 becomes SHA256
 		if !slices.Contains(s.choices, value.(string)) {
 			value = strings.ToLower(v.value)
 		}

@@ -111,7 +111,8 @@ func (c *ZooClient) readLogin(settings javaProperties) error {
 	}
 	named := settings["zookeeper.sasl.clientconfig"].value
 	modules, err := parseJAAS(file, cmp.Or(named, "Client"), text, settings)
-	if _, missing := errors.AsType[missingSectionError](err); missing && named == "" { // the file is for the server
+	// A file without the default section Client is meant only for the server, so the shell does not log in.
+	if _, missing := errors.AsType[missingSectionError](err); missing && named == "" {
 		return nil
 	}
 	if err != nil {

@@ -31,7 +31,7 @@ type candidacy struct {
 	standbyUntil clock.Millis  // standingBy: by when it must have won
 }
 
-// becomeProbing ends the current phase. This server will not campaign before wait has passed.
+// becomeProbing ends the current phase. This server will not campaign before the given time has passed.
 func (c *Core) becomeProbing(wait clock.Millis) {
 	c.candidacy = candidacy{phase: probing, campaignAfter: c.now + wait}
 }
@@ -113,11 +113,11 @@ func (c *Core) establishedLeader() (zxid.ServerID, zxid.Epoch) {
 	return best, epoch
 }
 
-// mayBeOutdated reports whether a claim that epoch has a leader may predate the event that made this server leave that
-// epoch. This server learns of a leader's end on leader_port, while claims arrive on server_port, so either can come
-// first. A server that believed a stale claim would miss the election, or would suspend the former leader as
-// unreachable (rule heartbeats-may-be-late). Claims are distrusted only briefly, because a server also leaves leaders
-// that still work.
+// mayBeOutdated reports whether a peer's claim that the given epoch has a leader may predate the event that made this
+// server leave that epoch. This server learns of a leader's end on leader_port, while claims arrive on server_port, so
+// either can come first. A server that believed a stale claim would miss the election, or would suspend the former
+// leader as unreachable (rule heartbeats-may-be-late). Claims are distrusted only briefly, because a server also leaves
+// leaders that still work.
 func (c *Core) mayBeOutdated(epoch zxid.Epoch, arrivedAt clock.Millis) bool {
 	if c.leftEpoch == 0 || epoch != c.leftEpoch {
 		return false
@@ -247,7 +247,9 @@ func (c *Core) stepElection(m *Message) {
 	if c.vetoes(m.Rank()) {
 		c.send(m.From, Message{Kind: HigherID, Round: m.Round})
 		if c.expected == m.From {
-			c.becomeProbing(0) // its rank has risen since it stood by; otherwise each would wait for the other
+			// This server was standing by for the candidate, but now vetoes it, because its own rank has risen in the
+			// meantime. It must stop standing by, or each server would wait for the other.
+			c.becomeProbing(0)
 		}
 		return
 	}
@@ -328,7 +330,8 @@ func (c *Core) stepWithdraw() {
 	}
 }
 
-// maybeEndRound ends this candidate's round if a higher rank can win, if it has won, or if it has run out of time.
+// maybeEndRound ends this candidate's round if a server with a higher rank can win, if this candidate has won, or if
+// the round has timed out.
 func (c *Core) maybeEndRound() {
 	// A server that still had its leader when it replied could not veto. If its heartbeat now shows that it can win,
 	// treat that as a veto (rule highest-rank-first).
@@ -423,7 +426,7 @@ func (c *Core) maybeConcede() {
 	}
 }
 
-// supersededBy reports whether this winner has lost to a leader that reports itself as established in epoch.
+// supersededBy reports whether this winner has lost to a leader that reports itself as established in the given epoch.
 func (c *Core) supersededBy(epoch zxid.Epoch) bool {
 	if epoch <= c.local.LeaderEpoch {
 		return false

@@ -14,13 +14,13 @@ import (
 type Options struct {
 	Self     zxid.ServerID
 	Timing   Timing
-	Priority uint8 // for the heartbeats; it does not change the rank
+	Priority uint8 // is sent in heartbeats; it does not change the rank
 	Random   *rand.Rand
 }
 
 // Timing holds the waits of the election, in milliseconds. They grow with the distance between the servers.
 type Timing struct {
-	Heartbeat   clock.Millis // between heartbeats to every other server
+	Heartbeat   clock.Millis // the time between heartbeats to every other server
 	LinkTimeout clock.Millis // a link is down after this long without a heartbeat
 	Settle      clock.Millis // how long a candidate with a quorum waits for the other replies
 	Standby     clock.Millis // a server that vetoed must win within this time, or the veto counts as unused
@@ -51,8 +51,9 @@ type Local struct {
 	Established bool          // Leader has a quorum's promises
 	Live        bool          // this server has contact with Leader
 
-	// Eligible says that this server may lead: it is a voter, it has recovered, and its storage is healthy. Its
-	// cluster must count the vote of its data directory, unless it is Blank and the cluster has never run.
+	// Eligible says that this server may lead: it is a voter, it has recovered, and its storage is healthy. In
+	// addition, the cluster must recognize the server's data directory as that of a voter, unless the server is Blank
+	// and the cluster has never run.
 	Eligible bool
 	// Blank says that the log is empty, and that this server belongs to no cluster yet.
 	Blank bool
@@ -65,7 +66,8 @@ type Local struct {
 	Peers []zxid.ServerID
 }
 
-// differsForPeers reports whether the others should learn of the change from old to l before the next heartbeat is due.
+// differsForPeers reports whether the others should learn of the change from the old state to l before the next
+// heartbeat is due.
 func (l *Local) differsForPeers(old *Local) bool {
 	if l.Role != old.Role || l.Leader != old.Leader {
 		return true
@@ -82,7 +84,7 @@ type Suggestion struct {
 	Follow zxid.ServerID // the server to follow, if Lead is false
 	// Reason explains the suggestion to a person.
 	Reason     string
-	Supporters int // with Lead: the number of servers that voted for this one, including itself
+	Supporters int // if Lead is set: the number of servers that voted for this one, including itself
 }
 
 // Outbound is one message to one peer.
@@ -132,7 +134,7 @@ type Core struct {
 	leftAt    clock.Millis
 
 	nextHeartbeat clock.Millis // when the next periodic heartbeat is due
-	lastTickAt    clock.Millis // 0 before the first
+	lastTickAt    clock.Millis // 0 before the first Tick
 }
 
 // New returns a Core for a server that has just started.
@@ -148,8 +150,8 @@ func (c *Core) Ready() Ready {
 	return r
 }
 
-// SetLocal updates the server's own state. If its role, leader or liveness changed, it sends a
-// heartbeat immediately.
+// SetLocal updates the server's own state. If the change matters to the other servers (see differsForPeers), it sends
+// heartbeats immediately.
 func (c *Core) SetLocal(l Local) {
 	old := c.local
 	l.Full = l.Full || c.retired
@@ -242,7 +244,7 @@ func (c *Core) Step(m *Message) {
 
 func (c *Core) rank() Rank { return Rank{c.local.Last, c.opt.Self} }
 
-// jitter returns a random wait of at least from, and less than to.
+// jitter returns a random wait that is at least the first argument, and less than the second.
 func (c *Core) jitter(from, to clock.Millis) clock.Millis {
 	if to <= from {
 		return from
@@ -262,7 +264,7 @@ func (c *Core) broadcast(m Message) {
 	}
 }
 
-// quorum reports whether the servers for which has is true are a quorum of every electorate.
+// quorum reports whether the servers for which the function 'has' returns true are a quorum of every electorate.
 func (c *Core) quorum(has func(zxid.ServerID) bool) bool {
 	for _, set := range c.local.Electorates {
 		var count quorum.Count

@@ -14,13 +14,13 @@ const goodHeartbeatsMin = 3
 
 // peer is what this server knows about another one.
 type peer struct {
-	heartbeat     Message      // its latest one; outdated unless inbound is set
-	heartbeatAt   clock.Millis // when that one arrived
+	heartbeat     Message      // the peer's latest heartbeat; outdated unless 'inbound' is set
+	heartbeatAt   clock.Millis // when that heartbeat arrived
 	lastMessageAt clock.Millis // when its last message of any kind arrived
 	roundTrip     clock.Millis
 
-	// A link may work in only one direction. inbound says that the peer's heartbeats arrive here. outbound says that
-	// the peer's latest heartbeat lists this server among the servers that it hears.
+	// A link may work in only one direction. 'inbound' says that the peer's heartbeats arrive here. 'outbound' says
+	// that the peer's latest heartbeat lists this server among the servers that it hears.
 	inbound  bool
 	outbound bool
 
@@ -30,12 +30,12 @@ type peer struct {
 	goodHeartbeats int
 
 	// Until suspendedUntil, this server ignores the peer's vetoes and its claims to lead, so that a lower rank can win
-	// (rule unused-veto-lapses). A peer is suspended after unused vetoes, in which it vetoed a candidate and then did
-	// not win, or after this server has failed to follow it. Each kind of suspension doubles in length with its counter
-	// below.
+	// (rule unused-veto-lapses). A peer is suspended after repeated unused vetoes, or after this server has failed to
+	// follow it. A veto is unused if the peer vetoed a candidate and then did not win itself. Each kind of suspension
+	// doubles in length with its counter below.
 	suspendedUntil clock.Millis
 	unusedVetoes   int // since the last suspension
-	suspensions    int // for unused vetoes, since this server last followed the peer successfully
+	suspensions    int // those caused by unused vetoes, since this server last followed the peer successfully
 	followFailures int // since this server last had a working leader
 }
 
@@ -82,7 +82,7 @@ func (p *peer) outboundDown() {
 	p.goodHeartbeats = 0
 }
 
-// up reports whether the link to id works in both directions; the server itself is up.
+// up reports whether the link to id works in both directions. For this server's own ID, it returns true.
 func (c *Core) up(id zxid.ServerID) bool {
 	if id == c.opt.Self {
 		return true

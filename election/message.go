@@ -69,8 +69,8 @@ func (r Role) String() string {
 	return "unknown"
 }
 
-// Message is one message between two servers. Fields that a kind does not use
-// are zero and are not sent.
+// Message is one message between two servers. Fields that a kind does not use are zero and are not sent. The comment on
+// each field begins with the kinds that use it.
 type Message struct {
 	Kind Kind
 	From zxid.ServerID

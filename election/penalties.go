@@ -14,7 +14,7 @@ const (
 	unusedVetoesMax = 2
 )
 
-// backoff returns wait doubled n times, but no more than limit.
+// backoff doubles a wait n times, and caps the result at the given limit.
 func backoff(wait clock.Millis, n int, limit clock.Millis) clock.Millis {
 	return min(wait<<min(n, doublingsMax), limit)
 }

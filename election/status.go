@@ -73,7 +73,7 @@ func (c *Core) Fit(id zxid.ServerID) bool {
 	return c.up(id) && c.peers[id].heartbeat.Eligible
 }
 
-// Hears reports whether server id receives the heartbeats of server whom, according to its own latest heartbeat.
+// Hears reports whether server id receives the heartbeats of the server 'whom', according to its own latest heartbeat.
 func (c *Core) Hears(id, whom zxid.ServerID) bool {
 	p := c.peers[id]
 	return p != nil && p.inbound && slices.Contains(p.heartbeat.Heard, whom)

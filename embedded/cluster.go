@@ -16,8 +16,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Cluster is a cluster of in-memory servers for a test, which fail on demand. A server's number is its index in Addresses. If a method
-// cannot do its job, it fails the test.
+// Cluster is a cluster of in-memory servers that a test can stop and start again. A server's number is its index in
+// Addresses. If a method cannot do its job, it fails the test.
 type Cluster struct {
 	t       TB
 	options []node.Options
@@ -102,7 +102,7 @@ func (c *Cluster) holdPorts(server int) {
 	for _, address := range []string{o.ClientAddress, o.Members[server].ServerAddress, o.Members[server].LeaderAddress} {
 		l, err := resolver.Listen(address)
 		if err != nil {
-			continue // Start reports it, if the port stays taken
+			continue // if the port is still taken later, Start reports that
 		}
 		c.held[server] = append(c.held[server], l)
 		go func() {

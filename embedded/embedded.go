@@ -5,7 +5,7 @@
 //
 //	address := embedded.Start(t)
 //
-// StartCluster starts several servers, of which a test can stop some, and which expire sessions on demand.
+// StartCluster starts several servers. A test can then stop some of them, and expire sessions on demand.
 //
 // Tests in other languages start 'zabkeeper serve --ephemeral', which prints its address.
 package embedded

@@ -17,7 +17,7 @@ type restoration struct {
 	pendingBytes int
 
 	createdEarly map[*saved]bool // nodes created out of order, to keep their parents from being deleted
-	recreated    map[*saved]bool // were deleted during the restore, usually by the servers, and created again
+	recreated    map[*saved]bool // nodes that were deleted during the restore, usually by the servers, and created again
 	reapableErr  error           // reports the first node that the servers will delete, because it keeps the wrong kind
 }
 
@@ -98,7 +98,8 @@ func (r *restoration) upsert(ctx context.Context, w write) (Action, error) {
 		return r.upsert(ctx, write{Created, w.saved})
 	case w.Action == Created && errors.Is(err, client.ErrNoNode):
 		return Created, r.createWithParents(ctx, w.saved)
-	case w.Action == Created && errors.Is(err, client.ErrNodeExists): // by another client, or only the reply was lost
+	// Either another client has created the node, or our own create succeeded and only its reply was lost.
+	case w.Action == Created && errors.Is(err, client.ErrNodeExists):
 		return r.restoreExisting(ctx, w.saved)
 	}
 	return w.Action, err

@@ -36,7 +36,8 @@ func dialTemporary(ctx context.Context, zk *client.Client) (*client.Client, erro
 		closeTemporary(second)
 		return nil, err
 	}
-	go func() { // a program may have skipped Import.Finish
+	// End the second session together with the first one, in case the program never calls Import.Finish.
+	go func() {
 		select {
 		case <-zk.Done():
 			closeTemporary(second)

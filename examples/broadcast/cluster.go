@@ -13,7 +13,7 @@ const tick zab.Millis = 10
 // cluster imitates the machines, and their clock.
 type cluster struct {
 	table    []zab.Member // the node table
-	machines []*machine   // that of server n is at index n-1
+	machines []*machine   // the machine of server n is at index n-1
 	network  *network
 	random   *rand.Rand
 	now      zab.Millis
@@ -24,7 +24,7 @@ type machine struct {
 	server *server // nil after a crash
 }
 
-// newCluster starts empty servers. It calls observe for the packets of each tick.
+// newCluster starts empty servers. It calls the function 'observe' with the packets of each tick.
 func newCluster(size int, seed uint64, observe func([]packet)) *cluster {
 	c := &cluster{network: newNetwork(observe), random: rand.New(rand.NewPCG(seed, 0))}
 	for id := zxid.ServerID(1); int(id) <= size; id++ {

@@ -19,7 +19,8 @@ type disk struct {
 }
 
 func (d *disk) write(op zab.PersistOp) {
-	op.Records = slices.Clone(op.Records) // a core reuses the slices of its Ready
+	// Copy the records, because zab.Core reuses the slices in its Ready.
+	op.Records = slices.Clone(op.Records)
 	d.unsynced = append(d.unsynced, op)
 }
 
@@ -53,7 +54,8 @@ func (d *disk) recover() zab.Recovered {
 		found.Last, found.LastChain = r.Zxid, r.Chain
 		found.Spans = record.ExtendSpans(found.Spans, r.Zxid)
 		if r.Zxid == d.members {
-			found.Committed, _ = zab.DecodeConfiguration(r.Body()) // the core has encoded it
+			// Decoding cannot fail, because zab.Core has encoded the record.
+			found.Committed, _ = zab.DecodeConfiguration(r.Body())
 			found.CommittedAt = r.Zxid
 		}
 	}

@@ -58,7 +58,8 @@ func (n *network) crash(id zxid.ServerID) {
 }
 
 func (n *network) sendElection(from, to zxid.ServerID, m election.Message) {
-	m.Heard = slices.Clone(m.Heard) // a core reuses the slices of its Ready
+	// Copy the list, because election.Core reuses the slices in its Ready.
+	m.Heard = slices.Clone(m.Heard)
 	n.send(packet{kind: electionMessage, from: from, to: to, election: m})
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// server is one process. Its two cores make all decisions, but do no I/O. So the server tells them
-// what has happened, and then does what their method Ready asks for.
+// server is one process. Its two state machines, zab.Core and election.Core (the "cores"), make all decisions, but do
+// no I/O. So the server tells them what has happened, and then does what their method Ready asks for.
 type server struct {
 	id       zxid.ServerID
 	peers    []zxid.ServerID

@@ -15,7 +15,7 @@ import (
 // trace prints the messages between the servers. It leaves out heartbeats and repetitions.
 type trace struct {
 	out     io.Writer
-	printed map[string]bool // in this section
+	printed map[string]bool // the messages that this section has already printed
 }
 
 // line is a message, or the same message from or to several servers.
@@ -52,7 +52,8 @@ func (t *trace) record(packets []packet) {
 	}
 }
 
-// merge adds a line to one with the same message and the same sender or receiver, or else to the end.
+// merge combines a line with an earlier one that has the same message, and the same sender or receiver. If there is no
+// such line, it appends the new one.
 func merge(lines []line, next line) []line {
 	for i := range lines {
 		switch l := &lines[i]; {
@@ -115,7 +116,8 @@ func describe(p packet) message {
 
 // describeRecords returns the zxid of a proposal's last record, and what it asks to store.
 func describeRecords(runs [][]byte) (last zxid.Zxid, meaning string) {
-	records, _ := record.DecodeAll(slices.Concat(runs...), nil) // the core has encoded them
+	// Decoding cannot fail, because zab.Core has encoded the records.
+	records, _ := record.DecodeAll(slices.Concat(runs...), nil)
 	var names []string
 	for _, r := range records {
 		last = r.Zxid

@@ -31,7 +31,9 @@ func main() {
 }
 
 func run(ctx context.Context, options client.Options, address string, out *log.Logger) error {
-	c, err := client.DialService(ctx, options) // an expiry ends its registration and leadership
+	// If the session expires, this instance loses its registration and its leadership. It then registers and campaigns
+	// again.
+	c, err := client.DialService(ctx, options)
 	if err != nil {
 		return err
 	}

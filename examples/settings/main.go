@@ -33,7 +33,8 @@ func main() {
 }
 
 func run(ctx context.Context, options client.Options, out io.Writer) error {
-	c, err := client.DialService(ctx, options) // an expiry ends the watch, and Follow sets it again
+	// If the session expires, the watch ends, and Follow sets it again in the new session.
+	c, err := client.DialService(ctx, options)
 	if err != nil {
 		return err
 	}

@@ -25,9 +25,11 @@ func Instrument(options *client.Options, tracer trace.Tracer, meter metric.Meter
 	options.OnRequest = func(ctx context.Context, r client.RequestInfo) {
 		operation := attribute.String("db.operation.name", r.Op)
 		failed := attribute.Bool("failed", r.Err != nil)
-		durations.Record(ctx, r.Duration.Seconds(), metric.WithAttributes(operation, failed)) // no path: too many values
+		// The path is not an attribute of the metric, because it has too many different values.
+		durations.Record(ctx, r.Duration.Seconds(), metric.WithAttributes(operation, failed))
 
-		_, span := tracer.Start(ctx, r.Op, // ctx is the caller's, so this is a child of its span
+		// ctx is the context of the request's caller, so the new span becomes a child of the caller's span.
+		_, span := tracer.Start(ctx, r.Op,
 			trace.WithSpanKind(trace.SpanKindClient),
 			trace.WithTimestamp(r.Start),
 			trace.WithAttributes(operation, attribute.String("znode", r.Path)))

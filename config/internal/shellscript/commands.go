@@ -92,7 +92,8 @@ func (r *run) builtin(name string, args []string, c *syntax.CallExpr) status {
 	return r.skip(c)
 }
 
-// setOptions notes whether the command set turns the export of all assigned variables on or off.
+// setOptions notes whether the shell's builtin 'set' turns the automatic export of assigned variables (set -a) on or
+// off.
 func (r *run) setOptions(args []string) {
 	for i, arg := range args {
 		if arg == "--" {
@@ -108,7 +109,8 @@ func (r *run) setOptions(args []string) {
 	}
 }
 
-// declare evaluates export, readonly and the like. As for any command, all arguments are expanded before the first takes effect.
+// declare evaluates the builtins 'export', 'readonly' and the like. As for any command, all arguments are expanded
+// before the first takes effect.
 func (r *run) declare(c *syntax.DeclClause) {
 	if c.Variant.Value == "local" {
 		r.fail(r.locate(c), "local has no effect outside a function")
@@ -183,7 +185,8 @@ func (r *run) assignment(a *syntax.Assign) func() {
 	}
 }
 
-// invalidate makes every variable unknown that a loop or a function can assign. called holds the functions that it has already visited.
+// invalidate marks as unknown every variable that a loop or a function can assign. The map 'called' holds the functions
+// that it has already visited.
 func (r *run) invalidate(body syntax.Node, at Place, called map[string]bool) {
 	syntax.Walk(body, func(n syntax.Node) bool {
 		switch n := n.(type) {
@@ -253,10 +256,12 @@ func (r *run) invalidateCall(args []*syntax.Word, at Place, called map[string]bo
 		for _, a := range args[1:] {
 			options = append(options, a.Lit())
 		}
-		if !r.exportsAll { // as for export, assume the case in which more variables are exported
+		// The command may or may not run. As in assumeExported, assume the case in which more variables are exported.
+		if !r.exportsAll {
 			r.setOptions(options)
 		}
-	case name == "return" && len(called) == 0: // in a loop
+	case name == "return" && len(called) == 0:
+		// This 'return' is in a loop and not in a function, so it may end the file.
 		r.returned = r.returned || !r.evaluateCondition(status{unknown: &at})
 	}
 }

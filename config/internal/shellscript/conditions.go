@@ -14,7 +14,7 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// test evaluates the arguments of [ and test.
+// test evaluates the arguments of the builtins '[' and 'test'.
 func (r *run) test(args []string, at Place) status {
 	switch {
 	case !isKnown(strings.Join(args, "")):
@@ -51,7 +51,8 @@ func (r *run) testFile(operator, file string, at Place) status {
 	case errors.Is(err, fs.ErrNotExist):
 		return status{}
 	case err != nil:
-	case operator == "-e", operator == "-r": // if this user cannot read it, that is an error later
+	// Treat every existing file as readable. If this user cannot read it, that causes an error later.
+	case operator == "-e", operator == "-r":
 		return succeeded
 	case operator == "-f":
 		return status{ok: info.Mode().IsRegular()}

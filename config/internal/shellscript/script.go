@@ -1,11 +1,11 @@
 // Package shellscript finds out which values shell scripts give to variables, without running a program or writing a file.
 //
-// It evaluates assignments, if, case, &&, ||, test and source as bash does. It never guesses the rest:
+// It evaluates assignments, 'if', 'case', &&, ||, 'test' and 'source' as bash does. It never guesses the rest:
 //
 //   - Text that it cannot know, such as the output of a command, becomes a placeholder in the value; see Outcome.Unknown.
 //   - If it cannot know whether a condition holds, it follows both branches, and returns an Outcome for each.
 //   - A variable that a loop or a function assigns is unknown.
-//   - What could assign any variable, such as eval, is an Error.
+//   - A command that could assign any variable, such as 'eval', causes an Error.
 package shellscript
 
 import (
@@ -45,7 +45,8 @@ func (e *Error) Error() string { return fmt.Sprintf("%s:%d: %s", e.File, e.Line,
 
 // Machine is what scripts can see.
 type Machine struct {
-	// Variable returns the value before the scripts run. If it is not set, known says whether that is certain.
+	// Variable returns a variable's value before the scripts run. If the variable is not set, the result 'known' says
+	// whether that is certain.
 	Variable func(name string) (value string, set, known bool)
 	Read     func(file string) ([]byte, error)
 	Stat     func(file string) (fs.FileInfo, error)
@@ -63,12 +64,12 @@ type Outcome struct {
 
 	machine   *Machine
 	choices   []choice
-	variables map[string]*string // nil if a script has unset it
-	exported  map[string]bool    // only those for which a script has changed it
+	variables map[string]*string // the value is nil if a script has unset the variable
+	exported  map[string]bool    // has only the variables whose export a script has changed
 	unknown   []Place            // what each placeholder stands for
 }
 
-// PartsFrom returns the first condition at which o and other take different branches.
+// PartsFrom returns the first condition at which this outcome and the other one take different branches.
 func (o *Outcome) PartsFrom(other *Outcome) *Place {
 	for i, c := range o.choices {
 		if i >= len(other.choices) || c != other.choices[i] {
@@ -78,7 +79,8 @@ func (o *Outcome) PartsFrom(other *Outcome) *Place {
 	return &Place{}
 }
 
-// Evaluate sources those of the files that exist, and returns at least one outcome, or an *Error.
+// Evaluate evaluates the files as the shell's 'source' would, and skips those that do not exist. It returns at least
+// one outcome, or an *Error.
 func Evaluate(m *Machine, files ...string) ([]*Outcome, error) {
 	var all []*Outcome
 	var exited error
@@ -115,7 +117,7 @@ func Evaluate(m *Machine, files ...string) ([]*Outcome, error) {
 // status is the exit status of a command.
 type status struct {
 	ok      bool
-	unknown *Place // nil if ok is certain
+	unknown *Place // the command whose status is unknown; nil if the status is certain
 }
 
 var succeeded = status{ok: true}
@@ -128,9 +130,9 @@ type run struct {
 	readOnly   []string
 	exportsAll bool // after set -a
 
-	file, text   string // being evaluated
+	file, text   string // the name and content of the file that is being evaluated
 	depth, steps int
-	returned     bool // from this file
+	returned     bool // a 'return' has ended the current file
 	exited       bool
 	err          error
 }
@@ -164,7 +166,7 @@ func (r *run) evaluateCondition(s status) bool {
 	return c.holds
 }
 
-// source evaluates a file. One that does not exist only makes the command fail.
+// source evaluates a file. If the file does not exist, only the command fails, and the evaluation continues.
 func (r *run) source(file string, at Place) status {
 	b, err := r.machine.Read(file)
 	switch {

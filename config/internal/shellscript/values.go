@@ -21,7 +21,7 @@ func (o *Outcome) Value(name string) string {
 	return value
 }
 
-// Exported reports whether the programs that a script starts at its end get a variable, if it is set.
+// Exported reports whether a variable, if it is set, is passed on to the programs that a script starts at its end.
 func (o *Outcome) Exported(name string) bool {
 	if exported, changed := o.exported[name]; changed {
 		return exported
@@ -31,8 +31,8 @@ func (o *Outcome) Exported(name string) bool {
 	return inherited || !assigned
 }
 
-// Unknown returns the text before the first placeholder in value, and the place in a script that the placeholder stands
-// for. cause is nil if value has no placeholder.
+// Unknown returns the text before the first placeholder in the given value, and the place in a script that the
+// placeholder stands for. That place is nil if the value has no placeholder.
 func (o *Outcome) Unknown(value string) (before string, cause *Place) {
 	at := strings.IndexFunc(value, isPlaceholder)
 	if at < 0 {
@@ -44,7 +44,7 @@ func (o *Outcome) Unknown(value string) (before string, cause *Place) {
 	return value[:at], &Place{Text: value} // the script itself contains a private-use character
 }
 
-// placeholder returns a new placeholder for the unknown text that comes from at.
+// placeholder returns a new placeholder for the unknown text that comes from the given place.
 func (o *Outcome) placeholder(at Place) string {
 	o.unknown = append(o.unknown, at)
 	return string(rune(min(firstPlaceholder+len(o.unknown)-1, lastPlaceholder)))
@@ -117,7 +117,7 @@ func (r *run) tryExpand(w *syntax.Word, do func(*expand.Config) error) {
 	}
 }
 
-// value returns a word as the value of an assignment.
+// value expands a word as the value of an assignment.
 func (r *run) value(w *syntax.Word) (text string) {
 	if w != nil {
 		r.tryExpand(w, func(c *expand.Config) (err error) {
@@ -128,7 +128,7 @@ func (r *run) value(w *syntax.Word) (text string) {
 	return text
 }
 
-// fields returns words as the arguments of a command. The names of files that match a pattern are unknown.
+// fields expands words as the arguments of a command. The names of files that match a pattern are unknown.
 func (r *run) fields(words []*syntax.Word) (all []string) {
 	for _, w := range words {
 		r.tryExpand(w, func(c *expand.Config) error {

@@ -222,14 +222,16 @@ func (r *run) canExpandParameter(p *syntax.ParamExp, at Place) bool {
 	}
 	value, set := r.lookUp(p.Param.Value, at)
 	switch {
-	case p.Exp != nil && isConditional(p.Exp.Op): // it must be certain whether the value is empty
+	// A conditional expansion can be evaluated only if it is certain whether the value is empty.
+	case p.Exp != nil && isConditional(p.Exp.Op):
 		return value == "" || strings.TrimFunc(value, isPlaceholder) != ""
 	case !p.Length && p.Slice == nil && p.Repl == nil && p.Exp == nil:
 		return isKnown(value) || r.variables[p.Param.Value] != nil
 	case !isKnown(value):
 		return false
 	case p.Length:
-		return isASCII(value) // otherwise it depends on the locale
+		// The length of a value with non-ASCII characters depends on the locale.
+		return isASCII(value)
 	case p.Slice != nil:
 		return isASCII(value) && isDecimal(p.Slice.Offset) && (p.Slice.Length == nil || isDecimal(p.Slice.Length))
 	case p.Repl != nil:
@@ -262,8 +264,8 @@ func isASCII(text string) bool {
 // escapedPunctuation matches what stands for itself in a pattern.
 var escapedPunctuation = regexp.MustCompile(`\\[/ .,:="-]`)
 
-// plainText returns a pattern or a replacement with each escaped punctuation character replaced by "_". plain reports
-// whether the text is known, and has no special quoting.
+// plainText returns a pattern or a replacement with each escaped punctuation character replaced by "_". The result
+// 'plain' reports whether the text is known, and has no special quoting.
 func (r *run) plainText(w *syntax.Word, at Place) (text string, plain bool) {
 	if w == nil {
 		return "", true

@@ -14,8 +14,8 @@ type Clock struct {
 	Uncertainty time.Duration
 }
 
-// CompareClock compares the time that a server reported with the local clock. The request was sent at asked, and its
-// reply arrived at answered. The result is nil if the server reported no time.
+// CompareClock compares the time that a server reported with the local clock. The two time arguments say when the
+// request was sent, and when its reply arrived. The result is nil if the server reported no time.
 func CompareClock(self *Self, asked, answered time.Time) *Clock {
 	if self.TimeMs == 0 {
 		return nil

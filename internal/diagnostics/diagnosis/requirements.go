@@ -33,7 +33,7 @@ func requirementFindings(servers []Server) (findings []Finding) {
 	return findings
 }
 
-// missingRequirements returns what a client needs under the other rules, but not under own.
+// missingRequirements returns what the rules 'other' require of a client, and the rules 'own' do not.
 func missingRequirements(own, other wire.ClientRules) (missing []string) {
 	hasFurtherScheme := slices.ContainsFunc(own.Logins, func(scheme string) bool { return !slices.Contains(other.Logins, scheme) })
 	if len(other.Logins) > 0 && (len(own.Logins) == 0 || hasFurtherScheme) {

@@ -16,8 +16,8 @@ type Observation struct {
 	Evidence string `json:"evidence"`
 }
 
-// Self is a server's reply to the four-letter commands self and roll. These commands need no login, so the reply must
-// not name any client, or any znode that the caller could not list.
+// Self is a server's reply to the four-letter commands "self" and "roll". These commands need no login, so the reply
+// must not name any client, or any znode that the caller could not list.
 type Self struct {
 	wire.ServerStatus
 	Observations []Observation `json:"observations,omitempty"`
@@ -25,7 +25,7 @@ type Self struct {
 	Figures *Figures `json:"figures,omitempty"`
 	// Limits are zero before 0.9.0.
 	Limits Limits `json:"limits,omitzero"`
-	// Untested is set in a reply to roll if no write occurred during the check, so that the voters' disks were not
+	// Untested is set in a reply to "roll" if no write occurred during the check, so that the voters' disks were not
 	// tested.
 	Untested bool `json:"untested,omitempty"`
 	// TimeMs is the server's wall clock, in milliseconds since 1970; 0 before 0.7.0.
@@ -66,7 +66,7 @@ type Figures struct {
 type Memory struct {
 	Part  string `json:"part"`
 	Bytes int64  `json:"bytes"`
-	Max   int64  `json:"max"` // 0 for no limit
+	Max   int64  `json:"max"` // 0 means no limit
 }
 
 // The roles shown for servers that do not report a role themselves.
@@ -93,7 +93,7 @@ type Server struct {
 	Waits       string // what it waits for, although it may serve clients
 	Problem     string // its warning, or why it does not serve clients
 
-	Self       *Self    // nil if it has not answered self
+	Self       *Self    // nil if it has not answered the command "self"
 	OutOfReach bool     // its address is only valid on its own machine, so it was not asked
 	Failure    *Finding // why it did not reply
 

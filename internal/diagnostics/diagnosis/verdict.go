@@ -167,11 +167,12 @@ func serverFindings(s, leader *Server) (findings []Finding) {
 	for _, o := range s.observations() {
 		findings = append(findings, Find(o.Code, o.Evidence))
 	}
-	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == TableOutdated }) { // waiting would not help
+	// Drop NoService, because it advises waiting, which does not help a server with an outdated node table.
+	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == TableOutdated }) {
 		findings = slices.DeleteFunc(findings, func(f Finding) bool { return f.Code == NoService })
 	}
 	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == TreeIncomplete }) {
-		// Both have the same evidence.
+		// Drop Waiting, because it has the same evidence as TreeIncomplete.
 		findings = slices.DeleteFunc(findings, func(f Finding) bool { return f.Code == Waiting })
 	}
 	if slices.ContainsFunc(findings, explainsDoubt) {

@@ -17,8 +17,8 @@ import (
 type Demands struct {
 	TreeBytes  int64             // its estimated memory
 	Schemes    map[string]string // for each ACL scheme, one znode whose ACL uses or used it
-	LongLists  map[string]int    // by parent, the bytes of each child list above the default limit
-	LongWrites map[string]int    // by path, the bytes of the request that would set a large znode
+	LongLists  map[string]int    // the size of each list of children that exceeds the default limit, by parent
+	LongWrites map[string]int    // for each large znode, the size of the request that would set its data
 }
 
 // NoteSchemes adds the schemes of a znode's ACL to a map like Demands.Schemes.

@@ -22,8 +22,8 @@ type Message struct {
 	Name     string `json:"name"`
 	Zxid     uint64 `json:"zxid,omitempty"` // the position in the log that it is about
 
-	Transactions int         `json:"transactions,omitempty"` // how many it carries, including the records of epochs and members
-	Operations   []Operation `json:"operations,omitempty"`   // the first ones of those
+	Transactions int         `json:"transactions,omitempty"` // how many transactions it carries, including epoch and member records
+	Operations   []Operation `json:"operations,omitempty"`   // the first operations of those transactions
 	Cut          bool        `json:"cut,omitempty"`          // it carries more operations than these
 
 	// Periodic marks a message that idle servers send too, such as a heartbeat.
@@ -35,7 +35,7 @@ type Operation struct {
 	Op    string `json:"op"`
 	Path  string `json:"path,omitempty"`
 	Multi bool   `json:"multi,omitempty"`
-	Zxid  uint64 `json:"zxid,omitempty"` // 0 on its way to the leader
+	Zxid  uint64 `json:"zxid,omitempty"` // 0 while the request is on its way to the leader
 }
 
 // These limits let any message fit into one reply between servers, even if JSON escapes every byte of its paths.
@@ -95,7 +95,7 @@ type Cursor struct {
 type Batch struct {
 	Server   uint32    `json:"server"`
 	Messages []Message `json:"messages,omitempty"` // the oldest first
-	Missed   uint64    `json:"missed,omitempty"`   // messages that the server has sent, and no longer has
+	Missed   uint64    `json:"missed,omitempty"`   // messages that the server has sent, but has dropped before the watcher read them
 	More     bool      `json:"more,omitempty"`     // it has further messages
 	Cursor   Cursor    `json:"cursor,omitzero"`
 	// Problem says why the server has not answered. Then the batch is empty, and has no cursor.

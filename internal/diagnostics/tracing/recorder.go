@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// KeptBytesMax limits the messages that a server keeps, for all watchers that ask for the same kinds.
+	// KeptBytesMax limits the messages that a server keeps in each of its two logs (see Recorder). All watchers of a
+	// log share it.
 	KeptBytesMax = 2 << 20
 	// recordFor is how long a server keeps recording after a Read. It gives a watcher that lost its connection time to
 	// reconnect through another server.
@@ -31,8 +32,8 @@ type Recorder struct {
 // Watched reports whether the server must pass its messages to Add or Count.
 func (r *Recorder) Watched() bool { return r.withoutPeriodic.watched() || r.withPeriodic.watched() }
 
-// Records reports whether periodic messages (or, if periodic is false, the other messages) are being recorded. If they
-// are not, the caller can use Count, and need not fill in the whole Message.
+// Records reports whether periodic messages (or, if the argument is false, the other messages) are being recorded. If
+// they are not, the caller can use Count, and need not fill in the whole Message.
 func (r *Recorder) Records(periodic bool) bool {
 	return r.withPeriodic.records() || !periodic && r.withoutPeriodic.records()
 }
@@ -48,7 +49,9 @@ func (r *Recorder) note(m *Message, keep bool) {
 	m.TimeNs = now.UnixNano()
 	r.withPeriodic.note(m, keep, now)
 	if m.Periodic {
-		r.withoutPeriodic.note(nil, false, now) // an idle server must stop recording, too
+		// This log does not take the message, but must still check whether its recording has expired. An idle server
+		// has only periodic messages, and would otherwise never stop recording.
+		r.withoutPeriodic.note(nil, false, now)
 	} else {
 		r.withoutPeriodic.note(m, keep, now)
 	}
@@ -84,7 +87,7 @@ type log struct {
 	readAt  time.Time
 	end     Cursor // after the newest message
 	entries []entry
-	bytes   int // of entries
+	bytes   int // the size of all entries
 }
 
 type entry struct {
@@ -95,7 +98,8 @@ type entry struct {
 func (l *log) watched() bool { return l.mode.Load() != off }
 func (l *log) records() bool { return l.mode.Load() == recording }
 
-// note stops the recording if it has expired. Unless m is nil, it then counts m, and also stores m if keep is set.
+// note stops the recording if it has expired. Unless m is nil, it then counts m, and also stores m if the argument
+// 'keep' is set.
 func (l *log) note(m *Message, keep bool, now time.Time) {
 	if !l.watched() {
 		return

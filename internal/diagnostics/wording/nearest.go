@@ -3,8 +3,8 @@ package wording
 // wordBytesMax is the longest word for which Nearest guesses.
 const wordBytesMax = 64
 
-// Nearest returns the word with the spelling closest to s, or nothing if none is close. Use it only for hints to people, never to
-// act on a guess.
+// Nearest returns the word with the spelling closest to s, or "" if none is close. Use it only for hints to people,
+// never to act on a guess.
 func Nearest(s string, words []string) string {
 	best, bestDistance := "", max(1, min(len(s), wordBytesMax)/3)+1
 	for _, w := range words {

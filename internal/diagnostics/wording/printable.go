@@ -23,7 +23,8 @@ func isControl(r rune) bool {
 	return r != '\t' && r != '\n' && (unicode.IsControl(r) || r >= 0x61c && unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp))
 }
 
-// PrintableJSON escapes such characters in encoded JSON, which keeps its value.
+// PrintableJSON takes encoded JSON, and escapes the characters that Printable would replace. The JSON still decodes to
+// the same value.
 func PrintableJSON(encoded []byte) []byte {
 	if !bytes.ContainsFunc(encoded, isControl) {
 		return encoded

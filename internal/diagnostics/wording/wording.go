@@ -63,7 +63,8 @@ func Explain(err error) string {
 // explainFile explains errors of the system about a file, or returns "".
 func explainFile(err error, file *fs.PathError) string {
 	switch {
-	case file.Path == "/dev/stdout": // Go's name for it, wherever the output goes
+	// Go calls standard output /dev/stdout even if it is redirected, so the path says nothing about the disk.
+	case file.Path == "/dev/stdout":
 		return ""
 	case errno.Is(err, syscall.ENOSPC) && file.Op == "preallocate":
 		return fmt.Sprintf("the disk of %s has no room for the next part of the log, which takes segment_bytes (64 MiB by default); "+

@@ -72,7 +72,9 @@ func WriteIn[F File](fsys FS[F], name string, data []byte) error {
 type system struct{ mode fs.FileMode }
 
 func (s system) Create(name string) (*os.File, error) {
-	_ = os.Remove(name) // a leftover would keep its mode; if removal fails, so does OpenFile
+	// Remove any file that a crash has left behind, because it would keep its old mode. If the removal fails, OpenFile
+	// fails too, and reports the problem.
+	_ = os.Remove(name)
 	return os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, s.mode)
 }
 

@@ -31,7 +31,7 @@ type Stamp struct {
 	Directory string `json:"directory"`
 	Former    string `json:"former,omitempty"` // the directory from which Directory has taken the log over
 	Series    string `json:"series"`           // random; copies and moves of a directory keep it
-	Start     uint64 `json:"start"`            // counts only the starts that write a stamp, so a rollback outdates none
+	Start     uint64 `json:"start"`            // counts only starts that write a stamp, so running an older version outdates no stamp
 }
 
 // Read returns the stamp in a folder.
@@ -45,8 +45,8 @@ func Read(dir string) Stamp {
 }
 
 // Write writes the same stamp into a data directory and into its linked folders, of which the first must be the log. It
-// increases the stamp's Start by starts, and skips folders that do not exist yet. If it fails, it restores the earlier
-// stamps as far as it can.
+// increases the stamp's Start by the argument 'starts', and skips folders that do not exist yet. If it fails, it
+// restores the earlier stamps as far as it can.
 func Write(data string, folders []string, starts uint64) error {
 	own, ofLog := Read(data), Read(folders[0])
 	next := Stamp{
@@ -59,13 +59,16 @@ func Write(data string, folders []string, starts uint64) error {
 		next.Former = ofLog.Directory
 	}
 	earlier := map[string]Stamp{}
-	for _, dir := range slices.Concat(folders, []string{data}) { // the data directory comes last, or a crash would make its log look outdated
+	// Write to the data directory last. Otherwise a crash in between would make its log look outdated.
+	for _, dir := range slices.Concat(folders, []string{data}) {
 		before := Read(dir)
 		if before == next {
 			continue
 		}
 		if err := next.write(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			if Read(data) != next { // otherwise only the last sync has failed
+			// Restore the earlier stamps, unless the data directory already has the new one. In that case all stamps
+			// are written, and only the last sync has failed.
+			if Read(data) != next {
 				for dir, stamp := range earlier {
 					_ = stamp.write(dir) // a folder that keeps the newer stamp does not prevent a start
 				}

@@ -32,7 +32,8 @@ func Decode(b []byte) []byte {
 		}
 	}
 	b = bytes.ReplaceAll(bytes.TrimPrefix(b, []byte(byteOrderMark)), []byte("\r\n"), []byte("\n"))
-	if !bytes.ContainsRune(b, '\n') { // as old Macs wrote it
+	// A text without any newline may be from an old Mac, which ended lines with a carriage return.
+	if !bytes.ContainsRune(b, '\n') {
 		b = bytes.ReplaceAll(b, []byte("\r"), []byte("\n"))
 	}
 	return b

@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// For vouches for a connection until withdraw is called: it lets the server verify that this process writes the
-// requests itself. It does nothing if the connection leads to another machine, or is not a socket. If it fails, the
-// server treats the client like any other client, and says why.
+// For vouches for a connection until the returned function is called: it lets the server verify that this process
+// writes the requests itself. It does nothing if the connection leads to another machine, or is not a socket. If it
+// fails, the server treats the client like any other client, and says why.
 func For(nc net.Conn) (withdraw func()) {
 	inode, ok := localSocket(nc)
 	if !ok {

@@ -24,8 +24,9 @@ type lookupFunc[T any] func(ctx context.Context, name string) ([]T, error)
 // cache holds the last good results of one kind of lookup.
 type cache[T any] struct {
 	lookUp lookupFunc[T]
-	// complete handles a lookup that failed in part. It adds to found the known entries that are missing only because
-	// of that failure, and returns the failure together with the result. complete may be nil.
+	// complete handles a lookup that failed in part. It takes the entries that the lookup found, and adds those of the
+	// known entries that are missing only because of that failure. It returns the failure together with the result.
+	// This function may be nil.
 	complete func(ctx context.Context, name string, found, known []T) ([]T, error)
 
 	mu     sync.Mutex
@@ -35,7 +36,7 @@ type cache[T any] struct {
 
 // host is what is known about a name. The cache's lock protects it.
 type host[T any] struct {
-	answer []T           // of the last lookup that succeeded, at least in part
+	answer []T           // the result of the last lookup that succeeded, at least in part
 	err    error         // of the last lookup
 	began  time.Time     // when the newest lookup began
 	done   chan struct{} // closed when the running lookup ends; nil if none runs
@@ -48,7 +49,7 @@ func (c *cache[T]) tried(name string) bool {
 	return h != nil && (h.answer != nil || h.err != nil)
 }
 
-// get starts a lookup unless one is running, and waits for its result. If a cached result exists, get waits only until
+// get starts a lookup unless one is running, and waits for its result. If a cached result exists, it waits only until
 // waitMax after the start of the lookup, and then returns the cached result.
 func (c *cache[T]) get(ctx context.Context, name string, waitMax time.Duration) ([]T, error) {
 	c.mu.Lock()

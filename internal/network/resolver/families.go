@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// familyLookup looks up a host's addresses in one family: network is ip4 or ip6.
+// familyLookup looks up a host's addresses in one family: the network is "ip4" or "ip6".
 type familyLookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
 
 func lookUpFamily(ctx context.Context, network, host string) ([]netip.Addr, error) {
@@ -22,8 +22,8 @@ func lookUpFamily(ctx context.Context, network, host string) ([]netip.Addr, erro
 }
 
 // complete handles a DNS result that lacks an address family (IPv4 or IPv6) which the host had before. Go reports no
-// error if the lookup fails for only one family, so complete looks that family up again. It keeps the known addresses
-// unless DNS says that they no longer exist. A family that the host never had causes no second lookup.
+// error if the lookup fails for only one family, so this method looks that family up again. It keeps the known
+// addresses unless DNS says that they no longer exist. A family that the host never had causes no second lookup.
 func (lookUp familyLookup) complete(ctx context.Context, host string, found, known []netip.Addr) (all []netip.Addr, failure error) {
 	all = found
 	for _, network := range []string{"ip4", "ip6"} {

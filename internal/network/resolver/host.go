@@ -10,7 +10,8 @@ func ThisHost() (hosts []string) {
 	if name, err := os.Hostname(); err == nil {
 		hosts = append(hosts, name)
 	}
-	addresses, _ := net.InterfaceAddrs() // the name may be enough
+	// Ignore an error, because the host name alone may be enough for the caller.
+	addresses, _ := net.InterfaceAddrs()
 	for _, a := range addresses {
 		if n, ok := a.(*net.IPNet); ok && !n.IP.IsLoopback() {
 			hosts = append(hosts, n.IP.String())

@@ -19,8 +19,8 @@ const (
 	slowFor = 10 * time.Second
 )
 
-// HasName reports whether reverse DNS gives an IP address a name that wanted accepts, and that name resolves back to
-// the address. The second lookup is needed because the owner of an address can give it any name.
+// HasName reports whether reverse DNS gives an IP address a name that the function 'wanted' accepts, and that name
+// resolves back to the address. The second lookup is needed because the owner of an address can give it any name.
 //
 // Certificate checks rely on HasName. So it uses cached results only while DNS is slow or down, and never after DNS has
 // said that a name does not exist.
@@ -64,7 +64,8 @@ func currentAnswer[T any](ctx context.Context, r *resolver, c *cache[T], key str
 func withEmptyAnswers[T any](lookUp lookupFunc[T]) lookupFunc[T] {
 	return func(ctx context.Context, key string) ([]T, error) {
 		found, err := lookUp(ctx, key)
-		if len(found) > 0 { // any error then only concerns other, malformed names
+		// If the lookup found something, any error concerns only other names in the answer, which were malformed.
+		if len(found) > 0 {
 			return found, nil
 		}
 		if failure, ok := errors.AsType[*net.DNSError](err); err == nil || ok && failure.IsNotFound {

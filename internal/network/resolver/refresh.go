@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Refresh waits up to timeout for a new lookup of HOST:PORT. Dial by itself waits so briefly that it may still use the
-// old addresses after the name has changed.
+// Refresh waits up to the given timeout for a new lookup of HOST:PORT. Dial by itself waits so briefly that it may
+// still use the old addresses after the name has changed.
 func Refresh(ctx context.Context, timeout time.Duration, address string) {
 	name, _, _ := net.SplitHostPort(address) // Dial reports a malformed address
 	if _, err := netip.ParseAddr(name); err == nil || name == "" {

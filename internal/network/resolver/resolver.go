@@ -44,7 +44,8 @@ func lookUpNames(ctx context.Context, address string) ([]string, error) {
 	return net.DefaultResolver.LookupAddr(ctx, address)
 }
 
-// Report makes the package call f when lookups of a name with known addresses begin to fail, and with nil when they work again.
+// Report makes the package call f when lookups of a name with known addresses begin to fail, and again, with a nil
+// error, when they recover.
 func Report(f func(host string, err error)) {
 	defaultResolver.mu.Lock()
 	defer defaultResolver.mu.Unlock()
@@ -80,7 +81,8 @@ func Await(ctx context.Context, addresses ...string) {
 // Prefetch looks up each HOST:PORT in the background, so that a later Dial need not wait.
 func Prefetch(addresses ...string) {
 	ended, cancel := context.WithCancel(context.Background())
-	cancel() // lookups outlive their callers
+	// With a canceled context, Await returns at once, and the lookups continue in the background.
+	cancel()
 	Await(ended, addresses...)
 }
 

@@ -17,8 +17,8 @@ const otherFamilyHeadStart = 20 * time.Millisecond
 // concurrent use.
 type Rotation struct {
 	mu         sync.Mutex
-	used       []netip.Addr // by earlier attempts, the least recent first
-	tried      []netip.Addr // by the last Dial
+	used       []netip.Addr // the addresses that earlier attempts have used, the least recent first
+	tried      []netip.Addr // the addresses that the last Dial has tried
 	hasSeveral bool
 }
 

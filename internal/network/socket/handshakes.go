@@ -18,8 +18,8 @@ type Handshakes struct {
 	// queue behind new ones. Otherwise, under overload, all handshakes could time out half done.
 	fresh, inProgress chan struct{}
 
-	// The limits on memory. A handshake takes a slot in all when its first bytes arrive, and also a slot in long once
-	// it has received more than shortBytes.
+	// The limits on memory. A handshake takes a slot from the pool 'all' when its first bytes arrive, and also one from
+	// the pool 'long' once it has received more than shortBytes.
 	all, long *slots
 }
 
@@ -100,10 +100,11 @@ func (h *handshake) receive(nc net.Conn) ([]byte, error) {
 	return b[:n], nil
 }
 
-// read waits for bytes from the client. If the client stalls, another handshake may take this one's slot, and read then
-// fails.
+// read waits for bytes from the client. If the client stalls, another handshake may take this one's slot, and this
+// method then fails.
 func (h *handshake) read(nc net.Conn, b []byte) (int, error) {
-	interrupt := func() { _ = nc.SetReadDeadline(time.Unix(1, 0)) } // the read of a closed connection ends anyway
+	// Setting the deadline fails only on a closed connection, whose read ends anyway.
+	interrupt := func() { _ = nc.SetReadDeadline(time.Unix(1, 0)) }
 	endWait := h.slot.awaitClient(interrupt)
 	endLongWait := h.longSlot.awaitClient(interrupt)
 	n, err := nc.Read(b)

@@ -141,8 +141,8 @@ type accepted struct {
 func (c *accepted) LocalAddr() net.Addr  { return c.local }
 func (c *accepted) RemoteAddr() net.Addr { return c.remote }
 
-// address6 converts an address like the net package: an IPv4 client gets an IPv4 address, and a
-// zone is given by number.
+// address6 converts an address like the net package: an IPv4 client gets an IPv4 address, and an IPv6 zone is written
+// as the number of its interface.
 func address6(b [16]byte, zone uint32) netip.Addr {
 	a := netip.AddrFrom16(b).Unmap()
 	if zone != 0 && a.Is6() {

@@ -52,7 +52,7 @@ func ReadProxy(nc net.Conn) (netip.AddrPort, error) {
 	return netip.AddrPort{}, fmt.Errorf("%w: unsupported command 0x%x or family 0x%x", ErrProxy, head[12], head[13])
 }
 
-// AppendProxy appends the header for a client that connected to a proxy at the address to.
+// AppendProxy appends the header for a client that connected to a proxy at the address in the argument 'to'.
 func AppendProxy(dst []byte, client, to netip.AddrPort) []byte {
 	a, b := client.Addr().Unmap(), to.Addr().Unmap()
 	dst = append(dst, proxySignature...)

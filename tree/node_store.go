@@ -33,7 +33,9 @@ type nodeStore struct {
 	unused     int      // the sum of blockSpace.unused
 	fragmented []uint32 // indexes of the blocks that wait for reclaim
 
-	repacked, repackMax int // cost and budget of the current transaction; no budget before the first one
+	// repacked is what the current transaction has spent on repacking blocks, and repackMax is its budget for that.
+	// Before the first transaction, repackMax is 0, which means no limit.
+	repacked, repackMax int
 }
 
 // nodeBlock holds a fixed number of nodes, with their texts (see text.go) and their nodeExtra structs. Its header,

@@ -29,7 +29,8 @@ func (n *Node) recover() (zab.Recovered, error) {
 	o.Incarnation, o.Others, o.Together, o.State = newIncarnation(), n.opt.hasOtherVoters(), runConcurrently, n.opt.State
 	o.HistoryBytes = n.opt.HistoryBytes
 	d, recovered, rec, found, err := disk.Open(o)
-	n.opt.State = nil // do not keep the tree alive after a snapshot from the leader replaces it
+	// Drop the reference. Otherwise it would keep this tree in memory after a snapshot from the leader has replaced it.
+	n.opt.State = nil
 	if err != nil {
 		return rec, err
 	}
@@ -76,8 +77,8 @@ func runConcurrently(tasks ...func()) {
 	wg.Wait()
 }
 
-// saveTimeout is shorter than the ten seconds after which Docker kills a container that it stops. A drain counts
-// toward it.
+// saveTimeout limits the time for the last snapshot, including the drain before it. It is shorter than the ten seconds
+// after which Docker kills a container that it stops.
 const saveTimeout = 8 * time.Second
 
 // saveState writes a last snapshot, so that the next start need not replay the log, or read damaged files.
@@ -166,7 +167,7 @@ func (n *Node) replicaOptions(random *rand.Rand) replica.Options {
 	o.Reconfig = n.opt.Reconfig
 	if n.opt.hasNoTable() {
 		o.Reconfig.Address = n.self.Row
-	} else { // an existing cluster may have this server as a member, so wait for its call
+	} else { // an existing cluster may have this server as a member, so give it time to connect
 		o.Zab.FoundAlone = bootstrapAloneDelayMs
 	}
 	for _, m := range n.opt.Members {

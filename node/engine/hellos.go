@@ -144,8 +144,8 @@ func (e *Engine) stopIfOtherCluster(h *peer.Hello) {
 func (e *Engine) noteConnection(h *peer.Hello) {
 	e.members.roster.use(func(r *roster.Roster) { r.Connected(endpointOf(h)) })
 	if h.Dialled {
-		// Drop the cached node table. The other server may be moved to a new host right away, and this server then
-		// looks up its host only once. That lookup must not use a table that was read before the move.
+		// Drop the cached node table. An operator may move the other server right away. That server then asks this one
+		// for its new host, and only once, so the reply must not come from a table that was read before the move.
 		e.members.tableFile.Store(nil)
 	}
 	if h.Dialled || h.Cluster != [16]byte{} { // a caller without data may belong to another cluster

@@ -33,7 +33,8 @@ type electionSender struct {
 	dialled zab.Incarnation
 	// direct lets other goroutines write to the connection. It is set only while the sender's own goroutine is idle.
 	direct *socket.Sender
-	// unsent is the part of a heartbeat that direct has not accepted. It is sent before the queue, on the same connection.
+	// unsent is the part of a heartbeat that a direct write has left over. It is sent before the queue, on the same
+	// connection.
 	unsent []byte
 }
 
@@ -67,7 +68,8 @@ func (s *electionSender) sendDirectly(m *election.Message) bool {
 		return false
 	}
 	frame := appendFrame(nil, appendElection(nil, m))
-	n, _ := s.direct.Try(frame) // after an error, the goroutine fails to write the rest, and reconnects
+	// An error is ignored here. The sender's own goroutine then fails to write the rest, and reconnects.
+	n, _ := s.direct.Try(frame)
 	if n < len(frame) {
 		s.unsent = frame[n:]
 		s.direct = nil
@@ -146,7 +148,8 @@ func (s *electionSender) run() {
 				s.serve(conn)
 			}
 			if time.Since(started) > stableAfter {
-				// The peer may have crashed, which the next attempt shows at once.
+				// The connection was stable, so redial without a pause. If the peer has crashed, the next attempt shows
+				// that at once.
 				retry.reset()
 				continue
 			}
@@ -156,7 +159,8 @@ func (s *electionSender) run() {
 				s.t.opt.Handler.Refused(s.peer.ID)
 			}
 		}
-		if pause(s.ctx, retry.next(), s.peerIsBack) { // the peer has returned, and gets messages at once
+		// The pause ends early if the peer has connected again, so that it gets messages at once.
+		if pause(s.ctx, retry.next(), s.peerIsBack) {
 			retry.reset()
 		}
 	}

@@ -14,7 +14,7 @@ import (
 type encoder struct {
 	b   []byte
 	enc *msgpack.Encoder
-	// onLongBytes is called for byte strings that are too long to copy; nil to copy all.
+	// onLongBytes is called for byte strings that are too long to copy. If it is nil, all byte strings are copied.
 	onLongBytes func(p []byte)
 }
 
@@ -101,7 +101,7 @@ func (d *decoder) peek() byte {
 	return c
 }
 
-// uint reads a number up to limit.
+// uint reads a number, and fails if it exceeds the limit.
 func (d *decoder) uint(limit uint64) uint64 {
 	c := d.peek()
 	if d.err != nil {

@@ -47,7 +47,8 @@ var repeatedWords = regexp.MustCompile(`^(peer|TLS with \S+): `)
 
 // describeFailure returns the end of a sentence that begins with "cannot connect to server N".
 func describeFailure(address string, step dialStep, err error) string {
-	if _, is := errors.AsType[*EncryptionError](err); is { // a refusal can arrive in a later step
+	// A TLS refusal may arrive only during a later step, but it still counts as a failed handshake.
+	if _, is := errors.AsType[*EncryptionError](err); is {
 		step = stepTLS
 	}
 	if lookup, is := errors.AsType[*net.DNSError](err); is {
@@ -55,7 +56,7 @@ func describeFailure(address string, step dialStep, err error) string {
 	} else if isTimeout(err) {
 		return fmt.Sprintf("at %s: the %s timed out", address, step)
 	} else if code, is := errors.AsType[syscall.Errno](err); is {
-		err = code // without the local port, which differs in each attempt
+		err = code // keep only the errno, because the full error names the local port, which differs in each attempt
 	}
 	return fmt.Sprintf("at %s: the %s failed: %s", address, step, repeatedWords.ReplaceAllString(err.Error(), ""))
 }
@@ -64,7 +65,7 @@ func describeFailure(address string, step dialStep, err error) string {
 // again.
 const failedDialLifetime = time.Minute
 
-// failedDials has the last dial of each peer's ports, if it has failed recently.
+// failedDials remembers the last dial of each peer's ports, if that dial has failed recently.
 type failedDials struct {
 	mu   sync.Mutex
 	last map[peerPort]failedDial
@@ -88,7 +89,9 @@ func (d *failedDials) note(to peerPort, address string, step dialStep, err error
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil || errors.Is(err, ErrHello) {
-		if _, wasDown := d.last[to]; wasDown { // the outage that has just ended also explains a failure at leader_port
+		// If this port was down, that outage also explains an earlier failure at leader_port, so forget that failure
+		// too.
+		if _, wasDown := d.last[to]; wasDown {
 			delete(d.last, peerPort{to.id, portLeader})
 		}
 		delete(d.last, to)

@@ -9,8 +9,8 @@ import (
 )
 
 // handshakes holds the accepted connections that have not sent a hello yet, oldest first. If there are too many, it
-// closes one from the address that has the most. So a host that opens many connections loses its own, and not those of
-// the other servers.
+// closes one from the address that has the most. So a host that opens many connections loses its own connections, and
+// the other servers keep theirs.
 type handshakes struct {
 	mu   sync.Mutex
 	open []net.Conn

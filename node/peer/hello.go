@@ -22,7 +22,7 @@ var ErrVersion = errors.New("incompatible versions")
 // helloMagic is "ZABK".
 const helloMagic = 0x5a41424b
 
-// port says which port a connection is meant for. It reveals swapped columns in a node table.
+// port says which port a connection is meant for. Sending it in the hello reveals swapped columns in a node table.
 type port uint8
 
 const (
@@ -60,7 +60,7 @@ type Hello struct {
 	Row         string // the server's line in /zookeeper/config; empty from older versions
 	Proof       string // proof of an operator's invitation; empty for members
 	// Progress is the highest zxid or epoch that the server's data directory has stored; see roster.Progress. Releases
-	// before 0.8.0 send its value at their start, and those before 0.4.0 send 0.
+	// before 0.8.0 send the value that it had when the server started, and releases before 0.4.0 send 0.
 	Progress zxid.Zxid
 	// VotesAsOf is the zxid of the newest committed configuration in which, as far as the server knows, its data
 	// directory has a vote. It is 0 if there is none, and in hellos from versions before 0.6.0.
@@ -236,8 +236,8 @@ func withHost(table string, id zxid.ServerID, host string) string {
 	return strings.Join(rows, "\n")
 }
 
-// checkHello decides whether to talk to the server that sent h. want is its expected number, or 0 on accepted
-// connections.
+// checkHello decides whether to talk to the server that sent h. The argument 'want' is the number of the server that
+// was dialed, or 0 if the connection was accepted.
 func (t *Transport) checkHello(h *Hello, p port, want zxid.ServerID) (replace bool, err error) {
 	h.Dialled = want != 0
 	switch {
@@ -253,7 +253,8 @@ func (t *Transport) checkHello(h *Hello, p port, want zxid.ServerID) (replace bo
 	}
 	h.Follows = !h.Dialled && p == portLeader
 	h.Receives = !h.Dialled && p == portReturn
-	h.Present = t.connectedIncarnation(h.Server, p) // also after dialling, so that both directions lead to the same machine
+	// Set this for dialed connections too, so that both directions lead to the same machine.
+	h.Present = t.connectedIncarnation(h.Server, p)
 	if t.opt.Greet == nil {
 		if _, known := t.roster.Load().peers[h.Server]; !known {
 			return false, refusal.Errorf("server %d is not in the node table", h.Server)

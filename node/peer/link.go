@@ -23,7 +23,7 @@ type link struct {
 	conn         *connection
 	goroutines   sync.WaitGroup // writer and snapshot goroutines
 	wake         chan struct{}  // wakes the writer
-	out          output         // belongs to the goroutine that has set the field writing
+	out          output         // belongs to the goroutine that has set l.writing
 	lastArriving time.Time      // when the reader last delivered zab.Arriving
 	resumeOffset int64          // the offset at which this server has offered to resume an interrupted snapshot
 	// ended is closed when the link has failed, which ends every wait of the link's goroutines.
@@ -105,8 +105,8 @@ func (t *Transport) runLink(l *link, accepted bool) {
 	t.opt.Handler.LinkDown(l.id, l.why)
 }
 
-// fail closes the link at once. Only the first reason is kept. If the link is draining, the reason given to drain takes
-// precedence, because the read error is then only a result of the drain.
+// fail closes the link at once. Only the first reason is kept. If the link is draining, the reason that was passed to
+// link.drain takes precedence, because the read error is then only a result of draining.
 func (l *link) fail(why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -138,7 +138,7 @@ func (l *link) drain(why error) {
 
 func (l *link) signal() { signal(l.wake) }
 
-// signal wakes the goroutine that receives from c, now or when it is next about to wait.
+// signal wakes the goroutine that receives from c. If that goroutine is not waiting now, its next wait ends at once.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

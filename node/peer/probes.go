@@ -79,7 +79,9 @@ func (t *Transport) tryLeaderPort(candidate zxid.ServerID, leader *link) (obstac
 		for _, place := range t.roster.Load().peers[candidate].Places {
 			address := t.resolveUnspecified(candidate, place.LeaderAddress)
 			step, err := t.tryAddress(address, timeout, leader)
-			lacksFiles := errno.Is(err, syscall.EMFILE) // no obstacle: a real election would free descriptors by closing clients
+			// A lack of file descriptors is no obstacle, because in a real election this server would free some by
+			// closing clients' connections.
+			lacksFiles := errno.Is(err, syscall.EMFILE)
 			if err == nil || lacksFiles || t.ctx.Err() != nil {
 				return ""
 			}

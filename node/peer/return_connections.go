@@ -16,8 +16,9 @@ import (
 // peer that has no address (no Places), and always dials a peer that has one
 // (design note "A backup opens its own connections").
 
-// serveBothWays is serve for a peer that waits for a return connection. It keeps the return connection only as long as
-// c lasts, because after a reconnect the peer may run a release that does not support return connections.
+// serveBothWays is like electionSender.serve, but for a peer that waits for a return connection. It keeps the return
+// connection only as long as c lasts, because after a reconnect the peer may run a release that does not support return
+// connections.
 func (s *electionSender) serveBothWays(c *connection, address string) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	var receiving sync.WaitGroup
@@ -71,7 +72,7 @@ func (s *electionSender) adopt(c *connection) bool {
 	return false
 }
 
-// awaitReturnConnections replaces the dialling in run for a peer that has no address. It sends on each return
+// awaitReturnConnections is used for a peer that has no address, and so cannot be dialed. It sends on each return
 // connection that the peer opens.
 func (s *electionSender) awaitReturnConnections() {
 	for {

@@ -39,7 +39,7 @@ type partial struct {
 type partials struct {
 	mu     sync.Mutex
 	latest *partial
-	expiry *time.Timer // not nil while latest is kept
+	expiry *time.Timer // not nil while the latest snapshot is kept
 }
 
 // open returns where to write a snapshot that begins or resumes.

@@ -21,7 +21,7 @@ type outgoing struct {
 	size   int64
 	done   func(error)
 	pieces chan zab.Message // chunks read ahead for the writer
-	credit chan struct{}    // signals a change of acked or finished
+	credit chan struct{}    // signals a change of the two fields below
 
 	acked    int64 // under link.mu
 	finished bool  // under link.mu
@@ -50,7 +50,7 @@ func (l *link) sendSnapshot(out *outgoing) bool {
 	return true
 }
 
-// startSnapshot starts sending out. The writer calls it with the lock held.
+// startSnapshot starts to send a snapshot. The writer calls it with the lock held.
 func (l *link) startSnapshot(out *outgoing) {
 	l.outgoing = out
 	l.goroutines.Go(func() {
@@ -113,7 +113,7 @@ func (l *link) sendPiece(out *outgoing, m zab.Message) error {
 	}
 }
 
-// await waits until the receiver's acknowledgements make ok true.
+// await waits until the receiver's acknowledgements make the given condition true.
 func (l *link) await(out *outgoing, ok func() bool) error {
 	for {
 		l.mu.Lock()
@@ -139,14 +139,14 @@ func (l *link) stopped(out *outgoing) error {
 type incoming struct {
 	zxid         zxid.Zxid
 	size         int64
-	resumeOffset int64 // where it resumes; 0 if it begins
+	resumeOffset int64 // the offset at which the transfer resumes; 0 for a new transfer
 	off          int64 // the offset of the next chunk; used only by the reader
 	ended        bool  // snapshotEnd has arrived; used only by the reader
 	pieces       chan *zab.Message
 }
 
-// snapshotMessage handles m if it belongs to a snapshot. It calls deliver before a snapshot begins, to keep
-// the order of messages.
+// snapshotMessage handles m if it belongs to a snapshot. Before a snapshot begins, it calls the function 'deliver', so
+// that earlier messages stay ahead of the snapshot.
 func (l *link) snapshotMessage(m *zab.Message, deliver func()) (isSnapshot bool, err error) {
 	l.mu.Lock()
 	in := l.incoming
@@ -173,7 +173,9 @@ func (l *link) snapshotMessage(m *zab.Message, deliver func()) (isSnapshot bool,
 		return true, l.acknowledged(m)
 	case zab.Ping, zab.Pong:
 		if in != nil && in.ended {
-			l.arriving() // verifying a large snapshot takes long, and the sender must not give up on it
+			// Verifying a large snapshot takes a long time. Report activity in the meantime, so that the transfer is
+			// not given up.
+			l.arriving()
 		}
 		return false, nil
 	}

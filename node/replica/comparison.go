@@ -66,13 +66,13 @@ func (r *Replica) compareIfDue() {
 		c.nextRound = r.withPingAfter(firstComparisonAfter)
 	case r.now >= c.nextRound:
 		c.nextRound = r.withPingAfter(compareEvery)
-		r.endComparison() // without the servers that have not answered
+		r.endComparison() // end the previous round without the servers that have not answered
 		r.beginComparison()
 	}
 }
 
-// withPingAfter returns the time that is delay from now, counted from the start of the current ping interval. An idle
-// leader wakes up for its pings anyway, so a comparison causes no extra wake-up.
+// withPingAfter returns the time at which the given delay ends, if it is counted from the start of the current ping
+// interval. An idle leader wakes up for its pings anyway, so a comparison causes no extra wake-up.
 func (r *Replica) withPingAfter(delay clock.Millis) clock.Millis {
 	return r.now - r.now%r.opt.Zab.Timing.Ping + delay
 }

@@ -41,7 +41,9 @@ func (r *Replica) FormatObstacles() (obstacles []string) {
 	if r.state.Tree.Format3() {
 		return nil
 	}
-	if r.diskFull { // this leader must store the switch before any further record, so it would stop serving
+	// This leader must store the change of format before any further record. With a full disk it could not, and would
+	// stop serving.
+	if r.diskFull {
 		obstacles = append(obstacles, formats.FullDisk(uint32(r.opt.Zab.Self)))
 	}
 	connected := map[zxid.ServerID]bool{r.opt.Zab.Self: true}

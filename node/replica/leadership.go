@@ -52,7 +52,8 @@ func (r *Replica) beginElectionCall() {
 	r.maybeStepDownForElection()
 }
 
-// maybeStepDownForElection steps down if an election was called, and need not wait any longer.
+// maybeStepDownForElection steps down if an election was called and the leader need not wait any longer for the voters'
+// disks.
 func (r *Replica) maybeStepDownForElection() {
 	call := r.electionCall
 	if call.deadline == 0 {
@@ -73,8 +74,8 @@ func (r *Replica) allVotersHave(z zxid.Zxid) bool {
 	return r.core.Durable() >= z
 }
 
-// HandOver asks the leader to transfer its leadership to the server to, or to the most up-to-date follower if to is 0.
-// It returns false if this server has no leader, or if it is the leader and the chosen follower cannot take over.
+// HandOver asks the leader to transfer its leadership to the given server. 0 means the most up-to-date follower. It
+// returns false if this server has no leader, or if it is the leader and the chosen follower cannot take over.
 func (r *Replica) HandOver(to zxid.ServerID) bool {
 	if r.core.Linked() {
 		r.core.SendToLeader(zab.Message{Kind: HandOverCall, Seq: uint64(to)})

@@ -69,7 +69,8 @@ func (r *Replica) Submit(txn []byte) {
 		r.propose(txn)
 		return
 	}
-	// A long transaction needs a new buffer, into which the earlier ones would have to be copied.
+	// Send the waiting transactions first if this one is long. It needs a new buffer, into which they would otherwise
+	// have to be copied.
 	if len(txn) > forwardChunkBytes || len(r.forward)+len(txn) > forwardBytesMax {
 		r.sendForward()
 	}

@@ -16,9 +16,9 @@ import (
 type ordering struct {
 	waiting          []byte    // framed transactions in order of arrival
 	newest           zxid.Zxid // the last record of the newest batch
-	inFlight         zxid.Zxid // equals newest while transactions must wait for that batch; otherwise 0
+	inFlight         zxid.Zxid // the same zxid while transactions must wait for that batch; otherwise 0
 	screening        screening
-	newestAtLastTick zxid.Zxid // the value of newest at the last tick
+	newestAtLastTick zxid.Zxid // the last record of the newest batch, as of the last tick
 	followersAreFar  bool      // a batch has been in flight for a whole tick without being committed
 }
 
@@ -114,7 +114,8 @@ func (r *Replica) orderWaiting() {
 		return
 	}
 	rest := order.waiting
-	for len(rest) > 0 && r.core.CanPropose() && !r.core.Congested() { // the epoch's counter may run out
+	// Check CanPropose for each transaction, because the epoch's counter may run out on the way.
+	for len(rest) > 0 && r.core.CanPropose() && !r.core.Congested() {
 		txn, later, _ := tree.CutFramed(rest)
 		done := r.proposeNow(txn)
 		if !done {

@@ -14,13 +14,13 @@ import "github.com/zabkeeper/zabkeeper/tree"
 //   - An earlier leader's records precede the barrier, or are lost for good when it is committed.
 //   - An earlier leader that learns of a later one drops its queue (rule renewal-adopts-nothing).
 type outbox struct {
-	// framed has the transactions in order of arrival, in three parts: framed[:head] are applied, framed[head:sent] were
-	// given to a leader, and the rest waits for the end of an interruption.
+	// framed has the transactions in order of arrival, in three parts: framed[:head] are applied, framed[head:sent]
+	// were given to a leader, and the remaining ones wait for the end of an interruption.
 	framed []byte
 	head   int
 	sent   int
-	// sentIndex[next:] describes framed[head:sent]. It lets noteApplied find a transaction without reading framed,
-	// which has left the CPU caches by then.
+	// sentIndex[next:] describes framed[head:sent]. It lets noteApplied find a transaction without reading the
+	// transactions themselves, which have left the CPU caches by then.
 	sentIndex []sentTransaction
 	next      int
 
@@ -88,7 +88,9 @@ func (o *outbox) add(framed []byte) {
 	if len(o.framed)+len(framed) > cap(o.framed) {
 		unapplied, space := o.framed[o.head:], o.framed[:0]
 		if need := 2*len(unapplied) + len(framed); need > cap(space) {
-			space = make([]byte, 0, need) // append would add only a quarter, and so copy large values many times
+			// Grow the buffer explicitly. append would enlarge it by only a quarter, and so copy large values many
+			// times.
+			space = make([]byte, 0, need)
 		}
 		o.framed = append(space, unapplied...)
 		o.sentIndex = o.sentIndex[:copy(o.sentIndex, o.sentIndex[o.next:])]
@@ -162,7 +164,9 @@ func (r *Replica) resume() {
 		tree.EachFramed(outbox.framed[outbox.sent:], func([]byte) { r.out.Resent++ })
 		r.sendUnsent()
 	case outbox.barrier == 0:
-		barrier := tree.Barrier(r.opt.Zab.Self, r.opt.Random.Uint64()) // barriers of earlier runs may still be applied
+		// The barrier gets a random number, because barriers from earlier runs of this server may still be applied, and
+		// must not be mistaken for this one.
+		barrier := tree.Barrier(r.opt.Zab.Self, r.opt.Random.Uint64())
 		outbox.barrier = barrier.Request
 		r.Submit(tree.AppendTransaction(nil, &barrier))
 	}
@@ -221,7 +225,8 @@ func (r *Replica) onBarrierApplied() {
 	outbox.next = 0
 }
 
-// abandon drops the unapplied transactions before the offset end in outbox.framed, and closes their connections.
+// abandon drops the unapplied transactions that lie before the given offset in outbox.framed, and closes their
+// connections.
 func (r *Replica) abandon(end int) {
 	outbox := &r.outbox
 	if outbox.head == end {

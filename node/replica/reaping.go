@@ -9,10 +9,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Reaping says when the leader removes empty containers and TTL nodes that were not changed for too long.
+// Reaping says when the leader removes idle nodes. These are empty containers, and TTL nodes that were not changed for
+// too long.
 type Reaping struct {
-	Interval  clock.Millis // between two scans of the tree; 0 disables reaping
-	PerMinute int          // removals, evenly spaced, so that a tree full of idle nodes causes no burst of writes
+	Interval clock.Millis // the time between two scans of the tree; 0 disables reaping
+	// PerMinute limits the removals in a minute. They are evenly spaced, so that a tree full of expired nodes causes no
+	// burst of writes.
+	PerMinute int
 	// NeverUsedMs is the age at which containers that never had a child are removed; 0 keeps them.
 	NeverUsedMs int64
 }
@@ -21,7 +24,7 @@ type Reaping struct {
 type reaper struct {
 	nextScan clock.Millis // time of the next scan
 	scan     tree.ReapScan
-	idle     []string // found by the last step of the scan, and not removed yet
+	idle     []string // the nodes that the last part of the scan has found due for removal
 	pace     reapPace
 	// missed counts, for each guest (a server that follows without being a member), the consecutive scans during which
 	// it was absent. The key is the path of the znode that holds its permission.
@@ -42,8 +45,8 @@ func (p *reapPace) due(now clock.Millis, perMinute int) bool {
 	return p.done*60_000 <= int64(now-p.from)*int64(perMinute)
 }
 
-// reap proposes the removal of idle nodes. The tree checks each one again when it applies the removal, so a
-// node that has got a child by then stays.
+// reap proposes the removal of idle nodes, which are those that are due for removal. The tree checks each one again
+// when it applies the removal, so a node that has got a child by then stays.
 func (r *Replica) reap() {
 	reaper := &r.reaper
 	if r.opt.Reaping.Interval == 0 || r.expiry == nil || !r.core.CanPropose() {
@@ -62,7 +65,7 @@ func (r *Replica) reap() {
 	}
 }
 
-// findIdle takes the next step of the scan, or begins a new scan, when that is due.
+// findIdle continues the scan for nodes to remove, or begins a new scan, when that is due.
 func (r *Replica) findIdle() {
 	options := &r.opt.Reaping
 	reaper := &r.reaper
@@ -83,7 +86,8 @@ func (r *Replica) findIdle() {
 
 // reapTransaction returns the transaction that removes an idle znode.
 func reapTransaction(path string) []byte {
-	if strings.HasPrefix(path, roster.GuestPrefix) { // a persistent node, because earlier versions made it so
+	// A guest's znode needs an ordinary delete, because it is a persistent node, as earlier versions created it.
+	if strings.HasPrefix(path, roster.GuestPrefix) {
 		request := wire.PathVersionRequest{Path: []byte(path), Version: -1}
 		return asSuperUser(tree.OpDelete, request.Append(nil))
 	}

@@ -60,7 +60,9 @@ func (r *Replica) tryReconfigure(txn *tree.Transaction) wire.ErrorCode {
 		return wire.ErrMarshalling
 	case !r.opt.Reconfig.Enabled && !byOperator:
 		return wire.ErrReconfigDisabled
-	case alone && (len(req.Joining) == 0 || !byOperator): // only 'node add' works
+	// A server without a node table accepts only an operator's request to add members, as 'zabkeeper node add' sends
+	// it.
+	case alone && (len(req.Joining) == 0 || !byOperator):
 		return wire.ErrUnimplemented
 	case len(r.core.InForce()) > 1:
 		return wire.ErrReconfigInProgress

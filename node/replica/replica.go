@@ -20,9 +20,9 @@ type Options struct {
 	ExpiryGranule clock.Millis
 	// ReportPeriod is how often servers call Touch. A session gets that much more time than its timeout.
 	ReportPeriod clock.Millis
-	// TreeBytesMax is the size at which this server, as leader, refuses to let the tree grow; 0 for no limit.
+	// TreeBytesMax is the size at which this server, as leader, refuses to let the tree grow. 0 means no limit.
 	TreeBytesMax int64
-	// ApplyCostMax limits the work of one Apply, in the tree's units; 0 for about 5 ms.
+	// ApplyCostMax limits the work of one Apply, in the units of tree.Result.Cost. 0 means the work of about 5 ms.
 	ApplyCostMax int
 	Reaping      Reaping
 	Reconfig     Reconfig
@@ -65,10 +65,10 @@ type Sink interface {
 	Written(txn *tree.Transaction, res *tree.Result)
 	// SessionClosed reports that a session was closed or has expired.
 	SessionClosed(res *tree.Result)
-	// SessionMoved reports that a session was created or attached. owner is the server it is now connected
-	// to, and request is that server's number for the transaction.
+	// SessionMoved reports that a session was created or attached. It gets the server to which the session is now
+	// connected, and that server's request number for the transaction.
 	SessionMoved(session uint64, owner zxid.ServerID, request uint64)
-	// Spent returns the cost of the calls since the last Spent, in the tree's units.
+	// Spent returns the cost of the calls since the last Spent, in the units of tree.Result.Cost.
 	Spent() int
 }
 
@@ -108,15 +108,15 @@ type Replica struct {
 	// preferred are the servers with a higher priority than this one.
 	preferred map[zxid.ServerID]*preferred
 
-	// A transaction of this server's clients stays in outbox until it is applied. A follower copies it to forward, which
-	// becomes the next message to the leader. A leader passes it to order.
+	// A transaction of this server's clients stays in r.outbox until it is applied. A follower copies it to r.forward,
+	// which becomes the next message to the leader. A leader passes it to r.order.
 	outbox  outbox
 	waiters Waiters
 	forward []byte
 	order   ordering
 
-	// lastReadRound is the newest round of reads that this server has started. grants are the leader's replies, in
-	// order. Each stays until this server has applied the record that it names.
+	// lastReadRound is the newest round of reads that this server has started. The field 'grants' has the leader's
+	// replies, in order. Each stays until this server has applied the record that it names.
 	lastReadRound uint64
 	grants        []zab.Grant
 
@@ -157,14 +157,15 @@ func New(o Options, rec zab.Recovered, state *State) *Replica {
 // Core returns the broadcast. The caller reports links and completed disk work to it.
 func (r *Replica) Core() *zab.Core { return r.core }
 
-// Election returns the election. The caller passes messages from server_port to it.
+// Election returns the election. The caller reports refused connections to it. Messages from server_port go to
+// ElectionMessage instead.
 func (r *Replica) Election() *election.Core { return r.election }
 
 // State returns the replicated state. The caller must hold its lock.
 func (r *Replica) State() *State { return r.state }
 
-// Decided returns the newest record that is both applied and durable on this server. Only up to there may the
-// log be marked as committed: the leader may have replaced later records in a log that lags, and a restart
+// Decided returns the newest record that is both applied and durable on this server. The log may be marked as committed
+// only up to that record. If the disk lags, it may still have later records that the leader has replaced, and a restart
 // would apply them.
 func (r *Replica) Decided() zxid.Zxid { return min(r.state.Zxid, r.core.Durable()) }
 
@@ -203,7 +204,7 @@ func (r *Replica) Tick(now clock.Millis, wallMs int64) {
 // going back.
 const clockStepBackMsMax = 60_000
 
-// nextTimestamp returns the timestamp that follows last when the wall clock says now. Small corrections of the clock do
+// nextTimestamp returns the next timestamp, given the last one and the wall clock. Small corrections of the clock do
 // not make timestamps go back. A large correction means that the earlier time was wrong, so timestamps follow the
 // clock.
 func nextTimestamp(last, now int64) int64 {

@@ -15,7 +15,9 @@ import (
 // These constants say how far each kind of write may take the tree beyond its limit, in units of 1/64 of the limit.
 // They differ so that a leak of one kind leaves space for the kinds listed after it.
 const (
-	unitsForAnyEphemerals = 2 // shares do not apply yet, so that a client with many ephemeral znodes can create them again
+	// Up to this size, ephemeral znodes do not count against a session's share, so that a client with many of them can
+	// create them again.
+	unitsForAnyEphemerals = 2
 	unitsForSmall         = 4
 	unitsForContainers    = 5
 	unitsForEphemerals    = 6
@@ -48,10 +50,11 @@ const (
 // depend on it.
 type reserves struct {
 	unit int64 // in bytes; see unitsInLimit
-	// start is the size of the tree from which the reserves count; 0 before the tree was first full. It is the limit, unless this
-	// leader has found the tree larger than that: after an election, a restore, or a change of the limit.
+	// start is the size of the tree at which the reserves begin. It is 0 until the tree is first full. Usually it
+	// equals the limit. It is higher if this leader has found the tree larger than the limit, as after an election, a
+	// restore, or a change of the limit.
 	start int64
-	// ceiling is the tree size at which all reserves end, even if start is beyond the limit. Without it, each new
+	// ceiling is the tree size at which all reserves end, even if they begin beyond the limit. Without it, each new
 	// leader would add its reserves on top of its predecessor's.
 	ceiling int64
 
@@ -75,8 +78,8 @@ type share struct {
 	reviewedAt clock.Millis     // when forgetDeleted last ran for this share
 }
 
-// useReserves decides whether a transaction may use the reserves of a full tree. bytes is the size that the tree would
-// have after it.
+// useReserves decides whether a transaction may use the reserves of a full tree. The last argument is the size that the
+// tree would have after the transaction.
 func (r *Replica) useReserves(txn *tree.Transaction, growth tree.Growth, bytes int64) verdict {
 	t := r.state.Tree
 	reserves := &r.order.screening.reserves
@@ -104,7 +107,8 @@ func (r *Replica) useReserves(txn *tree.Transaction, growth tree.Growth, bytes i
 		return v
 	}
 	sizeLimit := reserves.end(unitsForEphemerals)
-	bringsParents := growth.Ephemeral > 0 && growth.Small > 0 // as the locks and queues of package recipes do
+	// The locks and queues of package recipes create an ephemeral znode together with its parents.
+	bringsParents := growth.Ephemeral > 0 && growth.Small > 0
 	if holder.containers || bringsParents {
 		sizeLimit = reserves.end(unitsForContainers)
 	} else if growth.Small > 0 {
@@ -173,7 +177,7 @@ func (rs *reserves) updateBounds(bytes, limit int64) {
 	if rs.start == 0 || bytes < rs.start || bytes > rs.start+allReserves {
 		rs.start = max(bytes, limit)
 	}
-	rs.ceiling = limit + allReserves - shareBytes // estimates can be a little too low
+	rs.ceiling = limit + allReserves - shareBytes // leave a margin, because estimates of growth can be a little too low
 	if rs.start > limit+allReserves {             // reserves cannot have made the tree so large
 		rs.ceiling = rs.start + allReserves
 	}
@@ -186,7 +190,9 @@ func (rs *reserves) end(units int64) int64 { return min(rs.start+units*rs.unit, 
 func (rs *reserves) shareOf(holder shareKey, t *tree.Tree) *share {
 	if limit := max(2*rs.unit, recordedBytesMin); rs.recordsBytes > limit {
 		rs.forgetEnded(t)
-		if rs.recordsBytes > limit/2 { // every session then gets a fresh share, but the reserves as a whole stay limited
+		// If that has not freed enough memory, forget all shares. Every session then gets a fresh share, but the
+		// reserves as a whole stay limited.
+		if rs.recordsBytes > limit/2 {
 			rs.shares = nil
 			rs.recordsBytes = 0
 		}
@@ -239,8 +245,8 @@ func (rs *reserves) forgetEnded(t *tree.Tree) {
 	}
 }
 
-// smallPaths returns the paths under which a share records a transaction's small znodes: all that it creates, or else the first
-// that it sets. There is at least one.
+// smallPaths returns the paths under which a share records a transaction's small znodes. These are all paths that the
+// transaction creates or, if it creates none, the first path that it sets. The result has at least one element.
 func smallPaths(txn *tree.Transaction, t *tree.Tree) []string {
 	var created []string
 	firstSet := ""

@@ -20,7 +20,8 @@ func (r *Replica) isDistant(id zxid.ServerID) bool {
 }
 
 // CheckConnections gives up a distant leader if its connections on both ports have just closed, which suggests that its
-// process has ended (rule dial-ahead). connected reports whether a server is connected to this one's server_port.
+// process has ended (rule dial-ahead). The given function reports whether a server is connected to this one's
+// server_port.
 func (r *Replica) CheckConnections(connected func(zxid.ServerID) bool) {
 	if leader := r.core.Redials(); leader != 0 && r.isDistant(leader) && !connected(leader) {
 		r.election.Refused(leader)

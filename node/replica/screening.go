@@ -13,11 +13,12 @@ import (
 // (design note "The leader screens writes").
 
 // screening accounts for the transactions that the leader has proposed, but not yet applied to its tree. It keeps only
-// two running totals, older and newer, so it needs no memory per record. Once all records counted in older are applied,
-// newer becomes older. A record may therefore still be counted for a while after it was applied.
+// two running totals, an older and a newer one, so it needs no memory per record. Once all records in the older total
+// are applied, the newer total takes its place. A record may therefore still be counted for a while after it was
+// applied.
 type screening struct {
 	older, newer unapplied
-	olderEnds    zxid.Zxid // the last record that older includes
+	olderEnds    zxid.Zxid // the last record that the older total includes
 	skip         []byte    // the last tree.Wrap.Skip that avoidWrap has proposed for the waiting transaction
 	reserves     reserves
 	// neutralMultiAfter is set when the leader admits a multi into a full tree because it frees as much as it adds. It
@@ -40,8 +41,8 @@ func (s *screening) dropApplied(applied, last zxid.Zxid) {
 	}
 }
 
-// screen returns what to propose in the place of txn, usually txn itself. If wait is set, the transaction and all later ones
-// must wait until more is applied.
+// screen returns what to propose in the place of txn, usually txn itself. If the second result is true, the transaction
+// and all later ones must wait until more records are applied.
 func (r *Replica) screen(txn []byte) (_ []byte, wait bool) {
 	growthMax := tree.GrowthMax(txn)
 	if growthMax == 0 {
@@ -92,12 +93,14 @@ func (r *Replica) judgeGrowth(txn []byte, growthMax int64) (growth int64, v verd
 	if limit == 0 || used+growthMax <= limit/2 { // the rough estimate is good enough while the tree is at most half full
 		return growthMax, admit
 	}
-	if screening.neutralMultiAfter != 0 && !r.appliedBeyond(screening.neutralMultiAfter) { // the tree still shows znodes whose space an admitted multi has already used
+	// Wait until that multi is applied. Until then, the tree still shows the znodes that the multi deletes, although
+	// the multi has already used their space.
+	if screening.neutralMultiAfter != 0 && !r.appliedBeyond(screening.neutralMultiAfter) {
 		return 0, postpone
 	}
 	var decoded tree.Transaction
 	if tree.DecodeTransaction(txn, &decoded) != nil {
-		return 0, admit // it will fail
+		return 0, admit // a malformed transaction changes nothing when it is applied
 	}
 	estimate := r.state.Tree.Growth(&decoded)
 	growth = estimate.Total()
@@ -111,11 +114,14 @@ func (r *Replica) judgeGrowth(txn []byte, growthMax int64) (growth int64, v verd
 	if v == admit || v == postpone {
 		return growth, v
 	}
-	mayBeNeutral := decoded.Op == tree.OpMulti || decoded.Format3 // a createIfNotExists may find its znode
+	// A multi may free as much as it adds. A transaction of format 3 may add nothing either, because a
+	// createIfNotExists may find that its znode exists.
+	mayBeNeutral := decoded.Op == tree.OpMulti || decoded.Format3
 	if !mayBeNeutral || r.state.Tree.Enlarges(&decoded) {
 		return 0, v
 	}
-	if r.hasUnapplied() { // an earlier transaction may shorten what this one deletes
+	// Wait for the earlier transactions, because one of them may shrink the znodes that this one deletes.
+	if r.hasUnapplied() {
 		return 0, postpone
 	}
 	screening.neutralMultiAfter = r.core.Last()

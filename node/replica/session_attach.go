@@ -34,8 +34,8 @@ func (r *Replica) noteAttach(encoded []byte) {
 	}
 }
 
-// attachedBy returns the session that a transaction will attach. ok is false for any other transaction, and while this server does
-// not keep the deadlines of sessions.
+// attachedBy returns the session that a transaction will attach. It returns false for any other transaction, and while
+// this server does not keep the deadlines of sessions.
 func (r *Replica) attachedBy(encoded []byte) (session uint64, ok bool) {
 	if r.expiry == nil || len(encoded) < tree.TransactionBytesMin || tree.TransactionOp(encoded) != tree.OpAttachSession {
 		return 0, false

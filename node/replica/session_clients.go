@@ -7,8 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// sessionClients remembers who uses each session, for operators. It is in no snapshot and decides nothing. A server knows a client
-// if it has applied a transaction with which the client connected or created an ephemeral znode.
+// sessionClients remembers who uses each session, for operators. It is not stored in snapshots, and no decision depends
+// on it. A server knows a client if it has applied a transaction with which the client connected or created an
+// ephemeral znode.
 type sessionClients struct {
 	byID   map[uint64]tree.Identities
 	closed tree.Identities // the client of the last session that ended
@@ -57,7 +58,9 @@ func (c *sessionClients) remember(id uint64, ids tree.Identities) {
 	if c.byID == nil {
 		c.byID = make(map[uint64]tree.Identities)
 	}
-	if ids.Empty() { // releases before 0.4.0 do not name a connecting client, whose address may have changed
+	// Releases before 0.4.0 do not name a connecting client. Forget the earlier entry, because the client's address may
+	// have changed.
+	if ids.Empty() {
 		delete(c.byID, id)
 		return
 	}

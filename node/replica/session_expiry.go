@@ -6,7 +6,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// expiry holds the deadlines of sessions. Only a serving leader has one. Deadlines are rounded up to a multiple of
+// expiry holds the deadlines of sessions. Only a serving leader has one. Deadlines are rounded up to a multiple of the
 // granularity, so touching a session is cheap. Servers report their active sessions only periodically, so every
 // deadline also allows for the wait until the next report (rule no-early-expiry).
 //
@@ -27,7 +27,8 @@ type expiry struct {
 	// used only for logging.
 	silences map[uint64]clock.Millis
 
-	// lastScanned is the last session that scan has reached, and scanned is set when it has reached all.
+	// lastScanned is the last session that expiry.scan has reached. The field 'scanned' is set once it has reached all
+	// sessions.
 	lastScanned uint64
 	scanned     bool
 }
@@ -59,7 +60,8 @@ func (e *expiry) add(session uint64, timeout, now clock.Millis) {
 		e.sessions[session] = d
 	}
 	d.timeout = timeout
-	d.bucket = 0 // a client that reconnects may ask for a shorter timeout
+	// Let touch choose an earlier bucket too, because a client that reconnects may ask for a shorter timeout.
+	d.bucket = 0
 	e.touch(session, now)
 }
 
@@ -130,7 +132,7 @@ func (e *expiry) scan(t *tree.Tree) {
 // discountPause excludes a pause of this server from all timeouts, because it could not hear its clients.
 func (e *expiry) discountPause(gap clock.Millis) { e.pausedFor += gap + e.granularity }
 
-// nextDue returns the earliest time at which due can find a session.
+// nextDue returns the earliest time at which a session can expire.
 func (e *expiry) nextDue() clock.Millis {
 	return clock.Millis(e.nextBucket)*e.granularity + e.pausedFor
 }
@@ -141,7 +143,7 @@ type overdue struct {
 	silence clock.Millis
 }
 
-// due removes and returns up to limit expired sessions. Call it again for the rest.
+// due removes and returns the expired sessions, up to the given number. Call it again for the remaining ones.
 func (e *expiry) due(now clock.Millis, limit int) (out []overdue) {
 	for last := int64((now - e.pausedFor) / e.granularity); e.nextBucket <= last; e.nextBucket++ {
 		sessions := e.buckets[e.nextBucket]

@@ -8,7 +8,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// Touch reports the local sessions whose clients were active since the last call.
+// Touch reports the sessions whose clients were active on this server since the last call.
 func (r *Replica) Touch(sessions []uint64) {
 	if r.expiry != nil {
 		for _, s := range sessions {

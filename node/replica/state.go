@@ -123,7 +123,8 @@ func (s *State) haltAfter(z zxid.Zxid, chain uint64, why error) {
 	s.unknown = fmt.Errorf("record %s: %w", s.Zxid, why)
 	s.Zxid = z
 	s.Chain = chain
-	s.Spans[len(s.Spans)-1].Last = z.Counter() // no epoch begins with a transaction
+	// The last span is that of z, because no epoch begins with a transaction.
+	s.Spans[len(s.Spans)-1].Last = z.Counter()
 	s.Tree.SetLastApplied(z)
 }
 

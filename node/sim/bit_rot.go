@@ -17,7 +17,7 @@ func (w *World) flipBits(s *server, r *rand.Rand) {
 		w.atLeader(func(leader *server) { s = leader })
 	}
 	if !s.up || !s.engine.Sealed() || s.failSyncs || !w.canLoseDirectory(s) {
-		return // damage to an unsealed last write looks like a torn write
+		return // for example, damage to an unsealed last write would look like a torn write
 	}
 	// A power cut must not remove the seal, the mark that the log is durable. Simulated logs are rarely idle for long
 	// enough that the server syncs the seal itself, so sync it now.
@@ -51,7 +51,9 @@ func (w *World) flip(s *server, name string, at int64) {
 
 // fileDamage describes the damage to a server's files.
 type fileDamage struct {
-	run, scrubs uint64 // server.run and the scrub count when the files were last damaged or could not be opened
+	// These are server.run and the number of scrubs at the time when the files were last damaged or could not be
+	// opened.
+	run, scrubs uint64
 
 	// singleFileLoss is set if all damage comes from one call of loseFiles, and the server has been able to open its
 	// files ever since.

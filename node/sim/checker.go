@@ -28,21 +28,23 @@ type checker struct {
 	lastApplied   map[zxid.Epoch]zxid.Zxid    // the last record of the epoch that any server applied
 	expiries      map[zxid.Zxid]uint64        // the records in which a leader expires a session
 
-	committed       entry           // the highest commit point of all servers
-	order           entries         // all committed records: the global order
-	sharedAcked     int             // highest acknowledged version of the shared counter
-	replies         int             // the number of answered operations
-	newestWrite     zxid.Zxid       // the newest write whose reply a client has received
-	claimed         claim           // the latest time that a client saw itself holding the lock
-	established     int             // how often a leader was established
-	leaderID        zxid.ServerID   // the last established leader
-	successor       zxid.ServerID   // the server to which this leader has transferred its leadership
-	deposed         []zxid.ServerID // the leaders that were replaced without a leadership transfer
-	deposedAt       int64           // when the last of them got a successor
-	droppedConns    []droppedConn
-	snapshots       int       // the number of snapshots that servers have installed
-	newestState     zxid.Zxid // the newest record that any server has applied
-	leasesEndUntil  int64     // leases may end until then: replacing a broken leader may take too long for short sessions
+	committed    entry           // the highest commit point of all servers
+	order        entries         // all committed records: the global order
+	sharedAcked  int             // highest acknowledged version of the shared counter
+	replies      int             // the number of answered operations
+	newestWrite  zxid.Zxid       // the newest write whose reply a client has received
+	claimed      claim           // the latest case in which a client saw itself holding the lock
+	established  int             // how often a leader was established
+	leaderID     zxid.ServerID   // the last established leader
+	successor    zxid.ServerID   // the server to which this leader has transferred its leadership
+	deposed      []zxid.ServerID // the leaders that were replaced without a leadership transfer
+	deposedAt    int64           // when the last of them got a successor
+	droppedConns []droppedConn
+	snapshots    int       // the number of snapshots that servers have installed
+	newestState  zxid.Zxid // the newest record that any server has applied
+	// leasesEndUntil is the time until which leases are allowed to end, because replacing a broken leader may take too
+	// long for short sessions.
+	leasesEndUntil  int64
 	inactivePeriods []inactivePeriod
 	introductions   []introduction
 	configurations  []zxid.Zxid // all records with members that were ever in a log

@@ -57,6 +57,15 @@ func TestCheckTriesToStart(t *testing.T) {
 	}
 }
 
+// TestAdviceForALoopbackNameCoversClients: with listen_on_all alone, clients could still not connect.
+func TestAdviceForALoopbackNameCoversClients(t *testing.T) {
+	var log strings.Builder
+	lookup := func(context.Context, string) ([]string, error) { return []string{"127.0.1.1"}, nil }
+	server.AwaitOwnName(t.Context(), "zk1", lookup, zerolog.New(&log))
+	require.Contains(t, log.String(), "listen_on_all")
+	require.Contains(t, log.String(), "client_address")
+}
+
 // TestOwnNameMayAppearLater: in containers, names can have no address when the programs start.
 func TestOwnNameMayAppearLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

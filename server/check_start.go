@@ -146,7 +146,8 @@ func AwaitOwnName(ctx context.Context, host string, lookup func(context.Context,
 			if attempt == 0 && net.ParseIP(host) == nil && host != "localhost" && !reachable {
 				log.Warn().Str("host", host).Strs("addresses", addresses).Msg("this server's own name is a loopback address, at " +
 					"which other machines cannot reach it: correct /etc/hosts, " +
-					"add --all-addresses if it has a node table, or else set " + wording.ListenOnAll)
+					"add --all-addresses if it has a node table, or else set " + wording.ListenOnAll +
+					`. That setting does not move the client port, so also give that an address without a host, such as client_address = ":2181"`)
 			}
 			return
 		}

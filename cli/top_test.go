@@ -46,6 +46,16 @@ func TestTopShowsWhatClientsWroteAsText(t *testing.T) {
 	ask("top", "release", "digest:"+name)
 }
 
+// A lock's path is the parent of the ephemeral znodes, so it has no owner itself.
+func TestTopOwnerOfALockNamesElect(t *testing.T) {
+	server := embedded.Start(t)
+	run("", "create", "/lock", "--server", server)
+	status, stdout, stderr := run("", "top", "owner", "/lock", "--server", server, "--timeout", "1m")
+	require.Equal(t, 1, status)
+	require.Empty(t, stdout)
+	require.Contains(t, stderr, "'zabkeeper elect --list PATH' shows who holds it")
+}
+
 func TestTopRefusesMistakesBeforeItConnects(t *testing.T) {
 	for line, want := range map[string]string{
 		"top /app": "--path /app", "top --sort size": "use one of", "top --depth 9": "between 1 and 5", "top --limit 0": "more than 0",

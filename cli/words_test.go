@@ -95,6 +95,21 @@ func TestWords(t *testing.T) {
 	}
 }
 
+func TestEmptyHashIsExplained(t *testing.T) {
+	server := embedded.Start(t)
+	status, stdout, stderr := run("", "word", "hash", server)
+	require.Zero(t, status, stderr)
+	require.Equal(t, "\n", stdout)
+	require.Contains(t, stderr, "no digests yet on "+server)
+	require.Contains(t, stderr, "zabkeeper diff")
+
+	run(strings.Repeat("create -s /n\n", 128), "cli", server)
+	status, stdout, stderr = run("", "word", "hash", server)
+	require.Zero(t, status, stderr)
+	require.Contains(t, stdout, "80: ")
+	require.Empty(t, stderr)
+}
+
 // TestQuotedLines: a whole line in quotation marks is a command, too.
 func TestQuotedLines(t *testing.T) {
 	addr := embedded.Start(t)

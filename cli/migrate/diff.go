@@ -35,7 +35,8 @@ func newDiffCommand(env *cluster.Environment) *cobra.Command {
 		Short: "Compare the data of two clusters",
 		Long: `Compare the data and ACLs of two clusters, znode by znode, while both serve
 clients. Both can run zabkeeper or ZooKeeper. A znode that differs is read again before it
-is reported. The exit status is 1 if there are differences, or znodes that you may not read.`,
+is reported. The exit status is 1 if there are differences, or znodes that you may not read.
+To compare two servers of one cluster, give the address of one server in each argument.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error { return d.run(c.Context(), args) },
 	}

@@ -41,6 +41,7 @@ setting four_letter_words, or 4lw.commands.whitelist in a zoo.cfg, does not allo
 				return err
 			}
 			var failed []error
+			var withoutDigests []string
 			for _, server := range target.Servers {
 				if len(target.Servers) > 1 {
 					_, _ = fmt.Fprintf(env.Stdout, "== %s\n", server)
@@ -53,6 +54,12 @@ setting four_letter_words, or 4lw.commands.whitelist in a zoo.cfg, does not allo
 				if _, err := io.WriteString(env.Stdout, wording.Printable(strings.TrimSuffix(answer, "\n"))+"\n"); err != nil {
 					return console.Exit(console.StatusFailed, err)
 				}
+				if word == "hash" && strings.TrimSpace(answer) == "" {
+					withoutDigests = append(withoutDigests, server)
+				}
+			}
+			if len(withoutDigests) > 0 {
+				_, _ = fmt.Fprintf(env.Stderr, noDigestsNote, strings.Join(withoutDigests, ", "))
 			}
 			if len(failed) == 0 {
 				return nil
@@ -63,6 +70,10 @@ setting four_letter_words, or 4lw.commands.whitelist in a zoo.cfg, does not allo
 	flagcheck.Declare(cmd, flagcheck.AddressAt(1))
 	return cmd
 }
+
+// noDigestsNote explains an empty answer to the word hash.
+const noDigestsNote = "no digests yet on %s: a server records one at every 128th transaction of an epoch, and forgets them when it restarts; " +
+	"'zabkeeper diff HOST1:PORT HOST2:PORT' compares the trees of two servers\n"
 
 // refusal is part of a server's reply if its settings do not allow a four-letter word.
 const refusal = " is not executed because it is not in the whitelist"

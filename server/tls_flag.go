@@ -146,8 +146,12 @@ func (f Flags) checkTLS(c *config.Config, t *config.Table) error {
 	case f.TLS == "":
 		return nil
 	case f.namesSecret():
-		if text, err := textfile.Read(f.TLS); err != nil || bytes.Contains(text, []byte("-----BEGIN ")) {
-			return errors.Join(err, fmt.Errorf("--tls %s: this is a certificate; name its directory", f.TLS))
+		text, err := textfile.Read(f.TLS)
+		if err != nil {
+			return fmt.Errorf("--tls: %w", err)
+		}
+		if bytes.Contains(text, []byte("-----BEGIN ")) {
+			return fmt.Errorf("--tls %s: this is a certificate; name its directory", f.TLS)
 		}
 		return nil
 	case !isMissing(c.TLS.Certificate) || t.Row(c.ID) == nil: // Validate reports the latter

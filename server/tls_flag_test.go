@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
@@ -49,6 +50,15 @@ func TestFlagTLS(t *testing.T) {
 			t.Errorf("%+v: got %v, secret %s, certificate %s", test, err, s.SecretFile, s.Certificate)
 		}
 	}
+}
+
+func TestUnreadableSecretIsNotCalledACertificate(t *testing.T) {
+	secret := filepath.Join(t.TempDir(), "secret")
+	require.NoError(t, os.WriteFile(secret, nil, 0o600))
+	require.NoError(t, os.Truncate(secret, textfile.BytesMax+1)) // permissions would not stop root
+	err := Flags{TLS: secret}.checkTLS(config.Defaults(), nil)
+	require.ErrorContains(t, err, secret)
+	require.NotContains(t, err.Error(), "this is a certificate")
 }
 
 // Behind NAT, a machine's own address is in no certificate, even if a member runs there.

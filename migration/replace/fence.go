@@ -2,6 +2,7 @@ package replace
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 
@@ -55,13 +56,14 @@ func (a folderOwnerFS) Create(name string) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Chmod(name, 0o644); err != nil {
-		return nil, err
-	}
-	if user, group := ownerOf(a.folder); os.Geteuid() == 0 && user >= 0 {
+	err = os.Chmod(name, 0o644)
+	if user, group := ownerOf(a.folder); err == nil && os.Geteuid() == 0 && user >= 0 {
 		err = os.Chown(name, user, group)
 	}
-	return f, err
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
 }
 
 // ownerOf returns the user and group of a folder, or -1 if the system has none.

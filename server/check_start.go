@@ -23,9 +23,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 )
 
-// checkMachine checks valid settings against this machine. mistakes are problems that keep the server from starting, or
-// its clients from connecting. warnings are problems that may go away before the server starts. If the server replaces
-// a ZooKeeper, ports in use are expected.
+// checkMachine checks valid settings against this machine. A mistake is a problem that keeps the server from starting,
+// or its clients from connecting. A warning is a problem that may go away before the server starts. If the server
+// replaces a ZooKeeper, ports in use are expected.
 func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warnings config.Problems) {
 	c, t := p.Config, p.Table
 	add := func(all *config.Problems, value string, err error, fix string) {

@@ -25,8 +25,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// readJoinSettings copies the settings join, join_token and id to the corresponding flags. If only the flag --join is
-// given, and not the setting join, it ignores id, because the settings file may be a copy of another server's.
+// readJoinSettings copies the settings 'join', 'join_token' and 'id' to the corresponding flags. If only the flag
+// --join is given, and not the setting 'join', it ignores 'id', because the settings file may be a copy of another
+// server's.
 func (f *Flags) readJoinSettings(c *config.Config) error {
 	if c.Join != "" && c.Nodes != "" {
 		return errors.New("join cannot be combined with nodes, because the cluster provides the list of members; remove one of them")
@@ -142,7 +143,9 @@ func (p *Plan) join(ctx context.Context) (*Plan, error) {
 	if err != nil {
 		return p, err
 	}
-	if f.held != nil { // no earlier: --join may name this server too, and a request to its open port would hang
+	// Open the ports only after asking the cluster. --join may name this server too, and a request to a port that is
+	// open but not served yet would hang.
+	if f.held != nil {
 		if err := f.held.hold(&own, f.listenHost(&own), len(f.Ports) > 0); err != nil {
 			return p, err
 		}
@@ -213,7 +216,7 @@ func (p *Plan) withCurrentMembers(ctx context.Context) *Plan {
 	}
 	ctx, cancel := context.WithTimeout(ctx, memberRefreshTimeout)
 	defer cancel()
-	cluster, _ = p.withOwnCertificate(ctx, p.Config, cluster) // the server also starts without a reply
+	cluster, _ = p.withOwnCertificate(ctx, p.Config, cluster) // ignore the error, because the server can start without a reply
 	own := *p.own()
 	for _, address := range cluster.Addresses() {
 		contact, err := askerOf(cluster).Self(ctx, address)
@@ -306,7 +309,9 @@ func (f Flags) chooseRow(ctx context.Context, cluster remote.Cluster, contact *r
 		return own, "", err
 	}
 	for _, member := range contact.Ensemble() {
-		if member.Number == own.ID { // a known member needs no token: the others dial its address
+		// A server that takes the place of a known member needs no token, because the others verify it by dialing that
+		// member's address.
+		if member.Number == own.ID {
 			return own, "", checkNotRunning(ctx, cluster, &member, contact)
 		}
 	}
@@ -315,14 +320,14 @@ func (f Flags) chooseRow(ctx context.Context, cluster remote.Cluster, contact *r
 		return own, "", err
 	}
 	own.ID = cmp.Or(own.ID, reserved)
-	if own.ID == 0 { // without an invitation, none is reserved
+	if own.ID == 0 { // without an invitation, the cluster has reserved no number
 		own.ID = freeNumber(ctx, cluster, contact)
 	}
 	return own, token, nil
 }
 
 // ownerOf returns the number of the server that has used a data directory, or 0 if the directory is unused. It returns
-// an error if the data belongs to a different cluster than contact does.
+// an error if the data belongs to a different cluster than the contacted server does.
 func ownerOf(data string, contact *remote.Self) (uint32, error) {
 	if data == "" || !datadir.IsUsed(vfs.OS{}, data) {
 		return 0, nil
@@ -366,7 +371,8 @@ func checkNotRunning(ctx context.Context, cluster remote.Cluster, member *wire.E
 	return nil
 }
 
-// leaderOf returns the status of contact's leader. If that leader cannot be asked, it returns contact.
+// leaderOf returns the status of the contacted server's leader. If that leader cannot be asked, it returns the
+// contacted server's own status.
 func leaderOf(ctx context.Context, cluster remote.Cluster, contact *remote.Self) *remote.Self {
 	if contact.Leader == contact.Number {
 		return contact
@@ -389,7 +395,8 @@ func freeNumber(ctx context.Context, cluster remote.Cluster, contact *remote.Sel
 }
 
 // chooseAddress chooses the host and ports of the new server. Without flags, the host is the address from which this
-// machine reaches the cluster. The ports are the same as contact's, or free ports if those are taken.
+// machine reaches the cluster. The ports are the same as those of the contacted server, or free ports if those are
+// taken.
 func (f Flags) chooseAddress(contact *remote.Self, own *config.Row) error {
 	servers := contact.Ensemble()
 	own.Host = f.Host
@@ -408,7 +415,8 @@ func (f Flags) chooseAddress(contact *remote.Self, own *config.Row) error {
 	if len(ports) == 0 {
 		ports = []int{0, 0, 0}
 	}
-	if len(f.Ports) == 0 && (!f.helper || !sharesMachineWithMember(servers)) { // firewalls know the usual ports
+	// Prefer the ports that the contacted server uses, because firewalls probably allow them already.
+	if len(f.Ports) == 0 && (!f.helper || !sharesMachineWithMember(servers)) {
 		for _, s := range servers {
 			if s.Number == contact.Number {
 				ports = []int{int(s.ElectionPort), int(s.QuorumPort), int(s.ClientPort)}
@@ -419,7 +427,8 @@ func (f Flags) chooseAddress(contact *remote.Self, own *config.Row) error {
 		return fmt.Errorf("--ports has %d numbers, but needs three: server_port,leader_port,client_port", len(ports))
 	}
 	err := choosePorts(own, f.listenHost(own), ports, len(f.Ports) > 0, f.keepPort)
-	if errno.Is(err, syscall.EADDRNOTAVAIL) { // not wrapped, because the usual advice, listen_on_all, does not help here
+	// Do not wrap this error. A wrapped one would get the usual advice to set listen_on_all, which does not help here.
+	if errno.Is(err, syscall.EADDRNOTAVAIL) {
 		advice := "add --all-addresses if others reach it there through NAT; see docs/reference/node-table.md#behind-nat"
 		if f.helper {
 			advice = "omit --host"
@@ -429,7 +438,7 @@ func (f Flags) chooseAddress(contact *remote.Self, own *config.Row) error {
 	return err
 }
 
-// listenHost returns the host at which a joining server with this row listens; "" for all addresses.
+// listenHost returns the host at which a joining server with this row listens; "" means all addresses.
 func (f Flags) listenHost(own *config.Row) string {
 	if f.AllAddresses || own == nil {
 		return ""
@@ -438,8 +447,8 @@ func (f Flags) listenHost(own *config.Row) string {
 }
 
 // choosePorts sets the three ports of a row. It keeps each port open until it has all three, because the system could
-// otherwise offer the same free port twice. If keep is not nil, keep receives the listener of server_port, and must
-// close it.
+// otherwise offer the same free port twice. If the function 'keep' is not nil, it receives the listener of server_port,
+// and must close it.
 func choosePorts(own *config.Row, host string, wanted []int, required bool, keep func(net.Listener)) error {
 	for i, chosen := range []*uint16{&own.ServerPort, &own.LeaderPort, &own.ClientPort} {
 		l, err := listenPreferring(resolver.Listen, host, wanted[i], required)

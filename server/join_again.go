@@ -112,7 +112,7 @@ func listDirectories(servers []joinedBefore) string {
 
 // stoppedServers returns the joined servers in the home directory that do not run, and that the flags do not rule out.
 func (f Flags) stoppedServers() (all []joinedBefore) {
-	home, _ := os.UserHomeDir() // join reports that there is none
+	home, _ := os.UserHomeDir() // Plan.join reports a missing home directory
 	entries, _ := os.ReadDir(home)
 	seen := map[string]bool{}
 	for _, entry := range entries {
@@ -147,18 +147,21 @@ func (f Flags) allows(row *config.Row) bool {
 	return f.Host == "" || f.Host == row.Host
 }
 
-// likeliest returns the stopped servers that are members of contact's cluster, or its guests if none is a member.
-// Versions up to 0.8.0 left a guest's directory behind at each restart, so of several guests with the same address,
-// only the newest counts.
+// likeliest returns the stopped servers that are members of the contacted server's cluster. If none is a member, it
+// returns those that are guests of that cluster. Versions up to 0.8.0 left a guest's directory behind at each restart,
+// so of several guests with the same address, only the newest counts.
 func likeliest(stopped []joinedBefore, contact *remote.Self) []joinedBefore {
 	var members, guests []joinedBefore
 	for _, j := range stopped {
-		if _, err := ownerOf(j.dir, contact); errors.Is(err, errOtherCluster) { // for a damaged directory, the start reports the error
+		// Skip only the directories of other clusters. A damaged directory stays a candidate, so that the server
+		// reports the damage when it starts.
+		if _, err := ownerOf(j.dir, contact); errors.Is(err, errOtherCluster) {
 			continue
 		}
 		if slices.ContainsFunc(contact.Ensemble(), j.is) {
 			members = append(members, j)
-		} else if j.hasData() { // one without data was abandoned, or another process is just starting it
+			// A guest without data does not count: it was either abandoned, or another process is just starting it.
+		} else if j.hasData() {
 			guests = append(guests, j)
 		}
 	}
@@ -176,7 +179,7 @@ func (j joinedBefore) is(member wire.EnsembleServer) bool {
 	return j.row != nil && member.Number == j.row.ID && member.ElectionAddress() == j.row.ServerAddress()
 }
 
-// precedes reports whether other has the same address as j, and joined later.
+// precedes reports whether the other server has the same address as j, and joined later.
 func (j joinedBefore) precedes(other joinedBefore) bool {
 	return j.row != nil && other.row != nil && j.row.ServerAddress() == other.row.ServerAddress() && j.row.ID < other.row.ID
 }

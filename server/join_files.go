@@ -20,7 +20,7 @@ type joinedFile struct {
 
 var (
 	joinedTable = joinedFile{".nodes", 0o644}
-	joinedToken = joinedFile{".token", 0o600} // in case the server stops before the cluster has accepted it
+	joinedToken = joinedFile{".token", 0o600} // stored in case the server stops before the cluster has accepted it
 )
 
 func (j joinedFile) pathInDataDir(data string) string     { return filepath.Join(data, "joined"+j.suffix) }
@@ -45,7 +45,8 @@ func (j joinedFile) write(data string, text []byte) error {
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	_ = atomicfile.WriteFile(j.pathNextToDataDir(data), text, j.mode) // the parent of a volume need not be writable
+	// A failure to write the second copy is ignored, because the parent of a volume need not be writable.
+	_ = atomicfile.WriteFile(j.pathNextToDataDir(data), text, j.mode)
 	return nil
 }
 
@@ -56,6 +57,7 @@ func (j joinedFile) copyInside(data string) {
 		return
 	}
 	if text, err := textfile.ReadBytes(j.pathNextToDataDir(data), textfile.BytesMax); err == nil && os.MkdirAll(data, 0o700) == nil {
-		_ = atomicfile.WriteFile(j.pathInDataDir(data), text, j.mode) // the server reports a directory that it cannot use
+		// A failure is ignored, because the server later reports a data directory that it cannot use.
+		_ = atomicfile.WriteFile(j.pathInDataDir(data), text, j.mode)
 	}
 }

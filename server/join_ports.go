@@ -18,8 +18,9 @@ type heldPorts struct {
 	clients map[string]*socket.Listener
 }
 
-// hold opens the ports of a row at host. If another program has taken a port since it was chosen, hold picks a free
-// port and updates the row. If the user has named the ports (required), it returns an error instead.
+// hold opens the ports of a row at the given host. If another program has taken a port since it was chosen, hold picks
+// a free port and updates the row. If the ports are required, because the user has named them, it returns an error
+// instead.
 func (h *heldPorts) hold(own *config.Row, host string, required bool) error {
 	h.peers = map[string]net.Listener{}
 	for _, port := range []*uint16{&own.ServerPort, &own.LeaderPort} {
@@ -40,7 +41,7 @@ func (h *heldPorts) hold(own *config.Row, host string, required bool) error {
 }
 
 // claim opens the server_port of a stopped server, so that only one of several simultaneous starts becomes that server.
-// It returns false if it cannot. h and own may be nil, which leaves nothing to claim.
+// It returns false if it cannot open the port. If h or the row is nil, there is nothing to claim, and it returns true.
 func (h *heldPorts) claim(own *config.Row, host string) bool {
 	if h == nil || own == nil {
 		return true

@@ -39,7 +39,7 @@ func (f Flags) hasLostNumber(ctx context.Context, cluster remote.Cluster, leader
 }
 
 // holderOf returns the server that has the given number, or nil. That is a member, or a connected server that has
-// joined without being a member. runs reports whether the leader knows that the server is running.
+// joined without being a member. The second result reports whether the leader knows that the server is running.
 func holderOf(number uint32, leader *remote.Self) (holder *wire.EnsembleServer, runs bool) {
 	servers := leader.Ensemble()
 	runs = number == leader.Number
@@ -56,8 +56,8 @@ func holderOf(number uint32, leader *remote.Self) (holder *wire.EnsembleServer, 
 	return &servers[i], runs
 }
 
-// invitationOf returns the path of a token's invitation, or "" if text is no valid token. If the start needs a token,
-// it reports the error itself.
+// invitationOf returns the path of a token's invitation, or "" if the text is not a valid token or could not be read.
+// If the start needs the token, a later step reports the error.
 func invitationOf(text string, readErr error) string {
 	token, err := replica.ParseToken(text)
 	if readErr != nil || err != nil {

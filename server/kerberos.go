@@ -15,7 +15,9 @@ import (
 
 // newKerberos returns the mechanism for settings with a keytab.
 func newKerberos(s *config.SASL, choice *realms.Choice) (*kerberos.Mechanism, error) {
-	rules, _ := authtolocal.Parse(s.AuthToLocal) // the loader has warned; without rules, other realms are refused
+	// Loading the settings has already warned about invalid rules. Without rules, the server refuses principals of
+	// other realms.
+	rules, _ := authtolocal.Parse(s.AuthToLocal)
 	return kerberos.New(kerberos.Options{
 		Keytab:      s.Keytab,
 		Principal:   s.Principal,
@@ -40,7 +42,8 @@ func checkAuthToLocal(s *config.SASL) error {
 // lock that the event loop also takes.
 const keytabEvery = time.Second
 
-// reloadKeytab uses the new keys of a changed keytab, until done is closed.
+// reloadKeytab rereads the keytab periodically, and switches to its new keys if it has changed. It returns when the
+// given channel is closed.
 func reloadKeytab(o auth.Options, done <-chan struct{}, log zerolog.Logger) {
 	for _, m := range o.Mechanisms {
 		keys, ok := m.(*kerberos.Mechanism)

@@ -21,7 +21,7 @@ import (
 // lease is the permission of a Follower to follow a cluster while this process runs. It is an invitation in an
 // ephemeral znode, so it leaves nothing in the tree even if this process is killed.
 type lease struct {
-	token    string // empty if the cluster does not allow leases to this user
+	token    string // empty if the cluster has refused to create an invitation for this user
 	denied   error  // why there is no token
 	connect  client.Dialer
 	cancel   context.CancelFunc
@@ -75,7 +75,9 @@ func (l *lease) invite(ctx context.Context, cluster remote.Cluster, token replic
 	if err != nil {
 		return nil, err
 	}
-	if err := createLeaseInvitation(ctx, session, token); err != nil { // even if it exists: it ends with its earlier session
+	// Create the invitation in this session, and treat an existing one as a failure. That one belongs to the earlier
+	// session, and would disappear with it.
+	if err := createLeaseInvitation(ctx, session, token); err != nil {
 		remote.Close(session)
 		return nil, err
 	}
@@ -141,7 +143,9 @@ func (l *lease) dial(ctx context.Context, network, address string) (net.Conn, er
 	all := append(others, address) //nolint:gocritic // others is not used again
 	attempt := l.dials.Add(1) - 1
 	next := all[attempt%uint32(len(all))]
-	if next != address { // another cluster must get neither the login nor the invitation
+	// Check which cluster answers at a member's address, because another cluster must get neither the login nor the
+	// invitation.
+	if next != address {
 		self, err := remote.Asker{Dial: l.connect, Timeout: leaseDialTimeout}.Self(ctx, next)
 		if err != nil {
 			return nil, err
@@ -157,7 +161,7 @@ func (l *lease) dial(ctx context.Context, network, address string) (net.Conn, er
 
 // Addresses returns the given addresses for clients, and those of all members that the follower knows.
 func (f *Follower) Addresses(given []string) []string {
-	members, _ := wire.ParseEnsemble(f.Members()) // the node has written them
+	members, _ := wire.ParseEnsemble(f.Members()) // cannot fail, because the node itself has formatted the list
 	if f.named != nil {
 		members = f.named.members(members)
 	}

@@ -38,7 +38,7 @@ func (p *Plan) listen(o *node.Options) *ports {
 func (p *ports) close() {
 	p.cancel()
 	for _, l := range slices.Concat(p.metrics.listeners, p.admin.listeners) {
-		_ = l.Close() // at once, because the server may start again
+		_ = l.Close() // close the port now, because the server may start again and need it
 	}
 }
 
@@ -63,7 +63,7 @@ func (h *httpPort) open() (err error) {
 	return cmp.Or(h.certificateErr, err)
 }
 
-// serve makes next the handler of all further requests, including those on connections that are already open.
+// serve makes the given handler serve all further requests, including those on connections that are already open.
 func (h *httpPort) serve(next http.Handler) error {
 	if err := h.open(); err != nil || h.handler.Swap(&next) != nil {
 		return err

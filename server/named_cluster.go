@@ -51,7 +51,7 @@ func (c *namedCluster) isOriginal(address string) bool {
 }
 
 // avoidOriginal returns a dialer that refuses the server ports of the original cluster (see isOriginal). A Follower
-// finds those ports in the copied data. dial may be nil.
+// finds those ports in the copied data. The given dialer may be nil.
 func (c *namedCluster) avoidOriginal(dial client.Dialer) client.Dialer {
 	if dial == nil {
 		dial = resolver.Dial
@@ -64,8 +64,8 @@ func (c *namedCluster) avoidOriginal(dial client.Dialer) client.Dialer {
 	}
 }
 
-// members returns the stored members. If the data is a copy that still lists the original cluster's members, it returns
-// the members that contact has reported instead.
+// members returns the stored members. If the data is a copy that still lists the original cluster's members, it instead
+// returns the members that the contacted server has reported.
 func (c *namedCluster) members(stored []wire.EnsembleServer) []wire.EnsembleServer {
 	if slices.ContainsFunc(stored, func(m wire.EnsembleServer) bool { return c.isOriginal(m.ElectionAddress()) }) {
 		return c.contact.Ensemble()

@@ -48,7 +48,7 @@ func (f Flags) withOwnCertificate(ctx context.Context, c *config.Config, cluster
 	return cluster, err
 }
 
-// shareDialer makes dial the default dialer of the whole process, unless Flags.Isolated is set.
+// shareDialer makes the given dialer the default for the whole process, unless Flags.Isolated is set.
 func (f Flags) shareDialer(dial client.Dialer) {
 	if !f.Isolated {
 		client.DefaultDialer = dial

@@ -31,7 +31,7 @@ func listenAddresses(r *config.Row) string { return r.LeaderAddress() + " " + r.
 func (p *Plan) readOwnLine() {
 	if own := p.own(); own != nil {
 		p.ownLineAddresses = listenAddresses(own)
-		stored, _ := textfile.Read(filepath.Join(p.Config.Data, ownLineFile)) // most servers have none
+		stored, _ := textfile.Read(filepath.Join(p.Config.Data, ownLineFile)) // most servers have no such file
 		p.listensOnly = string(stored) == p.ownLineAddresses
 	}
 }
@@ -50,7 +50,9 @@ func (p *Plan) tableDiffers(bootstrapping bool) func(zxid.ServerID, string) erro
 		}
 		other, ok := errors.AsType[*config.OwnLineError](err)
 		switch {
-		case ok && learned: // the others disagree about this server
+		// This server has already adopted one server's line for itself, and now another server has a different one. So
+		// the others disagree, and it returns the differences as a plain error.
+		case ok && learned:
 			return other.Differences
 		case ok && mayLearn:
 			return &replica.MisconfiguredError{Err: other}

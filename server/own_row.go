@@ -36,7 +36,9 @@ func (f Flags) ownNumber(c *config.Config, t *config.Table) (uint32, error) {
 	}
 	err := fmt.Errorf("%w: which server of %s is this? "+
 		"There must be exactly one row with this machine's name or address, or --id", errNoOwnRow, c.Nodes)
-	if slices.ContainsFunc(t.Rows, isOnThisMachine) { // the advice for NAT would open its ports needlessly
+	// If a row names this machine, it is not behind NAT. Omit the advice for NAT then, which would needlessly open the
+	// server's ports on all addresses.
+	if slices.ContainsFunc(t.Rows, isOnThisMachine) {
 		return 0, err
 	}
 	if c.Data == "" && os.Geteuid() > 0 { // the advice must work for a user who cannot create the default directory

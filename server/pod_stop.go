@@ -71,9 +71,9 @@ type clusterView struct {
 	margin *wire.Margin // the leader's report of which servers may stop; nil if no leader has answered
 }
 
-// askCluster asks this server and its leader. encrypted is a dialer with TLS, or nil.
+// askCluster asks this server and its leader for their status. The given dialer uses TLS, and may be nil.
 func askCluster(ctx context.Context, n *node.Node, encrypted client.Dialer) (view clusterView) {
-	members, _ := wire.ParseEnsemble(n.Members()) // the node has written them
+	members, _ := wire.ParseEnsemble(n.Members()) // cannot fail, because the node itself has formatted the list
 	self, err := remote.Asker{Dial: n.DialInternal, Timeout: remote.AskTime}.Self(ctx, thisProcess)
 	if err != nil {
 		return clusterView{member: true}
@@ -114,7 +114,8 @@ type podShutdown struct {
 	leaderSeen time.Time
 }
 
-// mustStay returns the reason to keep running, or "". replicas and failure are the result of the latest request to the API.
+// mustStay returns the reason to keep running, or "" if the server may stop. The arguments 'replicas' and 'failure' are
+// the result of the latest request to the Kubernetes API.
 func (d *podShutdown) mustStay(replicas int, failure error, view clusterView, now time.Time) string {
 	if failure == nil {
 		d.replicas, d.answered = replicas, true
@@ -137,7 +138,8 @@ func (d *podShutdown) mustStay(replicas int, failure error, view clusterView, no
 		return "no leader says whether the cluster can do without this server"
 	}
 	verdict := view.margin.Of(d.id)
-	if verdict == nil || verdict.MayStop || view.voters < 3 { // fewer voters can never spare one
+	// A cluster with fewer than three voters can never spare one, so waiting would not help.
+	if verdict == nil || verdict.MayStop || view.voters < 3 {
 		return ""
 	}
 	return verdict.Why

@@ -33,8 +33,8 @@ type proxyEligibility struct {
 }
 
 // probeEligibility finds out which clients another server can serve, by connecting to its client addresses. Those
-// addresses are guesses unless its server line has them. leads says that the other server should be the leader. own has
-// this server's certificate, and is nil without TLS.
+// addresses are guesses unless its server line has them. The argument 'leads' says that the other server should be the
+// leader. The argument 'own' has this server's certificate, and is nil without TLS.
 func (p *Plan) probeEligibility(ctx context.Context, to *config.Row, own *tls.Config, leads bool) (result proxyEligibility) {
 	c := p.Config
 	plain, encrypted := p.clientAddresses(to)
@@ -43,7 +43,9 @@ func (p *Plan) probeEligibility(ctx context.Context, to *config.Row, own *tls.Co
 	if ownAddress == "" {
 		encrypted, ownAddress = plain, p.clientAddress()
 	}
-	if to.ClientPort != 0 && plain == ownPlain && c.TLS.Address != "" { // as with 127.0.0.1:12181 in each line
+	// Both servers have the same client address, as with 127.0.0.1:12181 in each server line, so that address is valid
+	// only on each server's own machine.
+	if to.ClientPort != 0 && plain == ownPlain && c.TLS.Address != "" {
 		result.plain = fmt.Errorf("server %d accepts clients without TLS only on its own machine", to.ID)
 	} else if err := checkReachable(ctx, plain, p.clientAddress(), leads && !c.TLS.Required); err != nil {
 		result.unreachable = fmt.Errorf("server %d does not accept clients at %s: %w", to.ID, plain, err)
@@ -97,9 +99,9 @@ func dialOther(ctx context.Context, address, ownAddress string) (net.Conn, error
 	return conn, nil
 }
 
-// checkReachable returns an error unless another server listens at address. If leads is set, that server must not
-// report that it is a follower or serves no clients. A missing reply is no error, because a ZooKeeper does not answer
-// connections above maxClientCnxns.
+// checkReachable returns an error unless another server listens at the given address. If the argument 'leads' is true,
+// that server must not report that it is a follower or serves no clients. A missing reply is no error, because a
+// ZooKeeper does not answer connections above maxClientCnxns.
 func checkReachable(ctx context.Context, address, ownAddress string, leads bool) error {
 	conn, err := dialOther(ctx, address, ownAddress)
 	if err != nil {

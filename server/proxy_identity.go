@@ -13,7 +13,7 @@ import (
 // addressRights keeps clients from getting the rights of this server's address, or losing those of their own.
 type addressRights struct {
 	mu       sync.Mutex
-	networks []netip.Prefix // those named in ACLs
+	networks []netip.Prefix // the networks that ACLs name
 	routes   map[*route]bool
 }
 
@@ -24,12 +24,12 @@ type route struct {
 }
 
 func addressOf(a net.Addr) netip.Addr {
-	at, _ := netip.ParseAddrPort(a.String()) // no network contains the zero value
+	at, _ := netip.ParseAddrPort(a.String()) // after an error, the address is zero, and no network contains it
 	return at.Addr().Unmap().WithZone("")
 }
 
-// check disconnects the route if a network contains only one of its two addresses, and reports whether the route may stay.
-// mu is held.
+// check disconnects the route if a network contains only one of its two addresses, and reports whether the route may
+// stay. The caller must hold a.mu.
 func (a *addressRights) check(r *route) bool {
 	i := slices.IndexFunc(a.networks, func(n netip.Prefix) bool { return n.Contains(r.client) != n.Contains(r.proxied) })
 	if i >= 0 {

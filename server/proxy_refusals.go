@@ -17,7 +17,7 @@ type refusals struct {
 }
 
 type refusal struct {
-	count   *atomic.Uint64 // of all kinds
+	count   *atomic.Uint64 // shared by all kinds of refusal
 	log     zerolog.Logger
 	message string
 }

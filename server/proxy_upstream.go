@@ -18,7 +18,7 @@ type upstream struct {
 	ctx           context.Context //nolint:containedctx // for the clients' connections
 	stop          context.CancelFunc
 
-	proxyEligibility atomic.Pointer[proxyEligibility] // nil until probed is closed
+	proxyEligibility atomic.Pointer[proxyEligibility] // nil until the channel 'probed' is closed
 	probed           chan struct{}
 }
 
@@ -26,7 +26,8 @@ type upstream struct {
 // each probe.
 const probePauseMax = 30 * time.Second
 
-// newUpstream returns an upstream that serves clients as soon as probe has found out which ones are eligible.
+// newUpstream returns an upstream that serves clients as soon as the given function has found out which ones are
+// eligible.
 func newUpstream(address string, probe func(context.Context) proxyEligibility) *upstream {
 	u := &upstream{address: address, probed: make(chan struct{})}
 	u.ctx, u.stop = context.WithCancel(context.Background())
@@ -40,8 +41,8 @@ func newUpstream(address string, probe func(context.Context) proxyEligibility) *
 	return u
 }
 
-// upstream returns the upstream for the ZooKeeper with the given number, or nil if the table has no such server, as for
-// 0. own has this server's certificate, and is nil without TLS.
+// upstream returns the upstream for the ZooKeeper with the given number. It returns nil if the table has no such
+// server, for example if the number is 0. The argument 'own' has this server's certificate, and is nil without TLS.
 func (p *Plan) upstream(id zxid.ServerID, own *tls.Config) *upstream {
 	m := p.Table.Row(uint32(id))
 	if m == nil {
@@ -63,8 +64,8 @@ func (u *upstream) reached() bool {
 	return s != nil && s.unreachable == nil
 }
 
-// refusalFor returns why a client must connect to a ZooKeeper directly, or nil if the proxy can forward it. secure says
-// whether the client uses TLS. It waits for the first probe.
+// refusalFor returns why a client must connect to a ZooKeeper directly, or nil if the proxy can forward it. The
+// argument says whether the client uses TLS. refusalFor waits for the first probe.
 func (u *upstream) refusalFor(secure bool) error {
 	<-u.probed
 	if secure {

@@ -52,16 +52,18 @@ func clientTLS(c *config.Config) (*certificates.Options, error) {
 		return nil, err
 	}
 	o := &certificates.Options{Trusted: files.Trusted, TrustedPassword: trustedPassword, ByAddress: true}
-	if files.ClientAuth() == tls.RequireAndVerifyClientCert { // only for mTLS: the certificate may not allow client use
+	// Present the server's certificate only if the port requires one (mTLS), because it may not be valid for use by a
+	// client.
+	if files.ClientAuth() == tls.RequireAndVerifyClientCert {
 		o.Certificate = files.Certificate
 		o.Key = files.Key
 		o.Password = password
-		o.Expired = func(error) {} // the other end reports that
+		o.Expired = func(error) {} // the other end reports an expired certificate
 	}
 	return o, nil
 }
 
-// clientDialer returns how a server connects to the client ports of its cluster; nil for client.DefaultDialer.
+// clientDialer returns how a server connects to the client ports of its cluster; nil means client.DefaultDialer.
 func clientDialer(c *config.Config) (client.Dialer, error) {
 	o, err := clientTLS(c)
 	if o == nil {

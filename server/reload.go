@@ -45,11 +45,11 @@ func (q *reloadRequests) close() {
 // settings. New certificates need no signal.
 type reloader struct {
 	plan *Plan    // as it was resolved, without the addresses that the server learns later
-	file *logFile // nil without one
+	file *logFile // nil if the server does not log to a file
 	log  zerolog.Logger
 
 	logins   *config.Config // the settings whose policyKeys are in force
-	logLevel string         // in force
+	logLevel string         // the log level in force
 
 	// Why a file could not be opened at the last try; "" if it could.
 	logFailure, settingsFailure string
@@ -250,7 +250,8 @@ func (r *reloader) refuse(err error) reload.Result {
 // setLogLevel reports whether the level has changed.
 func (r *reloader) setLogLevel(name string) bool {
 	level, err := zerolog.ParseLevel(name)
-	if err != nil { // it comes from a flag, which the start has checked
+	// An invalid level can only come from a flag, and the server has already checked its flags at the start.
+	if err != nil {
 		return false
 	}
 	zerolog.SetGlobalLevel(level)

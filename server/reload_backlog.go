@@ -29,7 +29,9 @@ type backlog struct {
 func backlogOf(started, next *Plan) *backlog {
 	a, b := started.Config, next.Config
 	ignored := slices.Concat(policyKeys, []string{"log.level", "include"}) // only the included settings matter
-	if a.SASL.InheritsLogins && b.SASL.InheritsLogins {                    // the value does not come from the files
+	// If the server inherits the mapping of Kerberos logins, sasl.keep_unmapped_names does not come from the files, so
+	// a difference is not an operator's edit.
+	if a.SASL.InheritsLogins && b.SASL.InheritsLogins {
 		ignored = append(ignored, "sasl.keep_unmapped_names")
 	}
 	left := new(backlog)
@@ -55,8 +57,8 @@ func backlogOf(started, next *Plan) *backlog {
 	return left
 }
 
-// changesServerPasswords reports whether next changes or removes a password with which other servers can still log in.
-// Both started and next may be nil.
+// changesServerPasswords reports whether the new settings change or remove a password with which other servers can
+// still log in. Either argument may be nil.
 func changesServerPasswords(started, next *peerlogin.Login) bool {
 	if started == nil || next == nil || started.Callers == nil || next.Callers == nil {
 		return false
@@ -77,8 +79,8 @@ func changesRowSettings(started, next *config.Table, own uint32) bool {
 	})
 }
 
-// state returns the backlog for status. An edited node table counts as a pending restart as long as it differs from the
-// members of the running server. running may be nil.
+// state returns the backlog for 'zabkeeper status'. An edited node table counts as a pending restart as long as it
+// differs from the members of the running server. The argument is nil if the server does not run yet.
 func (b *backlog) state(running *node.Node) diagnosis.Reload {
 	state := b.Reload
 	if b.table != nil && !isMembers(b.table, running) {
@@ -92,7 +94,7 @@ func isMembers(t *config.Table, running *node.Node) bool {
 	if running == nil {
 		return false
 	}
-	members, _ := wire.ParseEnsemble(running.Members()) // the node has written them
+	members, _ := wire.ParseEnsemble(running.Members()) // cannot fail, because the node itself has formatted the list
 	return len(t.Changes(members)) == 0
 }
 
@@ -100,7 +102,8 @@ func isMembers(t *config.Table, running *node.Node) bool {
 // those that the start has already reported. A misspelled key in a zoo.cfg is an example.
 func newWarnings(started, next *Plan, rules *access.Rules) (texts []string) {
 	for _, w := range slices.Concat(next.Warnings, ruleWarnings(next.Config, rules)) {
-		isSame := func(known config.Problem) bool { return known.Value == w.Value && known.What == w.What } // lines move
+		// Do not compare line numbers, because an edit elsewhere in the file changes them.
+		isSame := func(known config.Problem) bool { return known.Value == w.Value && known.What == w.What }
 		if !slices.ContainsFunc(started.Warnings, isSame) {
 			texts = append(texts, w.String())
 		}

@@ -20,7 +20,7 @@ import (
 func (p *Plan) inContainer() bool { return p.Container != nil || zkscripts.InOwnImage() }
 
 // showSteps enables at least the log level info, so that the log shows the steps of a replacement even if a chart has
-// chosen a quieter level. restore returns to the chosen level.
+// chosen a quieter level. The returned function restores the chosen level.
 func showSteps() (restore func()) {
 	chosen := zerolog.GlobalLevel()
 	zerolog.SetGlobalLevel(min(chosen, zerolog.InfoLevel))

@@ -72,8 +72,8 @@ func (p *Plan) warnOfOtherDirectory() {
 }
 
 // Restore makes the plan's data directory the first one of a new cluster (design note "A restore without a server").
-// fill writes the tree through the sessions that dial opens. No server can start from the directory until a call of
-// Restore has succeeded.
+// The function 'fill' must write the tree, through sessions that it opens with the function that it receives. No server
+// can start from the directory until a call of Restore has succeeded.
 func (p *Plan) Restore(fill func(dial func(context.Context) (*client.Client, error)) error) error {
 	data := p.Config.Data
 	chown := p.futureOwner()
@@ -81,7 +81,9 @@ func (p *Plan) Restore(fill func(dial func(context.Context) (*client.Client, err
 	if err != nil {
 		return withChownAdvice(err, data)
 	}
-	err = chown() // also first, so that the server's user can read the files of a killed restore
+	// Change the owner before the restore as well as after it, so that the server's user can read the files even if the
+	// restore is killed.
+	err = chown()
 	if err == nil {
 		err = p.restoreMarked(fill)
 	}
@@ -123,7 +125,8 @@ func (p *Plan) markRestoring() (io.Closer, error) {
 	if err := (vfs.OS{}).MkdirAll(mark); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	_ = vfs.OS{}.SyncDir(filepath.Dir(data)) // if this fails, the parent is not one that was just created
+	// A failure is harmless. If the parent cannot be synced, this process has not just created it.
+	_ = vfs.OS{}.SyncDir(filepath.Dir(data))
 	if err := (vfs.OS{}).SyncDir(data); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}

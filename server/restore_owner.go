@@ -13,8 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 )
 
-// futureOwner returns a function that gives the data directory to the user of its server, if root restores it. Call it before the
-// directory is created.
+// futureOwner returns a function that makes the server's user the owner of the data directory, if root runs the
+// restore. Call futureOwner before the directory is created.
 func (p *Plan) futureOwner() (chown func() error) {
 	data := p.Config.Data
 	uid, gid, found := p.serversUser()

@@ -33,7 +33,7 @@ import (
 type Error struct {
 	Cause         error
 	Misconfigured bool // another start fails, too, until an operator corrects the settings
-	Logged        bool // it is in the log; printing it again could confuse a program that parses the log
+	Logged        bool // the error is already in the log; printing it again could confuse a program that parses the log
 }
 
 func (e *Error) Error() string { return e.Cause.Error() }
@@ -103,7 +103,8 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 	resolver.Report(func(host string, err error) { logLookups(log, host, err) })
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
-	context.AfterFunc(ctx, func() { time.AfterFunc(duplicateSignalWindow, cancel) }) // then another signal ends the process at once
+	// Shortly after the first signal, stop catching signals, so that another one ends the process at once.
+	context.AfterFunc(ctx, func() { time.AfterFunc(duplicateSignalWindow, cancel) })
 	go r.run(ctx, &reloads)
 	if f.Pprof != "" {
 		if err := servePprof(ctx, f.Pprof, log); err != nil {
@@ -142,7 +143,8 @@ func logLookups(log zerolog.Logger, host string, err error) {
 // does not inherit the rows that this one adds for the pods of a StatefulSet.
 func start(ctx context.Context, resolved *Plan, log zerolog.Logger) error {
 	p := *resolved
-	defer func() { resolved.learnedAddress = p.learnedAddress }() // replacing ZooKeeper may set it
+	// Keep this one field for the next attempt, because replacing a ZooKeeper may set it.
+	defer func() { resolved.learnedAddress = p.learnedAddress }()
 	set, err := openStatefulSet(p.Config.StatefulSet, serviceAccount, log)
 	if err != nil {
 		return misconfigured(err)
@@ -189,7 +191,7 @@ func start(ctx context.Context, resolved *Plan, log zerolog.Logger) error {
 	return p.run(ctx, &o, ports, set)
 }
 
-// run opens the node, and runs it until it or ctx ends.
+// run opens the node, and runs it until the node or ctx ends.
 func (p *Plan) run(ctx context.Context, o *node.Options, ports *ports, set *statefulSet) error {
 	c, log := p.Config, o.Log
 	started, ended, err := openAuditLog(o, c)
@@ -197,7 +199,8 @@ func (p *Plan) run(ctx context.Context, o *node.Options, ports *ports, set *stat
 		return err
 	}
 	defer ended()
-	o.HTTPAddress, o.HTTPS = "", node.HTTPS{} // the node must not open these, because ports has them open
+	// The node must not open the HTTP ports, because Plan.listen has already opened them.
+	o.HTTPAddress, o.HTTPS = "", node.HTTPS{}
 	if p.held != nil {
 		p.held.lend(o)
 		defer p.held.release() // a further attempt opens them again
@@ -264,9 +267,9 @@ func (p *Plan) startBackgroundTasks(n *node.Node, o *node.Options, ports *ports)
 	return nil
 }
 
-// openAuditLog opens the audit log if the settings name one. started writes the entry for the server's start, and ended
-// closes the log. A server that fails to start writes no entry, because the log may belong to another server that is
-// still running.
+// openAuditLog opens the audit log if the settings name one. The first function that it returns writes the entry for
+// the server's start, and the second closes the log. A server that fails to start writes no entry, because the log may
+// belong to another server that is still running.
 func openAuditLog(o *node.Options, c *config.Config) (started, ended func(), err error) {
 	if c.AuditLog == "" {
 		return func() {}, func() {}, nil
@@ -286,13 +289,14 @@ func openAuditLog(o *node.Options, c *config.Config) (started, ended func(), err
 		log.Add(audit.Own("serverStart", clients.Success))
 	})
 	o.Audit = func(e *clients.Audited) {
-		started() // a client's request may arrive before the caller calls started
+		// Write the entry for the start first, because a client's request may arrive before the caller has done so.
+		started()
 		log.Add(e)
 	}
 	return started, func() {
 		if running.Load() {
 			log.Add(audit.Own("serverStop", "invoked"))
 		}
-		_ = log.Close() // it has reported lines that it could not write
+		_ = log.Close() // the audit log has already reported the lines that it could not write
 	}, nil
 }

@@ -76,7 +76,7 @@ func (s serverNames) members() []wire.EnsembleServer {
 	if s.node == nil || s.node.Load() == nil {
 		return nil
 	}
-	members, _ := wire.ParseEnsemble(s.node.Load().Members()) // the node has written them
+	members, _ := wire.ParseEnsemble(s.node.Load().Members()) // cannot fail, because the node itself has formatted the list
 	return members
 }
 

@@ -19,7 +19,7 @@ func reportToSystemd(n *node.Node) {
 	if ready, _ := daemon.SdNotify(false, "READY=1\nSTATUS="+n.Role()); !ready {
 		return
 	}
-	every, _ := daemon.SdWatchdogEnabled(false) // 0 if it is off
+	every, _ := daemon.SdWatchdogEnabled(false) // 0 if the watchdog is off
 	tick := time.NewTicker(cmp.Or(every/watchdogReports, 10*time.Second))
 	defer tick.Stop()
 	for {

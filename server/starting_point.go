@@ -30,7 +30,7 @@ func (p *Plan) StartingPoint() StartingPoint {
 func (p *Plan) describeData() string {
 	owner, err := directoriesOf(p.Config).Owner()
 	switch {
-	case err != nil: // the start and the check report it
+	case err != nil: // starting the server, or 'config check', reports the error
 		return "unknown"
 	case p.outdatedFiles() != nil:
 		return "only ZooKeeper's outdated files, which the server does not use"

@@ -51,8 +51,8 @@ type statefulSet struct {
 	bootstrapPods int // the number of pods when the server started with an empty directory; 0 if it had data
 }
 
-// openStatefulSet reads the pod's credentials from the directory named by account. If name is empty, it returns a nil
-// *statefulSet, on which the methods that the server calls do nothing.
+// openStatefulSet reads the pod's credentials from the directory of its service account. If the name of the StatefulSet
+// is empty, it returns a nil *statefulSet, on which the methods that the server calls do nothing.
 func openStatefulSet(name, account string, log zerolog.Logger) (*statefulSet, error) {
 	if name == "" {
 		return nil, nil
@@ -208,8 +208,8 @@ func renamedPods(members []wire.EnsembleServer, replicas int, table *config.Tabl
 	return lines
 }
 
-// addPod adds the row of a pod that was created after the node table, and returns its number; 0 if no host is a pod of the
-// StatefulSet. Pod 0 is server 1.
+// addPod adds the row of a pod that was created after the node table, and returns its server number. It returns 0 if
+// none of the hosts is such a pod of the StatefulSet. Pod 0 is server 1.
 func addPod(t *config.Table, set string, hosts []string) uint32 {
 	last := t.Rows[len(t.Rows)-1]
 	for _, host := range hosts {
@@ -224,7 +224,7 @@ func addPod(t *config.Table, set string, hosts []string) uint32 {
 	return 0
 }
 
-// podRow returns the row of the pod that is server id, with the domain and ports of another row.
+// podRow returns the row of the pod with the given server number, with the domain and ports of another row.
 func podRow(like *config.Row, set string, id uint32) config.Row {
 	_, domain, _ := strings.Cut(like.Host, ".")
 	return config.Row{

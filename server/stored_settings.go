@@ -65,7 +65,8 @@ func ignoredID(c *config.Config, asked uint32) config.Problems {
 	}}
 }
 
-// ignoredContainerNumber warns if a container's variable has another number than the file myid, which wins, as in the official image.
+// ignoredContainerNumber warns if a container's variable has a different server number than the file myid. The file
+// wins, as in ZooKeeper's official image.
 func (p *Plan) ignoredContainerNumber() config.Problems {
 	if p.Container == nil || p.Container.Number == "" {
 		return nil

@@ -26,7 +26,8 @@ func (f Flags) useTLS(c *config.Config, t *config.Table) {
 		return
 	}
 	s := &c.ServerTLS
-	firstStep := s.Unified && !s.Enabled // step one of enabling TLS: the other servers cannot accept it yet
+	// In the first step of enabling TLS, a server only accepts it, because the other servers cannot accept it yet.
+	firstStep := s.Unified && !s.Enabled
 	s.Enabled = hasPortsForServers(t) && !firstStep
 	if f.namesSecret() {
 		s.SecretFile = f.TLS
@@ -154,7 +155,8 @@ func (f Flags) checkTLS(c *config.Config, t *config.Table) error {
 			return fmt.Errorf("--tls %s: this is a certificate; name its directory", f.TLS)
 		}
 		return nil
-	case !isMissing(c.TLS.Certificate) || t.Row(c.ID) == nil: // Validate reports the latter
+	// If the table has no row for this server, Config.Validate reports that.
+	case !isMissing(c.TLS.Certificate) || t.Row(c.ID) == nil:
 		return nil
 	case f.helper:
 		return fmt.Errorf("%s has no server's certificate for %s: run this on a server's machine, "+

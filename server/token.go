@@ -71,7 +71,7 @@ func createInvitation(ctx context.Context, c remote.Cluster, session *client.Cli
 	return err
 }
 
-// numberPath begins the paths of znodes that reserve a number for the server with an invitation.
+// numberPath is the prefix of the paths of the znodes that reserve server numbers for invited servers.
 const numberPath = tree.PathInvitations + "number-"
 
 // reserveNumber reserves a number for the server with an invitation, because servers that join at the same time
@@ -158,8 +158,8 @@ func (f Flags) givenToken() (string, error) {
 	return cmp.Or(f.Token, os.Getenv(TokenVariable)), nil
 }
 
-// firstToken returns the token of a server that joins for the first time, and the number that is reserved for it.
-// If no token was given, the server invites itself, which the cluster allows to operators. Otherwise the token is "".
+// firstToken returns the token of a server that joins for the first time, and the number that is reserved for it. If no
+// token was given, the server invites itself, which the cluster allows to operators. If that fails, the token is "".
 func (f Flags) firstToken(ctx context.Context, c remote.Cluster) (given string, number uint32, err error) {
 	if given, err = f.givenToken(); err != nil {
 		return "", 0, err

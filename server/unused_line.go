@@ -57,7 +57,7 @@ func isElsewhere(ctx context.Context, host string) bool {
 func noteUnusedLine(dir string, skipped bool) error {
 	file := filepath.Join(dir, unusedLineFile)
 	if !skipped {
-		_ = os.Remove(file) // most servers have none
+		_ = os.Remove(file) // most servers have no such file
 		return nil
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {

@@ -14,8 +14,8 @@ const pageLength = 200
 
 type child struct {
 	Name  string `json:"name"`
-	Stat  *stat  `json:"stat,omitempty"`  // if the client may read it
-	Place int    `json:"place,omitempty"` // in the queue of a lock, from 1
+	Stat  *stat  `json:"stat,omitempty"`  // nil unless the client may read the znode
+	Place int    `json:"place,omitempty"` // its position in the queue of a lock, from 1
 	// Participant is the name that a contender for a lock has stored, such as host:pid.
 	Participant string `json:"participant,omitempty"`
 	kind
@@ -45,7 +45,7 @@ func isOutOfReach(err error) bool {
 type listing struct {
 	Children []child `json:"children"`
 	More     bool    `json:"more"`
-	Count    int32   `json:"count"` // of all children
+	Count    int32   `json:"count"` // the number of all children, not only those on this page
 	Lock     *lock   `json:"lock,omitempty"`
 }
 

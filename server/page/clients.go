@@ -40,7 +40,8 @@ type entry struct {
 	idle   *time.Timer
 }
 
-// get returns the client of a browser. authorization is "SCHEME BASE64" with user:password inside, or empty.
+// get returns the client of a browser. The argument 'authorization' is the HTTP header: either empty, or "SCHEME
+// BASE64", where BASE64 encodes user:password.
 func (c *clients) get(ctx context.Context, b Browser, authorization string) (*client.Client, error) {
 	host := b.Address()
 	key := fmt.Sprintf("%s %x %s", host, sha256.Sum256([]byte(b.Certificate())), authorization)
@@ -86,7 +87,7 @@ func (c *clients) check(ctx context.Context, b Browser, authorization string) er
 	return err
 }
 
-// countOf returns the number of sessions of an address. The lock is held.
+// countOf returns the number of sessions of an address. The caller must hold c.mu.
 func (c *clients) countOf(host string) (n int) {
 	for key := range c.open {
 		if strings.HasPrefix(key, host+" ") {

@@ -16,11 +16,11 @@ import (
 type server struct {
 	wire.ServerStatus        // Mode can also be "down" or "unknown"
 	Address           string `json:"address"`
-	Self              bool   `json:"self"` // the server that serves this page
+	Self              bool   `json:"self"` // this is the server that serves the page
 
 	Role      role.Role          `json:"role"` // as status shows it
 	Release   string             `json:"release,omitempty"`
-	Connected *int               `json:"connections,omitempty"` // nil if it has not answered
+	Connected *int               `json:"connections,omitempty"` // nil if the server has not answered
 	Znodes    int                `json:"znodes,omitempty"`
 	Figures   *diagnosis.Figures `json:"figures,omitempty"`
 }
@@ -31,7 +31,7 @@ var errSilent = errors.New("it has not answered a question about itself in time,
 // timeout, so that both report the same servers as down.
 func (p *Page) cluster(w http.ResponseWriter, r *http.Request) {
 	own := remote.Asker{Dial: p.opt.Status, Timeout: remote.AskTime}.Server(r.Context(), "")
-	if own.Self == nil { // then the members are unknown
+	if own.Self == nil { // without this server's reply, the members are unknown
 		refuse(w, errSilent)
 		return
 	}

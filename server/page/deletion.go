@@ -15,7 +15,7 @@ import (
 // Limits of a deletion, which is one transaction.
 const (
 	deletionMax      = 5000      // znodes
-	deletionBytesMax = 512 << 10 // of their paths
+	deletionBytesMax = 512 << 10 // total length of their paths
 	deletionShown    = 200       // paths in the confirmation
 )
 
@@ -31,7 +31,7 @@ type deletion struct {
 	Unreadable int      `json:"unreadable"` // znodes whose size and kind the user may not see
 	Bytes      int64    `json:"bytes"`
 	Paths      []string `json:"paths"`  // the first ones, parents before their children
-	Digest     string   `json:"digest"` // of all paths and versions
+	Digest     string   `json:"digest"` // a hash of all paths, and of when each znode last changed
 
 	all       []nodeToDelete
 	pathBytes int
@@ -70,7 +70,9 @@ func (d *deletion) addChildren(ctx context.Context, c *client.Client, parent nod
 		return nil
 	}
 	for child, err := range c.AllChildren(ctx, parent.path, client.PageOptions{Stats: true}) {
-		if errors.Is(err, client.ErrNoNode) { // deleteSubtree plans again, and notices the difference
+		// The znode was deleted in the meantime. That is no error here, because deleteSubtree makes the plan again, and
+		// notices the difference.
+		if errors.Is(err, client.ErrNoNode) {
 			return nil
 		}
 		if err != nil {
@@ -110,7 +112,7 @@ func planDeletion(ctx context.Context, c *client.Client, root string) (*deletion
 		if znode.stat != nil {
 			changed = znode.stat.Mzxid
 		}
-		_, _ = fmt.Fprintf(sum, "%q %d\n", znode.path, changed) // to memory
+		_, _ = fmt.Fprintf(sum, "%q %d\n", znode.path, changed) // writing to a hash cannot fail
 	}
 	d.Digest = hex.EncodeToString(sum.Sum(nil))
 	return d, nil

@@ -25,7 +25,7 @@ type Options struct {
 	Admit func(*http.Request) (Browser, error)
 	// Status opens a connection on which the page asks this server about the cluster. The server trusts it as an operator.
 	Status client.Dialer
-	// Others opens connections to the client ports of the other servers; nil for client.DefaultDialer.
+	// Others opens connections to the client ports of the other servers; nil means client.DefaultDialer.
 	Others client.Dialer
 	// Commands is the path of ZooKeeper's admin commands, which return the sessions.
 	Commands string
@@ -35,7 +35,7 @@ type Options struct {
 // Browser is a client of this server that uses HTTP.
 type Browser interface {
 	Address() string
-	Certificate() string // empty for none
+	Certificate() string // empty if the browser has presented none
 	Connect() (net.Conn, error)
 }
 
@@ -117,8 +117,8 @@ func (p *Page) asUser(do action) http.HandlerFunc {
 	}
 }
 
-// Guard passes a request on to next only if admit accepts it. If logIn is set, the browser must also be able to open a
-// session and make requests with its login.
+// Guard passes a request on to the next handler only if the function 'admit' accepts it. If logIn is set, the browser
+// must also be able to open a session and make requests with its login.
 func (p *Page) Guard(admit func(*http.Request) (Browser, error), logIn bool, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b, err := admit(r)

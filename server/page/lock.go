@@ -39,7 +39,7 @@ func (c contender) sharesWith(other contender) bool {
 
 // lock describes the queue below a znode.
 type lock struct {
-	Holders []child `json:"holders"` // the first ones
+	Holders []child `json:"holders"` // the first holders, at most holdersMax
 	Holding int     `json:"holding"`
 	Waiting int     `json:"waiting"`
 }

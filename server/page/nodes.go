@@ -108,7 +108,8 @@ func writeNode(ctx context.Context, c *client.Client, r *http.Request) (any, err
 	}
 	if create {
 		_, err := c.Create(ctx, path, data, client.CreateOptions{})
-		if errors.Is(err, client.ErrNoNode) { // the library's advice is for Go programs
+		// Replace the client library's error, whose advice is meant for Go programs.
+		if errors.Is(err, client.ErrNoNode) {
 			err = &client.OpError{Op: "create below", Path: wire.Parent(path), Err: client.ErrNoNode}
 		}
 		return nil, err

@@ -24,13 +24,13 @@ type search struct {
 	Visited int     `json:"visited"`
 	// Stopped is set if the search has reached one of its limits.
 	Stopped bool `json:"stopped"`
-	// Unreadable names the znodes below which the client may not look; "" for none.
+	// Unreadable names the znodes below which the client may not look; it is empty if there are none.
 	Unreadable string `json:"unreadable,omitempty"`
 
 	start    string
 	text     string // in lower case
 	deadline time.Time
-	pending  []string // znodes with children, relative to start
+	pending  []string // znodes whose children are still to be visited, relative to the field 'start'
 	denied   wording.Paths
 }
 

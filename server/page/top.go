@@ -54,7 +54,8 @@ func (p *Page) sendTop(r *http.Request, q top.Request) (*top.Answer, error) {
 		return nil, err
 	}
 	q.Token = r.Header.Get(tokenHeader)
-	if scheme == "digest" && q.Token == "" { // SASL needs a session
+	// Only a digest login is passed on, because a SASL login needs a session, and this request has none.
+	if scheme == "digest" && q.Token == "" {
 		q.Login = &top.Login{Scheme: scheme, Credentials: login}
 	}
 	if err := q.Check(); err != nil {

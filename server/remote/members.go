@@ -30,9 +30,9 @@ func (s *Self) SameCluster(other *Self) bool {
 	})
 }
 
-// Member finds the member with the given number in contact's cluster, and returns its status, or nil if it cannot be
-// reached from here. given are further addresses that the user has named. Member tries the advertised address first,
-// because a given address may belong to a load balancer.
+// Member finds the member with the given number in the contacted server's cluster, and returns its status, or nil if it
+// cannot be reached from here. The last arguments are further addresses that the user has named. Member tries the
+// advertised address first, because a named address may belong to a load balancer.
 func (a Asker) Member(ctx context.Context, contact *Self, number uint32, given ...string) *Self {
 	if number == 0 { // such as the leader of a server that has none
 		return nil

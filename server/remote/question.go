@@ -14,7 +14,7 @@ const AskTime = 3 * time.Second
 
 // Asker asks servers questions that need no session.
 type Asker struct {
-	Dial    client.Dialer // nil for client.DefaultDialer
+	Dial    client.Dialer // nil means client.DefaultDialer
 	Timeout time.Duration // distant servers get more time; see connect
 }
 
@@ -52,7 +52,8 @@ func (a Asker) Operate(ctx context.Context, address, command string) (string, er
 	return a.Word(ctx, address, "oper "+command+"\n")
 }
 
-// Word sends a four-letter word to a server, with client.DefaultDialer. Distant servers get more time than timeout.
+// Word sends a four-letter word to a server, with client.DefaultDialer. Distant servers get more time than the given
+// timeout.
 func Word(ctx context.Context, address, word string, timeout time.Duration) (string, error) {
 	return Asker{Timeout: timeout}.Word(ctx, address, word)
 }
@@ -62,7 +63,7 @@ func AskSelf(ctx context.Context, address string) (*Self, error) {
 	return AskSelfWithin(ctx, address, AskTime)
 }
 
-// AskSelfWithin is AskSelf with a timeout as for Word.
+// AskSelfWithin is like AskSelf, but with a timeout, which distant servers may exceed as in Word.
 func AskSelfWithin(ctx context.Context, address string, timeout time.Duration) (*Self, error) {
 	return Asker{Timeout: timeout}.Self(ctx, address)
 }

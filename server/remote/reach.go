@@ -10,8 +10,8 @@ import (
 // selfOf returns a server's reply to the word self. s.Self must not be nil.
 func selfOf(s *diagnosis.Server) *Self { return &Self{s.Self.ServerStatus, s.Address} }
 
-// judgeAdvertised checks which server has answered at each address that contact's cluster advertises. It also
-// distinguishes the servers that merely cannot be reached from here from the servers that are down.
+// judgeAdvertised checks which server has answered at each address that the contacted server's cluster advertises. It
+// also distinguishes the servers that merely cannot be reached from here from the servers that are down.
 func (a Asker) judgeAdvertised(ctx context.Context, contact *Self, servers []diagnosis.Server) {
 	var missed []*diagnosis.Server
 	for i := range servers {
@@ -36,7 +36,9 @@ func (a Asker) judgeAdvertised(ctx context.Context, contact *Self, servers []dia
 			markUnreached(s, "from here, its address leads to another server")
 		case outside && (runs || leader == nil):
 			markUnreached(s, "it cannot be reached from here")
-		case runs && s.NoConnection: // clients on this machine probably need that address, so it stays a warning
+		// The server runs, but this machine cannot connect to it. Clients on this machine probably need that address,
+		// so the failure stays a warning.
+		case runs && s.NoConnection:
 			s.Role = diagnosis.Unknown
 			s.Failure = new(diagnosis.Find(diagnosis.NoAnswer, "its cluster has contact with it, but it cannot be reached from here: "+s.Failure.Evidence))
 		}

@@ -53,8 +53,8 @@ func (a Asker) Server(ctx context.Context, address string) diagnosis.Server {
 	return s
 }
 
-// preferSelf takes the role from the reply to self if the reply to srvr contradicts it. A server before 0.10.0 needs
-// two requests for these, and a load balancer may pass them to different servers.
+// preferSelf takes the role from the reply to the word 'self' if the reply to 'srvr' contradicts it. A server before
+// 0.10.0 needs two requests for these words, and a load balancer may pass them to different servers.
 func preferSelf(s *diagnosis.Server) {
 	own := role.Role(s.Self.Mode)
 	if own.Leads() && s.Role.Follows() || own.Follows() && s.Role.Leads() {
@@ -83,7 +83,7 @@ func parseSrvr(reply string, s *diagnosis.Server) {
 	if s.Role == "" {
 		s.Role = diagnosis.NotServing
 		firstLine, _, _ := strings.Cut(reply, "\n")
-		s.Problem = fmt.Sprintf("%.200s", firstLine) // it may be another program
+		s.Problem = fmt.Sprintf("%.200s", firstLine) // limit the length, because another program may have answered
 		return
 	}
 	s.Waits = client.Line(reply, "Waiting: ")
@@ -92,7 +92,8 @@ func parseSrvr(reply string, s *diagnosis.Server) {
 	s.Connections, _ = strconv.Atoi(client.Line(reply, "Connections: "))
 	s.Znodes, _ = strconv.Atoi(client.Line(reply, "Node count: "))
 	s.Received, _ = strconv.ParseInt(client.Line(reply, "Received: "), 10, 64)
-	if zxid, err := strconv.ParseUint(client.Line(reply, "Zxid: "), 0, 64); err == nil { // missing in old stand-ins for ZooKeeper
+	// Old releases omit the zxid while they stand in for a ZooKeeper.
+	if zxid, err := strconv.ParseUint(client.Line(reply, "Zxid: "), 0, 64); err == nil {
 		s.Zxid = fmt.Sprintf("0x%x", zxid)
 	}
 }
@@ -128,7 +129,9 @@ func (a Asker) askAll(ctx context.Context, servers []diagnosis.Server) []diagnos
 	asked := slices.Clone(servers)
 	var all sync.WaitGroup
 	for i, known := range servers {
-		if known.OutOfReach || known.Unreached != "" { // only WithOthers can tell who answers there
+		// Skip members that could not be reached from here. Another server may answer at their addresses, and only
+		// WithOthers can tell.
+		if known.OutOfReach || known.Unreached != "" {
 			continue
 		}
 		all.Go(func() {
@@ -158,8 +161,8 @@ func isBalanced(before, now *diagnosis.Server) bool {
 }
 
 // bypassBalancer asks a known server at its own address, so that its row in the result keeps describing the same
-// server. other is the server that has answered in its place. If the known server's address does not work from here,
-// bypassBalancer returns other.
+// server. The last argument is the server that has answered in its place. If the known server's address does not work
+// from here, bypassBalancer returns that other server.
 func (a Asker) bypassBalancer(ctx context.Context, known *diagnosis.Server, other diagnosis.Server) diagnosis.Server {
 	own := a.Member(ctx, selfOf(&other), known.Self.Number)
 	if own == nil {
@@ -172,10 +175,12 @@ func (a Asker) bypassBalancer(ctx context.Context, known *diagnosis.Server, othe
 	return s
 }
 
-// WithOthers asks the remaining members of the cluster to which the servers in asked belong. It returns asked, followed
-// by those members. A server without an address gets the client address from its server line.
+// WithOthers takes servers that were already asked, and asks the remaining members of their cluster. It returns the
+// given servers, followed by those members. A server without an address gets the client address from its server line.
 func (a Asker) WithOthers(ctx context.Context, asked []diagnosis.Server) []diagnosis.Server {
-	given := map[uint32]bool{} // behind a balancer, a given address may now lead to a member that has a row already
+	// Collect the servers that have answered at addresses that the user gave. Behind a load balancer, such an address
+	// may now lead to a member that already has a row for its advertised address. That row is dropped below.
+	given := map[uint32]bool{}
 	for _, s := range asked {
 		given[s.Number] = given[s.Number] || !s.Advertised && s.Member == nil && s.Self != nil
 	}
@@ -190,7 +195,7 @@ func (a Asker) WithOthers(ctx context.Context, asked []diagnosis.Server) []diagn
 		s := findMember(ctx, asked, m, members)
 		switch {
 		case s != nil:
-			s.Number = m.Number // if it is down, only its cluster knows that
+			s.Number = m.Number // a server that is down cannot tell its number, so take it from the members
 			s.Address = cmp.Or(s.Address, m.ClientAddress())
 			s.Member = m
 		case m.ClientPort == 0 || m.OnlyLocal(members):
@@ -244,7 +249,7 @@ func SameAddress(ctx context.Context, a, b string) bool {
 	if errA != nil || errB != nil || portA != portB {
 		return false
 	}
-	atA, _ := resolver.Lookup(ctx, hostA) // a name that is unknown here is another server's
+	atA, _ := resolver.Lookup(ctx, hostA) // a name that cannot be resolved here counts as a different server
 	atB, _ := resolver.Lookup(ctx, hostB)
 	return slices.ContainsFunc(atA, func(ip netip.Addr) bool { return slices.Contains(atB, ip) })
 }

@@ -54,7 +54,7 @@ const (
 	SamePorts                       // the servers are at 127.0.0.1 to 3 and have the same port for clients, as ZooKeeper 3.4 needs it
 )
 
-// serverLine returns the line of server i in the zoo.cfg of server reader.
+// serverLine returns the line for server i as it appears in the zoo.cfg of the server with the index 'reader'.
 func (c *Configuration) serverLine(i, reader int, ports []int) string {
 	if c.Places == SamePorts {
 		return fmt.Sprintf("server.%d=127.0.0.%d:%d:%d\n", c.Numbers[i], i+1, ports[1], ports[2])

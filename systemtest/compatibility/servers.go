@@ -55,7 +55,7 @@ type Server struct {
 	server       *processes.Server // its files and its command; the process is also in the embedded field
 	startTimeout time.Duration     // how long it may take until it serves
 
-	members     []*Server    // of Several
+	members     []*Server    // the servers that this one stands for; see Several
 	connections atomic.Int64 // opened so far, to choose the next member
 	latest      atomic.Int64 // the highest zxid in a reply of any member
 }
@@ -63,29 +63,29 @@ type Server struct {
 // Configuration holds settings in addition to those that all servers have.
 type Configuration struct {
 	Lines     string   // of zoo.cfg
-	Host      string   // where clients connect; empty for 127.0.0.1
-	JAAS      string   // the text of a file with users; empty for none
+	Host      string   // where clients connect; empty means 127.0.0.1
+	JAAS      string   // the text of a file with users; may be empty
 	Java      []string // flags for ZooKeeper's JVM
 	Flags     []string // for zabkeeper
-	Jars      string   // ZooKeeper's class path; empty for Debian's
+	Jars      string   // ZooKeeper's class path; empty means Debian's
 	Observers int      // how many servers of an ensemble are observers: the last ones
 	Logs      bool     // keep the logs in a dataLogDir, "logs" next to "data"
-	// Numbers are those of an ensemble's servers; nil for 1, 2 and 3.
+	// Numbers are the server numbers of an ensemble; nil means 1, 2 and 3.
 	Numbers []int
-	// SecurePorts are where an ensemble's servers accept clients with TLS; nil for nowhere.
+	// SecurePorts are the ports at which an ensemble's servers accept clients with TLS; nil means no TLS.
 	SecurePorts []int
-	// AdminPorts are where an ensemble's servers answer admin commands; nil for nowhere.
+	// AdminPorts are the ports at which an ensemble's servers answer admin commands; nil disables those commands.
 	AdminPorts []int
 	// Dynamic puts an ensemble's server lines into a dynamicConfigFile.
 	Dynamic bool
 	// Places selects the addresses in an ensemble's server lines.
 	Places Places
-	// Machines are where the servers of an ensemble run; nil for this machine. Only Host and Command count.
+	// Machines are where the servers of an ensemble run; nil means this machine. Only Host and Command count.
 	Machines []processes.Spec
-	machine  processes.Spec // of the server
-	number   int            // of the server in its ensemble
-	members  string         // the server lines of its ensemble; empty for none
-	// StartTime is how long the server may take to serve; 0 for a minute.
+	machine  processes.Spec // where this server runs
+	number   int            // this server's number in its ensemble
+	members  string         // the server lines of its ensemble; empty for a standalone server
+	// StartTime is how long the server may take until it serves; 0 means a minute.
 	StartTime time.Duration
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// No command in these messages deletes a record. systemtest/maintenance runs them.
+// No command that these messages suggest deletes a record. The tests in systemtest/maintenance run those commands.
 
 // reportMisplaced says that the log is not where the settings say, and how to move it there.
 func (s *search) reportMisplaced(log string) {
@@ -20,7 +20,7 @@ func (s *search) reportMisplaced(log string) {
 	wanted := s.wanted()
 	switch {
 	case s.LogDir == "" && (!s.ZooCfg || logDirOf(log) == log):
-		// An operator has made the link, which is the only way without a zoo.cfg.
+		// An operator has made the link on purpose, because without a zoo.cfg that is the only way to move the log.
 	case wanted != "" && !mayLink():
 		s.caveat("the log is in %s, and not in dataLogDir, because this user may not create symbolic links; "+
 			"a new server uses dataLogDir if Windows is in Developer Mode", log)
@@ -30,7 +30,8 @@ func (s *search) reportMisplaced(log string) {
 	case s.isUsedByAnother(wanted), s.isUnrelated(wanted):
 		s.caveat("the log is in %s, because dataLogDir has the log of another data directory; correct the setting", log)
 	case exists(wanted):
-		const replace = "test ! -e %[2]s && mv %[1]s %[2]s && mv %[3]s %[1]s && ln -sfn %[1]s %[4]s" // a second run does nothing
+		// The command begins with a test, so that it does nothing if the operator runs it twice.
+		const replace = "test ! -e %[2]s && mv %[1]s %[2]s && mv %[3]s %[1]s && ln -sfn %[1]s %[4]s"
 		s.caveat("the log is in %s, and not in dataLogDir; the server does not use the files in %s. "+how,
 			log, wanted, remedy.Command(s.Data, replace, wanted, unusedName(wanted+".outdated"), log, s.link))
 	default:
@@ -58,7 +59,7 @@ func (s *search) lost(log string, why error) error {
 }
 
 // continuedBy returns the error that refuses a start from an outdated copy of a data directory. Since the copy was
-// made, another data directory (user) has written to the log.
+// made, another server has written to the log. The argument 'user' describes that server.
 func (s *search) continuedBy(user, log string) error {
 	otherwise := s.aboutWanted()
 	if otherwise == "" {
@@ -69,8 +70,8 @@ func (s *search) continuedBy(user, log string) error {
 		"or stop it and copy the directory again with 'cp -RLp', which includes the log.%s", s.Data, log, user, otherwise)
 }
 
-// sharedWith returns the error that refuses a start from a copy of a data directory in which the link called name still
-// leads to a folder of the original (owner).
+// sharedWith returns the error that refuses a start from a copy of a data directory, because the copy's link with the
+// given name still leads to a folder of the original. The argument 'owner' is the original directory.
 func (s *search) sharedWith(owner, name string) error {
 	link := filepath.Join(s.Data, name)
 	folder := resolved(link)

@@ -12,7 +12,7 @@ import (
 // Alternative is a data directory that a slightly different start would use.
 type Alternative struct {
 	Dir string
-	// Then says what a start does if Dir has its server's data, and its own directory has none.
+	// The field Then says what a starting server does if Dir has its data, and its own directory has none.
 	Then Reaction
 }
 
@@ -26,8 +26,8 @@ const (
 	Continue // it uses that directory
 )
 
-// DataDirectory returns the directory with which a server starts, for Settings.Data. It chooses an alternative only if the
-// configured directory has never served, so no data is left behind.
+// DataDirectory returns the directory with which a server starts. The caller should put it into Settings.Data. It
+// chooses an alternative only if no server has ever served from the configured directory, so no data is left behind.
 func DataDirectory(settings Settings) string {
 	s := newSearch(settings)
 	for _, other := range s.Alternatives {
@@ -39,7 +39,8 @@ func DataDirectory(settings Settings) string {
 	return s.Data
 }
 
-// isUnused reports whether the data directory has never served. A start that has failed at its ports may have created it.
+// isUnused reports whether no server has ever served from the data directory. The directory may exist nevertheless, if
+// a start created it and then failed to open its ports.
 func (s *search) isUnused() bool { return isNew(s.Data) || s.dir != nil && s.dir.Fresh() }
 
 // HasServed reports whether a server has served from a data directory. A damaged one counts, so

@@ -41,7 +41,7 @@ import (
 type Settings struct {
 	Server zxid.ServerID
 	Data   string
-	LogDir string // dataLogDir; "" for none
+	LogDir string // dataLogDir; "" if it is not set
 	// ZooCfg says that the settings are a zoo.cfg, which can name a dataLogDir. An empty LogDir then means that the
 	// operator wants the log in Data.
 	ZooCfg bool
@@ -92,7 +92,8 @@ func (s *search) find() (Found, error) {
 
 func newSearch(settings Settings) *search {
 	s := &search{Settings: settings, link: filepath.Join(settings.Data, "log"), ends: map[string]disk.LogEnd{}}
-	if dir, err := datadir.Inspect(vfs.OS{}, s.Data); err == nil { // the node reports damage
+	// An error is ignored here, because the node reports a damaged directory when it opens it.
+	if dir, err := datadir.Inspect(vfs.OS{}, s.Data); err == nil {
 		s.dir = dir
 		s.stamp = dirowner.Read(s.Data)
 	}
@@ -152,7 +153,7 @@ func (s *search) checkNames() error {
 
 // warnOfOtherFiles warns if the log's directory has other files, because operators may mistake it for a directory of text logs.
 func (s *search) warnOfOtherFiles() {
-	entries, _ := os.ReadDir(s.link) // others report why it cannot be read
+	entries, _ := os.ReadDir(s.link) // a later step reports why it cannot be read
 	for _, e := range entries {
 		if name := e.Name(); e.Type().IsRegular() && name != "lock" && name != dirowner.File && !datadir.IsOwn(name) {
 			s.warn("%q: the server keeps its transactions here, beside other files such as %s; "+

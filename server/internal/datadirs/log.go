@@ -130,7 +130,7 @@ func (s *search) chooseNewLog(wanted string) error {
 			wanted, s.Data, s.LogDir)
 	}
 	if wanted != "" && !mayLink() {
-		wanted = "" // reportMisplaced says so
+		wanted = "" // reportMisplaced warns that dataLogDir is not used
 	}
 	s.found.Target = wanted
 	s.found.Relink = wanted != "" || s.hasUselessLink()
@@ -170,7 +170,9 @@ func (s *search) lockFile() string {
 	switch {
 	case s.found.Target == "":
 		return ""
-	case s.LogDir != "" && files.Same(s.link, s.LogDir): // the link was made for ZooKeeper; stay out of its target's parent
+	// Here dataLogDir is the link's target itself, because an operator made the link for ZooKeeper. The target's parent
+	// is then not the server's, so the lock file goes inside the target.
+	case s.LogDir != "" && files.Same(s.link, s.LogDir):
 		return filepath.Join(s.found.Target, "lock")
 	}
 	return filepath.Join(filepath.Dir(s.found.Target), "lock")

@@ -62,7 +62,8 @@ func relink(data, target string) error {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	for dir := target; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		_ = vfs.OS{}.SyncDir(filepath.Dir(dir)) // if this fails, the parent was not just created
+		// A failure is harmless. If a parent cannot be synced, this process has not just created anything in it.
+		_ = vfs.OS{}.SyncDir(filepath.Dir(dir))
 	}
 	temporary := link + ".new-link"
 	_ = os.Remove(temporary) // a crash may have left it
@@ -81,8 +82,8 @@ func CountStart(data string) error { return stamp(data, filepath.Join(data, "log
 
 var writeStamps = dirowner.Write // tests replace it, because they cannot fill a disk without root
 
-// stamp writes the stamps, which record that the linked folders belong to the data directory, and adds starts to their
-// count. A directory that has never had a link needs no stamps.
+// stamp writes the stamps, which record that the linked folders belong to the data directory. It raises their count of
+// starts by the given number. A directory that has never had a link needs no stamps.
 func stamp(data, log string, starts uint64) error {
 	if isNew(data) == holdsLog(log) {
 		// This is a log without its data directory, or the reverse. The node will refuse to start, and the stamps must still

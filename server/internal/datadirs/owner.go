@@ -9,7 +9,7 @@ import (
 )
 
 // otherOwner returns the data directory that has used a folder last, if that is another server's directory and its
-// entry called name still leads to the folder. Otherwise it returns "".
+// entry with the given name still leads to the folder. Otherwise it returns "".
 func (s *search) otherOwner(folder, name string) string {
 	if owner := dirowner.Read(folder).Directory; s.isOtherUser(owner, folder, name) {
 		return owner
@@ -17,7 +17,7 @@ func (s *search) otherOwner(folder, name string) string {
 	return ""
 }
 
-// isOtherUser reports whether dir is another data directory whose entry called name leads to folder.
+// isOtherUser reports whether dir is another data directory whose entry with the given name leads to the folder.
 func (s *search) isOtherUser(dir, folder, name string) bool {
 	return dir != "" && !files.Same(dir, s.Data) && !isNew(dir) && files.Same(filepath.Join(dir, name), folder)
 }
@@ -33,7 +33,8 @@ func (s *search) checkOwner(log string) error {
 	stamp := dirowner.Read(log)
 	owner := s.otherOwner(log, "log")
 	isNamed := s.LogDir != "" && s.agrees(log) && !passesThrough(s.LogDir, s.link)
-	isSuspect := stamp.Start > s.stamp.Start || stamp.Start == 0 && !isNamed // otherwise the log need not be read
+	// Reading the log is slow, so do it only if the stamps suggest that another directory has added records.
+	isSuspect := stamp.Start > s.stamp.Start || stamp.Start == 0 && !isNamed
 	isAhead := isSuspect && !files.Same(stamp.Directory, s.Data) && s.is(log, ahead)
 	switch {
 	case owner != "" && (isAhead || isRunning(owner)):

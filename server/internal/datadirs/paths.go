@@ -31,7 +31,7 @@ func isLocked(file string) bool { return vfs.OS{}.IsLocked(file) }
 func isRunning(data string) bool { return isLocked(filepath.Join(data, "lock")) }
 
 func holdsLog(dir string) bool {
-	entries, _ := os.ReadDir(dir) // others report why it cannot be read
+	entries, _ := os.ReadDir(dir) // a later step reports why it cannot be read
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "log.") && datadir.IsOwn(e.Name()) })
 }
 
@@ -46,7 +46,7 @@ var mayLink = sync.OnceValue(func() bool {
 	return os.Symlink("nowhere", link) == nil && linkTarget(link) != ""
 })
 
-// linkTarget returns the absolute path in a symbolic link; "" if name is no link.
+// linkTarget returns the absolute path to which a symbolic link leads, or "" if the file is not a link.
 func linkTarget(name string) string {
 	target, err := os.Readlink(name)
 	switch {
@@ -58,7 +58,8 @@ func linkTarget(name string) string {
 	return filepath.Join(resolved(filepath.Dir(name)), target)
 }
 
-// resolved returns a path without links, or name if it does not exist.
+// resolved returns the path with all symbolic links resolved. If the file does not exist, it returns the path
+// unchanged.
 func resolved(name string) string {
 	if path, err := filepath.EvalSymlinks(name); err == nil {
 		return path
@@ -66,7 +67,7 @@ func resolved(name string) string {
 	return name
 }
 
-// isBelow reports whether a path is a directory or lies in it, under whatever name.
+// isBelow reports whether a path leads to the directory dir or to something inside it, even under another name.
 func isBelow(path, dir string) bool {
 	for ; !files.Same(path, dir); path = filepath.Dir(path) {
 		if path == filepath.Dir(path) {

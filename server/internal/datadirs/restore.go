@@ -64,7 +64,7 @@ func isOperators(name string) bool {
 // holdsNothing reports whether a name in the data directory is an empty folder, or a file that stays behind when data is moved.
 func (s *search) holdsNothing(name string) bool {
 	if slices.Contains([]string{"log", "snap", "lock", dirowner.File, "zookeeper_server.pid"}, name) {
-		return true // CheckCreate has looked into the first two
+		return true // CheckCreate has already checked that log and snap hold no data
 	}
 	entries, err := os.ReadDir(filepath.Join(s.Data, name))
 	return err == nil && len(entries) == 0
@@ -112,7 +112,7 @@ func HandOver(data string, user, group int) error {
 func serverFilesIn(folder string) []string {
 	entries, err := os.ReadDir(folder)
 	if err != nil {
-		return nil // the server reports that
+		return nil // the server reports an unreadable folder when it starts
 	}
 	names := []string{resolved(folder)}
 	for _, e := range entries {

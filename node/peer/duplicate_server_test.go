@@ -2,11 +2,13 @@ package peer
 
 import (
 	"errors"
+	"net"
 	"testing"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // awaitConnection returns when server 1 has connected to the server_port of s.
@@ -73,5 +75,21 @@ func TestOptionalElementsOfAHello(t *testing.T) {
 		if err != nil || got.Progress != sent.Progress || got.VotesAsOf != sent.VotesAsOf {
 			t.Errorf("sent %+v, got %+v, %v", sent, got, err)
 		}
+	}
+}
+
+// Two directories with one number can pass the hello at the same time. The link of the later one must leave no entry behind.
+func TestRefusedLinkIsForgotten(t *testing.T) {
+	present := &link{id: 1, peer: 2, incarnation: zab.Incarnation{2}}
+	transport := &Transport{
+		links:    map[zab.LinkID]*link{present.id: present},
+		accepted: map[zxid.ServerID]*link{present.peer: present},
+	}
+	ours, theirs := net.Pipe()
+	defer theirs.Close()
+
+	transport.runLink(&link{id: 2, peer: 2, conn: &connection{Conn: ours, incarnation: zab.Incarnation{66}}}, true)
+	if len(transport.links) != 1 || transport.accepted[2] != present {
+		t.Errorf("the transport has %d links, and has accepted link %d", len(transport.links), transport.accepted[2].id)
 	}
 }

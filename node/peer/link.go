@@ -73,7 +73,6 @@ func (t *Transport) runLink(l *link, accepted bool) {
 		socket.Abort(l.conn)
 		return
 	}
-	t.links[l.id] = l
 	var old *link
 	if accepted {
 		old = t.accepted[l.peer]
@@ -84,6 +83,7 @@ func (t *Transport) runLink(l *link, accepted bool) {
 		}
 		t.accepted[l.peer] = l
 	}
+	t.links[l.id] = l
 	t.mu.Unlock()
 	if old != nil {
 		old.fail(fmt.Errorf("%w: link %d replaces %d of server %d", ErrReplaced, l.id, old.id, l.peer))

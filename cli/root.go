@@ -61,7 +61,8 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if writeErr := output.Lost(); writeErr != nil && !service.OutlivedReader(&env.Streams, writeErr) {
 		err = withLostOutput(err, writeErr)
 	}
-	if err == nil && (!ran.Runnable() || ran.HasSubCommands() && ran.ValidateArgs(ran.Flags().Args()) != nil) { // cobra does not check the arguments if --help or --version is given
+	// Check for an unknown subcommand here, because cobra does not check the arguments if --help or --version is given.
+	if err == nil && (!ran.Runnable() || ran.HasSubCommands() && ran.ValidateArgs(ran.Flags().Args()) != nil) {
 		if rest := ran.Flags().Args(); len(rest) > 0 && !hasCommand(ran, rest[0]) {
 			err = unknownCommand(ran, rest)
 		}
@@ -97,7 +98,8 @@ func checkFlags(c *cobra.Command, words []string) error {
 	return flagcheck.Command(c.ErrOrStderr(), c, words, func(word string) bool { return shell.Command(word) != "" })
 }
 
-// withOneDash returns the name of the first flag that has one dash instead of two, as in Java's programs; "" for none.
+// withOneDash returns the name of the first long flag that was written with one dash instead of two, as is usual for
+// Java programs. It returns "" if there is none.
 func withOneDash(args []string, flags *pflag.FlagSet) string {
 	for _, arg := range args {
 		if arg == "--" { // the remaining arguments belong to another program
@@ -111,7 +113,8 @@ func withOneDash(args []string, flags *pflag.FlagSet) string {
 	return ""
 }
 
-// errorText is what every command prints for an error, which may quote a client, a server or a file.
+// errorText returns the text that commands print for an error. It escapes control characters, because the error may
+// quote a client, a server or a file.
 func errorText(err error) string { return wording.Printable(console.PlainWords(err)) }
 
 func hasCommand(c *cobra.Command, name string) bool {
@@ -186,7 +189,8 @@ var serviceWords = map[string]string{
 	"restart": "restart the service with 'systemctl restart zabkeeper'",
 }
 
-// unknownCommand returns an error with a suggestion if there is an argument, because that is not a subcommand.
+// unknownCommand is the argument check for a command that only has subcommands. Any argument that is left must be an
+// unknown subcommand, so it returns an error with a suggestion.
 func unknownCommand(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil

@@ -60,7 +60,7 @@ const (
 	failingTimeMax = time.Minute
 )
 
-// errArchiveIncomplete makes the command fail even after a signal, which is otherwise its normal end.
+// errArchiveIncomplete makes the command fail even after a signal. A signal otherwise counts as a normal end.
 var errArchiveIncomplete = errors.New("the last transactions may be missing")
 
 // archive follows the cluster and archives its transactions, until ctx or the follower ends.

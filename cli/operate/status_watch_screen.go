@@ -19,12 +19,13 @@ const (
 	changesShownMin = 4
 )
 
-// frame returns what --watch shows on a terminal. No line wraps or scrolls: the table comes first, and the rest shares what is left.
+// frame returns what --watch shows on a terminal. No line wraps, and the screen does not scroll: the table gets its
+// lines first, and the other parts share the remaining ones.
 func (w *statusWatch) frame(screen statusScreen) []string {
 	lines := append(screen.roles(w.servers, w.verdict), "")
 	lines = append(lines, w.leadership(screen.width)...)
 
-	const footer = 2 // the hint, and the cursor's line
+	const footer = 2 // lines for the hint and for the cursor
 	linesLeft := screen.height - footer - len(lines)
 	findings := screen.findingsWithin(rootCauses(w.verdict.Findings), linesLeft-1-min(len(w.changes), changesShownMin))
 	lines = append(lines, findings...)
@@ -52,7 +53,8 @@ func (w *statusWatch) leadership(width int) []string {
 	return lines
 }
 
-// roles returns the table of status with each server's leader, and the reason for its role.
+// roles returns the table of 'zabkeeper status' with two more columns: each server's leader, and the reason for its
+// role.
 func (screen statusScreen) roles(servers []diagnosis.Server, verdict diagnosis.Verdict) []string {
 	rows := statusCells(servers, diagnosis.Leader(servers))
 	rows[0] = append(slices.Insert(rows[0], 2, "LEADER"), "WHY")
@@ -91,7 +93,8 @@ func roleReason(s *diagnosis.Server) string {
 	return s.Problem
 }
 
-// rootCauses omits the finding that servers do not serve clients if a missing leader explains it.
+// rootCauses returns the findings without NoService if they include NoLeader, because a missing leader explains why
+// servers do not serve clients.
 func rootCauses(all []diagnosis.Finding) []diagnosis.Finding {
 	if !slices.ContainsFunc(all, func(f diagnosis.Finding) bool { return f.Code == diagnosis.NoLeader }) {
 		return all
@@ -99,7 +102,8 @@ func rootCauses(all []diagnosis.Finding) []diagnosis.Finding {
 	return slices.DeleteFunc(slices.Clone(all), func(f diagnosis.Finding) bool { return f.Code == diagnosis.NoService })
 }
 
-// findingsWithin returns at most height lines: the paragraphs of the most urgent findings, and one line that names the others.
+// findingsWithin formats the findings so that they fit into the given height. The most urgent ones get a paragraph
+// each, and one more line names the others.
 func (screen statusScreen) findingsWithin(all []diagnosis.Finding, height int) []string {
 	groups := byCode(all)
 	paragraphs := make([][]string, len(groups))

@@ -35,7 +35,7 @@ The web page shows the same tables to a browser that has a token from --page-tok
 
 Exit status: 0 if a server answers, 1 if it refuses, 3 if none can be reached.`
 
-// topCommand is what top and its subcommands share.
+// topCommand is what 'zabkeeper top' and its subcommands share.
 type topCommand struct {
 	env     *cluster.Environment
 	request top.Request
@@ -53,7 +53,8 @@ func (t *topCommand) addFlags(c *cobra.Command) {
 func (t *topCommand) find(args []string) (*cluster.Cluster, error) {
 	t.request.TimeoutMs = t.timeout.Milliseconds()
 	if t.request.TimeoutMs == 0 {
-		t.request.TimeoutMs = -1 // 0 would be the default
+		// In the request, 0 would select the default timeout. Use -1 instead, so that Check refuses the value.
+		t.request.TimeoutMs = -1
 	}
 	if err := t.request.Check(); err != nil {
 		return nil, err
@@ -156,7 +157,7 @@ func (t *topCommand) show(ctx context.Context, target *cluster.Cluster, interval
 	return topscreen.Run(ctx, o)
 }
 
-// print writes one report. Scripts get every column in full, and people tables that fit their terminal.
+// print writes one report. Scripts get every column in full, whereas people get tables that fit their terminal.
 func (t *topCommand) print(r *top.Report) error {
 	if t.format != console.Text {
 		return t.format.Write(t.env.Stdout, r)
@@ -198,7 +199,8 @@ func (t *topCommand) watch(ctx context.Context, target *cluster.Cluster, interva
 	}
 }
 
-// printToken creates a token for the web page. It succeeds even if some servers are down, which is when it is needed.
+// printToken creates a token for the web page. It succeeds even if some servers are down, because that is when the page
+// is needed most.
 func (t *topCommand) printToken(ctx context.Context, target *cluster.Cluster) error {
 	answer, err := target.Top(ctx, top.Request{Op: top.OpToken, TimeoutMs: t.request.TimeoutMs})
 	if err != nil {

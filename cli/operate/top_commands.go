@@ -14,7 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
-// configure makes c send the request for the target in its first argument. text describes the reply.
+// configure makes c send t.request for the target that the command's first argument names. The function 'text'
+// describes the reply.
 func (t *topCommand) configure(c *cobra.Command, text func(*top.Answer) string) *cobra.Command {
 	c.Args = cobra.RangeArgs(1, 2)
 	c.RunE = func(c *cobra.Command, args []string) error {

@@ -64,7 +64,7 @@ func reportLines(r *top.Report) (lines []string) {
 	return append(append(lines, ""), console.Table(table)...)
 }
 
-// slowAnswer is the reply time from which a server is shown as slow.
+// slowAnswer is the response time at which a server begins to be shown as slow.
 const slowAnswer = 500 * time.Millisecond
 
 func serverLines(servers []top.ServerState) []string {

@@ -70,9 +70,9 @@ func newTraceCommand(env *cluster.Environment) *cobra.Command {
 const (
 	// traceInterval is the pause between two requests.
 	traceInterval = 100 * time.Millisecond
-	// traceRetryInterval is that pause while no server can be asked.
+	// traceRetryInterval is the pause between two requests while no server can be asked.
 	traceRetryInterval = 500 * time.Millisecond
-	// traceEndTime is how long the last messages may take after a signal.
+	// traceEndTime is how long the command waits for the last messages after a signal.
 	traceEndTime = 2 * time.Second
 )
 
@@ -81,7 +81,7 @@ type tracer struct {
 	source      *statusSource
 	findServers func(context.Context) []diagnosis.Server
 	addresses   []string // of the servers that may be asked, the preferred one first
-	via         string   // the address of the server that is asked; "" to choose one
+	via         string   // the address of the server that is asked; "" means that one must be chosen
 
 	request    tracing.Request
 	answeredAt time.Time // zero before the first reply
@@ -110,7 +110,8 @@ func (t *tracer) runUntilSignal(ctx context.Context) error {
 	}
 }
 
-// run prints the trace until stop is closed. It then fetches once more, to print the messages up to that moment.
+// run prints the trace until the channel 'stop' is closed. It then fetches once more, to print the messages up to that
+// moment.
 func (t *tracer) run(ctx context.Context, stop <-chan struct{}) error {
 	t.learnServers(ctx)
 	batches, err := t.fetch(ctx)
@@ -153,7 +154,8 @@ func (t *tracer) learnServers(ctx context.Context) {
 	}
 }
 
-// fetchFromAny is fetch with further attempts: at the other known servers, and then at those that have joined since.
+// fetchFromAny is like t.fetch, but if the current server fails, it tries the other known servers. If that fails too,
+// it updates the list of servers, so that the next call also tries those that have joined since.
 func (t *tracer) fetchFromAny(ctx context.Context) ([]tracing.Batch, error) {
 	hadServer := t.via != ""
 	batches, err := t.fetch(ctx)

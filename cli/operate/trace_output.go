@@ -16,7 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// traceOutput prints messages to standard output, and which servers are traced to standard error.
+// traceOutput prints the messages to standard output. Notes on which servers are being traced go to standard error.
 type traceOutput struct {
 	env    *cluster.Environment
 	format console.Format
@@ -99,7 +99,8 @@ func (o *traceOutput) printMissed(count uint64) error {
 	return err
 }
 
-// noteServers says which servers are traced at first, and then what has changed.
+// noteServers reports which servers are being traced. The first call names all of them, and later calls report only
+// changes.
 func (o *traceOutput) noteServers(batches []tracing.Batch) {
 	isFirst := o.problems == nil
 	if isFirst {

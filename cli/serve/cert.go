@@ -137,7 +137,8 @@ func (r *certRequest) makeNeeded(env *cluster.Environment, requests []certificat
 	return nil
 }
 
-// requests returns the certificates to create: those of the servers, of the clients, and all that exist.
+// requests returns the certificates to create: one for each server, one for each client, and a renewal of each existing
+// one.
 func (r *certRequest) requests() ([]certificates.Request, error) {
 	issued := certificates.Issued(r.dir)
 	if r.namesFrom != "" {

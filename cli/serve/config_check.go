@@ -77,14 +77,16 @@ its session, 2 if not.
 				_, _ = fmt.Fprintln(env.Stderr, "warning:", w)
 			}
 			var mistakes config.Problems
-			if errors.As(err, &mistakes) { // without a prefix, so that editors can jump to the lines
+			// Print the mistakes without a prefix, so that editors can jump to their lines.
+			if errors.As(err, &mistakes) {
 				_, _ = fmt.Fprintln(env.Stderr, mistakes)
 				return console.Exit(console.StatusUsage, nil)
 			}
 			if err != nil {
 				return console.Exit(console.StatusUsage, err)
 			}
-			if s := found.start; s != nil { // not on standard output, which scripts compare
+			// This goes to standard error, because scripts compare standard output.
+			if s := found.start; s != nil {
 				_, _ = fmt.Fprintf(env.Stderr, startingPointFormat, s.Directory, s.Data, s.Login)
 			}
 			if found.zooKeeper != nil {
@@ -134,8 +136,8 @@ func (f *Flags) stage(folder string) (err error) {
 
 func checksOnlyTable(l *flagcheck.Line) bool { return l.Has("nodes") && !l.Has("id", "config", "data") }
 
-// askRunning asks the server of --server. It uses the certificates in the environment only if the port needs them, because they may be
-// meant for another cluster.
+// askRunning queries the server that --server names. It uses the certificates in the environment only if the port needs
+// them, because they may be meant for another cluster.
 func askRunning(ctx context.Context, env *cluster.Environment, address string) (*cluster.ServerSelf, error) {
 	self, askErr := remote.AskSelf(ctx, address)
 	if !cluster.Mute(askErr) {

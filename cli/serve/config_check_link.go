@@ -15,11 +15,12 @@ import (
 )
 
 // checkedLaunch returns how the server of a zoo.cfg would be started. zabkeeper can be installed as a link named
-// zkServer.sh. That link starts the server if $ZOOBINDIR names its directory, or if it is in ../bin; otherwise
-// 'zabkeeper serve' does. 'serve' does not run ZooKeeper's shell files, such as zkEnv.sh. So it is an error if those
-// files require a login or a certificate, and 'serve' would not.
+// zkServer.sh. The check assumes that this link starts the server if $ZOOBINDIR names the link's directory, or if the
+// link is in ../bin as seen from the zoo.cfg. Otherwise it assumes 'zabkeeper serve', which does not run ZooKeeper's
+// shell files, such as zkEnv.sh. It is then an error if those files require a login or a certificate that 'zabkeeper
+// serve' would not require.
 func checkedLaunch(ctx context.Context, zoocfg string, stderr io.Writer) (launch config.Launch, warnings config.Problems, err error) {
-	zoocfg, _ = filepath.Abs(zoocfg) // otherwise it would be looked up in the installation's directory
+	zoocfg, _ = filepath.Abs(zoocfg) // a relative path would be looked up in the installation's directory
 	bin := os.Getenv("ZOOBINDIR")
 	byLink := bin != ""
 	// A user other than root who names an installation is assumed to trust its shell files.
@@ -56,7 +57,7 @@ func checkedLaunch(ctx context.Context, zoocfg string, stderr io.Writer) (launch
 	return launch, warnings, nil
 }
 
-// guardedStartup is like startup, but for 'config check'. It first checks who owns the data directory: if that is
+// guardedStartup is like inv.startup, but for 'config check'. It first checks who owns the data directory: if that is
 // another user, that user may also control the programs that the shell files call.
 func (inv *invocation) guardedStartup(ctx context.Context) (startup, error) {
 	if dir, err := config.DataDirectory(inv.file); err == nil && inv.installation.HasShellFiles(inv.dir, filepath.Dir(inv.file)) {
@@ -81,7 +82,9 @@ type findings struct {
 func checkServer(ctx context.Context, f Flags, textOnly, clientsKnowAll bool, stderr io.Writer) (findings, error) {
 	var found findings
 	var err error
-	if f.ZooCfg != "" && !textOnly && f.Staged == nil { // a shell would run the files that are installed on this machine
+	// Skip this with --staged, because a shell would run the files that are installed on this machine, and not the
+	// staged ones.
+	if f.ZooCfg != "" && !textOnly && f.Staged == nil {
 		if f.Launch, found.warnings, err = checkedLaunch(ctx, f.ZooCfg, stderr); err != nil {
 			return found, err
 		}

@@ -48,8 +48,9 @@ func compareWithRunning(checked startup, running *jvm.Process) (warnings config.
 }
 
 // lostOptions returns a warning for each Java option of the running ZooKeeper that the checked server would lack, or
-// have with another value. It shows no values, because they may be passwords. Options that have no effect in zabkeeper
-// are returned separately. Copying them would not help, so their warnings do not stop packaging/check-service.
+// would have with another value. It shows no values, because they may be passwords. Warnings about options that have no
+// effect in zabkeeper are returned separately. Copying such an option would not help, so those warnings do not stop
+// packaging/check-service.
 func lostOptions(checked startup, running *jvm.Process) (lost, withoutEffect config.Problems) {
 	ours, err := checked.settings()
 	if err != nil { // the check reports it

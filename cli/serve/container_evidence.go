@@ -33,7 +33,7 @@ func mounted(dir string) bool {
 	if isMountRoot(dir) {
 		return true
 	}
-	mounts, _ := textfile.Read("/proc/self/mountinfo") // without it, no volume is known
+	mounts, _ := textfile.Read("/proc/self/mountinfo") // without this file, no volume is detected
 	return bytes.Contains(mounts, []byte(" "+dir+" "))
 }
 
@@ -72,7 +72,8 @@ func linkRunsContainer(command string, env *cluster.Environment) (bool, error) {
 	hasData, _, _ := server.HoldsData(guessed.Data)
 	ranThere := hasData && (exists(filepath.Join(guessed.Data, guessed.File)) || exists(guessed.Own))
 	if err == nil && !exists(zoocfg) {
-		return ranThere || os.Getpid() == 1 || len(containerSigns()) > len(guessed.Warnings), nil // some variable has an effect
+		// If there are more of the images' variables than warnings about them, at least one variable has an effect.
+		return ranThere || os.Getpid() == 1 || len(containerSigns()) > len(guessed.Warnings), nil
 	}
 	if !ranThere || command == "stop" || command == "version" {
 		return false, nil

@@ -30,13 +30,13 @@ var (
 // Deprecated: It can hold a line back until the next one. Write to its argument directly.
 var NewLogQueue = server.NewLogQueue //nolint:staticcheck // released programs use it
 
-// Invite creates a token, and its invitation in the cluster.
+// Invite creates a token with which one server can join, and stores the matching invitation in the cluster.
 func Invite(ctx context.Context, c *cluster.Cluster, valid time.Duration) (server.Token, error) {
 	return server.Invite(ctx, c, valid)
 }
 
-// NewLogger returns a logger that writes to out. stream is the final destination of out, and decides the default
-// format: text for a terminal, and otherwise JSON.
+// NewLogger returns a logger that writes to the argument 'out'. The argument 'stream' is where that output finally
+// goes, and decides the default format: text for a terminal, and otherwise JSON.
 func NewLogger(l *config.Log, stream io.Writer, out io.Writer) (zerolog.Logger, error) {
 	_, terminal := console.Terminal(stream)
 	return server.NewLogger(l, terminal, out)

@@ -39,7 +39,8 @@ password or rule stays in force, or if the server does not confirm the reload.`,
 				return errors.New("give the process ID of one server, or run 'systemctl reload zabkeeper'")
 			}
 			pid, err := strconv.ParseInt(args[0], 10, 32)
-			if err != nil || pid < 1 { // the signal would go to a whole group of processes
+			// With a PID below 1, the signal would go to a whole group of processes.
+			if err != nil || pid < 1 {
 				return fmt.Errorf("%q is not the process ID of a running server", args[0])
 			}
 			result, err := reload.Request(int(pid), reloadTimeout)

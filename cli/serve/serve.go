@@ -20,7 +20,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// Flags are the flags of the command serve. Commands that run a follower have some of them.
+// Flags are the flags of 'zabkeeper serve'. Commands that run a follower have some of them.
 type Flags server.Flags
 
 // complete fills in the fields that come from this program rather than from flags, such as its version.
@@ -42,8 +42,8 @@ func (f Flags) Follow(ctx context.Context, env *cluster.Environment, from *clust
 	return follower.Follow(ctx, from, data, env.Stderr)
 }
 
-// UseKeysOf makes a follower use the TLS settings of the server with this zoo.cfg or TOML file. One of the two names is
-// empty.
+// UseKeysOf makes a follower use the TLS settings of the server with this zoo.cfg or TOML file. Give only one of the
+// two file names, and leave the other empty.
 func (f *Flags) UseKeysOf(zooCfg, toml string, env *cluster.Environment, target *cluster.Cluster) error {
 	f.Isolated = env.Cluster.Isolated
 	return (*server.Flags)(f).UseKeysOf(zooCfg, toml, target.Servers, env.Cluster.Encrypted())

@@ -12,7 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// find returns the startup with the zoo.cfg that ZooKeeper's script would use.
+// find returns a startup with the zoo.cfg that ZooKeeper's script would use.
 func (r *reading) find() (startup, error) {
 	named := r.file != "" && filepath.Base(r.file) != r.file
 	switch {
@@ -53,9 +53,9 @@ func (r *reading) hasSettings(dir string) bool {
 	return exists(s.zoocfg)
 }
 
-// checkWorkingDirectory returns an error if a server would start without its data. Earlier versions preferred ./conf in
-// the working directory to zoocfg, so the data may be where that file says. A working directory with its own
-// bin/zkServer.sh is a separate installation, and is not checked.
+// checkWorkingDirectory returns an error if a server would start without its data. Earlier versions preferred
+// conf/zoo.cfg in the working directory to the given zoo.cfg, so the data may be in the dataDir of that file. A working
+// directory with its own bin/zkServer.sh is a separate installation, and is not checked.
 func checkWorkingDirectory(zoocfg, file string) error {
 	inWorkingDir := filepath.Join("conf", cmp.Or(file, "zoo.cfg"))
 	if file != "" && filepath.Base(file) != file {
@@ -81,8 +81,8 @@ func hasOwnData(zoocfg string) bool {
 	return own
 }
 
-// fileIn returns the startup with the settings in a directory: in the file that the command line names, in $ZOOCFG, or
-// in zoo.cfg. Unless dirIsFixed is set, zkEnv.sh may choose another directory.
+// fileIn returns a startup for the settings in a directory. The settings are in the file that the command line names,
+// or else in $ZOOCFG, or else in zoo.cfg. Unless dirIsFixed is set, zkEnv.sh may choose another directory.
 func (r *reading) fileIn(dir string, dirIsFixed bool) (startup, error) {
 	s, err := r.runFilesIn(startup{zoocfg: filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))}, dir, dirIsFixed)
 	if err != nil {
@@ -97,7 +97,8 @@ func (r *reading) fileIn(dir string, dirIsFixed bool) (startup, error) {
 	}
 	named, _ := s.launch.Variable(s.zoocfg, "ZOOCFG") // the server reports what is wrong with the files
 	if given := os.Getenv("ZOOCFG"); filepath.IsAbs(given) && strings.HasSuffix(named, given) {
-		named = given // zkEnv.sh puts the directory before it
+		// zkEnv.sh has put the directory in front of the absolute path, so go back to the path as it was given.
+		named = given
 	}
 	if r.file != "" || named == "" {
 		return s, nil
@@ -135,12 +136,13 @@ func (r *reading) followZooCfg(s startup, dir, named string) (startup, error) {
 	return s.warn("%s, so unset it unless this is a second server", ambiguity), nil
 }
 
-// leavesDataBehind reports whether a server would no longer find its data if it used the file named instead of defaultFile.
+// leavesDataBehind reports whether a server would no longer find its data if it used the first zoo.cfg instead of the
+// second.
 func leavesDataBehind(named, defaultFile string) bool {
 	return hasOwnData(defaultFile) && !hasOwnData(named)
 }
 
-// samePath is sameFile for files that need not exist.
+// samePath is like sameFile, but also works for files that do not exist.
 func samePath(a, b string) bool { return filepath.Clean(a) == filepath.Clean(b) || sameFile(a, b) }
 
 func sameFile(a, b string) bool {

@@ -47,7 +47,8 @@ func (r *reading) namedFile(zoocfg string) (startup, error) {
 // chooseFiles chooses between the shell files of the installation in installDir, and the local ones next to the zoo.cfg.
 func chooseFiles(installed, local startup, installedSettings map[string]string, installDir string) (startup, error) {
 	localSettings, err := local.settings()
-	if err != nil { // the file may ask for a login
+	// Do not ignore local files that cannot be read or parsed, because they may require a login.
+	if err != nil {
 		return local, err
 	}
 	envSettings := environmentSettings(local.zoocfg)
@@ -64,8 +65,7 @@ func chooseFiles(installed, local startup, installedSettings map[string]string, 
 	return local.warn("%s; using the second, unlike ZooKeeper; name the directory with --config", conflict), nil
 }
 
-// checkProtectionKept returns an error if the startup other would accept a kind of client that the startup strict
-// refuses.
+// checkProtectionKept returns an error if the second startup would accept a kind of client that the first one refuses.
 func checkProtectionKept(strict, other startup) error {
 	strictSettings, _ := strict.settings() // the server reports the error when it starts
 	otherSettings, _ := other.settings()
@@ -92,8 +92,8 @@ func checkProtectionKept(strict, other startup) error {
 
 var errRequiresCertificate = errors.New("an option requires a certificate")
 
-// waivesCertificates reports whether strict requires a certificate of clients or of other servers, and other does not. A
-// certificate is required by default.
+// waivesCertificates reports whether the settings in 'strict' require a certificate from clients or other servers, and
+// those in 'other' do not. If the option is absent from 'other', a certificate is required, which is the default.
 func waivesCertificates(other, strict map[string]string) bool {
 	for _, key := range []string{"-Dzookeeper.ssl.clientAuth", "-Dzookeeper.ssl.quorum.clientAuth"} {
 		if strings.EqualFold(strict[key], "need") && other[key] != "" && !strings.EqualFold(other[key], "need") {

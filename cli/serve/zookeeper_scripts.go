@@ -50,8 +50,7 @@ In a container without such a file, it uses the variables of ZooKeeper's images.
 	}
 }
 
-// runLink runs the zkServer.sh command in args, either for a container's server or for the server of a ZooKeeper
-// installation.
+// runLink runs a command of zkServer.sh, either for a container's server or for the server of a ZooKeeper installation.
 func runLink(c *cobra.Command, dir string, args []string, env *cluster.Environment) error {
 	command := cluster.Address(args)
 	if dir == "" && len(args) < 2 {
@@ -68,7 +67,8 @@ func runLink(c *cobra.Command, dir string, args []string, env *cluster.Environme
 	return runServerScript(c.Context(), inv, env)
 }
 
-// runServerScript does what zkServer.sh does. Wrong settings keep it from starting a server, but not from stopping one.
+// runServerScript does what zkServer.sh does. Mistakes in the settings prevent it from starting a server, but not from
+// stopping one.
 func runServerScript(ctx context.Context, inv *invocation, env *cluster.Environment) error {
 	s, err := inv.startup(ctx)
 	for _, w := range s.warnings {
@@ -77,7 +77,8 @@ func runServerScript(ctx context.Context, inv *invocation, env *cluster.Environm
 	if err == nil && inv.dir == "" && inv.starts() {
 		err = checkWorkingDirectory(s.zoocfg, inv.file)
 	}
-	if inv.command == "status" && errors.Is(err, fs.ErrPermission) { // ZooKeeper's script goes on without a private java.env, too
+	// 'status' goes on if this user may not read java.env, as ZooKeeper's script does.
+	if inv.command == "status" && errors.Is(err, fs.ErrPermission) {
 		err = nil
 	}
 	if err != nil && inv.command != "stop" && inv.command != "version" {
@@ -112,7 +113,8 @@ func (s *serverScript) run(ctx context.Context, command string) error {
 	case "stop":
 		return s.stop()
 	case "restart":
-		if _, err := s.resolve(); err != nil { // while the server still runs
+		// Check the settings while the server still runs, so that a mistake does not leave it stopped.
+		if _, err := s.resolve(); err != nil {
 			return err
 		}
 		if err := s.stop(); err != nil {
@@ -131,14 +133,16 @@ func (s *serverScript) resolve() (*server.Plan, error) {
 	return p, nil
 }
 
-// pidFile returns the file with the server's process ID. Of the settings, it needs at most dataDir.
+// pidFile returns the file with the server's process ID. The only setting that it may need is dataDir.
 func (s *serverScript) pidFile() (string, error) {
 	file := os.Getenv("ZOOPIDFILE")
 	data, err := config.DataDirectory(s.zoocfg)
 	if err == nil {
 		file = cmp.Or(file, filepath.Join(data, "zookeeper_server.pid"))
 	}
-	if runningServer(file) == nil { // up to 0.3.0, start ignored ZOOPIDFILE in the shell files
+	// Up to 0.3.0, 'start' ignored a ZOOPIDFILE that the shell files set. So use that variable only if the file found
+	// above names no running server.
+	if runningServer(file) == nil {
 		file = cmp.Or(s.variable("ZOOPIDFILE"), file)
 	}
 	if file == "" {
@@ -147,11 +151,11 @@ func (s *serverScript) pidFile() (string, error) {
 	return file, nil
 }
 
-// logDirectory returns the directory in which start puts the server's output. Every zkEnv.sh sets a default for it, but
-// earlier releases did not run that file, so their users look in dataDir. The result of running the shell files is
-// therefore used only if parsing the operator's own files is not enough.
+// logDirectory returns the directory in which 'zkServer.sh start' puts the server's output. Every zkEnv.sh sets a
+// default for it. But earlier releases did not run that file, so their users expect the output in dataDir. The result
+// of running the shell files is therefore used only if parsing the operator's own files is not enough.
 func (s *serverScript) logDirectory(data string) string {
-	read, _ := (&reading{invocation: s.invocation}).find() // even with an error, it has the most likely files
+	read, _ := (&reading{invocation: s.invocation}).find() // even with an error, the result names the most likely files
 	logs, err := read.launch.Variable(read.zoocfg, "ZOO_LOG_DIR")
 	if err != nil || !sameFile(read.zoocfg, s.zoocfg) {
 		logs = s.variable("ZOO_LOG_DIR")
@@ -162,7 +166,7 @@ func (s *serverScript) logDirectory(data string) string {
 	return cmp.Or(os.Getenv("ZOO_LOG_DIR"), data)
 }
 
-// variable returns what the environment or zookeeper-env.sh sets, or "".
+// variable returns the value that the environment or zookeeper-env.sh gives a variable, or "".
 func (s *serverScript) variable(name string) string {
 	value, err := s.launch.Variable(s.zoocfg, name)
 	if err != nil {
@@ -171,7 +175,7 @@ func (s *serverScript) variable(name string) string {
 	return value
 }
 
-// checkDataExists honours ZOO_DATADIR_AUTOCREATE_DISABLE. Operators set it to keep a server from starting with an empty
+// checkDataExists honors ZOO_DATADIR_AUTOCREATE_DISABLE. Operators set it to keep a server from starting with an empty
 // directory, for example when a disk is not mounted.
 func (s *serverScript) checkDataExists() error {
 	const name = "ZOO_DATADIR_AUTOCREATE_DISABLE"
@@ -193,7 +197,7 @@ func (s *serverScript) checkDataExists() error {
 	return nil
 }
 
-// launchVariable passes a config.Launch from start to the server that it leaves running.
+// launchVariable passes a config.Launch from 'zkServer.sh start' to the server process that it starts.
 const launchVariable = "ZABKEEPER_LAUNCH"
 
 func receiveLaunch(f *Flags) error {
@@ -207,11 +211,11 @@ func receiveLaunch(f *Flags) error {
 	return nil
 }
 
-// startupWait is how long start waits to see whether the server ends at once.
+// startupWait is how long 'zkServer.sh start' waits to see whether the server exits at once.
 const startupWait = time.Second
 
-// These words precede the results of start and stop on standard output. They are ZooKeeper's, because scripts wait for
-// them.
+// These words precede the results of the commands 'start' and 'stop' on standard output. They are the same as
+// ZooKeeper's, because scripts wait for them.
 const (
 	starting = "Starting zookeeper ... "
 	stopping = "Stopping zookeeper ... "
@@ -248,9 +252,10 @@ func (s *serverScript) start() error {
 		return console.Exit(console.StatusFailed, err)
 	}
 	child := exec.Command(program, "serve", "--zoocfg", s.zoocfg)
-	launch, _ := json.Marshal(s.launch) // it has only strings and booleans
+	launch, _ := json.Marshal(s.launch) // cannot fail, because it has only strings and booleans
 	child.Env = append(os.Environ(), launchVariable+"="+string(launch))
-	child.Args[0] = "zabkeeper" // not the name of a script
+	// Under the name of the link, the child would act as zkServer.sh again.
+	child.Args[0] = "zabkeeper"
 	child.Stdout, child.Stderr, child.SysProcAttr = log, log, detached()
 	if err := child.Start(); err != nil {
 		return console.Exit(console.StatusFailed, err)
@@ -296,9 +301,10 @@ func (s *serverScript) stop() error {
 
 const stopPoll = 50 * time.Millisecond
 
-// runningServer returns the server whose process ID is in a file, or nil if it has ended. The ID may have been reused by another program.
+// runningServer returns the server whose process ID is in a file. It returns nil if that process has ended, or if
+// another program has reused the ID.
 func runningServer(file string) *os.Process {
-	text, _ := textfile.Read(file) // without a file, none runs
+	text, _ := textfile.Read(file) // without the file, no server runs
 	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil || pid <= 0 {
 		return nil
@@ -315,8 +321,9 @@ func runningServer(file string) *os.Process {
 
 // isOtherProgram reports whether a process is known not to be a server.
 func isOtherProgram(pid int) bool {
-	// After an upgrade, the link may lead to a file with another name, such as one with the version.
-	arguments, _ := textfile.Read(fmt.Sprintf("/proc/%d/cmdline", pid)) // without them, the name decides
+	// Check the arguments before the executable's name. After an upgrade, the link may lead to a file with a different
+	// name than the running server's, for example if the name contains the version.
+	arguments, _ := textfile.Read(fmt.Sprintf("/proc/%d/cmdline", pid)) // if they cannot be read, the executable's name decides
 	if strings.HasPrefix(string(arguments), "zabkeeper\x00serve\x00--zoocfg\x00") {
 		return false
 	}

@@ -66,9 +66,10 @@ func environmentSettings(zoocfg string) map[string]string {
 type invocation struct {
 	installation zkscripts.Installation
 	command      string
-	dir, file    string    // from --config or $ZOOCFGDIR, and from the command line; both may be empty
-	guarded      bool      // see zkscripts.Sourcing
-	stderr       io.Writer // for what the shell files print
+	// dir comes from --config or $ZOOCFGDIR, and file comes from the command line. Both may be empty.
+	dir, file string
+	guarded   bool      // see zkscripts.Sourcing
+	stderr    io.Writer // for what the shell files print
 }
 
 func (inv *invocation) starts() bool { return strings.Contains(inv.command, "start") }
@@ -81,7 +82,8 @@ func (inv *invocation) hasConfigFlag() bool {
 // either by running them in bash, or by parsing them.
 type reading struct {
 	*invocation
-	// source runs the shell files, as zkscripts.Sourcing.Run does. If it is nil, package config parses them instead.
+	// source runs the shell files, as zkscripts.Sourcing.Run does. If this field is nil, package config parses them
+	// instead.
 	source func(s *zkscripts.Sourcing, dir string, dirIsFixed bool) (map[string]string, error)
 }
 
@@ -120,7 +122,7 @@ func (r *reading) runFilesIn(s startup, dir string, dirIsFixed bool) (startup, e
 // isShellFileError reports whether an error is about the shell files, and not about their owner.
 func isShellFileError(err error) bool { return !errors.Is(err, zkscripts.ErrOtherUser) }
 
-// startup returns the startup for an invocation. With an error, it still has the most likely zoo.cfg.
+// startup returns the startup for an invocation. Even if it returns an error, the result names the most likely zoo.cfg.
 func (inv *invocation) startup(ctx context.Context) (startup, error) {
 	read, readErr := (&reading{invocation: inv}).find()
 	source := func(s *zkscripts.Sourcing, dir string, dirIsFixed bool) (map[string]string, error) {
@@ -148,9 +150,9 @@ func (inv *invocation) startup(ctx context.Context) (startup, error) {
 	return chooseReading(read, sourced, earlier)
 }
 
-// chooseReading chooses between the result of parsing the shell files (read) and that of running them in bash
-// (sourced). It prefers sourced, unless that would drop a required login, or change the settings of a server that has
-// run with an earlier version.
+// chooseReading chooses between the result of parsing the shell files (the argument 'read') and that of running them in
+// bash (the argument 'sourced'). It prefers the latter, unless that would drop a required login, or change the settings
+// of a server that has run with an earlier version.
 func chooseReading(read, sourced startup, earlier string) (startup, error) {
 	different := differences(read, sourced)
 	if len(different) == 0 {
@@ -172,12 +174,13 @@ func chooseReading(read, sourced startup, earlier string) (startup, error) {
 		return sourced, nil
 	}
 	read.launch.Kept = earlier
-	dir, _ := config.DataDirectory(read.zoocfg) // it has data
+	dir, _ := config.DataDirectory(read.zoocfg) // cannot fail, because the server has run with this dataDir
 	return read.warn("ZooKeeper's script would differ in %s, but this server has run without that, and continues so; to follow the script, "+
 		"remove %s once the server has started, and restart it", list, filepath.Join(dir, server.ReadingFile)), nil
 }
 
-// differences names the settings in which b differs from a. a must be valid. It shows no values, because they may be passwords.
+// differences names the settings in which two startups differ. The first one must be valid. It shows no values, because
+// they may be passwords.
 func differences(a, b startup) (names []string) {
 	if !sameFile(a.zoocfg, b.zoocfg) {
 		names = append(names, "using "+b.zoocfg)

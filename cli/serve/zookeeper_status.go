@@ -17,8 +17,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// status prints the server's mode. A monitoring user may be unable to read myid, passwords and keys. In that case,
-// status needs only the port in the zoo.cfg, as ZooKeeper's script does.
+// status prints the server's mode. A monitoring user may be unable to read myid, passwords and keys. For such a user,
+// the port in the zoo.cfg is enough, as it is for ZooKeeper's script.
 func (s *serverScript) status(ctx context.Context) error {
 	p, err := server.Resolve(server.Flags(s.flags()))
 	if err == nil {

@@ -64,18 +64,20 @@ func runSetACL(ctx context.Context, sh *shell, in *input) (result, error) {
 	return withStat(in, "", map[string]any{"path": in.args[0]}, stat), err
 }
 
-// lacksHash reports whether an entry of the scheme digest has something else in the place of a password's hash.
+// lacksHash reports whether an ACL entry with the scheme "digest" has something other than a password's hash after the
+// user name.
 func lacksHash(a client.ACL) bool {
 	_, hash, _ := strings.Cut(a.ID.ID, ":")
 	decoded, err := base64.StdEncoding.DecodeString(hash)
 	return a.ID.Scheme == "digest" && (err != nil || len(decoded) < sha1.Size)
 }
 
-// lockingOut returns an entry that has a plain password instead of a hash, if the ACL would lock everyone out. That is
-// not so if another entry still lets a client change the ACL.
+// lockingOut returns an entry that has a plain password instead of a hash, provided that the ACL would lock everyone
+// out. It finds nothing if another entry still lets a client change the ACL.
 func lockingOut(list []client.ACL) (_ client.ACL, found bool) {
 	canCorrect := func(a client.ACL) bool { return a.Perms&client.PermAdmin != 0 && !lacksHash(a) }
-	hasPassword := func(a client.ACL) bool { return lacksHash(a) && strings.Contains(a.ID.ID, ":") } // servers refuse a name alone
+	// An entry with only a user name does not count, because the servers refuse it themselves.
+	hasPassword := func(a client.ACL) bool { return lacksHash(a) && strings.Contains(a.ID.ID, ":") }
 	i := slices.IndexFunc(list, hasPassword)
 	if i < 0 || slices.ContainsFunc(list, canCorrect) {
 		return client.ACL{}, false

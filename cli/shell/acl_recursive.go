@@ -16,8 +16,8 @@ import (
 // aclAttemptsMax limits how often setAcl -R sends one change whose replies are lost.
 const aclAttemptsMax = 10
 
-// aclChange is one run of setAcl -R. It works from the top down, so that a parent has its new ACL before its list of
-// children is taken as complete.
+// aclChange is one run of setAcl -R. It works from the top down: a parent gets its new ACL before its list of children
+// counts as complete.
 type aclChange struct {
 	sh      *shell
 	root    string
@@ -26,9 +26,9 @@ type aclChange struct {
 
 	rootStat client.Stat
 	changed  int
-	refusal  error // the first one
-	// refused has the nodes whose ACL could not be set, and unlisted has those whose children could not be listed.
-	// system has the refused nodes in /zookeeper, which do not count as a failure.
+	refusal  error // the first refusal
+	// The field 'refused' has the nodes whose ACL could not be set, and 'unlisted' has those whose children could not
+	// be listed. The field 'system' has the refused nodes in /zookeeper, which do not count as a failure.
 	refused, unlisted, system wording.Paths
 }
 
@@ -64,8 +64,8 @@ func (c *aclChange) run(ctx context.Context) (client.Stat, error) {
 		console.Plural(c.changed, "node"), strings.Join(gaps, ", and "))
 }
 
-// changeNode lists the children first, because the new ACL may forbid that. It lists them again if
-// they have changed in the meantime, or if only the new ACL may allow it.
+// changeNode sets the ACL of one node. It lists the children first, because the new ACL may forbid that. It lists them
+// again afterwards if they have changed in the meantime, or if the old ACL forbade the listing.
 func (c *aclChange) changeNode(ctx context.Context, path string) (o aclOutcome, _ error) {
 	zk := c.sh.client
 	var listed client.Stat
@@ -94,7 +94,7 @@ func (c *aclChange) changeNode(ctx context.Context, path string) (o aclOutcome, 
 	return o, err
 }
 
-// set repeats a change whose reply was lost, because setting an ACL twice does no harm.
+// set sets a node's ACL. It repeats the request if the reply is lost, because setting an ACL twice does no harm.
 func (c *aclChange) set(ctx context.Context, path string) (stat client.Stat, err error) {
 	for attempt := range aclAttemptsMax {
 		stat, err = c.sh.client.SetACL(ctx, path, c.acl, c.version)

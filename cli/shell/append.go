@@ -27,7 +27,9 @@ func runAppend(ctx context.Context, sh *shell, in *input) (result, error) {
 		if err != nil {
 			return result{}, err
 		}
-		if stat.Version == client.AnyVersion { // the counter has wrapped round, and would match every version
+		// The version has wrapped around to -1. As a condition, that would match every version, so the write could
+		// happen twice.
+		if stat.Version == client.AnyVersion {
 			return result{}, client.ErrBadVersion
 		}
 		want := append(bytes.Clone(data), text...)
@@ -40,9 +42,11 @@ func runAppend(ctx context.Context, sh *shell, in *input) (result, error) {
 				return result{}, nil
 			case connectionLost:
 				status, err = sh.checkAppend(ctx, path, want, stat)
-				if errors.Is(err, client.ErrNotSent) { // the read was not sent, but the write was
+				// Only the read that checks the outcome was not sent. The write was sent, so its outcome is unknown.
+				if errors.Is(err, client.ErrNotSent) {
 					err = client.ErrConnectionLoss
-				} else if err != nil && !isUnanswered(err) { // a refused read says nothing about the write
+					// A refused read says nothing about the write, so the outcome is still unknown.
+				} else if err != nil && !isUnanswered(err) {
 					err = fmt.Errorf("%w, and then: %w", client.ErrConnectionLoss, err)
 				}
 			case errors.Is(err, client.ErrBadVersion):
@@ -61,7 +65,7 @@ type outcome int
 const (
 	outcomeRepeat  outcome = iota // the node still has the old version
 	outcomeDone                   // the write succeeded
-	outcomeNotDone                // the write has failed, or will
+	outcomeNotDone                // the write has failed, or is certain to fail
 )
 
 // checkAppend compares a znode with its state before the write and with the data that was written.

@@ -23,15 +23,15 @@ type command struct {
 	args  string // for the usage line
 	short string // one sentence, without its full stop
 	long  string // further explanation
-	// minArgs and maxArgs limit the number of arguments; maxArgs -1 is no limit.
+	// minArgs and maxArgs limit the number of arguments. A maxArgs of -1 means no limit.
 	minArgs, maxArgs int
-	paths            int  // how many arguments, from the first, are paths
+	paths            int  // how many of the first arguments are paths
 	restOfLine       bool // the last argument is the rest of the line, with its spaces and quotation marks
 	offline          bool // works without a session
 	mutates          bool // writes, so it must not be repeated if its outcome is unknown
-	strictPath       bool // refuses an empty name in its path, which older commands must still accept
-	noTimeout        bool // --timeout limits only each reply, and not also the whole command
-	cleansUp         bool // a first signal only cancels its context
+	strictPath       bool // refuses an empty name in its path; older commands must still accept one
+	noTimeout        bool // --timeout limits each reply, but not the whole command
+	cleansUp         bool // the first signal only cancels its context, so that it can clean up
 	topLevel         bool // also a command of zabkeeper itself
 	flags            func(*pflag.FlagSet)
 	flagRules        []flagcheck.Rule
@@ -152,7 +152,7 @@ func (c *command) parse(words []string) (*input, error) {
 	return c.newInput(words, set)
 }
 
-// checkFlags warns about flags that the command would ignore. in is the result of parsing words.
+// checkFlags warns about flags that the command would ignore. The argument 'in' is the result of parsing the words.
 func (c *command) checkFlags(warnings io.Writer, in *input, words []string) error {
 	if in.flags.NFlag() == 0 {
 		return nil
@@ -246,7 +246,7 @@ func protectNumbers(words []string) []string {
 	return words
 }
 
-// flagWords returns the flags that start with word, for completion.
+// flagWords returns the flags that start with the given word, for completion.
 func (c *command) flagWords(word string) (found []string) {
 	if c == nil || c.flags == nil {
 		return nil

@@ -119,7 +119,7 @@ func runMove(ctx context.Context, sh *shell, in *input) (result, error) {
 // listMovable returns the paths of a subtree, if one transaction can move it. It reads no data.
 func (sh *shell) listMovable(ctx context.Context, from, to string) (paths []string, _ error) {
 	const advice = "not fit into one transaction; stop the writers, then use cp -r and deleteall"
-	below, _ := sh.client.GetAllChildrenNumber(ctx, from) // ZooKeeper 3.5 cannot count
+	below, _ := sh.client.GetAllChildrenNumber(ctx, from) // ZooKeeper 3.5 cannot count; the walk below then checks the size
 	if below >= subtree.TransactionNodesMax {
 		return nil, fmt.Errorf("%s do %s", console.Plural(1+below, "node"), advice)
 	}
@@ -147,7 +147,8 @@ func hasVanished(err error, root string) bool {
 	return ok && errors.Is(err, client.ErrNoNode) && within(op.Path, root)
 }
 
-// explainTransfer names the node that has prevented a copy or move of the subtree at from.
+// explainTransfer names the node that has prevented a copy or move. The argument 'from' is the root of the source
+// subtree.
 func explainTransfer(err error, from string) error {
 	op, ok := errors.AsType[*client.OpError](err)
 	switch {

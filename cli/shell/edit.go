@@ -87,8 +87,8 @@ func hasOtherFiles(dir string) bool {
 	return len(entries) > 1
 }
 
-// editAndStore lets the user edit the file, and stores the result. before and stat are the node's data and Stat from
-// when the file was written.
+// editAndStore lets the user edit the file, and stores the result. The arguments 'before' and 'stat' are the node's
+// data and Stat from when the file was written.
 func (sh *shell) editAndStore(ctx context.Context, path, file string, before []byte, stat client.Stat) (result, error) {
 	if err := sh.runEditor(file); err != nil {
 		return result{}, err
@@ -97,7 +97,8 @@ func (sh *shell) editAndStore(ctx context.Context, path, file string, before []b
 	if err != nil {
 		return result{}, err
 	}
-	if !bytes.HasSuffix(before, []byte("\n")) { // the editor has added the newline
+	// The data had no final newline, so remove the one that editors add.
+	if !bytes.HasSuffix(before, []byte("\n")) {
 		after = bytes.TrimSuffix(after, []byte("\n"))
 	}
 	if bytes.Equal(before, after) {
@@ -111,9 +112,9 @@ func (sh *shell) editAndStore(ctx context.Context, path, file string, before []b
 	return result{fmt.Sprintf("Version %d is stored\n", stored.Version), value}, err
 }
 
-// setIfUnchanged stores data unless the node has changed since the Stat seen. Besides the version, it compares the zxid
-// that created the node, because the version restarts if a node is deleted and created again. Only zabkeeper can make
-// that check in the same transaction.
+// setIfUnchanged stores the data unless the node has changed since it had the given Stat. Besides the version, it
+// compares the zxid that created the node, because the version restarts if a node is deleted and created again. Only
+// zabkeeper can make that check in the same transaction.
 func (sh *shell) setIfUnchanged(ctx context.Context, path string, data []byte, seen client.Stat) (client.Stat, error) {
 	var ops client.Ops
 	ops.CheckCzxid(path, seen.Czxid, seen.Version).Set(path, data, seen.Version)

@@ -42,11 +42,11 @@ func runElect(ctx context.Context, sh *shell, in *input) (result, error) {
 	return result{}, errors.Join(problems...)
 }
 
-// electPollInterval is how often elect looks for the new leader.
+// electPollInterval is how often the command asks whether there is a new leader.
 const electPollInterval = 20 * time.Millisecond
 
-// elect calls an election through a server, or, if to is not 0, transfers the leadership to the server with that
-// number. It returns a sentence that names the leader.
+// elect calls an election through a server. If the argument 'to' is not 0, it instead transfers the leadership to the
+// server with that number. It returns a sentence that names the leader.
 func elect(ctx context.Context, asker remote.Asker, server *cluster.ServerSelf, to uint32) (string, error) {
 	if to == 0 {
 		return requestElection(ctx, asker, server, "elect")
@@ -86,7 +86,7 @@ func requestElection(ctx context.Context, asker remote.Asker, server *cluster.Se
 }
 
 // explainRefusal adds advice if the server has refused the command because this machine is not an operator's. That
-// typically happens to an input file that begins with the command start.
+// typically happens to a script that begins with the command 'start', which is another name for elect-leader.
 func explainRefusal(refusal string) error {
 	if !strings.HasSuffix(refusal, wording.NotInOperators) {
 		return errors.New(refusal)
@@ -96,7 +96,7 @@ func explainRefusal(refusal string) error {
 		"or from an address in its setting operators", refusal)
 }
 
-// awaitLeader waits until a server serves clients in an epoch after this one.
+// awaitLeader waits until the server serves clients in a later epoch than the given one.
 func awaitLeader(ctx context.Context, asker remote.Asker, server *cluster.ServerSelf, epoch uint32) (*cluster.ServerSelf, error) {
 	for {
 		current, err := asker.Self(ctx, server.Address)

@@ -11,12 +11,14 @@ func (c *command) changesCluster() bool {
 	return c.mutates && !slices.Contains([]string{"addauth", "addWatch", "removewatches"}, c.name)
 }
 
-// trimsSlashes reports whether the command ignores extra slashes around its path. For the others, they are significant.
+// trimsSlashes reports whether the command ignores extra slashes around its path. For the other commands, such slashes
+// are significant.
 func (c *command) trimsSlashes() bool {
 	return !slices.Contains([]string{"create", "cp", "mv"}, c.name)
 }
 
-// checkEmptyNames warns before a write whose cluster or path may come from an unset variable, or refuses it.
+// checkEmptyNames warns about a write whose cluster or path may come from an unset variable. In some cases it refuses
+// the write.
 func (sh *shell) checkEmptyNames(c *command, in *input) error {
 	if !c.changesCluster() {
 		return nil
@@ -30,9 +32,11 @@ func (sh *shell) checkEmptyNames(c *command, in *input) error {
 	}
 	var err error
 	switch empty := emptyname.InPath(in.typed); {
-	case sh.link.active, c.strictPath: // as in ZooKeeper's shell
+	// Under the name zkCli.sh, refuse the path as ZooKeeper's shell does. Commands with strictPath always refuse it.
+	case sh.link.active, c.strictPath:
 		err = empty.Refuse()
-	case sh.mode != interactive: // the prompt has no variables
+	// The prompt does not expand variables, so it needs no warning.
+	case sh.mode != interactive:
 		err = empty.WarnOrRefuse(sh.Stderr)
 	}
 	if err != nil {

@@ -54,7 +54,7 @@ func (sh *shell) printEvents(events <-chan client.Event) {
 	})
 }
 
-// awaitEvents waits for the events that get -w and similar commands asked for, or Ctrl-C.
+// awaitEvents waits until the events that 'get -w' and similar commands asked for have been printed, or until Ctrl-C.
 func (sh *shell) awaitEvents(ctx context.Context) {
 	if sh.link.active { // ZooKeeper's shell exits after its one command
 		return

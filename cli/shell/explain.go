@@ -16,8 +16,8 @@ import (
 type explainedError struct {
 	text string
 	err  error
-	path string // of the znode that it is about; "" if that is unknown
-	note string // of a notedError
+	path string // the znode that the error is about; "" if that is unknown
+	note string // the extra line of a notedError
 	// unknown is set for a write that may or may not have been carried out.
 	unknown bool
 	// partial is set if earlier steps of the command may have been carried out.
@@ -44,7 +44,7 @@ func isUnanswered(err error) bool {
 	return false
 }
 
-// explain describes an error, and adds a hint unless a script reads it.
+// explain describes an error. Unless the shell is running a script, it also adds a hint.
 func (sh *shell) explain(ctx context.Context, c *command, in *input, err error) error {
 	text := describe(c, in, err, sh.timeout)
 	unknown := c.changesCluster() && isUnanswered(err)
@@ -107,7 +107,8 @@ func describe(c *command, in *input, err error, timeout time.Duration) string {
 	if c.paths > 0 && strings.HasPrefix(op.Path, "/") && op.Path != in.args[0] {
 		return op.Path + ": " + client.Describe(op.Err)
 	}
-	if c.paths > 0 && op.Path == "/" && errors.Is(err, client.ErrNoNode) { // the hint names the chroot
+	// A missing root means that the chroot does not exist. Leave the path out here, because sh.hint names the chroot.
+	if c.paths > 0 && op.Path == "/" && errors.Is(err, client.ErrNoNode) {
 		return client.Describe(client.ErrNoNode)
 	}
 	return client.Describe(op.Err)
@@ -137,7 +138,7 @@ func (sh *shell) hint(ctx context.Context, c *command, in *input, err error) str
 	return ""
 }
 
-// similarMin is the shortest name for which similarPath makes a suggestion.
+// similarMin is the length of the shortest name for which similarPath makes a suggestion.
 const similarMin = 3
 
 // similarPath suggests a sibling of a missing node with a similar name.
@@ -164,7 +165,7 @@ func parent(path string) string { return path[:max(1, strings.LastIndexByte(path
 
 func childPath(path, name string) string { return strings.TrimSuffix(path, "/") + "/" + name }
 
-// within reports whether path is root or below it.
+// within reports whether a path equals the given root, or is below it.
 func within(path, root string) bool {
 	return path == root || strings.HasPrefix(path, childPath(root, ""))
 }

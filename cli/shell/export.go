@@ -65,10 +65,12 @@ func runExport(env *cluster.Environment, c *cobra.Command, args []string, quiet 
 	if err != nil {
 		return console.Failed(fmt.Errorf("after %s: %w", console.Plural(nodes, "node"), treesession.Explain(err)))
 	}
-	printWarnings(env.Stderr, gaps.Digests) // even with --quiet, a nightly job must learn that its files are useless
+	// Print this warning even with --quiet, because a nightly job must learn that its files are useless.
+	printWarnings(env.Stderr, gaps.Digests)
 	if !quiet {
 		printWarnings(env.Stderr, gaps.Counters, gaps.Ephemerals)
-		adviseOnRoot(env, c, args) // before the count, which scripts expect in the last line
+		// Print the advice before the count, because scripts expect the count in the last line.
+		adviseOnRoot(env, c, args)
 		_, _ = fmt.Fprintln(env.Stderr, console.Plural(nodes, "node"))
 	}
 	if denied.Len() > 0 {
@@ -77,8 +79,8 @@ func runExport(env *cluster.Environment, c *cobra.Command, args []string, quiet 
 	return nil
 }
 
-// adviseOnRoot prints the command that would import an exported subtree at its original path. The export cannot record
-// that path, because the import of earlier releases refuses unknown fields.
+// adviseOnRoot prints the command that would import an exported subtree at its original path. The exported file cannot
+// record that path, because 'zabkeeper import' of earlier releases refuses unknown fields.
 func adviseOnRoot(env *cluster.Environment, export *cobra.Command, args []string) {
 	source, err := env.Cluster.Find(cluster.Address(args))
 	if err != nil || source.Chroot == "" {
@@ -88,7 +90,7 @@ func adviseOnRoot(env *cluster.Environment, export *cobra.Command, args []string
 		wording.PrintableLine(source.Chroot), wording.PrintableLine(matchingImport(export, args)))
 }
 
-// matchingImport returns an import command that connects in the same way as export.
+// matchingImport returns an import command line that connects in the same way as the given export command.
 func matchingImport(export *cobra.Command, args []string) string {
 	command := "zabkeeper import FILE"
 	for _, flag := range []string{"cluster", "server", "ca", "cert", "key"} {

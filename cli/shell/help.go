@@ -36,7 +36,7 @@ func commands() (all []*command) {
 
 func commandNamed(name string) *command {
 	switch name {
-	case "start": // its other name, for scripts
+	case "start": // 'start' is another name for it, which scripts use
 		name = "elect-leader"
 	case "?":
 		name = "help"
@@ -49,7 +49,7 @@ func commandNamed(name string) *command {
 	return nil
 }
 
-// otherToolsNames maps the names that other programs use to those of our commands.
+// otherToolsNames maps the command names that other programs use to the names of our commands.
 var otherToolsNames = map[string]string{
 	"rmr": "deleteall", "rm": "delete", "del": "delete", "dir": "ls", "list": "ls", "cat": "get", "txn": "multi",
 	"touch": "create", "mkdir": "create", "auth": "addauth",

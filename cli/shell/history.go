@@ -17,10 +17,10 @@ const historyMax = 1000
 // history has the lines that were typed, oldest first. A file keeps them for the next shell.
 type history struct {
 	lines []string
-	file  string // "" for none
+	file  string // "" if the history is not saved
 }
 
-// historyFile returns "" if there is no directory for the file.
+// historyFile returns the path of the history file, or "" if there is no directory for it.
 func historyFile() string {
 	dir := os.Getenv("XDG_STATE_HOME")
 	if dir == "" {
@@ -44,7 +44,7 @@ func (h *history) open(file string) {
 	h.lines = strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
 	if len(h.lines) > 2*historyMax {
 		h.lines = slices.Clone(h.lines[len(h.lines)-historyMax:])
-		_ = os.WriteFile(file, []byte(strings.Join(h.lines, "\n")+"\n"), 0o600) // otherwise the file stays long
+		_ = os.WriteFile(file, []byte(strings.Join(h.lines, "\n")+"\n"), 0o600) // if this fails, the file just stays long
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
-// skipUnreadable reports a node that the client may not read. The command goes on, and fails in the end.
+// skipUnreadable reports a node that the client may not read. The command goes on, but counts as failed at the end.
 func (sh *shell) skipUnreadable(path string) {
 	sh.unreadable.Add(path)
 	_, _ = fmt.Fprintf(sh.Stderr, "%s: %s\n", wording.Printable(path), client.Describe(client.ErrNoAuth))

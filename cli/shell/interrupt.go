@@ -26,8 +26,9 @@ type interruptedError struct{ cause error }
 func (e *interruptedError) Error() string   { return errInterrupted.Error() }
 func (e *interruptedError) Unwrap() []error { return []error{errInterrupted, e.cause} }
 
-// interruptible runs f, and cancels its context on Ctrl-C or when limit has passed (0 means no limit). Except at a
-// prompt, it runs nothing more after a Ctrl-C, even if that Ctrl-C arrived too late to stop the previous f.
+// interruptible runs f, and cancels its context on Ctrl-C or when the limit has passed. A limit of 0 means no limit.
+// Except at a prompt, all calls after a Ctrl-C fail without running f, even if that Ctrl-C arrived too late to stop the
+// previous call.
 func (sh *shell) interruptible(ctx context.Context, limit time.Duration, f func(context.Context) error) error {
 	if sh.interrupts == nil || sh.mode == interactive {
 		sh.interrupts = make(chan os.Signal, 1)
@@ -45,12 +46,12 @@ func (sh *shell) interruptible(ctx context.Context, limit time.Duration, f func(
 		defer cancel()
 	}
 	err := f(ctx)
-	stop() // waits until a signal has reached both of its receivers
+	stop() // waits until a pending signal has reached both ctx and sh.interrupts
 	if !sh.wasInterrupted() {
 		return err
 	}
 	if sh.mode == interactive {
-		_, _ = fmt.Fprintln(sh.Stdout) // after the ^C
+		_, _ = fmt.Fprintln(sh.Stdout) // end the line on which the terminal has echoed ^C
 	}
 	if err == nil || errors.Is(err, errInterrupted) {
 		return err
@@ -58,8 +59,8 @@ func (sh *shell) interruptible(ctx context.Context, limit time.Duration, f func(
 	return &interruptedError{err}
 }
 
-// postponeSignals makes TERM and HUP cancel the returned context. The signal ends the process only when release is
-// called.
+// postponeSignals makes TERM and HUP cancel the returned context. The signal ends the process only when the returned
+// function is called.
 func (sh *shell) postponeSignals(ctx context.Context) (_ context.Context, release func()) {
 	ctx, caught := interrupt.Catch(ctx, sh.Stderr)
 	return ctx, func() {
@@ -77,7 +78,7 @@ func (sh *shell) readStdin(ctx context.Context) ([]byte, error) {
 	return sh.readStream(ctx, func() ([]byte, error) { return textfile.ReadAll(sh.Stdin, "standard input", sh.dataBytesMax()) })
 }
 
-// readFile is readStdin for a file, which may be a pipe too.
+// readFile is like readStdin, but reads a file, which may be a pipe too.
 func (sh *shell) readFile(ctx context.Context, name string) ([]byte, error) {
 	read := func() ([]byte, error) { return textfile.ReadBytes(name, sh.dataBytesMax()) }
 	if info, err := os.Stat(name); err != nil || info.Mode().IsRegular() {
@@ -89,7 +90,8 @@ func (sh *shell) readFile(ctx context.Context, name string) ([]byte, error) {
 func (sh *shell) readStream(ctx context.Context, read func() ([]byte, error)) ([]byte, error) {
 	var data []byte
 	done := make(chan error, 1)
-	go func() { // nothing can cancel a read
+	// Read in another goroutine, because a blocked read cannot be canceled.
+	go func() {
 		var err error
 		data, err = read()
 		done <- err

@@ -82,7 +82,8 @@ func listSubtree(ctx context.Context, sh *shell, in *input) (result, error) {
 func watchSubtree(ctx context.Context, sh *shell, in *input) (result, error) {
 	found := sh.newLines()
 	err := sh.walk(ctx, in.args[0], func(n *node) error {
-		if sh.mode != oneCommand && !n.denied { // with one command, ZooKeeper's shell ends before any event
+		// Set no watches for a single command, because ZooKeeper's shell would exit before any event arrives.
+		if sh.mode != oneCommand && !n.denied {
 			_, _, events, err := sh.client.ChildrenW(ctx, n.path)
 			if err != nil && !errors.Is(err, client.ErrNoNode) {
 				return err
@@ -100,7 +101,7 @@ type nodeWithValue struct {
 	Data any    `json:"data"`
 }
 
-// unreadableValue stands in JSON and YAML for a node that the client may not read.
+// unreadableValue returns what JSON and YAML show for a node that the client may not read.
 func unreadableValue(path string) any {
 	return map[string]any{"path": path, "error": client.Describe(client.ErrNoAuth)}
 }
@@ -109,7 +110,7 @@ func unreadableValue(path string) any {
 func listValues(ctx context.Context, sh *shell, in *input) (result, error) {
 	root := in.args[0]
 	paths := []string{}
-	reported := map[string]bool{} // as unreadable
+	reported := map[string]bool{} // the nodes already reported as unreadable
 	var err error
 	if in.bool("recursive") {
 		err = sh.walk(ctx, root, func(n *node) error {
@@ -178,7 +179,8 @@ func listChildren(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	sh.printEvents(events)
 	text := listText(names)
-	if sh.bare { // on the command line, where other programs may read it
+	// As a command of zabkeeper itself, print one name per line, because other programs may read the output.
+	if sh.bare {
 		text = onePerLine(names)
 	}
 	return withStat(in, text, map[string]any{"path": path, "children": names}, stat), err

@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
-// warnOfLostQuotes warns if DATA loses quotation marks that were probably a part of it, as in "{"a": 1}". line is what follows the
-// command's name.
+// warnOfLostQuotes warns if the DATA argument loses quotation marks that were probably meant as part of it, as in
+// "{"a": 1}". The argument 'line' is the text that follows the command's name.
 func (c *command) warnOfLostQuotes(w io.Writer, line string) {
 	if !c.takesData() || !strings.ContainsAny(line, `'"`) {
 		return
@@ -33,7 +33,8 @@ func (c *command) warnOfLostQuotes(w io.Writer, line string) {
 	}
 }
 
-// isFullyQuoted reports whether a word has only quoted parts, whose kinds of marks alternate, as in 'it'"'"'s'.
+// isFullyQuoted reports whether a word consists only of quoted parts that alternate between single and double quotes,
+// as in 'it'"'"'s'.
 func isFullyQuoted(typed string) bool {
 	var previous byte
 	for typed != "" {

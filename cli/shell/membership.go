@@ -80,7 +80,8 @@ func connectStringOf(config string) string {
 		if !strings.HasPrefix(key, "server.") || !found {
 			continue
 		}
-		if !strings.Contains(address, ":") { // only the port; the host is the one for other servers
+		// The client address is only a port, so use the host from the address for other servers.
+		if !strings.Contains(address, ":") {
 			host, _, _ := strings.Cut(peer, ":")
 			address = host + ":" + address
 		}
@@ -89,7 +90,7 @@ func connectStringOf(config string) string {
 	return strings.TrimSpace(version + " " + strings.Join(hosts, ","))
 }
 
-// runReconfig takes ZooKeeper's flags.
+// runReconfig changes the ensemble's members. It takes the same flags as the command in ZooKeeper's shell.
 func runReconfig(ctx context.Context, sh *shell, in *input) (result, error) {
 	list := func(s string) []string {
 		return strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == '\n' || r == '\r' })

@@ -33,7 +33,7 @@ failed halfway, so prefer: program >FILE && zabkeeper multi FILE
   printf 'check -v 3 /app/config\ncreate /app/ready\n' | zabkeeper multi`,
 		maxArgs:   1,
 		mutates:   true,
-		noTimeout: true, // the input may take long
+		noTimeout: true, // reading the input may take long
 		topLevel:  true,
 		run:       runMulti,
 	}
@@ -170,7 +170,8 @@ func (sh *shell) parseOperation(line string) (string, *input, error) {
 	return name, in, err
 }
 
-// operationBytesMin is what each operation takes in a request beside its path and data: a header, a length and a version.
+// operationBytesMin is the minimum size of an operation in a request, not counting its path and data. It consists of a
+// header, a length and a version.
 const operationBytesMin = 9 + 4 + 4
 
 func (t *transaction) add(ctx context.Context, sh *shell, number int, line string) error {
@@ -218,7 +219,8 @@ func (t *transaction) explain(results []client.Result, err error) error {
 	case errors.Is(err, client.ErrUnsupported):
 		failed = slices.IndexFunc(t.operations, func(o operation) bool { return o.parents })
 		why = "these servers cannot create parents in a multi, so give each parent a line"
-	default: // the library names a path that it has refused to send
+	// The client library has refused to send the request, and its error names the invalid path.
+	default:
 		failed = slices.IndexFunc(t.operations, func(o operation) bool { return o.path == refusal.Path })
 	}
 	if failed < 0 {

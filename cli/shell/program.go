@@ -33,8 +33,8 @@ func Commands(env *cluster.Environment) []*cobra.Command {
 	return env.Connecting(all...)
 }
 
-// Command returns the shell's name for a command that has this name in the shell or in similar
-// programs, or "".
+// Command returns the shell's own name for a command. The given name may also be one that similar programs use. It
+// returns "" if the name is unknown.
 func Command(name string) string {
 	if c := commandNamed(name); c != nil {
 		return c.name
@@ -42,7 +42,8 @@ func Command(name string) string {
 	return otherToolsNames[name]
 }
 
-// Recursive returns "deleteall" if a command line has delete, or a synonym, with a flag such as -r. Otherwise it returns "".
+// Recursive returns "deleteall" if a command line has the command 'delete', or a synonym, with a flag such as -r.
+// Otherwise it returns "".
 func Recursive(args []string) string {
 	flag := slices.ContainsFunc(args, func(a string) bool { return slices.Contains([]string{"-r", "-R", "-rf", "-fr", "--recursive"}, a) })
 	if flag && slices.ContainsFunc(args, func(a string) bool { return Command(a) == "delete" }) {
@@ -169,7 +170,7 @@ func addressFirst(cmd *cobra.Command, args []string) (address string, words []st
 	return "", nil, fmt.Errorf("unknown command %q%s", wrong, didYouMean(wrong))
 }
 
-// portWord is the second word of the address HOST PORT.
+// portWord matches the second word of an address that is written as HOST PORT.
 var portWord = regexp.MustCompile(`^\d+(/.*)?$`)
 
 // isInputFile reports whether an argument names a file, and does not look like the name of a host.
@@ -217,13 +218,15 @@ func topLevelCommand(sh *shell, c *command) *cobra.Command {
 
 var flagWord = regexp.MustCompile(`^--?[a-zA-Z]`)
 
-// checkNoServerArgument returns an error if there are too many arguments because one of them is a server, which is what other
-// commands expect. An argument within the expected number is never taken for a server, because a node may have the name host:port.
+// checkNoServerArgument returns an error if there are too many arguments because one of them is a server's address.
+// That is a likely mistake, because other commands do take an address. If the number of arguments is right, none is
+// taken for a server, because a node may be named host:port.
 func (c *command) checkNoServerArgument(args []string) error {
 	if c.maxArgs < 0 || len(args) <= c.maxArgs {
 		return nil
 	}
-	if slices.ContainsFunc(args[min(c.paths+1, len(args)):], flagWord.MatchString) { // "--" or a negative number has ended the flags
+	// A flag among the arguments means that "--" or a negative number has ended the flags too early.
+	if slices.ContainsFunc(args[min(c.paths+1, len(args)):], flagWord.MatchString) {
 		return errors.New("a flag follows the arguments; " + dashAdvice)
 	}
 	if i := slices.IndexFunc(args, cluster.HasPort); i >= 0 {
@@ -235,7 +238,7 @@ func (c *command) checkNoServerArgument(args []string) error {
 	return nil
 }
 
-// pathsFor connects, and returns the paths that start with word, for completion.
+// pathsFor connects, and returns the paths that start with the given word, for completion.
 func (sh *shell) pathsFor(ctx context.Context, word string) []string {
 	var err error
 	if sh.cluster, err = sh.flags.Find(""); err != nil {

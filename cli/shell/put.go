@@ -37,7 +37,8 @@ func runPut(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	ctx, cancel := sh.withTimeout(ctx) // only now, because the input may take long
+	// Start the timeout only now, because reading the input may take long.
+	ctx, cancel := sh.withTimeout(ctx)
 	defer cancel()
 	stat, err := sh.client.Put(ctx, path, data, client.CreateOptions{Parents: in.bool("parents")})
 	fields := map[string]any{"path": path, "version": stat.Version, "created": stat.Version == 0}

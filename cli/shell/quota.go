@@ -56,7 +56,7 @@ func quotaCommands() []*command {
 	}
 }
 
-// quotaOf returns the path below which the quota of path is stored.
+// quotaOf returns the znode below which the quota of the given path is stored.
 func (sh *shell) quotaOf(path string) (string, error) {
 	switch {
 	case sh.cluster.Chroot != "":
@@ -95,7 +95,7 @@ func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 	if !slices.ContainsFunc(limitFlags, func(l quotaLimit) bool { return in.int(l.flag) >= 0 }) {
 		return result{}, &usageError{"give a limit: -n, -b, -N or -B"}
 	}
-	values, err := sh.limitsOf(ctx, dir) // other limits stay
+	values, err := sh.limitsOf(ctx, dir) // limits that the flags do not name are kept
 	if err != nil && !errors.Is(err, client.ErrNoNode) {
 		return result{}, err
 	}
@@ -109,7 +109,7 @@ func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err == nil && !exists {
 		err = client.ErrNoNode
 	}
-	if err != nil && !errors.Is(err, client.ErrNoAuth) { // an unreadable node exists
+	if err != nil && !errors.Is(err, client.ErrNoAuth) { // ErrNoAuth shows that the node exists
 		return result{}, err
 	}
 	if err := sh.client.EnsurePath(ctx, dir+quotaUsage); err != nil {

@@ -60,7 +60,7 @@ func (sh *shell) warnOfQuotasLeft(ctx context.Context, from string) {
 	sh.warnOfQuotas(from, found, err, format)
 }
 
-// warnOfQuotas prints the result of findQuotas. format must have one %s, for the list of nodes.
+// warnOfQuotas prints the result of findQuotas. The format string must have one %s, for the list of nodes.
 func (sh *shell) warnOfQuotas(path string, found []string, err error, format string) {
 	if err != nil {
 		printWarnings(sh.Stderr, fmt.Sprintf("cannot tell whether there are quotas in %s: %v", path, err))

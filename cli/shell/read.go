@@ -100,7 +100,8 @@ func runGet(ctx context.Context, sh *shell, in *input) (result, error) {
 		data, stat, err = sh.client.Get(ctx, in.args[0])
 	}
 	sh.printEvents(events)
-	if in.bool("base64") && sh.format != console.Text && !sh.bare { // flagcheck does not see the shell's format
+	// Warn here, because package flagcheck sees only this command's flags, and not the shell's --output.
+	if in.bool("base64") && sh.format != console.Text && !sh.bare {
 		_, _ = fmt.Fprintln(sh.Stderr, "warning: --base64 has no effect with JSON or YAML")
 	}
 	text := string(data)
@@ -113,7 +114,7 @@ func runGet(ctx context.Context, sh *shell, in *input) (result, error) {
 	return withStat(in, text+"\n", map[string]any{"path": in.args[0], "data": dataValue(data)}, stat), err
 }
 
-// dataValue is data in JSON and YAML: null, a string, or base64 if it is not text.
+// dataValue returns a znode's data as JSON and YAML show it: null, a string, or base64 if it is not text.
 func dataValue(data []byte) any {
 	switch {
 	case data == nil:
@@ -179,7 +180,7 @@ type statValue struct {
 	DataLength     int32     `json:"dataLength"`
 	NumChildren    int32     `json:"numChildren"`
 
-	Owner *top.Owner `json:"owner,omitempty"` // only from stat, and for operators
+	Owner *top.Owner `json:"owner,omitempty"` // set only by the command 'stat', and only for operators
 }
 
 func statValueOf(s client.Stat) statValue {

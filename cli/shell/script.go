@@ -14,8 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 )
 
-// These phrases say what effect the line had at which a script stopped. The user needs to know that to resume the
-// script.
+// When a script stops, one of these phrases says whether its last line took effect. The user needs to know that to
+// resume the script.
 const (
 	noEffect      = "that line had no effect"
 	fullEffect    = "that line took effect"
@@ -23,7 +23,7 @@ const (
 	partialEffect = "it is unknown how much of that line took effect"
 )
 
-// runScript runs the lines of in. Ctrl-C ends the script, and so does the loss of all servers.
+// runScript runs the lines of a script. Ctrl-C ends the script, and so does the loss of all servers.
 func (sh *shell) runScript(ctx context.Context, in io.Reader) error {
 	// Catch Ctrl-C between two commands, where it would otherwise end the process without a message. Do so only for a
 	// regular file: while the shell is blocked on a pipe, Ctrl-C must still end the process.
@@ -76,7 +76,8 @@ func (sh *shell) reasonToStop(line string, err error) (status int, reason error)
 		return 0, nil
 	case errors.Is(err, client.ErrNotSent) && errors.Is(err, context.DeadlineExceeded):
 		return console.StatusNoServers, fmt.Errorf("no server could be reached for %v", sh.timeout)
-	case name == "multi": // the next lines may be meant for it, as after "multi <<EOF", and must not run one by one
+	// The next lines may be meant as the input of the multi, as after "multi <<EOF". They must not run one by one.
+	case name == "multi":
 		return console.StatusFailed, errors.New("a multi has failed")
 	case errors.Is(err, errInterrupted):
 		return console.StatusFailed, errInterrupted
@@ -89,7 +90,7 @@ func (sh *shell) reasonToStop(line string, err error) (status int, reason error)
 // scriptPosition is how far a script has run.
 type scriptPosition struct {
 	line       int
-	unanswered int // the last earlier line whose write got no reply; 0 for none
+	unanswered int // the last earlier line whose write got no reply; 0 if there is none
 }
 
 // stopped returns the error for a script that stops at this position. It also names the last line whose write got no

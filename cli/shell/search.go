@@ -31,7 +31,8 @@ type keyReader struct {
 }
 
 func (r *keyReader) Read(p []byte) (int, error) {
-	n, err := r.in.Read(p[:(len(p)+1)/2]) // a key can become two
+	// Fill only half of the buffer, because one key can be translated into two.
+	n, err := r.in.Read(p[:(len(p)+1)/2])
 	var keys []byte
 	for i, key := range p[:n] {
 		switch {
@@ -63,8 +64,8 @@ type search struct {
 	history *history
 	typed   string // the line before the search
 	term    string
-	found   string // "" if no line has the term
-	index   int    // of found, as history.At counts
+	found   string // the matching line; "" if no line contains the term
+	index   int    // the matching line's index for history.At
 }
 
 // press handles a key that does not end the search.

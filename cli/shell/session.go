@@ -78,7 +78,7 @@ func runRedo(ctx context.Context, sh *shell, in *input) (result, error) {
 	if name, _ := cutWord(line); name == "redo" {
 		return result{}, &usageError{"it cannot run another redo"}
 	}
-	_ = sh.execute(ctx, line) // it has reported its error
+	_ = sh.execute(ctx, line) // sh.execute has already printed any error
 	return result{}, nil
 }
 

@@ -42,9 +42,9 @@ type shell struct {
 	readOnly       bool
 	strict         bool
 	format         console.Format
-	link           link // what applies only under the name zkCli.sh
+	link           link // the state that applies only when the program runs as zkCli.sh
 	mode           mode
-	bare           bool // JSON and YAML have the result alone, without the command's name and success
+	bare           bool // JSON and YAML show only the result, without the fields "command" and "ok"
 
 	out           *screen
 	cluster       *cluster.Cluster
@@ -55,7 +55,7 @@ type shell struct {
 	printWatches  bool
 	history       history
 	eventPrinters sync.WaitGroup
-	interrupts    chan os.Signal // holds a Ctrl-C; nothing receives from it
+	interrupts    chan os.Signal // a Ctrl-C stays in this channel; nothing receives from it
 	unreadable    wording.Paths  // what the current command has left out
 	failed        bool           // a command has failed
 	quit          bool
@@ -65,7 +65,7 @@ func newShell(env *cluster.Environment) *shell {
 	return &shell{Streams: env.Streams, flags: env.Cluster, out: newScreen(env.Stdout), printWatches: true}
 }
 
-// run runs the command in words. Without one it runs what is typed or piped in.
+// run runs the command that the words make up. If there are no words, it runs the commands that are typed or piped in.
 func (sh *shell) run(ctx context.Context, words []string) error {
 	if len(words) > 0 {
 		sh.mode = oneCommand
@@ -90,7 +90,7 @@ func (sh *shell) withStatus(err error) error {
 	return err
 }
 
-// runSingleCommand connects and runs one command with do.
+// runSingleCommand connects, and calls the function 'do' to run one command.
 func (sh *shell) runSingleCommand(ctx context.Context, c *command, do func() error) error {
 	defer sh.disconnect()
 	if !c.offline {
@@ -189,7 +189,7 @@ func (sh *shell) execute(ctx context.Context, line string) error {
 	return sh.do(ctx, c, words)
 }
 
-// do parses the words after a command, and runs it like execute.
+// do parses the words that follow a command's name, and then runs the command as sh.execute does.
 func (sh *shell) do(ctx context.Context, c *command, words []string) error {
 	parse := (*command).parse
 	if sh.link.active {
@@ -205,7 +205,7 @@ func (sh *shell) do(ctx context.Context, c *command, words []string) error {
 	return sh.finish(ctx, c, in, err)
 }
 
-// finish runs a parsed command, unless parsing failed with err.
+// finish runs a parsed command. If err is not nil, parsing has failed, and finish only reports that error.
 func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) error {
 	label := c.name // what errors begin with
 	if in != nil && in.typed != "" {
@@ -220,7 +220,9 @@ func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) e
 	if err != nil {
 		return sh.fail(label, err)
 	}
-	if c.mutates && sh.mode != interactive { // a prompt names the server
+	// Before a write, name a server that was autodetected. At a prompt that is not needed, because the prompt shows the
+	// server.
+	if c.mutates && sh.mode != interactive {
 		sh.flags.NameGuess(sh.Stderr)
 	}
 	limit := sh.timeout
@@ -251,7 +253,8 @@ func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) e
 	if err == nil {
 		return nil
 	}
-	if !sh.out.failed() { // package cli reports a failed write
+	// A failed write to standard output is not reported here, because package cli reports it.
+	if !sh.out.failed() {
 		err = sh.fail(label, err)
 	}
 	return &unprintedError{err}
@@ -290,7 +293,8 @@ func (sh *shell) fail(label string, err error) error {
 		line += "\n" + explained.note
 		text += "\n" + explained.note
 	}
-	if advice := wording.LoginAdvice(err); advice != "" { // on a line of its own, because scripts compare the first
+	// The advice gets a line of its own, because scripts compare the first line.
+	if advice := wording.LoginAdvice(err); advice != "" {
 		line += "\n" + advice
 	}
 	_, _ = fmt.Fprintf(sh.Stderr, "%s\n", wording.Printable(line))

@@ -68,7 +68,7 @@ func runFind(ctx context.Context, sh *shell, in *input) (result, error) {
 		return result{}, &usageError{fmt.Sprintf("pattern %q: a ] is missing", pattern)}
 	}
 	found, text := sh.newLines(), in.string("data")
-	var paths []string // whose data must be read
+	var paths []string // the paths whose data must still be read
 	err := sh.walk(ctx, in.args[0], func(n *node) error {
 		matches, _ := path.Match(pattern, path.Base(n.path))
 		switch {
@@ -90,13 +90,14 @@ func runFind(ctx context.Context, sh *shell, in *input) (result, error) {
 	return found.result(), err
 }
 
-// addWithData adds those of the paths whose data contains text.
+// addWithData adds to the result those paths whose data contains the given text.
 func (sh *shell) addWithData(ctx context.Context, found *lineResult, paths []string, text string) error {
 	matches := make([]bool, len(paths))
 	err := parallel.UntilError(len(paths), parallelMax, func(i int) error {
 		data, _, err := sh.client.Get(ctx, paths[i])
 		matches[i] = bytes.Contains(data, []byte(text))
-		if errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrNoNode) { // walk has already reported missing permissions
+		// Skip such nodes silently. sh.walk has already reported missing permissions.
+		if errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrNoNode) {
 			return nil
 		}
 		return err
@@ -136,7 +137,7 @@ func runSize(ctx context.Context, sh *shell, in *input) (result, error) {
 	})
 	slices.SortStableFunc(sizes, func(a, b subtreeSize) int { return cmp.Compare(b.Bytes, a.Bytes) })
 	sizes = append(sizes, total)
-	var text strings.Builder // there can be a million children
+	var text strings.Builder // a Builder, because there can be a million children
 	_, _ = fmt.Fprintf(&text, "%12s %10s\n", "BYTES", "NODES")
 	for _, s := range sizes {
 		_, _ = fmt.Fprintf(&text, "%12d %10d  %s\n", s.Bytes, s.Nodes, s.Path)

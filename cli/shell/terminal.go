@@ -22,11 +22,11 @@ import (
 // prompt reads lines from a person. Its text shows the state of the connection.
 type prompt struct {
 	term      *term.Terminal
-	raw       func(read func() error) error // calls read while the terminal is in raw mode
+	raw       func(read func() error) error // calls its argument while the terminal is in raw mode
 	resize    func(*term.Terminal)
 	colours   console.Colours
 	discarded bool    // Ctrl-C has discarded the current line
-	search    *search // nil unless one is under way
+	search    *search // nil unless a search is under way
 
 	mu   sync.Mutex
 	text string
@@ -55,7 +55,7 @@ func (sh *shell) runTerminal(ctx context.Context, tty *os.File) error {
 	})
 }
 
-// interact runs what is typed into in, which a test can replace.
+// interact runs the commands that are typed into the given reader, which a test can replace.
 func (sh *shell) interact(ctx context.Context, in io.Reader, p *prompt) error {
 	p.term = term.NewTerminal(struct {
 		io.Reader
@@ -78,7 +78,7 @@ func (sh *shell) interact(ctx context.Context, in io.Reader, p *prompt) error {
 		return "", 0, false
 	}
 	sh.mode, sh.prompt = interactive, p
-	sh.out = &screen{w: p.term, terminal: true} // events redraw the line being typed
+	sh.out = &screen{w: p.term, terminal: true} // printing an event then redraws the line being typed
 	_, _ = fmt.Fprintf(sh.out, "Connecting to %s\n", sh.cluster)
 	if err := sh.connectFirst(ctx); err != nil {
 		return console.Exit(console.StatusNoServers, err)
@@ -173,15 +173,15 @@ func (p *prompt) showState(name string) func(client.StateChange) {
 	}
 }
 
-// page shows text in $PAGER, or less, if it does not fit on the terminal. If it returns false,
-// the caller must print the text.
+// page shows the text in a pager ($PAGER, by default less) if it does not fit on the terminal. If it returns false, the
+// caller must print the text.
 func (sh *shell) page(text string) bool {
 	tty, is := console.Terminal(sh.Stdout)
 	if !is {
 		return false
 	}
 	_, height, err := term.GetSize(int(tty.Fd()))
-	if err != nil || height == 0 || strings.Count(text, "\n") < height { // 0 if unknown
+	if err != nil || height == 0 || strings.Count(text, "\n") < height { // the height is 0 if it is unknown
 		return false
 	}
 	pager := cmp.Or(os.Getenv("PAGER"), "less")

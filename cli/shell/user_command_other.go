@@ -6,8 +6,8 @@ import "os/exec"
 
 const defaultEditor = "vi"
 
-// userCommand returns a command that runs line, which comes from a variable such as EDITOR. If file is not empty, it is
-// added as the last argument.
+// userCommand returns a command that runs the given command line, which comes from a variable such as EDITOR. If a file
+// is given, it is added as the last argument.
 func userCommand(line, file string) *exec.Cmd {
 	if file != "" {
 		line += ` "$1"`

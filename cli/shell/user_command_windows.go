@@ -7,11 +7,13 @@ import (
 
 const defaultEditor = "notepad"
 
-// userCommand returns a command that runs line, which comes from a variable such as EDITOR. If file is not empty, it is
-// added as the last argument.
+// userCommand returns a command that runs the given command line, which comes from a variable such as EDITOR. If a file
+// is given, it is added as the last argument.
 func userCommand(line, file string) *exec.Cmd {
 	c := exec.Command("cmd")
-	if file != "" { // in a variable, because cmd would expand a percent sign in a znode's name
+	// Pass the file's name in a variable. It comes from a znode's name and may contain a percent sign, which cmd would
+	// expand on a command line.
+	if file != "" {
 		c.Env = append(c.Environ(), "ZABKEEPER_EDITED="+file)
 		line += ` "%ZABKEEPER_EDITED%"`
 	}

@@ -51,9 +51,9 @@ func (l *lineResult) add(text string, value any) error {
 
 func (l *lineResult) result() result { return result{l.text.String(), l.values} }
 
-// walk calls visit for path and everything below it: a node before its children, and children
-// in the order of their names. It reports nodes whose children it may not read, and leaves out
-// nodes that are deleted in the meantime.
+// walk calls the function 'visit' for the node at the given path and for everything below it. It visits a node before
+// its children, and children in the order of their names. It reports nodes whose children it may not read, and leaves
+// out nodes that are deleted in the meantime.
 func (sh *shell) walk(ctx context.Context, path string, visit func(*node) error) error {
 	top, err := sh.readNode(ctx, path)
 	if err != nil {

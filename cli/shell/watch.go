@@ -32,7 +32,7 @@ for the deletion, which has no input. Put -- before COMMAND, so that it keeps it
 		}}
 }
 
-// change is a change of a node as watch prints it.
+// change is a change of a node, as the command 'watch' prints it.
 type change struct {
 	Change      string `json:"change"` // created, changed or deleted
 	Path        string `json:"path"`
@@ -51,7 +51,7 @@ type change struct {
 type nodeState struct {
 	czxid, mzxid int64
 	version      int32
-	listed       bool // resync found it, so events about the same state may still arrive
+	listed       bool // w.resync found this state, so events about it may still arrive
 }
 
 // watcher shows the changes of a node, or of everything below it.
@@ -62,9 +62,9 @@ type watcher struct {
 	nodes     map[string]nodeState
 	denied    map[string]bool    // the nodes that the client could not read
 	report    func(change) error // prints a change, or runs the command for it
-	quiet     bool               // while reading the state at the start, unless --initial
+	quiet     bool               // true while the initial state is read, unless --initial is given
 
-	runsCommand bool // so report may be slow
+	runsCommand bool // w.report runs a command, so it may be slow
 }
 
 func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
@@ -166,8 +166,8 @@ func (sh *shell) retryForever(ctx context.Context, do func() error) error {
 // eventsAtOnce is how many waiting events the watcher looks at before it reads their nodes.
 const eventsAtOnce = 1024
 
-// withWaiting returns the event first, followed by the events that are already queued. The batch ends at the first
-// EventResync, because the data read ahead for later events would be older than what resync finds.
+// withWaiting returns the given event, followed by the events that are already queued. The batch ends at the first
+// EventResync, because the data read ahead for later events would be older than what the resync finds.
 func withWaiting(first client.Event, events <-chan client.Event) []client.Event {
 	batch := []client.Event{first}
 	for len(events) > 0 && len(batch) < eventsAtOnce && batch[len(batch)-1].Type != client.EventResync {
@@ -188,7 +188,7 @@ func (w *watcher) showEvents(ctx context.Context, batch []client.Event) error {
 	return nil
 }
 
-// event shows one change, unless resync has shown it.
+// event shows one change, unless w.resync has already shown it.
 func (w *watcher) event(ctx context.Context, e client.Event, values *readAhead) error {
 	previous, known := w.nodes[e.Path]
 	switch e.Type {
@@ -212,7 +212,8 @@ func (w *watcher) event(ctx context.Context, e client.Event, values *readAhead) 
 		}
 		// Servers send no events for an unreadable node, so its creation may have been missed.
 		stillExists := now.err == nil && (e.Zxid <= 0 || now.stat.Czxid <= e.Zxid)
-		if !known && !created && !stillExists && !w.isHidden(e.Path) { // deleted before resync could read it
+		// The node was deleted before w.resync could read it, so it was never shown.
+		if !known && !created && !stillExists && !w.isHidden(e.Path) {
 			return nil
 		}
 		return w.showWrite(e, now)
@@ -240,7 +241,8 @@ func (w *watcher) showWrite(e client.Event, now value) error {
 		e.Zxid = now.stat.Mzxid
 	}
 	state, known := w.nodes[e.Path]
-	if !known && now.stat.Czxid <= e.Zxid { // it was unreadable before
+	// The watcher does not know the node, because it was unreadable before. Take its czxid from the Stat.
+	if !known && now.stat.Czxid <= e.Zxid {
 		state.czxid = now.stat.Czxid
 	}
 	state.mzxid, state.version = e.Zxid, state.version+1

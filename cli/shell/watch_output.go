@@ -50,7 +50,8 @@ func dataSuffix(data []byte) string {
 	return ""
 }
 
-// runCommandFor runs a command for a change. If the command fails, watch prints that and goes on.
+// runCommandFor runs a command for a change. If the command fails, it prints the failure, and the watch goes on. Only a
+// command that cannot be found ends the watch.
 func (sh *shell) runCommandFor(ctx context.Context, command []string, c change) error {
 	// The znode has been deleted since. Empty input would be mistaken for its data, and the deletion is reported next.
 	if c.Overwritten && c.read == nil {

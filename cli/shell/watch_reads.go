@@ -19,11 +19,11 @@ type value struct {
 // change would cost a round trip, and a distant watcher would fall behind.
 type readAhead struct {
 	sh *shell
-	// planned are the paths that the watcher has not asked for yet, in order. values has the results for the first of
-	// them.
+	// planned has the paths that the watcher has not asked for yet, in order. The field 'values' has the results for
+	// the first few of them.
 	planned []string
 	values  map[string]value
-	// deleted nodes need no read, because a later event of the same batch says that they are gone.
+	// deleted has the nodes that need no read, because a later event of the same batch says that they are gone.
 	deleted map[string]bool
 
 	// refreshes is set if values are read again after valueAgeMax. readAt is when they were read last.
@@ -31,8 +31,8 @@ type readAhead struct {
 	readAt    time.Time
 }
 
-// valueAgeMax is how long a value may wait for a slow command. A burst of changes keeps such a command busy for long, and
-// its runs must not all get the data from the time of the burst.
+// valueAgeMax is how old a value may get while it waits for a slow command. A burst of changes keeps such a command
+// busy for a long time, and its runs must not all get the data from the time of the burst.
 const valueAgeMax = 500 * time.Millisecond
 
 // readsFor plans the reads for a batch of events.
@@ -50,7 +50,7 @@ func readsFor(sh *shell, batch []client.Event) *readAhead {
 	return r
 }
 
-// next returns the value of the next planned node, which is at path.
+// next returns the value of the next planned node, which must be the one at the given path.
 func (r *readAhead) next(ctx context.Context, path string) value {
 	defer func() { r.planned = r.planned[1:] }()
 	if r.deleted[path] {
@@ -64,8 +64,8 @@ func (r *readAhead) next(ctx context.Context, path string) value {
 	return r.values[path]
 }
 
-// read replaces values by those of the next planned nodes. It reads each node once, so that a later
-// change never gets an earlier value.
+// read replaces r.values with the values of the next planned nodes. It reads each node once, so that a later change
+// never gets an earlier value.
 func (r *readAhead) read(ctx context.Context) {
 	r.values = map[string]value{}
 	var paths []string

@@ -1,4 +1,4 @@
-// Package page keeps the names under which 0.3.0 offered the web page. New programs use server/page.
+// Package page keeps the names under which release 0.3.0 offered the web page. New programs use server/page.
 package page
 
 import (
@@ -11,7 +11,7 @@ import current "github.com/zabkeeper/zabkeeper/server/page"
 
 // Options are the settings of a Page.
 type Options struct {
-	// Dial opens a client connection to this server on behalf of a browser at address host.
+	// Dial opens a client connection to this server on behalf of the browser at the given host.
 	Dial     func(host string) (net.Conn, error)
 	Commands string // the path of ZooKeeper's admin commands
 	Write    bool   // allow changes of nodes

@@ -12,7 +12,7 @@ import (
 
 // The answers to the question "change".
 const (
-	noChange       = "none"            // no server has run with another table
+	noChange       = "none"            // no server was last started with a different table
 	rollingRestart = "rolling-restart" // rows were only added, or only removed
 	// fullRestart restarts all servers together. If one server moved to a new address alone, it would take itself for a
 	// copy of the cluster, or find its new port in use.

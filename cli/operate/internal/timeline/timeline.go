@@ -3,9 +3,7 @@
 // Contract.
 //
 //   - A message appears once, although its sender and its receiver both record it. Either record is enough.
-//
 //   - Messages are sorted by their servers' clocks. If the servers share a clock, a cause precedes its effect.
-//
 //   - Memory is bounded. The package has no clock, and counts time in rounds: each call of Add is one.
 package timeline
 

@@ -1,5 +1,5 @@
 // Package jvm finds a running ZooKeeper among the processes of this machine, and says how it was started. It only reads
-// /proc, so it finds nothing on other systems than Linux, and learns less about the processes of other users.
+// /proc, so it finds nothing on systems other than Linux, and learns less about the processes of other users.
 package jvm
 
 import (
@@ -47,18 +47,20 @@ func isServerClass(argument string) bool {
 		argument == "org.apache.zookeeper.server.ZooKeeperServerMain"
 }
 
-// statFor looks up a file as the process in dir would, which may be in a container.
+// statFor looks up a file as another process would, which matters if that process runs in a container. The argument
+// 'dir' is the process's directory in /proc.
 func statFor(dir, file string) (os.FileInfo, error) {
 	if !filepath.IsAbs(file) {
 		return os.Stat(dir + "/cwd/" + file)
 	}
-	if _, err := os.Stat(dir + "/root"); err != nil { // it belongs to another user
+	// The root directory of another user's process is not accessible, so look the file up in our own.
+	if _, err := os.Stat(dir + "/root"); err != nil {
 		return os.Stat(file)
 	}
 	return os.Stat(dir + "/root" + file)
 }
 
-// describe returns the process in dir, or nil if it has ended.
+// describe returns the process that has the given directory in /proc, or nil if it has ended.
 func describe(dir string, options []string) *Process {
 	info, err := os.Stat(dir)
 	if err != nil {
@@ -74,7 +76,9 @@ func describe(dir string, options []string) *Process {
 			p.Options[name] = value
 		}
 	}
-	for _, option := range options { // Java reads its command line right after this variable
+	// Append the command line's options to JDK_JAVA_OPTIONS. That keeps their precedence, because Java reads its
+	// command line right after this variable.
+	for _, option := range options {
 		p.Options["JDK_JAVA_OPTIONS"] += ` "` + strings.ReplaceAll(option, `"`, `"'"'"`) + `"`
 	}
 	return p

@@ -78,11 +78,11 @@ const noDigestsNote = "no digests yet on %s: a server records one at every 128th
 // refusal is part of a server's reply if its settings do not allow a four-letter word.
 const refusal = " is not executed because it is not in the whitelist"
 
-// refusalByRules begins the reply to a word that lists znodes, if the server has access rules. Only the word oper can
-// prove admin rights.
+// refusalByRules begins the reply to a four-letter word that lists znodes, if the server has access rules. Such a word
+// needs admin rights, which only the word 'oper' can prove.
 const refusalByRules = "refused: this server has access rules"
 
-// ask sends a word to a server, as an operator if the server refuses it to others.
+// ask sends a four-letter word to a server. If the server refuses it, ask sends it again as an operator's command.
 func ask(ctx context.Context, target *cluster.Cluster, server, word string) (string, error) {
 	asker := target.Asker()
 	answer, err := asker.Word(ctx, server, word)
@@ -92,8 +92,9 @@ func ask(ctx context.Context, target *cluster.Cluster, server, word string) (str
 	if err != nil {
 		return "", errors.New(cluster.Reason(err))
 	}
-	if answer == "" { // an empty list, or a server that has died before it answered
-		if alive, _ := asker.Word(ctx, server, "ruok"); alive == "" { // even a refusal of ruok shows that it is alive
+	// An empty answer is either an empty list, or comes from a server that died before it answered.
+	if answer == "" {
+		if alive, _ := asker.Word(ctx, server, "ruok"); alive == "" { // even a refusal of 'ruok' shows that the server is alive
 			return "", errors.New("it closed the connection without an answer")
 		}
 	}

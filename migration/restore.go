@@ -12,9 +12,9 @@ import (
 // Restoration is an earlier state of a cluster whose clients may still run
 // (design note "A restore uses ordinary transactions").
 type Restoration struct {
-	Zxid int64     // of the state
-	At   time.Time // of the state; zero if it is not known
-	// Fill passes sessions and znodes. It must not call Copied.
+	Zxid int64     // the last transaction of the state
+	At   time.Time // the time of the state; zero if it is not known
+	// Fill passes the state's sessions and znodes to a Receiver. It must not call Copied.
 	Fill func(zookeeper.Receiver) error
 	// Above is a zxid that a client is known to have seen, or 0.
 	Above int64

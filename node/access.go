@@ -25,15 +25,15 @@ func (n *Node) Handler() http.Handler { return n.monitor.Handler() }
 // Applied returns the last transaction that this server's clients can see.
 func (n *Node) Applied() zxid.Zxid { return n.state.Applied() }
 
-// ReadLog returns the encoded records of this server's log that follow the zxid after. A record is certainly committed
+// ReadLog returns the encoded records of this server's log that follow the given zxid. A record is certainly committed
 // only if an earlier call of Applied has returned its zxid or a later one. ReadLog may return nothing although there
 // are such records, if the disk is behind.
 func (n *Node) ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error) {
 	return n.engine.ReadLog(after, maxBytes)
 }
 
-// Connect returns the client's end of a new connection to this server, without a socket. The server treats
-// the client as coming from the address host.
+// Connect returns the client's end of a new connection to this server, without a socket. The server treats the client
+// as coming from the given address.
 func (n *Node) Connect(host string) (net.Conn, error) {
 	address, err := netip.ParseAddr(host)
 	if err != nil {

@@ -21,9 +21,11 @@ const (
 	socketBytesMax = 2 << 20
 )
 
-// socketBytes returns the limit for each buffer of a client's socket; 0 to leave it to the kernel.
+// socketBytes returns the limit for each buffer of a client's socket. 0 means that the kernel decides.
 func socketBytes(memory resources.MemoryLimit) int {
-	bytes := min(memory.Bytes, memory.WithSockets) / socketShare // so a lower GOMEMLIMIT leaves memory for more clients
+	// Use the lower of the two limits. An operator who lowers GOMEMLIMIT then gets smaller buffers, which leaves memory
+	// for more clients.
+	bytes := min(memory.Bytes, memory.WithSockets) / socketShare
 	if bytes == 0 || bytes >= socketBytesMax {
 		return 0
 	}

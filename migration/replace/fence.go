@@ -32,8 +32,8 @@ func (o *Options) markReplaced() error {
 	return vfs.WriteFile(o.Disk.FS, o.Disk.Dir+"/"+replacedFile, []byte("This server has taken the place of ZooKeeper.\n"))
 }
 
-// folderOwnerFS creates files that everybody can read, with the owner of the folder, so that the user who runs ZooKeeper can read
-// and remove them.
+// folderOwnerFS creates files that everybody can read, and gives them the same owner as the folder. So the user who
+// runs ZooKeeper can read and remove them.
 type folderOwnerFS struct {
 	vfs.FS
 	folder string

@@ -25,7 +25,8 @@ type Survey struct {
 	files.Found
 	// Schemes maps each scheme that occurs in an ACL to one znode that has or had such an ACL.
 	Schemes map[string]string
-	// LongLists maps the znodes whose lists of children would be too long for clients to the bytes of those lists.
+	// LongLists holds the znodes whose lists of children would be too long for clients, each with the size of its list
+	// in bytes.
 	LongLists map[string]int
 }
 

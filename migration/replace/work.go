@@ -73,8 +73,8 @@ func (s *server) append(all []standin.Transaction, committed zxid.Zxid) error {
 	return s.considerSnapshot(committed)
 }
 
-// truncate removes what an earlier leader has proposed, but never committed. If last is not in the log, it changes nothing and
-// returns files.ErrMissing.
+// truncate removes what an earlier leader has proposed, but never committed. If the given zxid is not in the log, it
+// changes nothing and returns files.ErrMissing.
 func (s *server) truncate(last zxid.Zxid) error {
 	s.abortSnapshot()
 	if err := s.log.Close(); err != nil {
@@ -143,7 +143,7 @@ func (s *server) receiveTree(c *learner.Conversation, last int64) error {
 	}
 	received := &history{newState(loader.Tree()), zxid.Zxid(last), draft, loader.members, loader.survey}
 	s.links.post(func(s *server) {
-		if s.received != nil { // from a connection that has ended
+		if s.received != nil { // a tree is left over from a connection that has ended
 			_ = s.received.file.discard()
 		}
 		s.received = received

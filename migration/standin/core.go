@@ -54,8 +54,8 @@ const (
 // Status is what a stand-in tells the other stand-ins. It reports only what is already on that server's disk.
 type Status struct {
 	Role        Role
-	Leader      zxid.ServerID // that it follows
-	Epoch       zxid.Epoch    // of that leader, or its own as a leader
+	Leader      zxid.ServerID // the leader that it follows
+	Epoch       zxid.Epoch    // that leader's epoch, or its own if it leads
 	Step        Step
 	Disk        Disk
 	Incarnation zab.Incarnation
@@ -93,7 +93,7 @@ type Core struct {
 	options        Options
 	now            clock.Millis
 	self           Status
-	peers          map[zxid.ServerID]*Status // of connected stand-ins
+	peers          map[zxid.ServerID]*Status // the statuses of the connected stand-ins
 	work           []Work
 	waitingSince   clock.Millis // when this server began to wait for the others; 0 if it does not wait
 	joined         bool         // see Joined
@@ -134,7 +134,9 @@ func New(o Options, d Disk) *Core {
 // Status returns what to tell the other stand-ins: after each change, and regularly.
 func (c *Core) Status() Status {
 	s := c.self
-	if s.Role == Following && c.link != nil { // the history changes with each write, and matters to others only afterwards
+	// While this server follows a ZooKeeper, leave out its position. That changes with each write, and the other
+	// stand-ins need it only after this server has stopped following.
+	if s.Role == Following && c.link != nil {
 		s.Disk.Last, s.Disk.Digest, s.Behind = 0, 0, c.Leader() == 0
 	}
 	return s
@@ -145,7 +147,8 @@ func (c *Core) Work() *Work {
 	if len(c.work) == 0 {
 		return nil
 	}
-	if !c.workInProgress { // otherwise the caller is already reading it
+	// Do not change a piece of work that is in progress, because the caller is already reading it.
+	if !c.workInProgress {
 		c.workInProgress, c.work[0].Committed = true, c.committed
 	}
 	return &c.work[0]
@@ -173,14 +176,17 @@ func (c *Core) Lost(id zxid.ServerID) {
 
 // Tick advances the clock.
 func (c *Core) Tick(now clock.Millis) {
-	if c.now == 0 { // first tick: the time spent reading its data does not count
+	// This is the first tick. The time that the server has spent reading its data does not count as looking for a
+	// leader.
+	if c.now == 0 {
 		c.lookingSince = now
 	}
 	c.now = now
 	c.act()
 }
 
-// Done reports that a piece of work is on disk. digest is that of the tree with all transactions of the log.
+// Done reports that a piece of work is on disk. The argument is the digest of the tree after all transactions of the
+// log.
 func (c *Core) Done(digest uint64) {
 	w := c.work[0]
 	c.work, c.workInProgress = c.work[1:], false
@@ -208,7 +214,7 @@ func (c *Core) Missing() {
 	c.act()
 }
 
-// Failed reports that the history of another server could not be copied. last and digest describe what this server has
+// Failed reports that the history of another server could not be copied. The arguments describe what this server has
 // now, which may include a part of that history. Failed is also for work that was not begun because of an Obstacle.
 func (c *Core) Failed(last zxid.Zxid, digest uint64) {
 	c.self.Disk.Last, c.self.Disk.Digest = last, digest
@@ -276,7 +282,8 @@ func (c *Core) act() {
 			c.maybePromise() // if stand-ins are bootstrapping, a majority has left this ZooKeeper
 		}
 	case Leading:
-		if c.self.Step == Committed || !c.maybePromise() { // to a leader of a later epoch
+		// Keep leading, unless this server can still promise to follow a leader of a later epoch, and finds one.
+		if c.self.Step == Committed || !c.maybePromise() {
 			c.lead()
 		}
 	case Lending:
@@ -301,8 +308,8 @@ func (c *Core) becomeLooking() {
 	}
 }
 
-// quorum reports whether the voters for which has returns true are a majority. has gets a nil Status for a voter that
-// is not a connected stand-in.
+// quorum reports whether the voters that satisfy the given predicate are a majority. The predicate gets a nil Status
+// for a voter that is not a connected stand-in.
 func (c *Core) quorum(has func(zxid.ServerID, *Status) bool) bool {
 	var count quorum.Count
 	for _, m := range c.options.Members {
@@ -422,14 +429,16 @@ func (c *Core) lead() {
 		c.waitingSince = c.now
 	}
 	if c.self.Step == Committed {
-		if behind == 0 || c.now-c.waitingSince > c.options.Settle { // followers that lag will learn it from the new cluster
+		// Wait for followers that lag only for a limited time. They will learn of the bootstrap from the new cluster.
+		if behind == 0 || c.now-c.waitingSince > c.options.Settle {
 			c.self.Role = Ended
 		}
 		return
 	}
 	if !majority {
 		if behind == 0 && c.now-c.waitingSince > c.options.Settle {
-			c.becomeLooking() // in a new epoch, servers that were disconnected can promise
+			// Start over, because servers that were disconnected can make their promise only in a new epoch.
+			c.becomeLooking()
 		}
 		return
 	}
@@ -437,14 +446,14 @@ func (c *Core) lead() {
 	switch c.self.Step {
 	case Promised:
 		if c.lags() {
-			c.becomeLooking() // the newest server leads
+			c.becomeLooking() // let the server with the newest history lead
 			return
 		}
 		next.Current = c.self.Epoch
 		c.queueWork(Work{Disk: next, step: Accepted})
 	case Accepted:
 		if next.Founding == nil && behind > 0 && c.now-c.waitingSince < c.options.Patience {
-			return // they are copying the history, and become founders when they have it
+			return // wait for the followers that are copying the history, so that they become founders
 		}
 		if next.Founding == nil {
 			next.Founding = c.bootstrapRecord()

@@ -16,7 +16,7 @@ type Disk struct {
 	Accepted zxid.Epoch // the highest epoch that it has promised
 	Current  zxid.Epoch // the epoch whose leader's history it has
 	Last     zxid.Zxid  // ZooKeeper's last transaction
-	Digest   uint64     // of the tree
+	Digest   uint64     // the digest of the tree
 	Founding *Founding  // nil until ZooKeeper's files are fenced
 }
 

@@ -55,7 +55,7 @@ type link struct {
 	endedAt      clock.Millis // when the connection ended; 0 while it is open
 	epoch        zxid.Epoch   // the epoch that it has offered; 0 before that
 	joined       bool         // it has sent NewLeader, and expects acknowledgements from now on
-	deferredAcks []Packet     // acknowledgements of uncommitted proposals, held back until joined
+	deferredAcks []Packet     // acknowledgements of uncommitted proposals, held back until NewLeader arrives
 	ready        bool         // this server is up to date
 }
 
@@ -147,7 +147,8 @@ func (c *Core) onEpochOffer(epoch zxid.Epoch) {
 	planned := c.plannedDisk()
 	if epoch < planned.Accepted || c.self.Role != Looking || len(c.work) > 0 {
 		c.hangUp()
-		c.link.endedAt += voteTTL // stay away, so that a leader that needs this follower gives up
+		// Postpone the next connection, so that a leader that needs this follower gives up.
+		c.link.endedAt += voteTTL
 		return
 	}
 	current, last := planned.end()
@@ -172,7 +173,9 @@ func (c *Core) handle(leader *link, packet *Packet) bool {
 	case Ping:
 		c.send(Packet{Kind: Ping, Zxid: packet.Zxid, Data: []byte{}})
 	case Diff:
-		return planned.Founding == nil && leader.epoch != c.missingEpoch // a bootstrap record must go: ZooKeepers lack it
+		// A Diff is not enough if this server has a bootstrap record, which ZooKeepers lack and which must therefore be
+		// removed. Nor is it enough if this server needs a copy.
+		return planned.Founding == nil && leader.epoch != c.missingEpoch
 	case Truncate, Snapshot:
 		// If the log already ends in this leader's epoch, do not shorten it (rule keep-what-was-counted). The leader
 		// may have counted this server's acknowledgements of the last transactions already, and will send those
@@ -185,7 +188,7 @@ func (c *Core) handle(leader *link, packet *Packet) bool {
 		return c.onProposal(leader, planned, packet)
 	case Inform, InformAndActivate: // what observers get instead of a proposal and its commit
 		if packet.Kind == InformAndActivate {
-			packet.Data = packet.Data[min(8, len(packet.Data)):] // the number of the next leader
+			packet.Data = packet.Data[min(8, len(packet.Data)):] // skip the number of the next leader
 		}
 		c.committed = zxid.Zxid(packet.Zxid)
 		return c.onProposal(leader, planned, packet)
@@ -207,7 +210,7 @@ func (c *Core) handle(leader *link, packet *Packet) bool {
 		if leader.ready { // before that, a majority may not have what the leader sends (rule snapshots-are-committed)
 			c.committed = zxid.Zxid(packet.Zxid)
 		}
-	default: // the whole log counts, whether it is committed or not
+	default: // ignore other packets; the whole log counts, whether it is committed or not
 	}
 	return true
 }

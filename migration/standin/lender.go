@@ -23,9 +23,9 @@ const (
 // Send is something to send on a connection that another server has opened to this one's quorum port.
 type Send struct {
 	Link    uint64
-	Copy    bool // first, a Snapshot packet and the tree, up to Disk.Last of the Status
+	Copy    bool // before Packets, send a Snapshot packet and the tree, up to Disk.Last of the Status
 	Packets []Packet
-	Close   bool // at once, also while something is being sent; there is nothing else to send then
+	Close   bool // close at once, even in the middle of a send; Copy and Packets are then unset
 }
 
 // loan is the state of a server while it lends its history.
@@ -33,7 +33,7 @@ type loan struct {
 	epoch          zxid.Epoch // 0 before a majority has connected
 	borrowers      []*borrower
 	lastProgressAt clock.Millis // when something has last happened
-	completedAt    clock.Millis // when all borrowers that had the history had applied it; 0 before that
+	completedAt    clock.Millis // when all borrowers that received the history had applied it; 0 until then
 }
 
 // borrower is a server that gets the history.
@@ -153,7 +153,7 @@ func (c *Core) lend() {
 	}
 }
 
-// advance sends a borrower what it waits for. promised says that a majority has promised the epoch.
+// advance sends a borrower what it waits for. The argument 'promised' says that a majority has promised the epoch.
 func (c *Core) advance(b *borrower, promised bool) {
 	s, last := Send{Link: b.link}, c.self.Disk.Last
 	switch {

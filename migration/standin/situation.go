@@ -10,9 +10,9 @@ import (
 
 // Situation tells operators which servers run what, and what to do next.
 type Situation struct {
-	Replaced   []zxid.ServerID // that run zabkeeper, with this one
+	Replaced   []zxid.ServerID // the servers that run zabkeeper, including this one
 	ZooKeepers []zxid.ServerID
-	Missing    []zxid.ServerID // that this server cannot reach
+	Missing    []zxid.ServerID // the servers that this one cannot reach
 	Leader     zxid.ServerID   // the ZooKeeper that this server follows; 0 for none
 	Tolerates  bool            // a majority remains if any one more server fails
 	Next       string          // what the operator should do next
@@ -21,7 +21,8 @@ type Situation struct {
 // Situation describes the ensemble as this server sees it.
 func (c *Core) Situation() (situation Situation) {
 	situation.Leader = c.Leader()
-	next := zxid.ServerID(0) // the ZooKeeper to replace next: observers first, because they need a ZooKeeper that leads
+	// Find the ZooKeeper to replace next. Observers come first, because they need a ZooKeeper that leads.
+	next := zxid.ServerID(0)
 	for _, m := range c.options.Members {
 		switch {
 		case m.ID == c.options.Self || c.peers[m.ID] != nil:

@@ -12,9 +12,9 @@ import (
 type Vote struct {
 	State  VoteState
 	Leader zxid.ServerID
-	Zxid   int64 // of the leader's last transaction
+	Zxid   int64 // the leader's last transaction
 	Round  int64
-	Epoch  int64 // the leader's current one
+	Epoch  int64 // the leader's current epoch
 }
 
 // The states.
@@ -74,7 +74,8 @@ func (c *Core) LostVoter(from zxid.ServerID) {
 // seekZooKeeperLeader looks for a ZooKeeper to follow, and reports whether this server has one, or may have one soon.
 func (c *Core) seekZooKeeperLeader() bool {
 	vote := c.leaderVote()
-	if !c.isVoter(c.options.Self) && (vote.Leader == 0 || c.peers[vote.Leader] != nil) { // only voters borrow a history
+	// An observer can follow only a ZooKeeper that already leads, because only voters borrow a stand-in's history.
+	if !c.isVoter(c.options.Self) && (vote.Leader == 0 || c.peers[vote.Leader] != nil) {
 		c.link = nil
 		return false
 	}

@@ -30,11 +30,10 @@ type Log struct {
 	wake    chan struct{}
 	done    chan struct{}
 
-	file *os.File // only run replaces it, with mu held
+	file *os.File // only the method run replaces it, with mu held
 }
 
-// Open opens the file at path, or creates it, and appends entries to it. report is called with errors of
-// later writes.
+// Open opens the file at path, or creates it, and appends entries to it. The callback gets the errors of later writes.
 func Open(path string, json bool, report func(error)) (*Log, error) {
 	l := &Log{path: path, json: json, report: report, wake: make(chan struct{}, 1), done: make(chan struct{})}
 	if err := l.reopen(); err != nil {

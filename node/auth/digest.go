@@ -34,7 +34,7 @@ func newDigest(algorithm string, current *policy.Current) (*digest, error) {
 	return d, nil
 }
 
-// Identify accepts everything but null: a wrong password just gives another identity.
+// Identify accepts all credentials except a null buffer, because a wrong password just gives another identity.
 func (d *digest) Identify(credentials []byte, _ *Connection) ([]tree.Identity, error) {
 	if credentials == nil {
 		return nil, fmt.Errorf("%w: digest: null", ErrRefused)

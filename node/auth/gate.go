@@ -50,7 +50,7 @@ var (
 // Port is what a client port demands of its connections.
 type Port struct {
 	TLS         bool // it accepts no plain connections
-	Certificate bool // clients with TLS need one
+	Certificate bool // clients with TLS must present a certificate
 }
 
 // Admit returns why a client with these identities may not do something, or nil if it may.

@@ -38,7 +38,9 @@ func (o Operators) refuse(c *Connection) *RefusalError {
 	}
 	found, trusted := false, false
 	if c.Program != nil {
-		found, trusted = c.Program() // a local client can use any address of the machine
+		// Look for the client's process even if its address seems remote, because a local client can use any address of
+		// the machine.
+		found, trusted = c.Program()
 	}
 	switch {
 	case !local && !found:

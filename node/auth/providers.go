@@ -56,7 +56,7 @@ type Provider interface {
 
 // Options are the settings of authentication.
 type Options struct {
-	NoDigest        bool   // disables the scheme
+	NoDigest        bool   // disables the scheme digest
 	DigestAlgorithm string // SHA1 when empty
 	SuperDigest     string // user:hash of the super user; empty for none
 
@@ -81,8 +81,8 @@ type Options struct {
 	// empty, every client is allowed.
 	Enforce []string
 
-	// Policy holds what can change while the server runs. If it is set, it replaces SuperDigest, SASLSuperUsers and X509Super, and
-	// its passwords come after Mechanisms.
+	// Policy holds what can change while the server runs. If it is set, it replaces SuperDigest, SASLSuperUsers and
+	// X509Super, and its passwords are tried after Mechanisms.
 	Policy *policy.Current
 }
 
@@ -118,7 +118,8 @@ func New(o Options) (*Providers, error) {
 				strings.Join(slices.Sorted(maps.Keys(p.byScheme)), ", "))
 		}
 	}
-	if len(o.Ensemble) > 0 { // added last, because it cannot be enforced: it gives no identity
+	// Add this scheme only after the check above. It gives no identity, so it cannot be enforced.
+	if len(o.Ensemble) > 0 {
 		p.byScheme["ensemble"] = ensemble(o.Ensemble)
 	}
 	return p, nil

@@ -15,8 +15,8 @@ import (
 // AccessRules returns the rules in force; nil for none.
 func (s *Service) AccessRules() *access.Rules { return s.authorizer.Rules() }
 
-// Admit returns nil if a client without a login has the right that need names. Otherwise it logs and returns the
-// refusal.
+// Admit returns nil if a client without a login may do what the given auth.Need describes. Otherwise it logs and
+// returns the refusal.
 func (s *Service) Admit(need auth.Need, from *auth.Connection, remote string) *auth.RefusalError {
 	return s.authorizer.Admit(need, from, remote)
 }
@@ -25,8 +25,7 @@ func (s *Service) Admit(need auth.Need, from *auth.Connection, remote string) *a
 // that concern the whole server.
 //
 // Operators may use them. So may the owner of the root znode, as in ZooKeeper. But anyone can make up a login and take
-// over a root whose ACL is open, so the owner must also have the permissions in the parameter everywhere on all other
-// znodes.
+// over a root whose ACL is open, so the owner must also have the given permissions on all other znodes.
 //
 // If access rules are enforced, only operators are admitted. For rules in dry-run mode (trial = true), AdmitCommand
 // logs the clients that would be refused.
@@ -52,8 +51,8 @@ func (s *Service) HandshakeFailed(client string, err error) {
 	s.log.Refuse(clientlog.HandshakeFailed, client, clientlog.Details{Cause: err})
 }
 
-// Secure gives a new connection the identities from its client's certificate, before the first step. It
-// returns false if the connection must be closed.
+// Secure gives a new connection the identities from its client's certificate, before the first call of Step. It returns
+// false if the connection must be closed.
 func (c *Conn) Secure(state *tls.ConnectionState) bool {
 	c.tls.Set(&c.s.tlsBuffers, usage.TLSIdleBytes)
 	c.mu.Lock()
@@ -81,8 +80,8 @@ func (c *Conn) MayCauseWrite() bool {
 }
 
 // Operator logs in a client without a session, unless scheme is empty, and returns an error unless the client may
-// manage the cluster. It logs a refusal, unless probing is set, which means that the client only wants to know whether
-// it is an operator.
+// manage the cluster. It logs a refusal, unless the argument 'probing' is true, which means that the client only wants
+// to know whether it is an operator.
 func (c *Conn) Operator(scheme string, credentials []byte, probing bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -37,7 +37,7 @@ import (
 // queueBytesMax limits the bytes of a client's queued requests.
 const queueBytesMax = 4 << 20
 
-// pause ends the step, and parks the connection. mu is held.
+// pause ends the current call of Conn.Step, and parks the connection. mu is held.
 func (c *Conn) pause(reason flowcontrol.Reason) worker.State {
 	c.flow.Pause(reason)
 	c.parked = true
@@ -172,7 +172,8 @@ func (c *Conn) serverMustWait(payload []byte, tokenValid bool) flowcontrol.Reaso
 func (c *Conn) backlogBlocks() flowcontrol.Reason {
 	queueHasSpace := !c.queued.IsLong() && c.queue.Len() < c.s.opt.RequestsPerClient && c.queue.Bytes() < queueBytesMax
 	if queueHasSpace && !c.outputFull() {
-		return flowcontrol.None // the usual case, in which collecting a Backlog would take up to 2 % of a request's time
+		// This is the usual case. Avoid building a Backlog for it, which would take up to 2 % of a request's time.
+		return flowcontrol.None
 	}
 	return c.flow.Blocks(c.observeBacklog())
 }
@@ -220,7 +221,8 @@ func (c *Conn) requestMustWait(request []byte) flowcontrol.Reason {
 		}
 	default:
 	}
-	slowed := c.pace.DelaysRequest(request, c.frame.Begun(), c.terms.timeoutMs) // last, because it counts against the rate of a slowdown
+	// Check this last, because the check itself counts the request against the rate limit of a slowdown.
+	slowed := c.pace.DelaysRequest(request, c.frame.Begun(), c.terms.timeoutMs)
 	if slowed {
 		return flowcontrol.Slowed
 	}

@@ -5,10 +5,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// A read that lies between two writes in flight must be answered before the second write is applied. It can neither
-// wait for memory, nor for the client to read earlier replies. So before the connection submits the second write, it
-// looks up how long the replies to those reads will be, and holds the write back if they are too long. A read that no
-// write follows needs no lookup.
+// A read that lies between two writes in flight must be answered before the second write is applied. It cannot wait for
+// memory, or for the client to read earlier replies. So before the connection submits the second write, it looks up how
+// long the replies to those reads will be, and holds the write back if they are too long. A read that no write follows
+// needs no lookup.
 
 // measureAndEncode looks up the lengths of the replies that the next writes wait for, and encodes each write that may
 // then be submitted. The state is locked, and mu is held.
@@ -21,8 +21,8 @@ func (c *Conn) measureAndEncode() {
 	}
 }
 
-// submitBehindReads submits the writes that a step has queued behind reads, and reports whether the event loop must be woken. The
-// caller holds no lock.
+// submitBehindReads submits the writes that Conn.Step has queued behind reads, and reports whether the event loop must
+// be woken. The caller holds no lock.
 func (c *Conn) submitBehindReads() bool {
 	c.s.state.RLock()
 	defer c.s.state.RUnlock()
@@ -60,7 +60,9 @@ func (c *Conn) possibleGrowth(op wire.OpCode) int {
 	case wire.OpExists:
 		return 0
 	case wire.OpGetData:
-		return min(c.window.LongBytes(), wire.FrameBytesMax) // a value comes from one write, and short ones cannot fill the output
+		// A znode's data comes from a single write, so it cannot exceed one frame. Short writes are ignored, because
+		// their data cannot fill the output.
+		return min(c.window.LongBytes(), wire.FrameBytesMax)
 	default:
 		return c.window.Bytes()
 	}

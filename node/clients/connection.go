@@ -27,7 +27,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// phase says how a connection handles its next input. Only the goroutine that steps the connection changes it.
+// phase says how a connection handles its next input. Only the goroutine that steps the connection, by calling
+// Conn.Step, changes it.
 type phase uint8
 
 const (
@@ -78,13 +79,13 @@ type Conn struct {
 	active      atomic.Bool  // a frame was received since the last Service.Sweep
 	isForwarded atomic.Bool  // another cluster serves the client
 
-	// deadline is when Service.Sweep closes the connection; 0 for never. It limits the wait for the connect request,
+	// deadline is when Service.Sweep closes the connection; 0 means never. It limits the wait for the connect request,
 	// and the lingering after the last reply. In between, the session's timeout applies instead.
 	deadline atomic.Int64
 
-	// isClient is set when the connect request arrives, which tells a client from a four-letter word. awaitsLeader is
-	// set while that request waits for a leader. The connection sets each flag and then reads the mode, while SetMode
-	// changes the mode and then reads the flags. So one of the two always sees the other.
+	// isClient is set when the connect request arrives, which distinguishes a client from a four-letter word.
+	// awaitsLeader is set while that request waits for a leader. The connection sets each flag and then reads the mode,
+	// while SetMode changes the mode and then reads the flags. So one of the two always sees the other.
 	isClient     atomic.Bool
 	awaitsLeader atomic.Bool
 
@@ -145,7 +146,8 @@ type stepState struct {
 	large       int        // size of the request if it is a large one
 	pending     submission // transactions that go to the event loop together, at the end of the step
 
-	// clockAt is the latest reading of the clock, and clockValidUntilCost the cost at which it must be read again.
+	// clockAt is the latest reading of the clock. The clock must be read again when the field 'cost' reaches
+	// clockValidUntilCost.
 	clockAt             time.Duration
 	clockValidUntilCost int
 }
@@ -225,7 +227,7 @@ func (c *Conn) Step() worker.Next {
 	if next != worker.Done {
 		c.send()
 	}
-	c.stepTurns.End() // after the send, which is part of the work
+	c.stepTurns.End() // release the turn only now, because sending is part of the costly work
 	return worker.Next{State: next, At: c.wakeAt}
 }
 

@@ -11,7 +11,7 @@ type drainingClients struct {
 	staying   []*Conn // still served
 	leaving   []*Conn // accept no further requests, and get their last replies
 	groupSize int     // how many begin to leave at a time
-	inDoubt   int     // how many have disconnected with writes in flight, as when no new leader came in time
+	inDoubt   int     // how many left with writes in flight, for example because no new leader came in time
 }
 
 // Clients leave in groups, so that they do not all arrive at the other servers at once.
@@ -23,7 +23,9 @@ const (
 // TurnAway begins a drain: the server refuses all further clients. Clients that have a session are served until the
 // returned function disconnects them, one group in each call.
 func (s *Service) TurnAway() (disconnectGroup func() (remaining, inDoubt int)) {
-	s.serving.Advance(serving.Refusing) // first, so that the list has every connection that gets a session
+	// Refuse new clients before listing the connections, so that the list includes every connection that gets a
+	// session.
+	s.serving.Advance(serving.Refusing)
 	all := s.conns.All()
 	d := &drainingClients{staying: all, groupSize: max(groupMin, len(all)/groupsMax+1)}
 	return d.disconnectGroup
@@ -67,7 +69,8 @@ func (c *Conn) stepDrain() (done bool) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stage == closed { // closing the socket before the client does could destroy the last replies
+	// Wait for the client to close its side, because closing the socket first could destroy the last replies.
+	if c.stage == closed {
 		now := c.s.host.Now()
 		return int64(now) >= c.deadline.Load() && !c.delivery.MustLinger(now)
 	}

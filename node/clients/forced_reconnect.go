@@ -9,7 +9,8 @@ import (
 // until its client reconnects. So after the server has refused a request or withheld an event, it closes the connection
 // as soon as the cause is gone. The session continues (design note "Refusals suit the client libraries").
 
-// reconnectBelow arranges for Sweep to close the connection once the memory of part has fallen below bytes. mu is held.
+// reconnectBelow arranges for Sweep to close the connection once the given part uses fewer than this many bytes. mu is
+// held.
 func (c *Conn) reconnectBelow(part Part, bytes int64) {
 	if !c.dialect.SurvivesReconnect() {
 		return
@@ -44,8 +45,8 @@ func (s *Service) reconnectRefusedClients() {
 }
 
 // applyReloadedPolicy acts on a reload of the users, passwords and access rules, if there was one. It logs the clients
-// with outdated passwords, and closes the connections that earlier rules have refused something. The caller holds no
-// lock.
+// with outdated passwords, and disconnects the clients that were refused something by earlier rules. The caller holds
+// no lock.
 func (s *Service) applyReloadedPolicy() {
 	current := s.opt.Auth.Policy()
 	if current == s.policy {

@@ -16,7 +16,7 @@ func (c *Conn) connect() worker.State {
 	if ok && payload == nil {
 		return c.awaitInput()
 	}
-	c.isClient.Store(true) // before the mode is read, so that SetMode finds it
+	c.isClient.Store(true) // set the flag before reading the mode, so that SetMode cannot miss this client
 	if !ok {
 		c.dialect.RefuseFrame(c.in.Bytes(), false)
 		return c.rejectConnection()
@@ -55,7 +55,7 @@ func (c *Conn) rejectConnection() worker.State {
 // awaitLeader lets a client wait for the next leader.
 func (c *Conn) awaitLeader() worker.State {
 	c.deadline.Store(0)
-	c.awaitsLeader.Store(true) // before the mode is read, so that SetMode finds it
+	c.awaitsLeader.Store(true) // set the flag before reading the mode, so that SetMode cannot miss this client
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -115,7 +115,9 @@ func (c *Conn) requestSession() {
 	wanted := localsession.Request{Session: c.attempt.Wanted(), Mode: c.attempt.Mode(), NewIsLocal: s.admitter.NewSessionsAreLocal(c.attempt.Mode())}
 	mayMove := c.sidecar != nil && s.opt.ResultHistoryBytes > 0
 	if mayMove && s.opt.LocalSessions.Upgrade && wanted.Mode != state.ReadOnly {
-		wanted.NewIsLocal = false // a sidecar can move only global sessions; any client could get one by creating an ephemeral znode
+		// A sidecar can move only global sessions. This grants nothing new, because any client could get a global
+		// session by creating an ephemeral znode.
+		wanted.NewIsLocal = false
 	}
 	outcome, session := s.locals.Attach(c, wanted, c.socket.Wake)
 	c.mu.Lock()
@@ -186,7 +188,8 @@ func (c *Conn) answerConnect(s *tree.Session) {
 	c.terms.timeoutMs = s.TimeoutMs
 	c.terms.password = s.Password
 	c.terms.established = true
-	c.active.Store(true) // report the session soon, because its lease has been running since the request
+	// Report the session to the leader soon, because its lease has been running since the request.
+	c.active.Store(true)
 	c.s.logClient(c, "client connected")
 	c.wake(flowcontrol.SessionDecided)
 }

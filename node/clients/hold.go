@@ -15,7 +15,8 @@ func (s *Service) Hold() {
 	if s.serving.State() != serving.ReadWrite && !s.holding() {
 		return // only the clients of a server in ReadWrite mode can continue with a new leader
 	}
-	s.admitter.ExpectLeader() // first, so that a client that connects in between waits, too
+	// Call this before the state changes, so that a client that connects in between also waits for a leader.
+	s.admitter.ExpectLeader()
 	s.serving.Become(serving.Holding)
 	s.forgetReports()
 }
@@ -31,9 +32,9 @@ func (s *Service) endHold() {
 	}
 }
 
-// LimitHold disconnects the clients that wait for a leader, if they should try another server instead. isolated is for
-// how long this server has suspected that other servers are serving clients. alone is set if it has no contact with a
-// quorum.
+// LimitHold disconnects the clients that wait for a leader, if they should try another server instead. The argument
+// 'isolated' says how long this server has suspected that other servers are serving clients. The argument 'alone' is
+// true if it has no contact with a quorum.
 func (s *Service) LimitHold(isolated time.Duration, alone bool) {
 	now := s.host.Now()
 	for _, c := range s.conns.All() {
@@ -83,7 +84,7 @@ func (c *Conn) confirmAwaited(txn *tree.Transaction) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if txn.Op == tree.OpAttachSession && (c.attempt.MayHaveGivenUp(c.s.host.Now()) || c.delivery.HungUp()) {
-		c.abortLocked() // it would take the session away from the client's new connection
+		c.abortLocked() // the attach would take the session away from the client's new connection
 	}
 	return c.stage < flushing
 }

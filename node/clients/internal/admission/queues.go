@@ -2,10 +2,11 @@ package admission
 
 import "sync/atomic"
 
-// queueUnit is the step in which queues are counted, so that short queues need not update the shared counter.
+// queueUnit is the granularity with which the memory of queues is counted. It is coarse, so that short queues need not
+// update the shared counter.
 const queueUnit = 16 << 10
 
-// Queues counts the requests that wait for earlier ones of their connections.
+// Queues counts the memory of the requests that wait behind earlier requests of the same connection.
 type Queues struct {
 	bytesMax int64
 	bytes    atomic.Int64

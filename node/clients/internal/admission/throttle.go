@@ -13,14 +13,14 @@ import (
 
 // Throttle sets when requests wait and when they are refused.
 type Throttle struct {
-	// Requests is the number of writes in flight above which all connections wait, even those without a
-	// write; 0 for no limit.
+	// Requests is the number of writes in flight above which all connections wait, even those without a write. 0 means
+	// no limit.
 	Requests int
-	// RefuseWait is how long a request may wait before it is handled. After that it gets an error and is not
-	// executed. 0 for no limit.
+	// RefuseWait is how long a request may wait before it is handled. After that it gets an error and is not executed.
+	// 0 means no limit.
 	RefuseWait time.Duration
 	// Requests of more than LargeThreshold bytes are large. So are all requests of more than FrameBytesMax, which only
-	// some clients may send. LargeBytesMax limits the bytes of all large requests together; 0 for no limit.
+	// some clients may send. LargeBytesMax limits the bytes of all large requests together. 0 means no limit.
 	LargeThreshold int
 	LargeBytesMax  int
 }

@@ -17,9 +17,10 @@ import (
 type Writes struct {
 	writesMax int
 	bytesMax  int
-	throttle  int // above this number of writes, connections without a write in flight wait, too; 0 for no limit
+	// If more writes than this are in flight, even connections without a write in flight must wait. 0 means no limit.
+	throttle int
 
-	overLimit atomic.Bool // bytes is above bytesMax
+	overLimit atomic.Bool // the writes in flight have more than bytesMax bytes
 
 	mu      sync.Mutex
 	writes  int
@@ -30,10 +31,10 @@ type Writes struct {
 // Waiter is a connection that can be woken.
 type Waiter interface{ Wake() }
 
-// WriteBytesMax is the highest limit for the bytes of all writes in flight.
+// WriteBytesMax is the highest value that the limit on bytes in flight can have.
 const WriteBytesMax = 64 << 20
 
-// NewWrites returns a limit for this many writes and bytes. throttle is Throttle.Requests.
+// NewWrites returns a limit for this many writes and bytes. The last argument is Throttle.Requests.
 func NewWrites(writesMax, bytesMax, throttle int) *Writes {
 	return &Writes{writesMax: writesMax, bytesMax: bytesMax, throttle: throttle}
 }
@@ -91,8 +92,8 @@ func (a *Writes) full() bool {
 
 func (a *Writes) throttled() bool { return a.throttle > 0 && a.writes > a.throttle }
 
-// Admits reports whether a connection may submit more requests. If not, w is woken when it should ask again. writing is
-// set if the connection has writes in flight.
+// Admits reports whether a connection may submit more requests. If not, w is woken when it should ask again. The
+// argument 'writing' is true if the connection has writes in flight.
 //
 // If the connection's next request is a long write, longBytes is its size. Admits counts these bytes at once. Otherwise
 // all connections that are woken together could pass before the first of them has submitted its write.

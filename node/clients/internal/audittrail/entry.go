@@ -46,7 +46,7 @@ type Trail struct {
 	wallMs func() int64
 }
 
-// New returns a trail that calls write for each entry. It returns nil if write is nil.
+// New returns a trail that passes each entry to the first function. It returns nil if that function is nil.
 func New(write func(*Audited), wallMs func() int64) *Trail {
 	if write == nil {
 		return nil
@@ -58,7 +58,8 @@ func (t *Trail) entry(who Actor) *Audited {
 	var names []string
 	for _, u := range who.Users {
 		name := u.ID
-		if u.Scheme == "digest" { // clients choose these names
+		// Clients choose their digest names, so replace any comma, which would look like the start of another identity.
+		if u.Scheme == "digest" {
 			name = strings.ReplaceAll(name, ",", "\uFFFD")
 		}
 		names = append(names, name)

@@ -51,7 +51,7 @@ func (t *Trail) step(e *Audited, step *tree.Step, res *tree.OpResult) {
 		return
 	case "create":
 		e.ZnodeType = znodeType(step)
-		if res.Path != "" { // with its sequence number
+		if res.Path != "" { // this path includes the sequence number, if any
 			e.Znode = res.Path
 		}
 	case "setAcl":

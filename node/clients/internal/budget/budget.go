@@ -21,9 +21,9 @@ const reserveDivisor = 4
 
 // Limits are the limits of a budget.
 type Limits struct {
-	MainBytes    int64 // 0 for no limit on memory
+	MainBytes    int64 // 0 means no limit on memory
 	ReserveBytes int64
-	// Claims returns how many claims may be granted at a time. It is nil for no limit, and must take no lock.
+	// Claims returns how many claims may be granted at a time. It must take no lock. A nil function means no limit.
 	Claims func() int
 }
 
@@ -38,11 +38,11 @@ type Budget struct {
 
 	mu       sync.Mutex
 	used     [2]int64             // by Pool
-	granted  int                  // claims
-	waiting  int                  // claims
+	granted  int                  // how many claims are granted
+	waiting  int                  // how many claims are waiting
 	lanes    [laneCount]list.List // the waiting claims, by the bit length of their size
-	lastLane int                  // from which a claim was last granted
-	claims   uint64               // how many there have been
+	lastLane int                  // the lane from which a claim was last granted
+	claims   uint64               // how many claims have ever been made
 }
 
 // New returns a budget of which nothing is used.
@@ -55,12 +55,12 @@ type Claim struct {
 	number  uint64
 	wake    func()
 	place   *list.Element // nil once it has left the queue
-	pool    Pool          // is set before granted
+	pool    Pool          // set before the flag below
 	granted atomic.Bool
 }
 
-// Claim queues a claim for this many bytes. wake is called when the claim is granted, perhaps before Claim returns, and
-// must take no lock of a connection.
+// Claim queues a claim for this many bytes. The callback is called when the claim is granted, perhaps before Claim
+// returns, and must take no lock of a connection.
 func (b *Budget) Claim(bytes int, wake func()) *Claim {
 	c := &Claim{budget: b, bytes: int64(bytes), wake: wake}
 	b.change(func() {
@@ -126,7 +126,7 @@ func (b *Budget) Idle() bool {
 	return b.granted == 0 && b.waiting == 0 && b.used == [2]int64{}
 }
 
-// change calls do with the lock held, and then grants the waiting claims that now fit.
+// change calls the given function with the lock held, and then grants the waiting claims that now fit.
 func (b *Budget) change(do func()) {
 	b.mu.Lock()
 	do()

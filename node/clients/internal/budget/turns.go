@@ -2,9 +2,9 @@ package budget
 
 import "math"
 
-// Turns holds the claims of a worker that does its costly work one step at a time. A granted claim is called a turn,
-// and is valid for one step. The worker keeps its place in a budget's queue only if it calls Await in every step. So a
-// worker never holds a turn while it waits for something else.
+// Turns holds the claims of a worker that does its costly work one step at a time. A step lasts from Begin to End. A
+// granted claim is called a turn, and is valid for one step. The worker keeps its place in a budget's queue only if it
+// calls Await in every step. So a worker never holds a turn while it waits for something else.
 type Turns struct {
 	wake    func()
 	current *Claim // the turn of this step; usually nil
@@ -13,7 +13,7 @@ type Turns struct {
 	spent   int    // the bytes that the current turn has produced
 }
 
-// NewTurns returns the turns of a worker. wake is as for Budget.Claim.
+// NewTurns returns the turns of a worker. The callback is called whenever a claim is granted, as in Budget.Claim.
 func NewTurns(wake func()) Turns { return Turns{wake: wake} }
 
 // Begin begins a step.
@@ -48,8 +48,8 @@ func (t *Turns) Await(b *Budget, bytes int) *Claim {
 func (t *Turns) Waiting() bool { return t.next != nil }
 
 // Allowance returns how many bytes the next piece of work may take in the current turn; 0 if the turn is over. While
-// other workers wait, a turn ends after quantum bytes, so that even a thousand waiting clients are all served before
-// any of them times out.
+// other workers wait, a turn ends after the given number of bytes, so that even a thousand waiting clients are all
+// served before any of them times out.
 func (t *Turns) Allowance(quantum int) int {
 	c := t.current
 	if t.spent >= quantum && c.budget.Contended() {
@@ -62,7 +62,7 @@ func (t *Turns) Allowance(quantum int) int {
 	if t.spent >= claimed {
 		return 0
 	}
-	return 2 * claimed // a claim may be only a lower bound
+	return 2 * claimed // allow more, because a claim may be only a lower bound
 }
 
 // Spend counts work of the current turn, and returns the pool that pays for its memory.

@@ -41,7 +41,7 @@ type Details struct {
 	Path    string
 	Size    int64
 	Limit   int64
-	Setting string // if the Refusal has none
+	Setting string // used if the Refusal names no setting
 	Cause   error
 
 	code diagnosis.Code
@@ -92,7 +92,9 @@ type Notice struct {
 	Message string
 	Who     string // the client's identities
 	Rule    string // the path of an access rule; "" for none
-	Needs   string // "read" or "write": the rule's list that would admit the client; or "admin rights"
+	// Needs says what the client lacks: "read" or "write", which names the rule's list that would admit it, or "admin
+	// rights".
+	Needs   string
 	Command string // the four-letter word or admin command that needs admin rights
 }
 

@@ -43,7 +43,7 @@ func (l *Log) RefuseLong(kind string, r *Refusal, client string, d Details) {
 	l.longMessages = append(l.longMessages[max(0, len(l.longMessages)+1-longMessagesKept):], m)
 }
 
-// LongMessages returns the latest long messages that are no older than within.
+// LongMessages returns the latest long messages that are no older than the given duration.
 func (l *Log) LongMessages(within time.Duration) []LongMessage {
 	since := l.now() - within
 	l.mu.Lock()

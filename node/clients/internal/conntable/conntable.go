@@ -18,7 +18,7 @@ import (
 type Table[C comparable] struct {
 	serving              *serving.Machine
 	perHostMax, totalMax int
-	size                 atomic.Int64 // of byID
+	size                 atomic.Int64 // the length of byID
 
 	mu        sync.Mutex
 	next      uint64 // the number of the newest connection
@@ -34,14 +34,15 @@ type Table[C comparable] struct {
 type entry[C any] struct {
 	conn  C
 	host  string
-	index int // in order
+	index int // its position in Table.order
 }
 
 // departedMax bounds Table.departed. If a session does not fit, its last activity is not reported, and its timeout
 // counts from the previous report.
 const departedMax = 100_000
 
-// New returns an empty table, with limits for the connections of each address and for all connections; 0 for none.
+// New returns an empty table, with limits for the connections of each address and for all connections. 0 means no
+// limit.
 //
 // Connection numbers begin at a random one of 2^47 values. So a transaction that an earlier run of this server has
 // submitted is not mistaken for the request of a new connection.
@@ -65,8 +66,8 @@ type Limit struct {
 	Setting     string
 }
 
-// Add adds a connection from the address host, and returns nil. Before the connection becomes visible, Add passes its
-// new number to prepare. If a limit is reached, Add returns that limit instead.
+// Add adds a connection from the given address, and returns nil. Before the connection becomes visible, Add passes its
+// new number to the callback. If a limit is reached, Add returns that limit instead.
 func (t *Table[C]) Add(c C, host string, prepare func(id uint64)) *Limit {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -88,8 +89,8 @@ func (t *Table[C]) Add(c C, host string, prepare func(id uint64)) *Limit {
 	return nil
 }
 
-// Remove removes a connection. session is 0 if it had none. active is set if its last request has not been reported as
-// activity of the session yet.
+// Remove removes a connection. Pass the session 0 if it had none. The argument 'active' is true if its last request has
+// not been reported as activity of the session yet.
 func (t *Table[C]) Remove(id, session uint64, active bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

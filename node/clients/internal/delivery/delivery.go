@@ -76,7 +76,7 @@ func (t *Tracker) InSocket() int {
 
 func (t *Tracker) allArrived() bool { return t.out.Len()+t.InSocket() == 0 }
 
-// NoteReply records that the output has the reply to a write. received is when the write arrived.
+// NoteReply records that the output has the reply to a write. The argument is the time at which the write arrived.
 func (t *Tracker) NoteReply(received time.Duration) {
 	t.answered = true
 	t.inTransit = true
@@ -107,7 +107,8 @@ func (t *Tracker) NoteClose(now time.Duration) {
 	t.closedAt = now
 }
 
-// NoteAbort must be called before the output is dropped. writes is the number of the connection's writes in flight.
+// NoteAbort must be called before the output is dropped. The first argument is the number of the connection's writes in
+// flight.
 func (t *Tracker) NoteAbort(writes int, serverStops bool) {
 	losesReplies := serverStops && t.inTransit && !t.HungUp() && !t.allArrived()
 	if writes > 0 || losesReplies {

@@ -26,7 +26,7 @@ type Settings struct {
 type Client struct {
 	settings      *Settings
 	who           *identity.Client
-	reader        *tree.Reader // who.Reader(), in which the tree notes the kind of library
+	reader        *tree.Reader // the client's Reader, in which the tree notes which library it uses
 	frameBytesMax int
 }
 

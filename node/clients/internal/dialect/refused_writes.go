@@ -25,7 +25,8 @@ func (c *Client) MemoryLimitCode() wire.ErrorCode {
 // handle. It returns true if the client must reconnect once the tree has space again. The state is locked.
 func (c *Client) ExplainFailure(txn *tree.Transaction, res *tree.Result, t *tree.Tree) (reconnectLater bool) {
 	if res.Err == wire.ErrNoAuth && identity.ManagesMembers(txn.Op, txn.Body) {
-		_ = c.who.Require(auth.Manage) // only to log why the client is not an operator, which left the decision to the ACL
+		// The ACL has decided only because the client is not an operator. Call Require just to log why it is not.
+		_ = c.who.Require(auth.Manage)
 	}
 	if why, refused := txn.Refused(); refused && res.Err == wire.ErrMarshalling {
 		c.explainLeader(why, res)
@@ -71,7 +72,7 @@ func (c *Client) explainLeader(why tree.Refusal, res *tree.Result) {
 		c.who.Refuse(clientlog.VersionWraps, clientlog.Details{})
 	case tree.RefusedTooLong:
 		c.who.Refuse(clientlog.TooLongForLog, clientlog.Details{})
-	case tree.RefusedOvertaken: // never a write
+	case tree.RefusedOvertaken: // the leader refuses only attaches in this way, never writes
 	}
 }
 

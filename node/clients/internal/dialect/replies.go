@@ -105,7 +105,8 @@ func hasSeveralReads(multiRead []byte) bool {
 // NoteReply warns of a reply that is, or will soon be, too long for a client with the same limit as the server. It does
 // not warn of a multiRead, which is long because of the client's batching, and not because of one znode.
 func (c *Client) NoteReply(op wire.OpCode, path []byte, size int) {
-	if size > c.settings.FrameBytesMax/2 { // the rest is in noteLongReply, so that this function is inlined
+	// The remaining work is in noteLongReply, so that the compiler can inline this function.
+	if size > c.settings.FrameBytesMax/2 {
 		c.noteLongReply(op, path, size)
 	}
 }

@@ -23,12 +23,12 @@ type Hub struct {
 	state       *state.Shared
 	log         *clientlog.Log
 	replayToAll bool // clients get missed events even if they do not ask for them
-	replayStep  int  // bytes of missed events that are encoded at a time
+	replayStep  int  // how many bytes of missed events are encoded at a time
 
 	// dropped has the parts that the history of events has dropped, but that are still being replayed to clients.
 	dropped map[uint32]*output.Shared
 
-	// While the event loop applies a batch of records:
+	// These fields are used while the event loop applies a batch of records.
 	event       *tree.Event // the latest event
 	notified    int         // how many clients have got it
 	batch       *tree.EventBatch

@@ -12,8 +12,8 @@ import (
 
 // Attempt is a connection's attempt to get its session.
 type Attempt struct {
-	wanted      tree.Session // its id is 0 for a new one
-	mode        state.Mode   // of the server when the client was admitted
+	wanted      tree.Session // its id is 0 if the client wants a new session
+	mode        state.Mode   // the server's mode when the client was admitted
 	hasReadOnly bool         // the connect request had the optional read-only byte
 
 	// submitted is set once the transaction for the session is with the event loop. From then on the replicated session

@@ -48,7 +48,7 @@ type sessionRequests struct {
 const (
 	sessionRequestsPeriod    = time.Minute
 	sessionRequestsAllowance = 20
-	sessionRequestsMax       = 4096 // addresses
+	sessionRequestsMax       = 4096 // the most addresses that are counted
 )
 
 // add counts a request, and reports whether the address is still within its allowance.

@@ -13,18 +13,18 @@ import (
 // ConnectionThrottle limits how fast clients connect. Each connection takes tokens from a bucket, and is
 // closed if there are not enough.
 type ConnectionThrottle struct {
-	Tokens    int // size of the bucket; 0 for no limit
+	Tokens    int // size of the bucket; 0 means no limit
 	FillTime  time.Duration
 	FillCount int // tokens added every FillTime
 
-	// If the bucket is empty repeatedly, a growing share of clients is refused at random without further
-	// checks. 0 disables this.
+	// If the bucket is empty repeatedly, a growing share of clients is refused at random without further checks. A
+	// FreezeTime of 0 disables this.
 	FreezeTime    time.Duration // the shortest time between two changes of that share
 	DropIncrease  float64
 	DropDecrease  float64
 	DecreaseRatio float64 // the share decreases if at most this part of the bucket is missing
 
-	WeightEnabled                          bool // otherwise each connection takes one token
+	WeightEnabled                          bool // if it is false, each connection takes one token
 	GlobalWeight, LocalWeight, RenewWeight int
 }
 
@@ -63,7 +63,7 @@ func (b *tokenBucket) weight(renewed, local bool) int {
 	return b.opt.GlobalWeight
 }
 
-// take reports whether a connection is allowed, and removes its tokens. random is a random number below 1.
+// take reports whether a connection is allowed, and removes its tokens. The last argument is a random number below 1.
 func (b *tokenBucket) take(cost int, now time.Duration, random float64) bool {
 	o := &b.opt
 	if o.Tokens <= 0 {

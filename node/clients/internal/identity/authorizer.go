@@ -35,8 +35,8 @@ func (a *Authorizer) admit(need auth.Need, from *auth.Connection, ids []tree.Ide
 	return gate.Admit(need, from, ids)
 }
 
-// Admit returns nil if a client without a login has the right that need names. Otherwise it logs and returns the
-// refusal.
+// Admit returns nil if a client without a login may do what the given auth.Need describes. Otherwise it logs and
+// returns the refusal.
 func (a *Authorizer) Admit(need auth.Need, from *auth.Connection, remote string) *auth.RefusalError {
 	return a.logRefusal(a.admit(need, from, nil), remote)
 }
@@ -49,7 +49,8 @@ func (a *Authorizer) logRefusal(r *auth.RefusalError, remote string) *auth.Refus
 	return r
 }
 
-// reportRefusal counts a refusal of the client with these identities, and reports whether it is logged.
+// reportRefusal counts a refusal by an access rule, and reports whether it is logged. The argument 'who' is the text
+// that names the client in the log, and 'first' describes the refused request.
 func (a *Authorizer) reportRefusal(r access.Refusal, who string, first clientlog.Request) (logged bool) {
 	n := clientlog.Notice{Message: "an access rule has refused a client", Who: who, Rule: r.Rule, Needs: "read"}
 	switch {

@@ -16,7 +16,7 @@ import (
 type Client struct {
 	authorizer *Authorizer
 	from       auth.Connection
-	remote     string // with the port
+	remote     string // the client's address, with the port
 
 	list     []tree.Identity
 	reader   tree.Reader
@@ -29,7 +29,7 @@ type Client struct {
 	readOnly bool // it has connected while there was no leader
 }
 
-// Init prepares a new client, whose only identity is its address. reader has the server's settings.
+// Init prepares a new client, whose only identity is its address. The given tree.Reader supplies the server's settings.
 func (c *Client) Init(a *Authorizer, from auth.Connection, remote string, reader tree.Reader) error {
 	*c = Client{authorizer: a, from: from, remote: remote, reader: reader}
 	return c.add([]tree.Identity{{Scheme: "ip", ID: from.Address}})
@@ -72,7 +72,7 @@ func (c *Client) Refuse(r *clientlog.Refusal, d clientlog.Details) {
 	c.authorizer.log.Refuse(r, c.remote, d)
 }
 
-// May reports whether the client's address and logins give it the right that need names.
+// May reports whether the client's address and logins let it do what the given auth.Need describes.
 func (c *Client) May(need auth.Need) bool { return c.authorizer.admit(need, &c.from, c.list) == nil }
 
 // Require is May, but logs and returns the refusal.

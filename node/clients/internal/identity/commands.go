@@ -13,8 +13,8 @@ import (
 )
 
 // Govern returns an error unless a client with these credentials may use the admin commands for the whole server. The
-// client must be an operator, or else own the root znode and have the permissions in everywhere on all znodes. If
-// access rules are enforced, it must be an operator.
+// client must be an operator, or else own the root znode and have the given permissions on all znodes. If access rules
+// are enforced, it must be an operator.
 func (a *Authorizer) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
 	ids, err := a.providers.Identify(scheme, credentials, from)
 	if err != nil {
@@ -36,7 +36,9 @@ func (a *Authorizer) Govern(scheme string, credentials []byte, from *auth.Connec
 }
 
 func (a *Authorizer) admitToCommands(from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
-	if auth.IsSuper(ids) { // a request has only one login, so it cannot also have a SASL login
+	// Exempt the super user from the required logins. A request carries only one login, so it cannot also have a SASL
+	// login.
+	if auth.IsSuper(ids) {
 		return a.admit(auth.Connect, from, ids)
 	}
 	return a.admit(auth.UseTree, from, ids)
@@ -68,8 +70,8 @@ func (a *Authorizer) AdmitCommand(name, scheme string, credentials []byte, from 
 	return a.refuseWholeTree(verdict, err, publicNames(ids), clientlog.Request{Client: remote, Operation: name})
 }
 
-// refuseWholeTree counts and logs the refusal of a command that concerns all znodes. It returns cause, or nil if the
-// rules are in dry-run mode (trial = true).
+// refuseWholeTree counts and logs the refusal of a command that concerns all znodes. It returns the given error, or nil
+// if the rules are in dry-run mode (trial = true).
 func (a *Authorizer) refuseWholeTree(verdict access.Refusal, cause error, who string, first clientlog.Request) error {
 	a.reportRefusal(verdict, who, first)
 	if verdict.Trial {

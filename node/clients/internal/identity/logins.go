@@ -35,7 +35,7 @@ func (c *Client) add(ids []tree.Identity) error {
 	return nil
 }
 
-// Authenticate handles an auth request. It returns answered false if the client should try another server.
+// Authenticate handles an auth request. The result 'answered' is false if the client should try another server.
 func (c *Client) Authenticate(body []byte) (code wire.ErrorCode, answered bool) {
 	var p wire.AuthPacket
 	r := wire.NewReader(body)
@@ -90,7 +90,8 @@ func (c *Client) SASL(body []byte) (token []byte, code wire.ErrorCode, answered 
 		code = wire.ErrAuthFailed
 	}
 	c.loginFailed("sasl", err)
-	return token, code, !errors.Is(err, sasl.ErrUndecided) // if the login is undecided, send no error: after one, Java's client would try no other server
+	// If the login is undecided, send no reply. After an error, Java's client would try no other server.
+	return token, code, !errors.Is(err, sasl.ErrUndecided)
 }
 
 // countEnsemble counts an auth request with the scheme "ensemble", by whether the client has named this cluster.
@@ -128,7 +129,7 @@ func (c *Client) Certify(ids []tree.Identity, err error) bool {
 }
 
 // Operate logs in a client without a session, unless scheme is empty, and returns an error unless it may manage the
-// cluster. It logs a refusal, unless probing is set.
+// cluster. It logs a refusal, unless the argument 'probing' is true.
 func (c *Client) Operate(scheme string, credentials []byte, probing bool) error {
 	if scheme != "" {
 		ids, err := c.authorizer.providers.Identify(scheme, credentials, &c.from)

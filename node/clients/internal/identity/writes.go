@@ -31,9 +31,9 @@ func (f *Forbidden) Step() int32 { return f.step }
 // MayExist reports whether the result depends on whether the znode exists.
 func (f *Forbidden) MayExist() bool { return f.mayExist }
 
-// CheckWrite applies the access rules to a well-formed write. It returns nil if the write simply proceeds: no rule
-// objects, or only a dry-run rule does, whatever the state of the tree. It logs a refusal at once, unless the outcome
-// depends on whether the znode exists; Resolve then logs it.
+// CheckWrite applies the access rules to a well-formed write. It returns nil if the write simply proceeds: either no
+// rule objects, or only a dry-run rule does and its objection does not depend on the tree. It logs a refusal at once,
+// unless the outcome depends on whether the znode exists; Resolve then logs it.
 func (c *Client) CheckWrite(code wire.OpCode, body []byte) *Forbidden {
 	guard := c.Guard()
 	if guard == nil {
@@ -58,8 +58,9 @@ func (c *Client) CheckWrite(code wire.OpCode, body []byte) *Forbidden {
 	return f
 }
 
-// Resolve finishes the logging of a forbidden write, once all earlier requests are answered. found tells whether its
-// znode existed. It returns true if the write does not count as refused, and the client just gets ErrNodeExists.
+// Resolve finishes the logging of a forbidden write, once all earlier requests are answered. The argument 'found' tells
+// whether its znode existed. It returns true if the write does not count as refused, and the client just gets
+// ErrNodeExists.
 func (c *Client) Resolve(f *Forbidden, found bool) (exists bool) {
 	if f.mayExist && found {
 		return true

@@ -68,7 +68,7 @@ func (in *Buffer) IsLong() bool {
 }
 
 // Space returns the free part of the buffer, for the next bytes. If there is no buffer, it allocates one of ShortBytes
-// if short is set, and otherwise takes one from the pool.
+// if the argument is true, and otherwise takes one from the pool.
 func (in *Buffer) Space(short bool) []byte {
 	if in.start > 0 {
 		in.end = copy(in.b, in.b[in.start:in.end])

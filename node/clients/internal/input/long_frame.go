@@ -30,10 +30,10 @@ type LongFrame struct {
 	claim       *budget.Claim // nil if there is no such frame
 	budget      *budget.Budget
 	bytes       int
-	silentSince time.Duration // since when it has waited for its client to send or to read; 0 while it does not
+	silentSince time.Duration // when it began to wait for its client to send or to read; 0 if it is not waiting
 }
 
-// Begin claims the memory. wake is as for Budget.Claim.
+// Begin claims the memory. The callback is called when the claim is granted, as in Budget.Claim.
 func (f *LongFrame) Begin(b *budget.Budget, bytes int, wake func()) {
 	*f = LongFrame{claim: b.Claim(bytes, wake), budget: b, bytes: bytes}
 }
@@ -50,8 +50,8 @@ func (f *LongFrame) AwaitClient(now time.Duration) { f.silentSince = max(now, 1)
 // Continue notes that the frame no longer waits for the client.
 func (f *LongFrame) Continue() { f.silentSince = 0 }
 
-// Blocks returns the frame's length if other clients wait for its memory, and its own client has been silent since
-// silentBefore or longer. Otherwise it returns 0.
+// Blocks returns the frame's length if other clients wait for its memory, and its own client has been silent since the
+// given time or earlier. Otherwise it returns 0.
 func (f *LongFrame) Blocks(silentBefore time.Duration) int {
 	if f.silentSince > 0 && f.silentSince <= silentBefore && f.budget.Contended() {
 		return f.bytes

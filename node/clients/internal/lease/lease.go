@@ -17,16 +17,17 @@ import (
 	"time"
 )
 
-// Lease says how long a connection's session is sure to last: until from plus timeout.
+// Lease says how long a connection's session is sure to last: for one session timeout after the time in the field
+// 'from'.
 type Lease struct {
 	// from is the earliest time from which any leader can be counting the session's timeout. It is 0 without a global
 	// session.
 	from    atomic.Int64
 	timeout atomic.Int64
 
-	// first and latest are the times of the oldest and the newest unconfirmed report that names the session; 0 for
-	// none. A confirmed report moves from to its time. Reports between the two are not remembered, which only delays a
-	// renewal. Only the event loop uses them.
+	// These are the times of the oldest and the newest unconfirmed report that names the session, or 0 if there is
+	// none. When a report is confirmed, the lease restarts at the time of that report. Reports between the two are not
+	// remembered, which only delays a renewal. Only the event loop uses these fields.
 	first  time.Duration
 	latest time.Duration
 }

@@ -19,8 +19,8 @@ type LoopToken struct {
 }
 
 const (
-	// loopTokenPeriods is for how many periods a token is valid. Four periods are an eighth of the shortest session, so
-	// the token expires before any lease that had a fifth left when it was issued.
+	// loopTokenPeriods says for how many periods a token is valid. Four periods are an eighth of the shortest session,
+	// so the token expires before any lease that had a fifth left when it was issued.
 	loopTokenPeriods = 4
 	// overduePeriods is how long a loop needs after a stall to notice that its first report is overdue.
 	overduePeriods = 2

@@ -23,8 +23,8 @@ const (
 
 // Request is a client's request for a session.
 type Request struct {
-	Session    tree.Session // its id is 0 for a new one
-	Mode       state.Mode   // of the server when the client was admitted
+	Session    tree.Session // its id is 0 if the client wants a new session
+	Mode       state.Mode   // the server's mode when the client was admitted
 	NewIsLocal bool         // a new session is a local one
 }
 
@@ -43,8 +43,8 @@ func (l *Table[C]) Attach(c C, req Request, wake func()) (Outcome, tree.Session)
 	return outcome, req.Session
 }
 
-// create creates a session with the timeout in created, and stores its id and password there. The id must not be in
-// the replicated table either, because the counter of ids can wrap around.
+// create creates a session with the timeout of the given tree.Session, and stores the new id and password in that
+// value. The id must not be in the replicated table either, because the counter of ids can wrap around.
 func (l *Table[C]) create(c C, created *tree.Session, mode state.Mode) Outcome {
 	l.host.Random(created.Password[:])
 	created.ID = l.newID(mode)

@@ -60,7 +60,8 @@ type session[C Conn] struct {
 	// neither expires nor moves to another connection.
 	upgrading bool
 
-	// waiting wakes the connections that want to take the session over, and wait for the writes or the upgrade.
+	// waiting holds a wake-up function for each connection that wants to take the session over, but must wait for the
+	// writes or the upgrade.
 	waiting []func()
 }
 
@@ -72,7 +73,8 @@ func (s *session[C]) wakeWaiting() {
 	s.waiting = nil
 }
 
-// RemoveAll ends all sessions. The caller has stopped serving clients, so add refuses sessions that arrive afterwards.
+// RemoveAll ends all sessions. The caller has stopped serving clients, so the method add refuses sessions that arrive
+// afterwards.
 func (l *Table[C]) RemoveAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

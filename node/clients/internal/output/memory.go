@@ -15,8 +15,9 @@ type Memory struct {
 	overflow func()
 }
 
-// NewMemory returns the memory for this many bytes; 0 for no limit. Replies may take five eighths of it. turns is as in
-// budget.Limits.Claims. overflow is called, with any lock held, when the output grows beyond the limit.
+// NewMemory returns a Memory with a limit of this many bytes, where 0 means no limit. Replies may take five eighths of
+// it. The function 'turns' returns how many long replies may be encoded at a time; see budget.Limits.Claims. The
+// function 'overflow' is called when the output grows beyond the limit, and any lock may be held during that call.
 func NewMemory(limit int64, turns func() int, overflow func()) *Memory {
 	limits := budget.Limits{MainBytes: limit / 2, ReserveBytes: limit / 8, Claims: turns}
 	return &Memory{limit: limit, budget: budget.New(limits), overflow: overflow}

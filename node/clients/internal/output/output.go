@@ -19,7 +19,7 @@ type Output struct {
 	buf       []byte
 	bufEvents int // how much of buf is events
 
-	closed  sizes // the sum of sending and pieces
+	closed  sizes // the total of all pieces, including the one being sent
 	sources atomic.Int32
 
 	sends      uint64 // pieces that were passed to the socket
@@ -31,7 +31,7 @@ type Output struct {
 	longestInTurn int
 
 	pool    budget.Pool
-	charged int64        // to that pool
+	charged int64        // the bytes that are charged to that pool
 	counted atomic.Int64 // its own part of Memory.total
 	pinned  atomic.Int64 // the shared memory that it keeps alive
 }
@@ -39,9 +39,9 @@ type Output struct {
 // sizes are numbers of bytes.
 type sizes struct {
 	length  int // what the client will get; for a Source, an estimate
-	replies int // the part of length that is replies
+	replies int // how much of that is replies
 	own     int // the memory that no other connection holds
-	events  int // the part of own that is events
+	events  int // how much of that memory is events
 }
 
 func (s *sizes) add(other sizes, sign int) {
@@ -93,8 +93,8 @@ func (o *Output) AddEvents(frames []byte) {
 	o.bufEvents += len(frames)
 }
 
-// AddSource adds a source of about length bytes of events. If shared is not nil, the source keeps that memory alive.
-// Otherwise it counts as length bytes of the connection's own memory.
+// AddSource adds a source whose events have about the given length in bytes. If a Shared is passed, the source keeps
+// that memory alive. Otherwise the length counts as the connection's own memory.
 func (o *Output) AddSource(s Source, length int, shared *Shared) {
 	p := piece{sizes: sizes{length: length}, source: s}
 	if shared == nil {
@@ -271,7 +271,8 @@ func (o *Output) Drop() {
 	o.Count()
 }
 
-// ChargeTo notes that a reply of this length was added during a turn, and makes pool pay for the output's replies.
+// ChargeTo notes that a reply of this length was added during a turn, and makes the given pool pay for the output's
+// replies.
 func (o *Output) ChargeTo(pool budget.Pool, replyBytes int) {
 	o.moveTo(pool)
 	o.longestInTurn = max(o.longestInTurn, replyBytes)
@@ -311,7 +312,9 @@ func (o *Output) Count() {
 
 	replies := max(0, own-o.closed.events-o.bufEvents)
 	if !hadTurn {
-		replies = min(replies, o.ReplyBytes()) // the free space of a watcher's buffers is no reason for others to wait
+		// Charge only the actual replies. The free space in a watcher's buffers is no reason to make other clients
+		// wait.
+		replies = min(replies, o.ReplyBytes())
 	}
 	o.charge(min(int64(replies), int64(o.longestInTurn)+o.memory.shareMax()))
 }

@@ -10,7 +10,7 @@ import (
 // Reply is a reply that is being written. Nothing else may be added to its output until End, EndWith or Withdraw.
 type Reply struct {
 	o     *Output
-	start int // of its frame in the open buffer
+	start int // where its frame begins in the open buffer
 }
 
 const headersBytes = wire.FrameHeaderBytes + wire.ReplyHeaderBytes
@@ -68,7 +68,9 @@ func (r Reply) Fail(code wire.ErrorCode) {
 // Withdraw removes the reply.
 func (r Reply) Withdraw() {
 	r.o.buf = r.o.buf[:r.start]
-	if r.start == 0 { // a first attempt at a read may have enlarged the buffer, and thousands of connections may wait
+	// Give up the empty buffer. A first attempt at a read may have enlarged it, and thousands of connections may be
+	// waiting with such buffers.
+	if r.start == 0 {
 		Recycle(r.o.buf)
 		r.o.buf = nil
 	}

@@ -16,18 +16,18 @@ type Queue struct {
 	head          int
 	submittedUpTo int // all writes before this index are submitted
 
-	// Of the requests from head up to submittedUpTo:
+	// These fields describe the requests from the index 'head' up to submittedUpTo.
 	writes     int
 	others     int
-	unmeasured int    // how many of the others, counted from the end, have no known length of their reply
+	unmeasured int    // how many of the non-writes, counted from the end, have replies of unknown length
 	replyBytes int    // the total length of the replies whose length is known
 	round      uint64 // the read index that covers all syncs
 
 	// Totals of the queue:
 	allSyncs int
-	bytes    int // of the bodies
+	bytes    int // the total length of the requests' bodies
 
-	sequence uint64 // of the last transaction
+	sequence uint64 // the sequence number of the last transaction
 }
 
 // Len returns the number of requests.
@@ -148,14 +148,14 @@ const (
 	BetweenBytesMax    = 1 << 20
 )
 
-// MaySubmit reports whether the order of the requests allows the next write to be submitted now. reached is the last completed round
-// of read indexes.
+// MaySubmit reports whether the order of the requests allows the next write to be submitted now. The argument is the
+// last completed round of read indexes.
 func (q *Queue) MaySubmit(reached uint64) bool {
 	if q.submittedUpTo == q.head {
 		return true
 	}
 	if q.round > reached {
-		return false // the reply to a sync may come after the write is applied
+		return false // a sync still waits, and might be answered only after the write is applied
 	}
 	return q.unmeasured == 0 && q.mayPass()
 }
@@ -172,7 +172,7 @@ func (q *Queue) NeedsLength() bool { return q.unmeasured > 0 && !q.AllSubmitted(
 // Unmeasured returns the first request whose reply's length must be looked up. Call it only if NeedsLength is true.
 func (q *Queue) Unmeasured() *Request { return &q.items[q.submittedUpTo-q.unmeasured] }
 
-// SetLength records the length of the reply to the request that Unmeasured returns. bytes must be positive.
+// SetLength records the length of the reply to the request that Unmeasured returns. The length must be positive.
 func (q *Queue) SetLength(bytes int) {
 	bytes = min(bytes, BetweenBytesMax+1)
 	q.Unmeasured().replyBytes = int32(bytes)

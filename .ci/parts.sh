@@ -5,7 +5,7 @@
 sensitive_parts=(test faults)
 
 # These parts mostly wait for real processes. The longest come first, so that none runs alone at the end.
-waiting_parts=(race system migration installing compatibility clients clusters upgrades)
+waiting_parts=(installing race system migration compatibility clients clusters upgrades)
 
 # These parts only compute, so they run at the lowest priority.
 computing_parts=(lint simulator cost exports platforms)

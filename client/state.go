@@ -7,8 +7,8 @@ type State int
 const (
 	StateConnecting State = iota
 	StateConnected
-	// StateConnectedReadOnly means connected to a server without a leader: only
-	// reads work. See Options.ReadOnly.
+	// StateConnectedReadOnly means that the client is connected to a server that has no leader, so only reads work. See
+	// Options.ReadOnly.
 	StateConnectedReadOnly
 	StateExpired
 	StateAuthFailed

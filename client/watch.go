@@ -111,10 +111,10 @@ func (c *Client) AddWatch(ctx context.Context, path string, mode WatchMode) (*Wa
 // WatchOptions are the options of AddWatchWith.
 type WatchOptions struct {
 	// Replay asks for the events that the watch misses while the client reconnects. The watch then delivers every event
-	// exactly once and in order, or else EventResync. EventResync still follows a reconnect if the session has expired, if the
-	// server no longer has the missed events (ZooKeeper never has them), if it has access rules, or if the paths of all
-	// the client's watches take more than 128 KiB. Up to 32 MiB of replayed events wait for the program, in addition to
-	// Options.WatchEventsMax.
+	// exactly once and in order, and delivers EventResync where it cannot. Even with Replay, EventResync follows a
+	// reconnect if the session has expired, if the server no longer has the missed events (ZooKeeper never has them),
+	// if the server has access rules, or if the paths of all the client's watches take more than 128 KiB. Up to 32 MiB
+	// of replayed events wait for the program, in addition to Options.WatchEventsMax.
 	Replay bool
 }
 
@@ -153,8 +153,8 @@ func (c *Client) enterWatchGate(ctx context.Context) error {
 	}
 }
 
-// Close ends the watch and closes its channel, whatever the server answers, and also if ctx
-// has ended. The watch is removed on the server if it was the last one of its kind on the path.
+// Close ends the watch and closes its channel, whatever the server answers, and even if ctx has ended. The watch is
+// removed on the server if it was the last one of its kind on the path.
 func (w *Watch) Close(ctx context.Context) error {
 	c, intent := w.c, &w.intent
 	c.mu.Lock()

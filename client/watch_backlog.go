@@ -23,7 +23,7 @@ type backlog struct {
 	bytes  int
 }
 
-// sendOrQueue is like the method send, for a watch that may have a backlog. Only a replayed event starts a backlog.
+// sendOrQueue is like send(), for a watch that may have a backlog. Only a replayed event starts a backlog.
 func (s *sink) sendOrQueue(e Event, replayed bool) {
 	if s.ended {
 		return

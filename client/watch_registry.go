@@ -72,8 +72,8 @@ func newSink(path string, eventsMax int) *sink {
 	return &sink{path: path, events: make(chan Event, eventsMax+1)}
 }
 
-// send drops e if the channel is full. It puts EventResync into the last slot, so
-// that the program always learns of an overflow, after the events before it.
+// send puts e into the channel. If only the last slot is free, it puts EventResync there instead of e, and if the
+// channel is full, it drops e. So the program always learns of an overflow, after it has read the earlier events.
 func (s *sink) send(e Event) {
 	switch free := cap(s.events) - len(s.events); {
 	case s.ended || free == 0:

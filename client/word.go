@@ -67,7 +67,8 @@ func ask(ctx context.Context, dial Dialer, addr, command, text string) (string, 
 	}
 	defer nc.Close()                                                           //nolint:errcheck // nothing to flush
 	defer context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })() //nolint:errcheck // ends the read
-	// These commands are for operators, so prove to the server that a local program is sending them.
+	// These commands are for operators. If the server runs on this machine, prove to it that a local program is sending
+	// them.
 	if strings.HasPrefix(text, "oper") || text == "roll" {
 		defer localauth.For(nc)()
 	}

@@ -188,8 +188,8 @@ func (c *Client) Set(ctx context.Context, path string, data []byte, version int3
 // created the znode. The options apply only to a new znode: an existing one keeps its kind, its owner and its ACL. The
 // mode must not be sequential.
 //
-// Other clients may create or delete the znode at the same time, and the last write wins. No reader sees the znode
-// without its data.
+// Other clients may create or delete the znode at the same time, and the last write wins. Put creates the znode
+// together with its data, so no reader sees it empty in between.
 func (c *Client) Put(ctx context.Context, path string, data []byte, o CreateOptions) (Stat, error) {
 	if o.Mode.Sequential() {
 		return Stat{}, &OpError{"put", path, ErrBadArguments}

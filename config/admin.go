@@ -11,14 +11,14 @@ type Admin struct {
 	Address  string `toml:"address"`
 	Commands string `toml:"commands"` // path prefix of the commands
 	Write    bool   `toml:"write"`    // lets the web page change nodes, if ACLs allow it
-	// Snapshot and Restore enable the commands that return and replace the whole tree. They need all
-	// permissions on the root node, which every client has by default.
+	// Snapshot and Restore enable the commands that return and replace the whole tree. A caller of these commands needs
+	// all permissions on the root node, but by default every client has them.
 	Snapshot bool `toml:"snapshot"`
 	Restore  bool `toml:"restore"`
 }
 
-// finishAdmin handles the keys of ZooKeeper's admin server, which is off by default, as in ZooKeeper 3.10. It
-// uses the servers' certificates, as in ZooKeeper.
+// finishAdmin handles the keys of ZooKeeper's admin server, which is off by default, as in ZooKeeper 3.10. For HTTPS,
+// the admin server uses the certificates for TLS between servers, as in ZooKeeper.
 func (z *zooCfg) finishAdmin() {
 	admin, https := &z.config.Admin, &z.config.AdminTLS
 	if port := z.values["admin.serverPort"]; port.key != nil && z.values["admin.enableServer"].key == nil {

@@ -54,7 +54,7 @@ func (c *Container) Explain(warnings Problems, err error) (Problems, error) {
 // FromEnvironment translates the environment variables of a ZooKeeper image into settings. It understands the official
 // image, Confluent's and Bitnami's. It chooses Bitnami's if the argument 'bitnami' is set, or if one of that image's
 // variables is present. A variable NAME_FILE names a file with the value of NAME, and the function 'read' returns that
-// file's content. FromEnvironment chooses the image only by the names of the variables; see ChooseContainer.
+// file's content. Unlike ChooseContainer, FromEnvironment does not look at data or volumes to choose the image.
 func FromEnvironment(environment []string, bitnami bool, read func(string) ([]byte, error)) (*Container, error) {
 	e, err := readEnvironment(environment, read)
 	if err != nil {
@@ -110,7 +110,7 @@ func (e *containerEnvironment) imageByNames(bitnami bool) *image {
 const generatedNote = "# Written at every start from the container's environment."
 
 // imageNote returns a comment for the generated file. It tells later starts which image's variables apply, because the
-// directory may be that of another image.
+// server may combine the variables of one image with the data directory of another.
 func imageNote(img *image) string { return "# The variables are those of " + img.name + "." }
 
 // translate converts the variables of an image to settings. Even with an error it returns a container, so that the caller

@@ -39,7 +39,7 @@ type partialFS struct {
 	hidden []string // absolute paths
 }
 
-// noFiles is the file system outside of a container.
+// noFiles is an empty file system. It takes the place of ContainerFiles.Root if the server does not run in a container.
 var noFiles fs.FS = &partialFS{hidden: []string{"/"}}
 
 func (p *partialFS) hides(name string) bool {
@@ -145,7 +145,8 @@ func zooKeeperFilesIn(root fs.FS, dir string) zooKeeperFiles {
 	return zooKeeperFiles{dir: dir, snapshots: has("snapshot."), logs: has("log."), folder: info}
 }
 
-// firstEntries lists a directory up to the limit. It opens nothing else, because a mounted pipe would block.
+// firstEntries lists a directory up to the limit. It does not open a path that is not a directory, because opening a
+// mounted pipe would block.
 func firstEntries(root fs.FS, dir string) ([]fs.DirEntry, error) {
 	if info, err := fs.Stat(root, belowRoot(dir)); err != nil || !info.IsDir() {
 		return nil, err

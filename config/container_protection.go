@@ -20,7 +20,7 @@ const (
 	protectsServerTLS    protection = "the servers do not use TLS between them"
 )
 
-// prerequisites are the settings without which the line that turns a protection on does not work.
+// prerequisites lists the settings that each protection needs besides the line that turns it on.
 var prerequisites = map[protection][]string{
 	protectsClientLogins: {jaasKey + "=FILE"},
 	protectsServerLogins: {logsInKey + "=true", answersLoginKey + "=true", jaasKey + "=FILE"},
@@ -160,7 +160,8 @@ func (ch *containerChoice) enablesAuth(l *layout) bool {
 	return l.image == bitnamiImage && meansYes(ch.values[clientAuthSwitch])
 }
 
-// warnOfLogins warns where logins are stricter, or less strict, than the variables suggest.
+// warnOfLogins warns that ZOO_ENABLE_AUTH has another effect than in Bitnami's image: either this server refuses
+// clients that do not log in, or another variable makes logins optional and the root znode is not protected.
 func (ch *containerChoice) warnOfLogins(l *layout) {
 	switch {
 	case !ch.enablesAuth(l) || l.hasZooCfg:

@@ -52,8 +52,8 @@ func refuses(held contents, kind unusedKind) bool {
 	}
 }
 
-// unused is something that the operator has given, and that the server would not use. Unless it is
-// an unusedSetting, its Fix names the edit that uses it, and the edit that ignores it.
+// unused is something that the operator has given, and that the server would not use. Unless it is an unusedSetting,
+// its Fix tells the operator both how to make the server use it, and how to make the server ignore it.
 type unused struct {
 	Problem
 	kind  unusedKind
@@ -103,8 +103,8 @@ func (l *layout) contents() contents {
 }
 
 // ignoreData is the variable that lists directories and files which must not keep the server from starting. It takes
-// paths rather than being an on/off switch, because it stays in the manifest, where a switch would also hide the next
-// mistake.
+// paths rather than being an on/off switch, because operators leave the variable in their manifests, and a switch would
+// then also hide any later mistake.
 const ignoreData = "ZABKEEPER_IGNORE_DATA"
 
 func (ch *containerChoice) ignoredPaths() (paths []string) {

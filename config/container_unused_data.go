@@ -28,7 +28,8 @@ func (ch *containerChoice) unusedData(l *layout) (list unusedList) {
 	found := findZooKeeperFiles(ch.files.Root, imageDirs...)
 	inUse := l.zooKeeperFilesInUse(ch.files.Root)
 	others := slices.DeleteFunc(slices.Clone(found), func(f zooKeeperFiles) bool {
-		// A copy is ignored only if the server has data in use. Otherwise the copy may be the only tree there is.
+		// A copy is ignored only if the server has data in use. If the server has none, the copy may be the only tree
+		// there is.
 		isCopy := l.hasAnyData && ch.ignoresCopy(f.dir, found)
 		return slices.ContainsFunc(inUse, f.isSame) || ch.ignores(f.dir) || isCopy || ch.ignoresVolumeSnapshot(f.dir, inUse)
 	})
@@ -163,8 +164,8 @@ func onlyDirectory(lists ...[]string) string {
 }
 
 // settingsToUse returns the assignments with which the server reads these snapshots and this log. The official image's
-// variables are needed even beside a zoo.cfg, because only the directories that they name get the server's user as
-// their owner.
+// variables are needed even if there is a zoo.cfg, because the server's user is made the owner only of the directories
+// that these variables name.
 func (ch *containerChoice) settingsToUse(l *layout, data, log string) string {
 	inFile := fmt.Sprintf("dataDir=%s and dataLogDir=%s in %s", data, log, l.Own)
 	official := fmt.Sprintf("ZOO_DATA_DIR=%s and ZOO_DATA_LOG_DIR=%s", data, log)
@@ -181,8 +182,8 @@ func (ch *containerChoice) settingsToUse(l *layout, data, log string) string {
 	return official
 }
 
-// unusedDirectory reports an image's directory in which the search has not found ZooKeeper's files,
-// if it has other data or cannot be read.
+// unusedDirectory checks a directory of an image in which the search has not found ZooKeeper's files. It reports the
+// directory if that holds data nevertheless, or cannot be read.
 func (ch *containerChoice) unusedDirectory(l *layout, dir string) (list unusedList) {
 	own, zooKeepers, err := ch.files.Holds(dir)
 	ignore := "; to ignore it, set " + ch.settingToIgnore(dir)
@@ -224,8 +225,8 @@ func (ch *containerChoice) isUnrelated(dir string, l *layout) bool {
 	return false
 }
 
-// hiddenVolumes names the places where ZooKeeper's data may be, although a new server cannot see
-// it. They are only hints, because every new cluster would get them, too.
+// hiddenVolumes names the places where ZooKeeper's data may be, although a new server cannot see it. These entries are
+// only warnings, because they also appear for a new cluster that has never had data.
 func (ch *containerChoice) hiddenVolumes() (list unusedList) {
 	if ch.files.Root == noFiles {
 		return nil

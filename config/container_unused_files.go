@@ -72,7 +72,8 @@ func (ch *containerChoice) inMounts(name string) (files []string) {
 	return files
 }
 
-// operatorsFiles returns those of the files that exist, except in the directory where the server writes its own.
+// operatorsFiles returns those of the given paths that are regular files. It leaves out those in l.Data, because the
+// server writes its generated settings there.
 func (ch *containerChoice) operatorsFiles(l *layout, files []string) []string {
 	slices.Sort(files)
 	return slices.DeleteFunc(slices.Compact(files), func(file string) bool {
@@ -180,8 +181,8 @@ var (
 	templateEntry = regexp.MustCompile(`['"](\w+)['"]\s*:\s*['"]([\w.]+)['"]`)
 )
 
-// withVariables returns the lines of a file of properties that may be a template. A switch whose
-// value is unknown counts as on.
+// withVariables parses a properties file that may be a template, and fills in the values of the container's variables.
+// An expression that cannot be evaluated counts as "true", so that a protection which it may turn on is not missed.
 func (ch *containerChoice) withVariables(text []byte) []property {
 	lines := parseProperties(text)
 	for i, p := range lines {

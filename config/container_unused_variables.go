@@ -81,7 +81,7 @@ func (ch *containerChoice) unusedAnonymousLogin(l *layout, inForce settingsInFor
 }
 
 // unusedOptionFiles reports variables such as JVMFLAGS_FILE, which Bitnami's image reads. This server does not read
-// them, because starting to do so could lock out the clients of an upgraded server.
+// them. Earlier versions did not either, so obeying them after an upgrade could lock out clients.
 func (ch *containerChoice) unusedOptionFiles() (list unusedList) {
 	const what = "the options in this file have no effect"
 	for _, name := range slices.Sorted(maps.Keys(ch.values)) {
@@ -147,7 +147,8 @@ func (ch *containerChoice) linesOf(name string) (lines []property) {
 	return lines
 }
 
-// variablesBesideZooCfg reports the variables that the operator's zoo.cfg overrules, unless it says the same.
+// variablesBesideZooCfg reports the variables that the operator's zoo.cfg overrules. A variable is not reported if that
+// file has the same value.
 func (ch *containerChoice) variablesBesideZooCfg(l *layout, inForce settingsInForce) (list unusedList) {
 	if !l.hasZooCfg {
 		return nil
@@ -172,7 +173,7 @@ func (l *layout) overrules(p property, inForce settingsInForce) bool {
 	switch {
 	case p.key == jaasKey, p.file == "$"+adminDefault:
 		return false
-	// The image itself sets this variable to the default directory, so that value is not the operator's choice.
+	// The image itself sets ZOO_DATA_DIR to the default directory, so that value is not the operator's choice.
 	case p.key == "dataDir":
 		return p.value != officialImage.data && path.Clean(p.value) != l.data
 	case p.key == "dataLogDir":
@@ -194,7 +195,8 @@ func (ch *containerChoice) unknownProtections(l *layout) (list unusedList) {
 	return list
 }
 
-// unusedServerCount reports the variable from which Debezium's image writes its server lines, if there are none.
+// unusedServerCount reports SERVER_COUNT, from which Debezium's image writes its server lines, if it asks for several
+// servers but the settings have fewer than two server lines.
 func (ch *containerChoice) unusedServerCount(l *layout) (list unusedList) {
 	// A value that is not a number is not meant for Debezium's image, and counts as 0.
 	count, _ := strconv.Atoi(ch.values["SERVER_COUNT"])

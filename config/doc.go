@@ -11,6 +11,8 @@
 //  1. A line that one version obeyed, and another ignored or refused, is obeyed, with a warning.
 //  2. If the line decides who gets access, the reading that gives less wins.
 //  3. If the versions took different numbers, as for 010 or autopurge.snapRetainCount=1,
-//     ZooKeeper's applies, with a warning. A single server ignores localSessionsEnabled, with which
-//     it would refuse ephemeral znodes.
+//     ZooKeeper's number applies, with a warning.
+//
+// Apart from these rules, a single server ignores localSessionsEnabled, because obeying that setting would make it
+// refuse ephemeral znodes.
 package config

@@ -203,7 +203,8 @@ func (p *jaasParser) expect(token string) {
 	}
 }
 
-// reportToken reports a problem with the current token. It does not quote it: after a mistake, any word can be a part of a password.
+// reportToken reports a problem with the current token. The message does not include the token, because after a syntax
+// error, any word can be a part of a password.
 func (p *jaasParser) reportToken(what string) {
 	p.problems.add(p.file, p.line, "", what, `write SECTION { CLASS required KEY="VALUE" ...; };`)
 }

@@ -27,9 +27,10 @@ func (e *javaEnvironment) addDefaults(dir string, files []string) []string {
 	return slices.Insert(files, 0, debianDefaults)
 }
 
-// evaluateServer is like the method evaluate, for a server. The file debianDefaults may add and change settings, but it
-// cannot remove one. If the file is not a readable shell script, the server still starts, because the file may be meant
-// for systemd, which accepts another syntax and reads it as root.
+// evaluateServer is like evaluate(), for a server. The file debianDefaults may add and change settings. If it removes a
+// setting or turns off a required login, the original option still applies, with a warning. If the file is not a
+// readable shell script, the server still starts, because the file may be meant for systemd, which accepts another
+// syntax and reads it as root.
 func (e *javaEnvironment) evaluateServer() (all []property, skipped *shellscript.Place, evalErr *shellscript.Error) {
 	if e.directory() != debianDirectory {
 		return e.evaluate(true)

@@ -29,8 +29,8 @@ var (
 
 // variables returns the names of the variables that hold Java's options; later ones win. ZooKeeper and Kafka each have
 // a start script: the result 'own' has the variables of the script in use, and 'others' has those of the other script.
-// A file named *.properties means Kafka. If the link zkServer.sh, which sets ZOOBINDIR, is given such a file, both sets
-// apply.
+// A file named *.properties means Kafka. If such a file is used and ZOOBINDIR is set, the server was started through
+// the link named zkServer.sh, and the variables of both scripts apply.
 func (e *javaEnvironment) variables() (own, others []string) {
 	if e.client {
 		return clientVariables, nil
@@ -69,7 +69,7 @@ type javaEnvironment struct {
 	lenient      bool // see Launch
 
 	files, texts []string // the files that were read, and their contents
-	// ignored are settings in variables that do not reach this ZooKeeper, and why.
+	// ignored has the options that look like settings but have no effect on this server, each with the reason.
 	ignored  []ignoredOption
 	warnings Problems // warnings about debianDefaults and zkEnv.sh
 }
@@ -282,9 +282,10 @@ func (e *javaEnvironment) readScript(file string) ([]byte, error) {
 // setting is unknown. It records ignored options in e.ignored.
 func (e *javaEnvironment) options(o *shellscript.Outcome) (all []property, evalErr *shellscript.Error) {
 	own, others := e.variables()
-	// An ignored option that requires a login is normally an error: if no script has started this server, it may be
-	// replacing Kafka's ZooKeeper, whatever its settings file is called. In lenient mode it is harmless, because the
-	// server has already run with 0.4.0, which ignored the option too.
+	// An ignored option that requires a login is normally an error. If no script has started this server (ZOOBINDIR is
+	// not set), the server may be replacing Kafka's ZooKeeper, whatever its settings file is called, and that ZooKeeper
+	// obeyed the option. In lenient mode the option is harmless, because the server has already run with 0.4.0, which
+	// ignored the option too.
 	bin, _ := e.lookUp("ZOOBINDIR")
 	ignore := func(name, why, fix string) {
 		harmless := e.lenient || bin != "" && !isJVMVariable(name)
@@ -394,7 +395,8 @@ func (e *javaEnvironment) isSetting(option string) bool {
 	return isSetting(option)
 }
 
-// settingsOf returns the options that can have an effect on this server, or on the shell.
+// settingsOf returns the options that can have an effect on this server or, if e.client is set, on the client shell
+// (zkCli.sh).
 func (e *javaEnvironment) settingsOf(options []property) map[string]string {
 	all := map[string]string{}
 	for _, p := range options {

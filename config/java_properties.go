@@ -68,8 +68,8 @@ func (all javaProperties) expand(text string) (expanded string, ok bool) {
 const javaTrustKey = "javax.net.ssl.trustStore"
 
 // defaultTrust applies the JVM's own trust store (javax.net.ssl.trustStore), which ZooKeeper uses if its settings name
-// none. Otherwise every public CA would be trusted. If the store's file does not exist, every public CA is trusted
-// after all, as in Java.
+// none. Ignoring that store would make the server trust every public CA. However, if the store's file does not exist,
+// the server does trust every public CA, as Java does, and defaultTrust returns a warning.
 func (all javaProperties) defaultTrust(c *Certificates, read func(string) ([]byte, error)) (warnings Problems) {
 	store := all[javaTrustKey]
 	if c.Trusted != "" || store.value == "" {

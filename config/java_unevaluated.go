@@ -12,8 +12,8 @@ import (
 
 // readZkEnv looks for settings that someone has added to zkEnv.sh, as some guides advise, or to files that it sources.
 // The original zkEnv.sh has no settings, and runs too many commands to be evaluated. So any settings found are recorded
-// as ignored, and the server does not start if one of them requires a login. In lenient mode, the server starts
-// instead, and readZkEnv returns the settings so that they are obeyed.
+// as ignored, and the server does not start if one of them requires a login. In lenient mode, a required login does not
+// prevent the start: readZkEnv then returns all the settings that it has found, so that they are obeyed.
 func (e *javaEnvironment) readZkEnv() (obeyed []property) {
 	bin, _ := e.lookUp("ZOOBINDIR")
 	file := zkEnvFile(bin, e.directory())

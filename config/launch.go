@@ -16,7 +16,7 @@ type Launch struct {
 	// Sourced is set if a shell has already run those files. Variables is then complete, and the files are not read.
 	Sourced bool
 	// Lenient turns errors about options that cannot be evaluated into warnings, but only for options that version
-	// 0.4.0 did not read either.
+	// 0.4.0 did not read, so that a server which ran with that version still starts.
 	Lenient bool
 	// Kept names an earlier version of zabkeeper if Variables preserve that version's interpretation of the shell
 	// files. It is "" if the current interpretation applies.

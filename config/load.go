@@ -106,8 +106,9 @@ func readFile(path string) ([]byte, error) {
 // keyShownMax is how many bytes of a key a message shows.
 const keyShownMax = 64
 
-// assignAll stores the values of a file, and returns the lines of its keys and the wrong values. The error is for a file that
-// cannot be decoded. It decodes into maps: the decoder would stop at the first mistake, and would accept 2000 as a duration.
+// assignAll stores the values of a file, and returns the lines of its keys and the wrong values. The error is for a
+// file that cannot be decoded. assignAll decodes into maps rather than into Config, because with a struct the decoder
+// would stop at the first mistake, and would accept 2000 as a duration.
 func (c *Config) assignAll(name string, text []byte) (lines map[string]int, problems Problems, err error) {
 	if len(text) > settingsBytesMax {
 		return nil, nil, Problems{{File: name, What: fmt.Sprintf("the file has %d bytes, the limit is %d", len(text),

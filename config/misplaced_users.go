@@ -44,7 +44,8 @@ func (c *Config) noteSettingsAmongUsers(file string, flat map[string]any, lines 
 	}
 }
 
-// isTopLevelText reports whether a setting outside all sections has this name, and a value in quotation marks.
+// isTopLevelText reports whether name is a setting that belongs outside all sections, and whose value is written in
+// quotation marks.
 func (c *Config) isTopLevelText(name string) bool {
 	for _, s := range c.settings() {
 		switch s.field.(type) {

@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Text returns the canonical form of the table. ParseTable can parse it, and equal tables have the
-// same text. Servers exchange it, so it has the rows' IDs.
+// Text returns the canonical form of the table. ParseTable can parse it, and equal tables have the same text. Servers
+// exchange it, so it identifies each row by its internal ID rather than by Row.Number.
 func (t *Table) Text() string {
 	var b strings.Builder
 	for i := range t.Rows {
@@ -132,7 +132,8 @@ type KnownAsError struct{ Host string }
 
 func (e *KnownAsError) Error() string { return "other servers know this one as " + e.Host }
 
-// OwnLineError tells a server with a zoo.cfg that the only difference to another server's is the address in its own line.
+// OwnLineError says that this server's zoo.cfg and another server's differ only in the address that they give for this
+// server.
 type OwnLineError struct {
 	Differences Problems
 	theirs      Row

@@ -50,8 +50,8 @@ func hidesDigests(acl []client.ACL) (hidden bool) {
 	return hidden && everyonesPerms(acl)&client.PermAdmin == 0
 }
 
-// sameACL compares the entries of two ACLs in any order. If one hides its digests, it compares only
-// the users of digest entries.
+// sameACL compares the entries of two ACLs in any order. If the hashes are hidden in either ACL, digest entries are
+// compared by their users and permissions, without the hashes.
 func sameACL(a, b []client.ACL) bool {
 	if slices.Equal(a, b) {
 		return true

@@ -47,7 +47,7 @@ func Copy(ctx context.Context, zk *client.Client, paths []string, to string, den
 }
 
 // CopyWithCounters is Copy with options for raising sequence counters. If counters.StepsMax is set, it warns about the
-// counters that need more steps. Otherwise it refuses a copy that needs more than 10,000,000 steps.
+// counters that need more steps. If StepsMax is 0, it refuses a copy that needs more than 10,000,000 steps.
 func CopyWithCounters(
 	ctx context.Context, zk *client.Client, paths []string, to string, denied func(path string), counters Counters,
 ) (Copied, error) {
@@ -162,9 +162,9 @@ func createBatch(ctx context.Context, zk *client.Client, ops *client.Ops) error 
 	return err
 }
 
-// raiseCounters raises the sequence counters of the copies. If the servers refuse that, it fails only if a queue would
-// be out of order. Otherwise the only aim was to match the original's counter, so it records the lower value in the
-// plan, which leads to a warning.
+// raiseCounters raises the sequence counters of the copies. If the servers refuse that because of an ACL or a quota, it
+// fails only if a queue would be out of order. If no queue depends on the counter, the only aim was to match the
+// original's, so raiseCounters records the lower value in the plan, which leads to a warning.
 func (p *copyPlan) raiseCounters(ctx context.Context, zk *client.Client) error {
 	return parallel.UntilError(len(p.nodes), concurrencyMax, func(i int) error {
 		n := p.nodes[i]

@@ -115,8 +115,8 @@ func (n *copiedNode) isEmptyContainer() bool {
 // steps returns how many temporary children must be created and deleted to raise the copy's sequence counter.
 func (n *copiedNode) steps() int64 { return n.counter - n.children }
 
-// planNeededCounters raises the counters above the copied children, and returns the node that takes
-// the most steps.
+// planNeededCounters plans for each copy the lowest counter with which new sequential children follow the copied ones.
+// It returns the total number of steps, and the node that takes the most.
 func (p *copyPlan) planNeededCounters() (steps int64, costliest *copiedNode) {
 	costliest = p.nodes[0]
 	for _, n := range p.nodes {
@@ -148,7 +148,7 @@ func (p *copyPlan) limitCounters(budget int64) {
 	}
 }
 
-// planExactCounters raises as many counters to their original values as a budget allows.
+// planExactCounters plans to raise as many counters as the budget allows to the values that the originals have.
 func (p *copyPlan) planExactCounters(budget int64, stepCost func(*copiedNode) int64) {
 	cost := func(n *copiedNode) int64 { return (n.Counter() - n.counter) * stepCost(n) }
 	lower := p.lowerCounters()

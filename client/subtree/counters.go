@@ -23,8 +23,9 @@ func sequenceOf(name string) (number int64, ok bool) {
 	return int64(n), err == nil
 }
 
-// stepsUnnoticed is how far an import may raise a sequence counter beyond the original's. Within that distance, an
-// export leaves out Node.Counter, so that versions before 0.7.0 can read the export.
+// stepsUnnoticed is how far an import may raise a sequence counter beyond the original's, by mistaking a child's name
+// for a sequential one. An export includes Node.Counter only to prevent a larger excess, because versions before 0.7.0
+// cannot read that field.
 const stepsUnnoticed = 1000
 
 // hasNumberFarAbove reports whether an import would mistake one of the names for a sequential one, and raise the

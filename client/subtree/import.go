@@ -20,8 +20,8 @@ var ErrExposure = errors.New("everyone could read protected values")
 // Apply or in a transaction. Then raise the Counters, and call Finish, also after an error. Existing nodes keep their
 // ACLs.
 //
-// A new parent whose ACL would refuse its children gets a temporary entry for the client's login.
-// If the client has none, the import continues in a second session with a random login, until Finish.
+// A new parent whose ACL would refuse its children gets a temporary entry for the client's login. If the client has no
+// login, the import continues in a second session with a random login, until Finish.
 type Import struct {
 	Client *client.Client
 	Root   string
@@ -53,9 +53,9 @@ type Import struct {
 
 func (im *Import) session() *client.Client { return im.grants.session(im.Client) }
 
-// CompareBatches reads exported nodes, and calls fn with up to a few hundred of those that are
-// missing or have other data. It goes on after a node that the client may not read. With Replace,
-// it first reads the whole input, and returns ErrExposure before any call of fn.
+// CompareBatches reads exported nodes, and calls fn with up to a few hundred of those that are missing or have other
+// data. It goes on after a node that the client may not read. With Replace, it first reads the whole input. If a
+// protected value would be stored where everyone can read it, it returns ErrExposure before any call of fn.
 func (im *Import) CompareBatches(ctx context.Context, in io.Reader, fn func([]*Change) error) error {
 	r := newReader(in)
 	defer r.close()

@@ -88,7 +88,8 @@ const refusalsPerParentMax = 100
 // refusals holds the nodes that an import leaves out because permission was denied.
 type refusals struct {
 	paths wording.Paths
-	// byParent counts refused creates. A parent that was itself left out has the maximum.
+	// byParent counts refused creates. If a parent's own create was refused, its count is set to refusalsPerParentMax,
+	// so that its children are skipped.
 	byParent map[string]int
 }
 

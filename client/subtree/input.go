@@ -129,9 +129,9 @@ func (r *reader) batch() ([]*input, error) {
 	return batch, nil
 }
 
-// lookAhead calls fn for the remaining batches, up to the first error in the input, and then rewinds, so that the
-// method batch returns them again. With onlyForACLs, it skips the decoding and the calls if the remaining input has no
-// ACL.
+// lookAhead calls fn for the remaining batches, up to the first error in the input, and then rewinds, so that r.batch()
+// returns them again. If onlyForACLs is set and the remaining input has no ACL, it may skip decoding that input and
+// calling fn.
 func (r *reader) lookAhead(onlyForACLs bool, fn func([]*input) error) error {
 	if r.failed {
 		return nil
@@ -141,7 +141,7 @@ func (r *reader) lookAhead(onlyForACLs bool, fn func([]*input) error) error {
 	ahead := newReader(r.spool.Again())
 	ahead.next = r.next
 	for needed && !ahead.failed {
-		// Ignore an error in the input here. The method batch reports it again after the rewind.
+		// Ignore an error in the input here. r.batch() reports it again after the rewind.
 		batch, _ := ahead.batch()
 		if len(batch) == 0 {
 			break

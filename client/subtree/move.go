@@ -72,7 +72,7 @@ func (p *copyPlan) planMove(zk *client.Client, canCheck bool) (guarded bool, err
 }
 
 // moveBytes returns how many bytes the znode adds to the request of a move, or to its reply. The estimate is tighter
-// than that of the method size, because a move that seems too large is refused.
+// than that of size(), because a move that seems too large is refused.
 func (n *copiedNode) moveBytes(chroot string) int {
 	const bytesOfPair, bytesOfEntry = 70, 12 // without the texts
 	total := bytesOfPair + len(n.Data) + 2*len(chroot) + len(n.from) + len(n.to)

@@ -51,8 +51,8 @@ func (o *ownEntries) has(ctx context.Context, zk *client.Client, parent string, 
 		return own, nil
 	}
 	place := path.Join(parent, fillerName)
-	// First check that the client is refused without the entry. A super user is not, so any entry would seem to be its
-	// own.
+	// First check that the client is refused without the entry. A super user is never refused, so without this check
+	// every entry would seem to be the super user's own.
 	refusal, err := tryChildren(ctx, zk, place, client.ReadACL())
 	own := false
 	if errors.Is(refusal, client.ErrNoAuth) {

@@ -37,7 +37,8 @@ type Reader struct {
 	Client *client.Client
 	// Kinds also asks which znodes are containers or have a TTL, with one more request for each.
 	Kinds bool
-	// Ephemerals also reads the ACLs of ephemeral znodes, which copies leave out.
+	// Ephemerals also reads the ACLs of ephemeral znodes. Those ACLs are skipped by default, because copies leave such
+	// znodes out.
 	Ephemerals bool
 }
 

@@ -85,7 +85,8 @@ func Save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
 //
 // Ephemeral nodes stay. Versions keep increasing, or start at 0 in a node that is created again. The numbers of new
 // sequential children continue after the saved ones. A node whose kind has changed is deleted and created again. If
-// ephemeral nodes prevent that, and the servers would delete the node, Restore does the rest and then returns an error.
+// there are ephemeral nodes below it, it keeps its current kind instead. If it is then a container or has a TTL, the
+// servers will delete it once it is empty, so Restore does the rest of its work and then returns an error.
 func (s *Saved) Restore(ctx context.Context, zk *client.Client, dryRun bool, onAction func(Action, string)) error {
 	if err := zk.Sync(ctx, "/"); err != nil {
 		return err

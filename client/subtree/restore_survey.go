@@ -171,8 +171,9 @@ func (d *nodeDiff) planCounter() counterPlan {
 		p.after = needed
 	}
 	p.before = p.after - missing
-	// If many children are missing, raise the counter all the way before creating them. Otherwise other clients could
-	// get their names for new sequential children in the meantime.
+	// If many children are missing, raise the counter all the way before creating them. Creating them takes several
+	// transactions, and with a lower counter, another client's new sequential child could get the name of one that is
+	// still missing.
 	if needed > 0 && missing > batchNodesMax {
 		p.before = p.after
 	}

@@ -17,8 +17,8 @@ type Node struct {
 	Bytes []byte   `json:"bytes,omitempty"` // the data in base64, if it is not
 	ACL   []string `json:"acl,omitempty"`   // scheme:id:perms; empty means world:anyone:cdrwa
 	// Counter is the number that the next sequential child would get. It is set only if a child's name ends with a far
-	// higher number, so that an import would mistake that child for a sequential one. Otherwise it is left out, because
-	// versions before 0.7.0 refuse a line with this field.
+	// higher number. Without the field, an import would mistake that child for a sequential one. In all other cases the
+	// field is left out, because versions before 0.7.0 refuse a line with this field.
 	Counter *int64 `json:"counter,omitempty"`
 }
 

@@ -158,7 +158,8 @@ func (r *run) declare(c *syntax.DeclClause) {
 	}
 }
 
-// mayChange fails for a variable that is read-only, because shells differ in how they continue after that error.
+// mayChange reports whether the evaluation can go on to change a variable. If the variable is read-only, it ends the
+// evaluation with an error, because shells differ in how they continue after such an attempt.
 func (r *run) mayChange(name string, at Place) bool {
 	if slices.Contains(r.readOnly, name) {
 		r.fail(at, name+" is read-only")

@@ -149,7 +149,8 @@ func (r *run) fail(at Place, why string) {
 	}
 }
 
-// skip records a command that cannot change a variable.
+// skip records a command that is not run, and returns an unknown status. If the command could change variables, the
+// caller must already have marked them as unknown.
 func (r *run) skip(n syntax.Node) status {
 	at := r.locate(n)
 	r.Skipped = append(r.Skipped, at)

@@ -128,7 +128,8 @@ func (r *run) value(w *syntax.Word) (text string) {
 	return text
 }
 
-// fields expands words as the arguments of a command. The names of files that match a pattern are unknown.
+// fields expands words as the arguments of a command. It does not look up the files that match a pattern such as
+// *.conf, so such a word gets a placeholder.
 func (r *run) fields(words []*syntax.Word) (all []string) {
 	for _, w := range words {
 		r.tryExpand(w, func(c *expand.Config) error {

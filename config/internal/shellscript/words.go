@@ -150,7 +150,8 @@ func literalPrefix(part syntax.WordPart, q quoting) string {
 	return before
 }
 
-// hasUnsupportedTilde reports whether bash may expand a tilde in a part, other than a plain ~ or ~/ at the beginning of the word.
+// hasUnsupportedTilde reports whether parts[i] has a tilde that bash may expand. A plain ~ or ~/ at the beginning of
+// the word is supported, and does not count.
 func hasUnsupportedTilde(parts []syntax.WordPart, i int) bool {
 	l, is := parts[i].(*syntax.Lit)
 	switch {
@@ -314,8 +315,8 @@ func isDecimal(x syntax.ArithmExpr) bool {
 	return is && decimal.MatchString(w.Lit())
 }
 
-// isPlainArithmetic reports whether an expression only computes with decimal numbers. That includes the values of its
-// variables, because bash would evaluate a value as another expression.
+// isPlainArithmetic reports whether an expression only computes with decimal numbers. Its variables must hold such
+// numbers too, or be empty, because bash would evaluate any other value as a further expression.
 func (r *run) isPlainArithmetic(x syntax.ArithmExpr, at Place) bool {
 	switch x := x.(type) {
 	case *syntax.ParenArithm:

@@ -19,8 +19,8 @@ import (
 // memoryBytesMax is how much a Spool keeps before it creates its file.
 const memoryBytesMax = 256 << 10
 
-// Without space on disk, a Spool uses up to 1/memoryShare of the machine's memory. The garbage collector lets the heap
-// grow to twice that.
+// Without space on disk, a Spool uses up to 1/memoryShare of the machine's memory. The share is that small because the
+// garbage collector lets the heap grow to twice the size of the live data.
 const (
 	memoryShare        = 3
 	assumedMemoryBytes = 8 << 30 // if the system does not tell

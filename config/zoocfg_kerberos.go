@@ -79,7 +79,8 @@ func (z *zooCfg) lenientRemoval() string {
 
 var defaultRealmLine = regexp.MustCompile(`(?m)^\s*default_realm\s*=\s*"?([^\s"]+)`)
 
-// checkDefaultRealm warns if the rule DEFAULT would shorten the names of another realm in ZooKeeper.
+// checkDefaultRealm warns if the rule DEFAULT shortens different names here than in ZooKeeper. Here it applies to the
+// realm of the server's principal, and in ZooKeeper to Kerberos's default realm.
 func (z *zooCfg) checkDefaultRealm(read func(string) ([]byte, error)) {
 	s := &z.config.SASL
 	_, own, _ := strings.Cut(s.Principal, "@")

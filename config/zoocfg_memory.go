@@ -21,9 +21,9 @@ func zooMemory() (keys []zooKey) {
 	return keys
 }
 
-// warnOfHeapLimit warns that -Xmx has no effect, so that the server may take memory from other programs. Setting
-// GOMEMLIMIT silences the warning, because start scripts add -Xmx by themselves, and an operator cannot always remove
-// it.
+// warnOfHeapLimit warns that -Xmx has no effect, which means that the server might take memory that other programs
+// need. Setting GOMEMLIMIT silences the warning, because start scripts add -Xmx by themselves, and an operator cannot
+// always remove it.
 func (z *zooCfg) warnOfHeapLimit(flags []property) {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return

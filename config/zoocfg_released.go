@@ -30,12 +30,14 @@ func (k *zooKey) classifySecurity(value any) (isSecurity, safe bool) {
 	return isSecurity, isSecurity && value == k.rule.read(safer)
 }
 
-// yesNoSwitches are the switches for which earlier versions accepted "yes" and "no", in upper or lower case. They also
-// accepted them for all switches with flagRule, although ZooKeeper refuses these words there.
+// yesNoSwitches are the switches for which earlier versions accepted "yes" and "no", in upper or lower case. Those
+// versions also accepted "yes" and "no" for all switches with flagRule, although ZooKeeper refuses these words there.
 var yesNoSwitches = []string{"enforceQuota", "extendedTypesEnabled", "readonlymode.enabled", "fips-mode", "skipACL", "allowSaslFailedClients",
 	"connection_throttle_weight_enabled", "DigestAuthenticationProvider.enabled", "kerberos.removeHostFromPrincipal", "kerberos.removeRealmFromPrincipal"}
 
-// readLine returns the value of a line in a file: what ZooKeeper reads, unless an earlier version obeyed the line in another way.
+// readLine returns the value of a line in a file. That is the value that ZooKeeper reads, unless an earlier version of
+// zabkeeper read the line differently, in which case the earlier reading wins. But if the key is one of
+// securitySettings and ZooKeeper can read the line, the earlier reading wins only if it is the safer value.
 func (k *zooKey) readLine(text string) any {
 	theirs, word := k.rule.read(text), strings.ToLower(text)
 	on, isSwitch := map[string]bool{"true": true, "yes": true, "false": false, "no": false}[word]
@@ -72,7 +74,7 @@ func (z *zooCfg) addLine(name string, key *zooKey, p property) {
 }
 
 // addPrefixed adds a zoo.cfg line whose key starts with "zookeeper.", the prefix for Java's command line. ZooKeeper
-// ignores such lines. It is called after all other lines have been added.
+// ignores such lines. This method is called after all other lines have been added.
 func (z *zooCfg) addPrefixed(name string, key *zooKey, p property) {
 	value, fix := key.readLine(p.value), "write "+name
 	before, written := z.values[name]

@@ -16,7 +16,8 @@ type rule struct {
 	text string // how ZooKeeper reads it, for the documentation
 	// read returns a bool, int64, float64, string or time.Duration, or nil if ZooKeeper cannot read the text.
 	read func(text string) any
-	// strict says that ZooKeeper does not start with a text that it cannot read. Otherwise it uses the default.
+	// strict says that ZooKeeper does not start with a text that it cannot read. If strict is false, ZooKeeper uses the
+	// default in place of such a text.
 	strict bool
 	want   string   // what to write instead
 	values []string // several spellings, valid and invalid, which ZooKeeper's source tells apart

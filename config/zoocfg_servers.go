@@ -150,8 +150,9 @@ func (z *zooCfg) finishTable() {
 	}
 }
 
-// decideWhoMayJoin sets JoinWithoutToken. By default anyone may follow, as in a ZooKeeper ensemble. But a follower gets all znodes,
-// so it needs a token if there are access rules, or if a standalone ZooKeeper would have kept these ports closed.
+// decideWhoMayJoin sets JoinWithoutToken. By default anyone may follow, as in a ZooKeeper ensemble. But a follower gets
+// all znodes, so the default is to require a token in two cases: if there are access rules, and if this is a standalone
+// server that other machines can reach. A standalone ZooKeeper would not open its ports for servers at all.
 func (z *zooCfg) decideWhoMayJoin() {
 	if open, written := z.values["joinWithoutToken"].parsed.(bool); written {
 		z.config.JoinWithoutToken = open

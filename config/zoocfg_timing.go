@@ -64,7 +64,8 @@ func (z *zooCfg) applyPriorities() {
 	}
 }
 
-// valuesByName is like withPrefix, but with the names of the values, which lack the prefix of Java's command line.
+// valuesByName yields the values whose names begin with a prefix, together with those names, and sorted by name. Unlike
+// a key as the operator wrote it, a name does not include the "-Dzookeeper." of Java's command line.
 func (z *zooCfg) valuesByName(prefix string) iter.Seq2[string, zooValue] {
 	return func(yield func(string, zooValue) bool) {
 		for _, name := range slices.Sorted(maps.Keys(z.values)) {

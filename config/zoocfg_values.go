@@ -21,7 +21,8 @@ type zooValue struct {
 // flagPrefix begins the names of ZooKeeper's own properties on Java's command line.
 const flagPrefix = "zookeeper."
 
-// collect adds the lines of a zoo.cfg or a dynamic file to the values. The last one wins.
+// collect adds the lines of a zoo.cfg or a dynamic file to the values. If several lines have the same key, the last one
+// wins.
 func (z *zooCfg) collect(file string, text []byte) {
 	var prefixedLines []property
 	for _, p := range parseProperties(text) {
@@ -130,7 +131,7 @@ func isOption(p property) bool { return strings.HasPrefix(p.key, "-D") }
 // text returns a value as the operator wrote it, or an empty string.
 func (z *zooCfg) text(name string) string { return z.values[name].value }
 
-// isOn returns the value of a switch, or ZooKeeper's default.
+// isOn returns the value of a switch. If the operator wrote no valid value, it returns ZooKeeper's default.
 func (z *zooCfg) isOn(name string) bool {
 	if on, set := z.values[name].parsed.(bool); set {
 		return on

@@ -22,7 +22,8 @@ type ZooClient struct {
 	Warnings       Problems
 }
 
-// clientVariables have the options of zkCli.sh, in this order.
+// clientVariables are the environment variables from which zkCli.sh gets its Java options, in the order in which they
+// apply.
 var clientVariables = []string{toolOptions, launcherOptions, "CLIENT_JVMFLAGS", "JVMFLAGS", lastOptions}
 
 // isClientSetting reports whether an option like -Da has an effect on ZooKeeper's shell.
@@ -57,7 +58,8 @@ func loadZooClient(dir, file string, withoutStores bool) (*ZooClient, error) {
 		if !errors.Is(err, fs.ErrPermission) {
 			return text, err
 		}
-		// It is usually the server's file. ZooKeeper's shell goes on without it, too.
+		// A file that this user may not read is usually meant for the server. Go on without it, as ZooKeeper's shell
+		// does.
 		if !slices.ContainsFunc(c.Warnings, func(p Problem) bool { return p.File == name }) {
 			c.Warnings.add(name, 0, "", "this user cannot read the file, so its settings have no effect", "")
 		}

@@ -412,8 +412,9 @@ func (c *Core) maybeEndStandby() {
 	c.becomeProbing(c.jitter(0, c.opt.Timing.Heartbeat))
 }
 
-// maybeConcede makes a winner that is not established yet follow another winner. Otherwise it would wait for promises
-// until its deadline, and its clients would wait with it.
+// maybeConcede makes a winner that is not established yet follow another winner. It does so if the other winner was
+// established first, or if the other has a higher rank and this one can no longer get a quorum. A winner that never
+// conceded would wait for promises until its deadline, and its clients would wait with it.
 func (c *Core) maybeConcede() {
 	if id, epoch := c.establishedLeader(); id != 0 && c.supersededBy(epoch) {
 		reason := fmt.Sprintf("server %d was established in epoch %d first", id, epoch)
@@ -434,8 +435,9 @@ func (c *Core) supersededBy(epoch zxid.Epoch) bool {
 	if epoch > c.local.Last.Epoch() {
 		return true
 	}
-	// This server's log has reached that epoch, so the report may be a late heartbeat of the leader that it
-	// replaces. Believe it only if the others still follow that leader (rule heartbeats-may-be-late).
+	// This server's log has reached that epoch, so the report may be a late heartbeat from the former leader, which
+	// this server is replacing. Believe the report only if the servers that follow this one, or still may, are not a
+	// quorum (rule heartbeats-may-be-late).
 	return !c.quorum(c.followsOrMayFollow)
 }
 

@@ -126,7 +126,8 @@ type Core struct {
 	penaltyUntil clock.Millis
 
 	// handedOver is the latest epoch whose leader has transferred leadership; 0 for none. Heartbeats of that leader may
-	// still be in flight and say that it leads. Without this field, its successor would follow it.
+	// still be in flight and say that it leads. Without this field, the successor would believe them, and follow the
+	// former leader.
 	handedOver zxid.Epoch
 
 	// leftEpoch is the epoch that this server last led or followed, and leftAt is when that ended; see mayBeOutdated.
@@ -186,7 +187,8 @@ func (c *Core) Retire() {
 // still say that it leads.
 func (c *Core) LeaderLeft(e zxid.Epoch) { c.handedOver = max(c.handedOver, e) }
 
-// CallElection makes a server without a leader stand as soon as the rules allow it. It cancels any back-off.
+// CallElection makes a server that has no leader stand for election as soon as the rules allow it. It cancels any
+// back-off.
 func (c *Core) CallElection() {
 	c.campaignAfter = 0
 	c.failures = 0

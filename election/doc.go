@@ -27,8 +27,8 @@
 // input, advance takes the next step (candidacy.go).
 //
 //  1. In any phase, if a peer reports that it is an established leader, the server follows it
-//     (establishedLeader). So a server that restarts does not disturb a working cluster. Only reports about
-//     the leader that it has just left do not count, because they may be outdated (mayBeOutdated).
+//     (establishedLeader). So a server that restarts does not disturb a working cluster. As an exception, a server
+//     briefly ignores reports about the leader that it has just left, because they may be outdated (mayBeOutdated).
 //  2. A probing server waits until it is eligible, and hears a quorum that has no leader (mayCampaign).
 //     If a peer with a higher rank can win, it stands by for that peer. Otherwise it stands as a
 //     candidate, and sends Election to the voters (becomeCandidate).

@@ -132,8 +132,9 @@ func (c *Core) sendHeartbeats() {
 	}
 }
 
-// stepHeartbeat updates the state of the link to p. When a direction begins to work, it answers at once. A starting
-// cluster is then connected after one exchange instead of two heartbeat periods.
+// stepHeartbeat updates the state of the link to p. This server sends its own heartbeats at once if it has just begun
+// to hear the peer, or if it has no leader and the link has just come up in both directions. A starting cluster is then
+// connected after one exchange instead of two heartbeat periods.
 func (c *Core) stepHeartbeat(p *peer, m *Message) {
 	firstContact := !p.inbound
 	p.inbound = true

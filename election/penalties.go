@@ -10,7 +10,8 @@ import (
 const (
 	// doublingsMax bounds how often a wait doubles, so that it cannot overflow.
 	doublingsMax = 10
-	// unusedVetoesMax is how often a peer may veto and then fail to win before it is suspended. Once may be bad luck.
+	// unusedVetoesMax is the number of unused vetoes at which a peer is suspended. A veto is unused if the peer then
+	// fails to win itself. A single one may be bad luck.
 	unusedVetoesMax = 2
 )
 
@@ -41,8 +42,9 @@ func (c *Core) LeaderEstablished() {
 	c.forgetFollowFailures()
 }
 
-// maybeExtendPenalty makes this server's penalty outlast another server's attempt to lead, and the election after
-// it. Otherwise two servers that cannot lead would take turns, and a third would never win (rule failed-leader-waits).
+// maybeExtendPenalty extends this server's penalty while another server tries to lead, so that the penalty lasts beyond
+// that attempt and the election that follows it. Without the extension, two servers that cannot lead would take turns,
+// and a third would never win (rule failed-leader-waits).
 func (c *Core) maybeExtendPenalty(now clock.Millis) {
 	if c.now < c.penaltyUntil && c.peerTriesToLead() {
 		c.penaltyUntil = max(c.penaltyUntil, now+c.opt.Timing.PenaltyMin/2+3*c.longestRoundTrip())

@@ -27,8 +27,8 @@ func (c *Core) Electing() bool {
 	return true
 }
 
-// Missing returns the voters that must still connect before a new cluster can be bootstrapped. It is empty if any
-// server has a history.
+// Missing returns the voters that must still connect before a new cluster can be bootstrapped. The result is empty if
+// this server or a connected voter has a history, or if this server is not looking for a leader.
 func (c *Core) Missing() []zxid.ServerID {
 	if !c.local.Blank || c.local.Role != Looking {
 		return nil
@@ -64,8 +64,9 @@ func (c *Core) RoomElsewhere() bool {
 	})
 }
 
-// Fit reports whether a server's heartbeats say that it could lead: it may campaign, it is not stopping, and its disk works
-// and has free space.
+// Fit reports whether a server's heartbeats say that it could lead: it may campaign, it is not stopping, and its disk
+// works and has free space. For this server's own ID, Fit checks only that it is not stopping and that its disk is
+// usable.
 func (c *Core) Fit(id zxid.ServerID) bool {
 	if id == c.opt.Self {
 		return !c.local.Full
@@ -73,7 +74,8 @@ func (c *Core) Fit(id zxid.ServerID) bool {
 	return c.up(id) && c.peers[id].heartbeat.Eligible
 }
 
-// Hears reports whether server id receives the heartbeats of the server 'whom', according to its own latest heartbeat.
+// Hears reports whether server id receives the heartbeats of the server 'whom', according to the latest heartbeat from
+// server id.
 func (c *Core) Hears(id, whom zxid.ServerID) bool {
 	p := c.peers[id]
 	return p != nil && p.inbound && slices.Contains(p.heartbeat.Heard, whom)

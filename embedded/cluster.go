@@ -95,8 +95,8 @@ func (c *Cluster) Stop(server int) {
 	}
 }
 
-// holdPorts keeps tests that run in parallel from taking the ports of a stopped server. It closes every connection to them
-// at once.
+// holdPorts keeps tests that run in parallel from taking the ports of a stopped server. It listens on those ports, and
+// immediately closes each connection that it accepts.
 func (c *Cluster) holdPorts(server int) {
 	o := &c.options[server]
 	for _, address := range []string{o.ClientAddress, o.Members[server].ServerAddress, o.Members[server].LeaderAddress} {

@@ -1,6 +1,7 @@
 // Package longtests keeps a plain 'go test ./...' quick, and independent of the machine. Only tests import it.
 //
-// Contract: a long test runs if -run selects it, or if ZABKEEPER_TESTS is set. Otherwise it names the command that runs it.
+// Contract: a long test runs if -run selects it, or if ZABKEEPER_TESTS is set. In all other cases the test is skipped,
+// with a message that says how to run it.
 package longtests
 
 import (

@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// These ports are below the range that Linux assigns to outgoing connections. Otherwise such a connection could take a
-// server's port while the server is down.
+// These ports are below the range that Linux assigns to outgoing connections. If they were in that range, such a
+// connection could take a server's port while the server is down.
 const (
 	portMin  = 12_000
 	portHigh = 22_000

@@ -73,7 +73,8 @@ func (p *Process) Wait() { <-p.ended }
 // ErrEnded means that a program has ended by itself.
 var ErrEnded = errors.New("the program has ended")
 
-// Await polls until condition returns true, the program ends, or the timeout passes. Errors include the end of its log.
+// Await polls until condition returns true, the program ends, or the timeout passes. In the last two cases, the error
+// includes the end of the program's log.
 func (p *Process) Await(ctx context.Context, timeout time.Duration, condition func() bool) error {
 	for deadline := time.Now().Add(timeout); !condition(); {
 		switch {

@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// requirementFindings names the servers that admit clients which another server refuses for lack of
-// a login or of TLS. Even if they are the majority, they are the ones that leave the tree open.
+// requirementFindings names the servers that admit clients which another server refuses for lack of a login or of TLS.
+// It names the more lenient servers even if they are the majority, because they are the ones that leave the tree open.
 func requirementFindings(servers []Server) (findings []Finding) {
 	// ZooKeeper servers, the zabkeeper servers that stand in for them during a migration, and the earliest releases do
 	// not report what they require.

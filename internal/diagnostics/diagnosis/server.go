@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Observation is a problem that a server reports about itself, with the evidence. The advice comes from the local
-// Catalogue instead, so that a server cannot put a link on an operator's web page.
+// Observation is a problem that a server reports about itself, with the evidence. It contains no advice. The program
+// that shows it takes the advice from its own Catalogue, so that a server cannot put a link on an operator's web page.
 type Observation struct {
 	Code     Code   `json:"code"`
 	Evidence string `json:"evidence"`

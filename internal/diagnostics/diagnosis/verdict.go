@@ -159,7 +159,8 @@ func (s *Server) AwaitsVoters() bool {
 	return slices.ContainsFunc(s.observations(), func(o Observation) bool { return o.Code == VotersMissing })
 }
 
-// serverFindings prefers what a server says about itself to what its leader suspects.
+// serverFindings returns the problems of one server. It adds the leader's doubt about the server only if the server's
+// own observations do not already explain that doubt.
 func serverFindings(s, leader *Server) (findings []Finding) {
 	if s.Failure != nil {
 		return []Finding{*s.Failure}

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// KeptBytesMax limits the messages that a server keeps in each of its two logs (see Recorder). All watchers of a
-	// log share it.
+	// KeptBytesMax limits the messages that a server keeps in each of its two logs (see Recorder). The limit applies to
+	// the log as a whole, however many watchers read it.
 	KeptBytesMax = 2 << 20
 	// recordFor is how long a server keeps recording after a Read. It gives a watcher that lost its connection time to
 	// reconnect through another server.
@@ -21,8 +21,8 @@ const (
 
 // Recorder keeps the recent messages of one server. Its zero value is ready, and any goroutine may use it.
 type Recorder struct {
-	// Most watchers do not ask for periodic messages. They read a separate log, so that heartbeats neither evict their
-	// messages nor count as missed.
+	// Most watchers do not ask for periodic messages. Those watchers read withoutPeriodic, so that heartbeats neither
+	// evict the messages that they want nor count as missed.
 	withoutPeriodic log
 	withPeriodic    log
 
@@ -57,7 +57,8 @@ func (r *Recorder) note(m *Message, keep bool) {
 	}
 }
 
-// Read returns the messages after a cursor, up to about bytesMax but at least one. It also begins or extends the recording.
+// Read returns the messages after a cursor, up to a total size of about bytesMax. If there are any, it returns at least
+// one, however large. It also begins or extends the recording.
 func (r *Recorder) Read(periodic bool, from Cursor, bytesMax int) Batch {
 	if periodic {
 		return r.withPeriodic.read(from, bytesMax, r.time())

@@ -24,8 +24,8 @@ func Plural(n int, thing string) string {
 	return fmt.Sprintf("%d %s", n, thing)
 }
 
-// Explain returns the text of err. It rewords, with advice, the errors from the system or a server that tell users too
-// little.
+// Explain returns the text of err. Some errors from the system or from a server tell users too little, so it rewords
+// those and adds advice.
 func Explain(err error) string {
 	if text := explainLogin(err); text != "" {
 		return text

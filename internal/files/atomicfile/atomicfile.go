@@ -35,7 +35,7 @@ func WriteFile(name string, data []byte, mode fs.FileMode) error {
 	return WriteIn(system{mode}, name, data)
 }
 
-// Remove removes a file if it exists, so that no crash brings it back.
+// Remove removes a file if it exists. It then syncs the directory, so that no crash brings the file back.
 func Remove(name string) error {
 	err := os.Remove(name)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -1,5 +1,6 @@
-// Package dirowner records which data directory owns a directory that it links to, such as a log on another disk
-// (design note "Records decide where the log is"). The record is a small file, called a stamp.
+// Package dirowner records the owner of a linked directory. A data directory can link to a directory elsewhere, such as
+// its log on another disk, and is then the owner of that directory (design note "Records decide where the log is"). The
+// record is a small file, called a stamp.
 //
 // Contract. A stamp that is missing or damaged proves nothing, and so causes no error.
 package dirowner
@@ -59,7 +60,8 @@ func Write(data string, folders []string, starts uint64) error {
 		next.Former = ofLog.Directory
 	}
 	earlier := map[string]Stamp{}
-	// Write to the data directory last. Otherwise a crash in between would make its log look outdated.
+	// Write to the data directory last. If it came first, a crash could leave the log with an older stamp than the data
+	// directory, and the log would look outdated.
 	for _, dir := range slices.Concat(folders, []string{data}) {
 		before := Read(dir)
 		if before == next {

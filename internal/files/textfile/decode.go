@@ -23,7 +23,7 @@ func Read(path string) ([]byte, error) {
 	return Decode(b), err
 }
 
-// Decode returns text in UTF-8, without a byte order mark, and with a newline at the end of each line. Bytes that are
+// Decode returns text in UTF-8, without a byte order mark, and with its line ends converted to "\n". Bytes that are
 // neither UTF-8 nor UTF-16 are not converted.
 func Decode(b []byte) []byte {
 	if order, is := utf16(b); is {

@@ -8,8 +8,9 @@ import (
 )
 
 // For vouches for a connection until the returned function is called: it lets the server verify that this process
-// writes the requests itself. It does nothing if the connection leads to another machine, or is not a socket. If it
-// fails, the server treats the client like any other client, and says why.
+// writes the requests itself. It does nothing if the connection leads to another machine, or is not a socket. If
+// vouching fails, no error is reported here. The server then treats this process as an ordinary client, and tells it
+// why.
 func For(nc net.Conn) (withdraw func()) {
 	inode, ok := localSocket(nc)
 	if !ok {

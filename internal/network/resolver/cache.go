@@ -24,9 +24,9 @@ type lookupFunc[T any] func(ctx context.Context, name string) ([]T, error)
 // cache holds the last good results of one kind of lookup.
 type cache[T any] struct {
 	lookUp lookupFunc[T]
-	// complete handles a lookup that failed in part. It takes the entries that the lookup found, and adds those of the
-	// known entries that are missing only because of that failure. It returns the failure together with the result.
-	// This function may be nil.
+	// complete handles a lookup that failed in part. It returns the entries that the lookup found, plus any previously
+	// known entries that are missing only because of that failure. Its error describes the failure, and the entries are
+	// valid despite it. This function may be nil.
 	complete func(ctx context.Context, name string, found, known []T) ([]T, error)
 
 	mu     sync.Mutex

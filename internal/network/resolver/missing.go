@@ -49,8 +49,8 @@ func WithAdvice(err error) error {
 }
 
 // copyIfNotFound returns a copy of the DNS error in err, or nil if there is none or it is a timeout. A failure of the
-// DNS server counts as "not found" too, because that is the reply to a short name in a Kubernetes cluster that has no
-// route to the outside.
+// DNS server counts as "not found" too. In a Kubernetes cluster that has no route to the outside, the lookup of an
+// unknown short name ends with such a failure.
 func copyIfNotFound(err error) *net.DNSError {
 	if lookup, ok := errors.AsType[*net.DNSError](err); ok && !lookup.IsTimeout {
 		return new(*lookup)

@@ -29,7 +29,8 @@ func WithRotation(ctx context.Context, r *Rotation) context.Context {
 	return context.WithValue(ctx, rotationKey{}, r)
 }
 
-// Advance moves the addresses that the last Dial has tried to the end. Without it, the next Dial reaches the same server.
+// Advance takes the addresses that the last Dial has tried, and moves them to the end of the order. Unless Advance is
+// called, the next Dial begins with the same address as the last one.
 func (r *Rotation) Advance() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -46,8 +47,8 @@ func (r *Rotation) HasSeveral() bool {
 	return r.hasSeveral
 }
 
-// plan returns the order in which Dial tries the addresses. The Rotation remembers which addresses were used, and not
-// an index, because DNS servers rotate their results too.
+// plan returns the order in which Dial tries the addresses. The Rotation remembers the used addresses themselves. A
+// position in the list would not do, because DNS servers change the order of their results too.
 //
 // The family of the first address is the preferred one. Switching families changes the client's own address, which ACLs
 // and access rules may name. So the other family takes part in the rotation only if it has more addresses, which means

@@ -12,10 +12,11 @@ import (
 // other goroutines for seconds. A handshake holds a permit only while it computes: from the arrival of a message until
 // its next read or write. So a client that stalls holds no permit.
 //
-// It also limits their memory, because crypto/tls buffers whatever part of a message has arrived, before any certificate is checked.
+// Handshakes also limits the memory of unfinished handshakes, because crypto/tls buffers whatever part of a message has
+// arrived, before any certificate is checked.
 type Handshakes struct {
 	// The pools of permits. Handshakes to which the server has already replied use inProgress, so that they do not
-	// queue behind new ones. Otherwise, under overload, all handshakes could time out half done.
+	// queue behind new ones. With a single pool, an overload could make all handshakes time out half done.
 	fresh, inProgress chan struct{}
 
 	// The limits on memory. A handshake takes a slot from the pool 'all' when its first bytes arrive, and also one from

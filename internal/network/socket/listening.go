@@ -30,7 +30,8 @@ func Listening(port uint16) (all []netip.Addr) {
 const listenInTable = "0A"
 
 // listeningIn returns the addresses that listen on a port according to one of the kernel's socket tables. The kernel
-// lists listening sockets first, so it stops at the first other socket, of which there may be a great many.
+// lists listening sockets first, so this function stops at the first socket that is not listening. A great many of
+// those may follow.
 func listeningIn(table io.Reader, port uint16) (all []netip.Addr) {
 	lines := bufio.NewScanner(table)
 	lines.Scan() // the heading

@@ -78,8 +78,8 @@ func (r *Receiver) poll(b []byte) (int, error) {
 	return n, err
 }
 
-// readRecords waits for one TLS record, and adds those that have arrived with it. crypto/tls returns
-// only one at a time, so the caller could not handle them as a batch.
+// readRecords waits for one TLS record, and adds those that have arrived with it. crypto/tls returns only one record
+// per Read, so without this loop the caller could not handle them as a batch.
 func (r *Receiver) readRecords(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		r.transport.polling = n > 0

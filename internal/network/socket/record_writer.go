@@ -17,7 +17,7 @@ type recordWriter struct {
 	socket *Sender
 	err    error // the error of a failed write, after which the stream has a gap
 
-	// unsent holds the bytes that release could not send without blocking. They go out before the collected records.
+	// unsent holds the bytes that release() could not send without blocking. They go out before the collected records.
 	unsent    []byte
 	collected *[]byte // from recordBuffers; nil if there are none
 
@@ -50,8 +50,8 @@ func (w *recordWriter) write(record []byte) error {
 	return w.err
 }
 
-// hold makes write collect records instead of sending them, so that it cannot block, until release is called. It
-// returns false if another write may be blocked now, if earlier bytes are still unsent, or if the socket does not
+// hold makes write() collect records instead of sending them until release() is called, so that write() cannot block.
+// hold returns false if another write may be blocked now, if earlier bytes are still unsent, or if the socket does not
 // support raw calls.
 func (w *recordWriter) hold() bool {
 	if w.socket.raw == nil || !w.mu.TryLock() {
@@ -62,8 +62,8 @@ func (w *recordWriter) hold() bool {
 	return w.held
 }
 
-// release ends hold. It sends as many of the collected bytes as the socket takes without blocking, and reports whether
-// it sent them all.
+// release undoes hold(). It sends as many of the collected bytes as the socket takes without blocking, and reports
+// whether it sent them all.
 func (w *recordWriter) release() (all bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -79,7 +79,7 @@ func (w *recordWriter) cork() {
 	w.corked = true
 }
 
-// uncork sends all records, unless they are held.
+// uncork undoes cork(), and sends all collected records. Between hold() and release(), it sends nothing.
 func (w *recordWriter) uncork() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -114,7 +114,8 @@ func (w *recordWriter) endLong() {
 	w.permit = nil
 }
 
-// flush sends all records, unless they are held. mu is held, as in the methods below.
+// flush sends all records, but does nothing between hold() and release(). The caller must have locked mu, here and in
+// the methods below.
 func (w *recordWriter) flush() {
 	if w.held {
 		return

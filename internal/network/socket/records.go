@@ -8,9 +8,10 @@ import (
 	"net"
 )
 
-// Framed is the server's side of a TLS connection that carries frames, each with a four-byte length prefix. A TLS
-// record never contains parts of two frames, because kazoo reads one frame and then waits for the socket, so it would
-// see the second one only with the next ping. The records of one Write still share system calls.
+// Framed is the server's side of a TLS connection that carries frames, each with a four-byte length prefix. Framed
+// never puts parts of two frames into one TLS record. The Python client kazoo reads one frame and then waits for the
+// socket to become readable, so it would not notice a second frame in the same record until the next ping. The records
+// of one Write still share system calls.
 type Framed struct {
 	*tls.Conn
 	transport      *transport

@@ -16,7 +16,7 @@ type Sender struct {
 	records   *recordWriter // nil without TLS
 	encrypted int           // leading bytes that Try reported as unsent, but has already encrypted
 
-	// State of the current call of try.
+	// State of the current call of try().
 	pieces net.Buffers
 	gather gather
 	err    error
@@ -98,7 +98,7 @@ func (s *Sender) try(pieces net.Buffers) (left net.Buffers, err error) {
 	return left, err
 }
 
-// writeOnce always returns true, so that try does not wait.
+// writeOnce always returns true, so that try() does not wait for the socket.
 func (s *Sender) writeOnce(fd uintptr) bool {
 	for s.consume(0); len(s.pieces) > 0; {
 		n, err := s.gather.writeNow(fd, s.pieces)

@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// Race detector builds use package syscall, because that tells the detector that a write happens
-// before the read of the same data.
+// Builds with the race detector use this file even on Linux. Unlike raw system calls, syscall.Write and syscall.Read
+// tell the detector that a write happens before the read of the same data.
 
 // ReadNow calls read(2) on a non-blocking descriptor, and repeats it if a signal interrupts it. It
 // returns 0 and no error at the end of the stream, and EAGAIN if there is nothing to read yet.

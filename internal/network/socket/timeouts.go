@@ -21,8 +21,9 @@ type attempts struct {
 	timeouts int           // attempts that have timed out since then
 }
 
-// doublings is how often a timeout doubles before it starts over. Long timeouts must not persist, because an attempt that began
-// during a partition may notice the end of the partition only seconds later.
+// doublings is how often a timeout doubles before it returns to its first value. Long timeouts must not persist,
+// because an attempt that began during a partition can hang for seconds after the partition has ended, while a new
+// attempt would succeed at once.
 const doublings = 2
 
 // Allowance returns the extra time for a distant destination: twice the duration of the last successful attempt, but at

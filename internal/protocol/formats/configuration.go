@@ -13,8 +13,8 @@ const (
 	memberHeaderBytes        = 4 + 1
 	voteBytes                = 2 + 2
 	incarnationBytes         = 16
-	// requestBytes is the length of the field that follows the members if a client asked for the configuration. The
-	// field is also present if the hash of a node table follows.
+	// requestBytes is the length of an optional field after the members. The field is present if a client's request has
+	// caused this configuration, or if the hash of a node table follows.
 	requestBytes = 4 + 8
 	// tableBytes is the length of the hash of a node table, which comes last. Release 0.2.0 accepts and ignores it.
 	tableBytes = 8

@@ -98,8 +98,8 @@ type Rules struct {
 	// AnyConnection accepts a session's write from every connection of the session's server, not only
 	// from the one that the session is attached to.
 	AnyConnection bool
-	// EarlyStatistics counts the subtree of a quota without limits as soon as a transaction creates its statistics node,
-	// and not at the end of the transaction.
+	// EarlyStatistics applies to a quota that has no limits. Its subtree is counted as soon as a transaction creates
+	// the quota's statistics node, and not at the end of that transaction.
 	EarlyStatistics bool
 }
 

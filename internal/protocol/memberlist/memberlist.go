@@ -45,7 +45,8 @@ func (p *Policy) Show(text string, c Client) string {
 		return text
 	}
 	switch {
-	// Remove the addresses afterwards, or Curator would use them and bypass the client's load balancer.
+	// This case does not return, so the addresses are removed below. If they stayed, Curator would use them and bypass
+	// the client's load balancer.
 	case p.ZooKeeper != nil && c.Routed:
 		text = p.ZooKeeper.show(text, len(members))
 	case p.ZooKeeper != nil:
@@ -53,7 +54,8 @@ func (p *Policy) Show(text string, c Client) string {
 	case p.addressesWork(members, c):
 		return text
 	}
-	// Remove the address from every line. Otherwise the client would depend on the few servers that keep theirs.
+	// Remove the address from every line. If some lines kept their addresses, the client would connect only to those
+	// few servers.
 	return rewrite(text, removeAddress)
 }
 

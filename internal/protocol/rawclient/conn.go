@@ -15,7 +15,8 @@ import (
 var ErrProtocol = errors.New("a server broke the protocol")
 
 const (
-	// BufferMin is the size to which a small read buffer grows when a frame needs it.
+	// BufferMin is the size up to which a small read buffer may grow in one step, if a frame needs that much. Beyond
+	// it, the buffer doubles.
 	BufferMin = 16 << 10
 	// replyBytesMax limits the size of replies. It fits a million children with long names.
 	replyBytesMax = 1 << 29

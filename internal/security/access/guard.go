@@ -15,7 +15,7 @@ const (
 	Control                          // delete the znode or change its ACL, which affects the subtrees below it
 )
 
-// Writes reports whether only a rule's writers may do it.
+// Writes reports whether n is a need that a rule grants only to its writers.
 func (n Need) Writes() bool { return n >= Write }
 
 // Refusal says why a guard has refused something, or would have.

@@ -89,8 +89,8 @@ func (r *Rules) Equal(other *Rules) bool {
 	return reflect.DeepEqual(r.list, other.list)
 }
 
-// Fingerprint returns a hash with which servers compare their rules, or "" if there are none. Any client may see it, so
-// it does not depend on password hashes.
+// Fingerprint returns a hash with which servers compare their rules, or "" if there are none. Any client may see the
+// fingerprint, so password hashes are left out when it is computed.
 func (r *Rules) Fingerprint() string {
 	if r == nil {
 		return ""

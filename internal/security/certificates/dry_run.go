@@ -25,8 +25,8 @@ var ErrNotTrusted = errors.New("it is not signed by one of the trusted certifica
 func (m *Manager) Rehearse(ctx context.Context, host string) error {
 	ctx, cancel := context.WithTimeout(ctx, dryRunTimeout)
 	defer cancel()
-	// This configuration skips Options.CheckClient, which needs a real connection. That check would accept every
-	// certificate that is valid for the host.
+	// This configuration skips Options.CheckClient, which needs a real connection. Skipping it hides no failure,
+	// because it accepts every certificate that is valid for the host.
 	server := m.server.Clone()
 	return m.handshakeInMemory(ctx, server, m.clientFor(host, func(c *x509.Certificate) error {
 		if host == "" {

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// renewalWindowMax is how long before its expiry a certificate is due for renewal. Short-lived certificates are renewed
-// automatically, so for them the window is a quarter of their lifetime.
+// renewalWindowMax is how long before its expiry a certificate is due for renewal, at most. The window never exceeds a
+// quarter of the certificate's lifetime, because short-lived certificates are renewed automatically, and should not
+// count as due all the time.
 const renewalWindowMax = 30 * 24 * time.Hour
 
 // isDue reports whether it is time to renew a certificate.

@@ -37,7 +37,8 @@ type Request struct {
 }
 
 // NeedsNewAuthority reports whether Make will create a new authority in dir. It returns an error if dir has an
-// authority without its key, because servers would refuse the certificates of a second authority.
+// authority's certificate but not its key. Make cannot sign without that key, and a new authority would not help,
+// because the servers would refuse its certificates.
 func NeedsNewAuthority(dir string) (bool, error) {
 	_, _, err := readAuthority(dir)
 	if !errors.Is(err, fs.ErrNotExist) {

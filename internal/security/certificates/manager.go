@@ -28,8 +28,8 @@ type Options struct {
 	ClientAuth tls.ClientAuthType
 	// CheckClient checks a client after its certificate was verified. If it is nil, all such clients are accepted.
 	CheckClient func(c *x509.Certificate, address string) error
-	// AnyHost trusts every server with a certificate of a trusted authority. Otherwise the certificate must be
-	// valid for the host that the program connects to.
+	// AnyHost trusts every server with a certificate of a trusted authority. If AnyHost is false, the certificate must
+	// also be valid for the host that the program connects to.
 	AnyHost bool
 	// AlsoValid lets Dial accept a verified certificate at a host for which it is not valid; may be nil.
 	AlsoValid func(c *x509.Certificate, host string) bool
@@ -70,8 +70,8 @@ type Manager struct {
 	trusted      []*x509.Certificate
 
 	trustedAsOf string // the fileVersions with which the trust store was read
-	// dryRun belongs to the running dry run of a renewed certificate, and is nil if none runs. It is done once
-	// handshakes should stop waiting for the dry run.
+	// dryRun is not nil while a renewed certificate is being tested in a dry run. Handshakes wait for this context,
+	// which ends when the test is over, or after dryRunWait at the latest.
 	dryRun    context.Context
 	rejection *rejection // nil unless the certificate in the files has failed its dry run
 }
@@ -143,7 +143,8 @@ func (m *Manager) loadTrusted() error {
 	return nil
 }
 
-// use makes further handshakes use a certificate, which may be nil, and the current authorities.
+// use sets the certificate for all later handshakes, and applies the current authorities to them. The certificate may
+// be nil.
 func (m *Manager) use(own *tls.Certificate) {
 	server := &tls.Config{MinVersion: max(m.options.VersionMin, tls.VersionTLS12), CipherSuites: m.options.Ciphers,
 		ClientAuth: m.options.ClientAuth, ClientCAs: m.roots}
@@ -235,7 +236,8 @@ func (m *Manager) refresh() {
 	}
 }
 
-// reload reads changed files. After a failure it tries again, because permissions or the clock may have been corrected. mu is held.
+// reload reads changed files. If the last attempt failed, it reads them again even if they have not changed, because
+// permissions or the clock may have been corrected. mu is held.
 func (m *Manager) reload() {
 	if time.Since(m.lastCheck) < checkEvery {
 		return

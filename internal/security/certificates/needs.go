@@ -18,8 +18,8 @@ type Need struct {
 	Why string // such as "it was missing"
 }
 
-// Needs returns the requests whose certificates in dir are missing, lack a name or are due for renewal. It returns an error if Make would
-// replace an authority, or a file that it has not made.
+// Needs returns the requests whose certificates in dir are missing, lack a name or are due for renewal. It returns an
+// error if Make would replace an authority, or would overwrite a file that Make has not written.
 func Needs(dir string, requests []Request) (needs []Need, err error) {
 	authority, _, err := readAuthority(dir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -61,14 +61,15 @@ func (m *Manager) startDryRun(renewed *tls.Certificate) {
 	}()
 }
 
-// whyWorse returns the error from the dry run of the renewed certificate, or nil if the current certificate fails its
-// dry run too. A server can work although it fails the dry run, for example if it trusts only the other servers'
-// certificates.
+// whyWorse returns an error only if the renewed certificate fails its dry run while the current one passes. If both
+// fail, the failure says nothing against the renewal, because a server can work although it fails the dry run, for
+// example if it trusts only the other servers' certificates.
 func whyWorse(next, current *Manager, hosts []string) error {
 	if next.dryRunAsAny(hosts) == nil || current.dryRunAsAny(hosts) != nil {
 		return nil
 	}
-	// Try again, because a slow DNS lookup may have finished only in time for the current certificate's dry run.
+	// Test the renewed certificate again. Its first dry run may have failed only because of a slow DNS lookup, which
+	// had finished by the time the current certificate was tested.
 	return next.dryRunAsAny(hosts)
 }
 

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// secretBytesMin is the shortest random secret that cannot be guessed.
+	// secretBytesMin is the minimum length of a secret. A random secret of this length cannot be guessed.
 	secretBytesMin = 32
 	secretName     = "zabkeeper"
 )
@@ -42,7 +42,7 @@ func FromSecret(path string, changed func(error)) (*Manager, error) {
 	return m, m.load()
 }
 
-// loadSecrets is load for a file with secrets.
+// loadSecrets does the work of load() for a Manager from FromSecret, whose file contains secrets.
 func (m *Manager) loadSecrets() error {
 	text, err := readFile(m.options.Trusted)
 	if err != nil {

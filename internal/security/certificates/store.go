@@ -269,7 +269,7 @@ func decodeJKS(b []byte, password string) (*store, error) {
 
 // loadWithoutPassword loads a JKS file that contains only certificates, and reports whether it succeeded. In such a
 // file the password protects only a checksum, which Java skips if it is given no password. The keystore library always
-// verifies the checksum, so this function substitutes the checksum for the empty password.
+// verifies the checksum, so this function replaces the file's checksum with one that it computes for an empty password.
 func loadWithoutPassword(ks keystore.KeyStore, b []byte) bool {
 	const salt = "Mighty Aphrodite" // the JKS format prescribes it
 	content := b[:max(len(b)-sha1.Size, 0)]

@@ -12,8 +12,8 @@
 // Go programs use the packages [github.com/zabkeeper/zabkeeper/client] and [github.com/zabkeeper/zabkeeper/client/recipes]. Their
 // tests can start servers with [github.com/zabkeeper/zabkeeper/embedded].
 //
-// Like Java, the program accepts certificates with negative serial numbers, which older authorities have issued. The directive below
-// repeats a setting of go.mod, because 'go install MODULE@VERSION' ignores it there.
+// Like Java, the program accepts certificates with negative serial numbers, which older authorities have issued. The
+// directive below repeats a setting of go.mod, because 'go install MODULE@VERSION' ignores that setting in go.mod.
 //
 //go:debug x509negativeserial=1
 package main

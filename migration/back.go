@@ -28,7 +28,7 @@ const handOverTime = 10 * time.Second
 // noticeInterval is the time between messages about a slow ZooKeeper server.
 const noticeInterval = 30 * time.Second
 
-// announcedBase is a lower bound for the numbers that the function announcement gives to the ZooKeeper servers.
+// announcedBase is a lower bound for the server numbers that announcement() gives to the ZooKeeper servers.
 const announcedBase = 200
 
 // announce adds the ZooKeeper servers to the cluster's configuration, because clients that use Curator take

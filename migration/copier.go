@@ -141,12 +141,12 @@ func (c *Copier) awaitBatch() error {
 // errCopied means that no copy was begun, because another Copier has just completed one.
 var errCopied = errors.New("another program has copied the ensemble to this cluster")
 
-// copierIdleTimeout is how long a copy must not have changed before another Copier replaces it.
+// copierIdleTimeout is how long an unfinished copy may go without progress before another Copier replaces it.
 const copierIdleTimeout = 2 * time.Second
 
-// awaitOthers waits while another Copier makes a copy. 'migrate' and 'follow' may run at the same time, and would
-// otherwise interrupt each other forever. It returns errCopied once the other copy is complete. It returns nil if there
-// is no other copy, or if that copy makes no progress.
+// awaitOthers waits while another Copier makes a copy. The commands 'migrate' and 'follow' may run at the same time,
+// and without this wait they would interrupt each other forever. awaitOthers returns errCopied once the other copy is
+// complete. It returns nil if there is no other copy, or if that copy makes no progress.
 func (c *Copier) awaitOthers() error {
 	before, err := c.Status()
 	for changed := time.Now(); err == nil && before.Phase == wire.MirrorCopying && before.Zxid != c.copyID; {

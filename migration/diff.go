@@ -23,7 +23,7 @@ type Difference struct {
 // Comparison compares the znodes of two clusters while both serve clients.
 type Comparison struct {
 	A, B *client.Client
-	// Numbers also compares zxids, times and versions, which a copy keeps.
+	// Numbers, if set, makes Run also compare zxids, times and versions, all of which a copy preserves.
 	Numbers bool
 	// Compared is called with the number of znodes compared so far.
 	Compared func(nodes int)

@@ -59,8 +59,8 @@ func FindLeaders(ctx context.Context, ensemble *client.Client, named []string) (
 // CheckChanges returns an error if an ensemble does not allow the changes of its members that a Move needs. It changes
 // nothing.
 func CheckChanges(ctx context.Context, ensemble *client.Client) error {
-	// This request expects an old version of the configuration. But before ZooKeeper checks the version, it checks whether
-	// changes are allowed at all.
+	// This request changes nothing, because it names an outdated version of the configuration. Its error is still
+	// informative, because ZooKeeper checks whether changes are allowed at all before it checks the version.
 	_, _, err := ensemble.Reconfig(ctx, client.Reconfig{Leaving: []string{"999"}, IfConfig: 1})
 	switch {
 	case errors.Is(err, client.ErrReconfigDisabled):
@@ -82,8 +82,8 @@ var errGroups = errors.New("the ensemble has groups of servers (group.N in zoo.c
 	"remove the groups, or stop the ensemble and use 'zabkeeper import'")
 
 // addressesOf returns where a member can be reached. If its address is 0.0.0.0, the member must be on one of the named
-// hosts, most likely on one that no other member has. The member need not be the server that has sent the
-// configuration: with reconfigEnabled=true, all servers have the line that the leader wrote for itself.
+// hosts, most likely on one that no other member has. It would be wrong to assume that such a member is the server that
+// has sent the configuration: with reconfigEnabled=true, all servers have the line that the leader wrote for itself.
 func addressesOf(m *wire.EnsembleServer, members []wire.EnsembleServer, named []string) (all []wire.EnsembleAddress) {
 	var hosts, unclaimed []string
 	for _, server := range named {

@@ -23,8 +23,9 @@ var (
 )
 
 // Finish completes the copy from the logs of an ensemble that has ended, and lets the cluster take over. If the logs
-// show a migration that has not ended the ensemble, it changes nothing. If they show neither that nor the ensemble's
-// end, it calls Warn and continues.
+// show a migration that has not ended the ensemble, it returns an error and changes nothing, unless that attempt is
+// long over (see checkAbandoned). In all other cases in which the logs do not prove the ensemble's end, it calls Warn
+// and continues.
 func (c *Copier) Finish(dir *files.Directory) (files.Found, error) {
 	status, err := c.Status()
 	if err != nil {
@@ -69,8 +70,8 @@ func (c *Copier) CheckFinish(dir *files.Directory, copied int64) (files.Found, e
 	return found, nil
 }
 
-// announcedClients returns the client addresses that a migration has added to a configuration.
-// Their lines are observers on loopback.
+// announcedClients returns the client addresses that a migration has added to a configuration. It recognizes their
+// lines because the migration adds them as observers with the host 127.0.0.1.
 func announcedClients(configuration string) (addresses []string) {
 	members, _ := wire.ParseEnsemble(configuration) // the migration has parsed it before
 	for _, m := range members {

@@ -46,8 +46,8 @@ func (c *Copier) Follow(l *learner.Learner, onDisconnect func(error)) error {
 		}
 		switch {
 		case errors.Is(err, ErrInUse):
-			// Return the bare error, because the wrapped one names the ensemble's leader, which has nothing to do with
-			// it.
+			// Return the bare ErrInUse. The wrapped error names the ensemble's leader, although the problem is in the
+			// new cluster.
 			return ErrInUse
 		case errors.Is(err, errTooLong):
 			return err

@@ -39,7 +39,7 @@ func (r *Rehearsal) Run(ctx context.Context, l *learner.Learner) error {
 	return nil
 }
 
-// checkReachable returns an error if a server does not accept connections at any of its addresses.
+// checkReachable returns nil as soon as one of a server's addresses accepts a connection, and an error if none does.
 func checkReachable(ctx context.Context, l *learner.Learner, addresses []string) error {
 	var failed []error
 	for _, address := range addresses {

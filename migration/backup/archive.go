@@ -39,7 +39,7 @@ type Server interface {
 // In a directory, the archive's log is part of the backup. For an S3-compatible store, the log is only a local buffer
 // for the transactions that the store does not have yet. A sender uploads them, however long that takes.
 //
-// Only Sent may be called at the same time as another method.
+// An Archive is not safe for concurrent use, except that Sent may be called while another method runs.
 type Archive struct {
 	Kept
 	folder    *Folder
@@ -119,9 +119,9 @@ func (a *Archive) isLogFileMissing() bool {
 	return a.log.Unlinked() || errors.Is(a.log.Damage().Err, fs.ErrNotExist)
 }
 
-// Follow archives the transactions that were committed since the last call. After an error other than ErrDeleted and
-// ErrRefused, it can be called again, and continues where it stopped. For a store, it buffers at most about waitingMax
-// bytes on this machine.
+// Follow archives the transactions that were committed since the last call. ErrDeleted and ErrRefused are final. After
+// any other error, Follow can be called again, and continues where it stopped. For a store, it buffers at most about
+// waitingMax bytes on this machine.
 func (a *Archive) Follow(from Server, waitingMax int64) error {
 	if err := a.check(); err != nil {
 		return err

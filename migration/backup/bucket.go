@@ -250,9 +250,9 @@ func (b *bucket) fetch(ctx context.Context, under, dir string) error {
 	})
 }
 
-// remove deletes a backup. It deletes the snapshot first, because a backup without a snapshot is not listed; if the
-// store refuses that, the backup stays whole. It deletes the proof files last, because their names show which cluster
-// any leftover files belong to.
+// remove deletes a backup. It deletes the snapshot first, because a backup without a snapshot is not listed. If the
+// store refuses to delete the snapshot, the backup stays whole. The proof files are deleted last, because their names
+// show which cluster any leftover files belong to.
 func (b *bucket) remove(ctx context.Context, name string) error {
 	files, err := b.list(ctx, name+"/")
 	if err != nil {

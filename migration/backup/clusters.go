@@ -210,8 +210,9 @@ func checkOneHistory(list []Kept, now time.Time) error {
 		ErrSeveralClusters, strings.Join(names, " and "))
 }
 
-// hasConcurrentCluster reports whether another cluster was still being backed up after the first backup of the cluster
-// that has the newest backup. Then both clusters ran at the same time, and neither has superseded the other.
+// hasConcurrentCluster reports whether two clusters ran at the same time, so that neither has superseded the other. It
+// finds the time at which the cluster of the argument 'newest' got its first backup, and checks whether another cluster
+// was still being backed up after that time.
 func hasConcurrentCluster(list []Kept, newest Kept, now time.Time) bool {
 	since := newest.Made
 	for _, backup := range ofCluster(list, newest.cluster) {
@@ -232,8 +233,9 @@ func hasConcurrentCluster(list []Kept, newest Kept, now time.Time) bool {
 	})
 }
 
-// CheckAge returns an error unless the folder with these backups has one newest state, and a backup of its cluster was
-// current within the last ageMax. A time more than ageMax in the future comes from a wrong clock, and does not count.
+// CheckAge returns nil if the folder with these backups has one newest state, and a backup of that state's cluster was
+// current within the last ageMax. Otherwise it returns an error. A time more than ageMax in the future comes from a
+// wrong clock, and does not count.
 func CheckAge(list []Kept, now time.Time, ageMax time.Duration) error {
 	if err := checkOneHistory(list, now); err != nil {
 		return err

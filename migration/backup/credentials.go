@@ -15,7 +15,8 @@ import (
 // credentialChain takes credentials from the first source that has any. If no source has any, requests are anonymous.
 // Unlike the minio library's chain, it remembers why it has found none.
 //
-// The library calls its methods under a lock. lastMiss may be read at any time.
+// The library holds a lock while it calls the methods of a credentialChain. The field lastMiss may be read without that
+// lock.
 type credentialChain struct {
 	environment credentials.EnvAWS
 	file        credentials.FileAWSCredentials
@@ -29,8 +30,8 @@ type credentialChain struct {
 // credentialMiss is one search that has found no credentials.
 type credentialMiss struct {
 	why string
-	// isOutage is set if a source of credentials is known to exist, so the failure is probably temporary. Otherwise the
-	// machine may just have no IAM role.
+	// isOutage is set if a source of credentials is known to exist, so the failure is probably temporary. If it is
+	// false, the cause may just be that the machine has no IAM role.
 	isOutage bool
 }
 

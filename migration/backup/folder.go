@@ -102,8 +102,8 @@ func release(dir string, lock io.Closer) {
 	_ = os.RemoveAll(dir) // the next reserve tries again
 }
 
-// reservedIn returns the directories that reserve has created. It skips those that are so new that their process may
-// not have locked them yet.
+// reservedIn returns the directories that the function 'reserve' has created. It skips a directory that still has its
+// initial name and is less than an hour old, because its process may not have locked it yet.
 func reservedIn(parent, prefix string) []string {
 	const lockingTimeMax = time.Hour
 	dirs, _ := filepath.Glob(filepath.Join(parent, prefix+"*"))
@@ -147,9 +147,9 @@ func (f *Folder) Add(ctx context.Context, state Loaded) (Kept, error) {
 	return backup, errors.Join(err, os.RemoveAll(filepath.Join(f.dir, backup.name)))
 }
 
-// confirm returns an error unless the store lists a backup that it has accepted. It retries for a while, because some
-// stores list new objects late. It makes the same request as the method write does to choose the name, so it needs no
-// further permission.
+// confirm checks that a backup which the store has accepted appears in the store's listing. It retries for a while,
+// because some stores list new objects late. It needs no further permission, because Folder.write makes the same
+// request to choose the backup's name.
 func (f *Folder) confirm(ctx context.Context, backup Kept) error {
 	policy := &f.bucket.retryPolicy
 	for began := time.Now(); ; {

@@ -14,7 +14,7 @@ const (
 	// followingAgeMax is the greatest age of an archive's last proof (see Proof) at which the archive still counts as
 	// running. It allows for clock skew.
 	followingAgeMax = 4 * proofInterval
-	// A running archive grows within these times after a transaction.
+	// After a transaction, a running archive grows within one of these times, depending on where it is kept.
 	growthTimeInDirectory = 5 * time.Second
 	growthTimeInStore     = 15 * time.Second
 	// growthChecks is how often an archive is listed in that time.

@@ -27,7 +27,8 @@ func (m moment) precedes(z zxid.Zxid, at time.Time) bool {
 // errWrongClock says that a time does not identify one state.
 var errWrongClock = errors.New("a clock was wrong")
 
-// stepBackMax is how far the times of transactions can go back without a wrong clock, when the leader changes.
+// stepBackMax is how far the times of transactions may go back when the leader changes. A larger step means that a
+// clock was wrong.
 const stepBackMax = time.Minute
 
 // dated is a transaction with the time that the leader gave it.
@@ -40,7 +41,7 @@ func (d dated) String() string { return fmt.Sprintf("%s is dated %s", d.zxid, Fo
 
 // cut is the point at which a log was divided to get the state as of a time. The transactions up to the cut were kept,
 // and later ones omitted. Their times come from the leader's clock, and so need not be in order. Therefore the method
-// check looks at the transactions on both sides of the cut.
+// 'check' looks at the transactions on both sides of the cut.
 type cut struct {
 	until time.Time
 	end   zxid.Zxid // the last transaction of the state

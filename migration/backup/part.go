@@ -79,7 +79,7 @@ func Records(dir string, fn func(record.Record) error) (base zxid.Zxid, err erro
 // source is a backup or a data directory on this machine.
 type source struct {
 	dir string
-	// committed leaves out the end of a server's log, which is not marked as committed yet.
+	// committed, if set, leaves out the records at the end of a server's log that are not marked as committed yet.
 	committed bool
 }
 
@@ -106,7 +106,7 @@ func (s source) records(fn func(record.Record) error) (base zxid.Zxid, err error
 	return base, err
 }
 
-// eachRecord is like records, but accepts a backup without a log.
+// eachRecord is like the method 'records', but accepts a backup without a log.
 func (s source) eachRecord(fn func(record.Record) error) (base zxid.Zxid, err error) {
 	base, err = s.records(fn)
 	if !errors.Is(err, wal.ErrMissing) && !errors.Is(err, fs.ErrNotExist) {

@@ -12,8 +12,8 @@ import (
 )
 
 // Proof says that the state as of Zxid has every write that was acknowledged before At. Either a quorum has confirmed
-// this, or At is the time of the transaction Zxid itself. If a backup has no new transactions, only a Proof shows that
-// the cluster was idle, and not unreachable.
+// this, or At is the time of the transaction Zxid itself. If a backup gets no new transactions, the cluster may have
+// been idle or unreachable, and only a Proof shows that it was idle.
 type Proof struct {
 	Zxid zxid.Zxid
 	At   time.Time
@@ -74,7 +74,7 @@ func (a *Archive) Confirm(p Proof) error {
 		a.sender.confirm(next)
 		return nil
 	}
-	// A proof file that a crash loses only makes the backup look older, so it is not synced.
+	// Do not sync the file. If a crash loses it, the backup merely looks older than it is.
 	if err := os.WriteFile(filepath.Join(dir, next.String()), markerContent, 0o600); err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ type retryPolicy struct {
 	pause        time.Duration // the pause before the second attempt; it doubles with each further one
 	pauseMax     time.Duration
 	partInterval time.Duration // the time between the first uploads of an archive; see uploadPause
-	recheckFor   time.Duration // how long to look again for credentials or an upload that may not exist
+	recheckFor   time.Duration // how long to keep looking for missing credentials, or for an unlisted upload
 	// giveUpAfter is how long a command tolerates failures. An archive gives up only if the store has refused its
 	// requests for this long.
 	giveUpAfter time.Duration
@@ -82,8 +82,8 @@ var errSilent = errors.New("the store does not answer")
 var ErrRefused = errors.New("the store refuses this; check the bucket, the credentials and their rights")
 
 // retry repeats a request until it succeeds. It gives up when ctx ends, when the store refuses the request, or when the
-// store has been failing for giveUpAfter. If the argument 'forever' is true, it outlasts any failure, and gives up only
-// when the store has been refusing the request for giveUpAfter.
+// store has been failing for giveUpAfter. If the argument 'forever' is true, it gives up only when ctx ends, or when
+// the store has been refusing the request for giveUpAfter.
 func (b *bucket) retry(ctx context.Context, forever bool, what string, request func(context.Context) error) error {
 	policy := &b.retryPolicy
 	began := time.Now()

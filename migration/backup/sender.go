@@ -262,7 +262,7 @@ func (s *sender) stop() {
 	<-s.ended
 }
 
-// finish stores the last transactions, until ctx ends.
+// finish waits for the upload of the last transactions. It gives up when ctx ends.
 func (s *sender) finish(ctx context.Context) error {
 	s.mu.Lock()
 	s.ending = true

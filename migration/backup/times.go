@@ -96,9 +96,10 @@ func readTimes(from source, list []snapshot.Info) (times timeline, err error) {
 }
 
 // savedAt returns the time of a snapshot whose last transaction is in no log. A backup has a file with that time.
-// Backups of earlier versions have the time only in their names. A data directory has only the snapshot file's
-// modification time, which is too late if the file was copied. In these two cases, the result is no later than the
-// argument 'next', which is the time of the following transaction.
+// Without that file, savedAt falls back on the directory's name, for a backup of an earlier version, or on the
+// snapshot's modification time, for a data directory. The modification time is too late if the file was copied. Both
+// fallbacks are capped at the argument 'next', which is the time of the following transaction, or zero if there is
+// none.
 func savedAt(dir string, info snapshot.Info, next time.Time) time.Time {
 	text, err := vfs.ReadFile(vfs.OS{}, filepath.Join(dir, snapshotDir, timeName(info.Zxid)), 100)
 	if err == nil {

@@ -42,7 +42,7 @@ func atByte(path string, at int64, err error) error {
 
 // Directory lists the files of a ZooKeeper server.
 type Directory struct {
-	// Incomplete accepts that transactions may be missing.
+	// Incomplete, if set, allows reading the directory even if transactions may be missing.
 	Incomplete bool
 
 	// WithoutLog accepts a snapshot that no log continues, as ZooKeeper does. A server is in that state after it has
@@ -127,8 +127,8 @@ func (d *Directory) list(folder string) error {
 		return err
 	}
 	for _, name := range names {
-		// Skip unfinished .tmp files too. That loses nothing, because ZooKeeper finishes its copy of a leader's tree
-		// before it acknowledges anything in that tree.
+		// Skip ClosedLog and unfinished .tmp files. Skipping the latter loses nothing, because ZooKeeper finishes its
+		// copy of a leader's tree before it acknowledges anything in that tree.
 		if strings.HasPrefix(name, ClosedLog) || strings.HasSuffix(name, ".tmp") {
 			continue
 		}
@@ -210,7 +210,8 @@ func (d *Directory) Load(begin func() zookeeper.Receiver) (Found, error) {
 	return found, nil
 }
 
-// choose reads the newest intact snapshot. Without snapshots, the logs must be complete.
+// choose reads the newest intact snapshot. If there are no snapshots, the logs must begin with the first transaction of
+// all, unless Incomplete is set.
 func (d *Directory) choose(found *Found, begin func() zookeeper.Receiver) (*trackingReceiver, error) {
 	if len(d.snapshots) == 0 {
 		if !beginsWithFirst(d.logs[0]) && !d.Incomplete {

@@ -10,9 +10,9 @@ import (
 // UndonePrefix begins the names of files that Undo has hidden from ZooKeeper.
 const UndonePrefix = "undone-"
 
-// Undo hides all files that contain transactions after the given zxid, because the ensemble has discarded those
-// transactions. There must be a snapshot of exactly that zxid, because that snapshot is then the newest data. After a
-// crash, Undo can be repeated.
+// Undo hides all files that may contain transactions after the given zxid, because the ensemble has discarded those
+// transactions. A hidden log may also have earlier transactions, so the caller must make sure that there is a snapshot
+// of exactly that zxid. After a crash, Undo can be repeated.
 func (d *Directory) Undo(last int64) error {
 	var later []file
 	for _, s := range d.snapshots {

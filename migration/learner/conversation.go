@@ -72,7 +72,7 @@ func (l *Learner) dial(ctx context.Context, address string) (net.Conn, error) {
 	return l.Dialer(ctx, "tcp", address)
 }
 
-// Converse connects to the port for followers of a ZooKeeper, where only a leader listens.
+// Converse connects to the port on which a ZooKeeper accepts followers. Only a leader listens there.
 func (l *Learner) Converse(ctx context.Context, address string) (*Conversation, error) {
 	conn, err := l.dial(ctx, address)
 	if err != nil {
@@ -126,8 +126,8 @@ func (c *Conversation) ReceiveTree(to zookeeper.Receiver, file io.Writer) error 
 	return zookeeper.ReadSentTree(c.r, to, file)
 }
 
-// SetSilence sets the read timeout, which is how long the other server may send nothing. At first, this is the
-// Learner's Timeout.
+// SetSilence sets the read timeout, which is how long the other server may send nothing. Its initial value is the
+// Learner's Timeout, or the timeout that was passed to Answer.
 func (c *Conversation) SetSilence(max time.Duration) { c.readTimeout = max }
 
 // Close ends the connection.

@@ -43,7 +43,7 @@ func (v *voter) echoVotes(conn net.Conn) {
 	for {
 		vote, err := zookeeper.ReadVote(conn)
 		if err == nil && vote.State == zookeeper.Looking {
-			// Keep only the version number, because a vote of this length carries no configuration.
+			// Cut off everything after the version number. ZooKeeper expects no configuration in a vote of that length.
 			vote.Rest = vote.Rest[:min(4, len(vote.Rest))]
 			_, err = conn.Write(vote.Append(nil))
 		}

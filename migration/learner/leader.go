@@ -22,8 +22,8 @@ import (
 // Leader lets ZooKeeper servers follow another cluster. It pretends to be server 0, the only voter of their
 // ensemble, and they are its observers. It does not answer their clients' requests.
 //
-// A server that reconnects always gets a new copy. When ZooKeeper loses its leader, it can apply a part of its log a second
-// time (ZOOKEEPER-4712). It would then keep znodes that were deleted later.
+// A server that reconnects always gets a new copy, because its own tree may be wrong: when ZooKeeper loses its leader,
+// it can apply a part of its log a second time (ZOOKEEPER-4712), and so bring back znodes that were deleted later.
 type Leader struct {
 	// Copy writes the whole tree as zookeeper.WriteTree does, and passes the tree's zxid to the callback. The caller
 	// then calls Broadcast for every transaction after that zxid, but never during Copy.

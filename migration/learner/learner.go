@@ -24,7 +24,7 @@ type Receiver interface {
 	zookeeper.Receiver
 	// Begin is called before a complete copy follows. The Receiver must discard earlier data.
 	Begin() error
-	// Flush is called when no more data has arrived yet.
+	// Flush is called when everything that has arrived so far has been passed on, before the Learner waits for more.
 	Flush() error
 }
 
@@ -186,8 +186,9 @@ func (f *follower) synchronize(last int64) error {
 	case err != nil:
 		return err
 	case p.Kind == zookeeper.Truncate && last>>32 == f.epoch:
-		// The copy is ahead of the leader within the leader's own epoch, so nothing was lost. The leader sends commits
-		// shortly before it counts them, and will send them again.
+		// The copy is ahead of the leader within the leader's own epoch, so nothing was lost. That happens because the
+		// leader sends a commit shortly before it records the transaction as committed. It will send those transactions
+		// again.
 		return nil
 	case p.Kind == zookeeper.Truncate:
 		return ErrStartAgain

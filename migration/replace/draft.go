@@ -41,7 +41,8 @@ func (d *draft) reader() io.Reader { return bufio.NewReader(io.NewSectionReader(
 
 func (d *draft) discard() error { return errors.Join(d.Close(), d.fs.Remove(d.name)) }
 
-// keep renames a draft, which must be synced, to the snapshot that ends with the given transaction.
+// keep turns a draft into a snapshot file, named after the snapshot's last transaction. The caller must have synced the
+// draft.
 func (d *draft) keep(last zxid.Zxid) error {
 	dir, err := filepath.Dir(d.name), d.Close()
 	if err == nil {

@@ -27,7 +27,8 @@ type typedContent struct {
 	} `asn1:"set,optional"`
 }
 
-// markedAsTrusted returns those of a PKCS12 file's certificates that have Java's mark. It finds none that are encrypted with RC2.
+// markedAsTrusted returns those of a PKCS12 file's certificates that have Java's mark. It misses the certificates in
+// parts of the file that are encrypted with RC2.
 func markedAsTrusted(file []byte, password string, all []*x509.Certificate) (marked []*x509.Certificate) {
 	var outer struct {
 		Version int

@@ -37,7 +37,8 @@ func ValidAt(ctx context.Context, c *x509.Certificate, address string) bool {
 	return resolver.HasName(ctx, address, func(name string) bool { return ValidFor(c, name) == nil })
 }
 
-// FileIsValidFor reports whether a server's own certificate can be read from a file, and names a host.
+// FileIsValidFor reports whether a file has a readable certificate of the server itself that is valid for the given
+// host.
 func FileIsValidFor(file, password, host string) bool {
 	s, err := readStore(file, password)
 	if err != nil || len(s.certificates) == 0 {

@@ -163,7 +163,7 @@ func (s *digestServer) verify(token []byte) ([]byte, error) {
 	}
 	password, known := s.mechanism.passwords[directives["username"]]
 	if !known {
-		password = rand.Text() // an unknown user must take as long as a wrong password
+		password = rand.Text() // refusing an unknown user must take as long as refusing a wrong password
 	}
 	current := proof{
 		user:       directives["username"],
@@ -176,7 +176,8 @@ func (s *digestServer) verify(token []byte) ([]byte, error) {
 		hasAuthzid: hasAuthzid,
 	}
 	old := current
-	// Check a second password even for a user who has no old one, so that the time of a login does not reveal that.
+	// Check a second password even for a user who has no old one, so that the duration of a login does not reveal which
+	// users have an old password.
 	old.password = cmp.Or(s.mechanism.old[current.user], password)
 	isCurrent, isOld := current.matches(directives["response"]), old.matches(directives["response"])
 	if isOld {

@@ -39,8 +39,8 @@ type Result struct {
 // resultBytesMax bounds a Result. It is far more than is needed to report every mistake in the largest possible files.
 const resultBytesMax = 64 << 20
 
-// Request sends SIGHUP to a process, and waits for the result for a limited time. A server gets the signal even if it cannot be
-// asked for a result. It returns an error only if the signal was not sent.
+// Request sends SIGHUP to a process, and waits for the result for a limited time. It sends the signal even to a server
+// that cannot be asked for a result. Request returns an error only if the signal was not sent.
 func Request(pid int, timeout time.Duration) (Result, error) {
 	conn, err := dial(pid)
 	if err != nil {

@@ -19,7 +19,8 @@ func address(pid int) *net.UnixAddr {
 
 func listen() (*net.UnixListener, error) { return net.ListenUnix("unix", address(os.Getpid())) }
 
-// dial connects to a process. Any user can listen at an abstract address, so it checks who does.
+// dial connects to the socket of the process pid. Any user can listen at an abstract address, so dial checks that the
+// listener really is that process.
 func dial(pid int) (net.Conn, error) {
 	conn, err := net.DialUnix("unix", nil, address(pid))
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package serverzero translates server numbers for people whose node table has a server 0. Everywhere else that server
-// is wire.NumberOfZero, because 0 means no server.
+// Package serverzero translates server numbers for people whose node table has a server 0. Inside the program, that
+// server has the number wire.NumberOfZero, because there 0 means no server.
 //
 // Contract. Only what people type and read is translated. If hasZero is false, each function returns its argument.
 package serverzero

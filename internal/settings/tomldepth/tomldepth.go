@@ -55,7 +55,7 @@ func stringEnd(text []byte, start int) int {
 			i++
 		case bytes.HasPrefix(text[i:], closing):
 			end := i + len(closing) - 1
-			for len(closing) > 1 && end+1 < len(text) && text[end+1] == mark { // the text can end with quotes
+			for len(closing) > 1 && end+1 < len(text) && text[end+1] == mark { // the content may end with quotes
 				end++
 			}
 			return end

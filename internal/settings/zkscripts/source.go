@@ -45,8 +45,9 @@ type Sourcing struct {
 	Stderr  io.Writer // for what the files print
 }
 
-// Run returns the variables that concern ZooKeeper and Java. dir is the directory with the settings. Unless dirIsFixed is
-// set, as with --config, zkEnv.sh may choose another one. Without zkEnv.sh, the files in dir are run directly.
+// Run returns the variables that concern ZooKeeper and Java. dir is the directory with the settings. zkEnv.sh may
+// choose another directory, unless dirIsFixed is set, as it is when the user has given --config. If there is no
+// zkEnv.sh, the files in dir are run directly.
 func (s *Sourcing) Run(ctx context.Context, dir string, dirIsFixed bool) (map[string]string, error) {
 	files := shellFiles(dir)
 	zkEnv := Installation{s.Bin}.ZkEnv()

@@ -63,7 +63,8 @@ func (i Installation) HasShellFiles(dirs ...string) bool {
 	return i.ZkEnv() != "" || has(i.Settings()) || slices.ContainsFunc(dirs, has)
 }
 
-// HasLink reports whether zkServer.sh is a program, and so no longer ZooKeeper's script.
+// HasLink reports whether zkServer.sh has been replaced by a binary, or by a link to one. It assumes so if the file
+// does not begin with "#!", as ZooKeeper's script does.
 func (i Installation) HasLink() bool {
 	f, err := os.Open(filepath.Join(i.Bin, "zkServer.sh"))
 	if err != nil {
@@ -82,7 +83,8 @@ func (i Installation) Settings() string {
 		return ""
 	}
 	prefixes := []string{filepath.Dir(bin)}
-	// Try the parent of the real directory first, because that is where the kernel takes the scripts' path "bin/..".
+	// The scripts use the path "bin/..". If bin is a symbolic link, the kernel resolves that path to the parent of the
+	// link's target, so try that parent first.
 	if physical, err := filepath.EvalSymlinks(bin); err == nil {
 		prefixes = append([]string{filepath.Dir(physical)}, prefixes...)
 	}

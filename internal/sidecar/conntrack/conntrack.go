@@ -4,12 +4,13 @@
 //
 // Contract.
 //
-//   - The client gets only frames that an unbroken connection could have given it; otherwise the connection must end.
-//     The ledger never guesses a reply.
+//   - The client gets only frames that an unbroken connection could have given it. If the ledger cannot ensure
+//     that, the connection must end. The ledger never guesses a reply.
 //   - An operation that the ledger does not know prevents a move to another server. So does a server's notice that it
 //     holds state for the connection which no other server has.
-//   - The ledger neither answers nor sends a ping, so the timers of both sides stay accurate. It hides the loss of a
-//     server so briefly that the client is still disconnected before its session can expire.
+//   - The ledger relays pings, but never answers or creates one itself, so the timers of both sides stay accurate. It
+//     hides the loss of a server only briefly: if the move fails, the client is still disconnected before its session
+//     can expire.
 //   - The caller guards a Ledger with a lock. Each direction may have its own goroutine.
 package conntrack
 
@@ -23,7 +24,7 @@ type Options struct {
 	Memory      Memory
 	Credentials Credentials // nil if a SASL login prevents a move
 	// PipelineWrites sends a write even while earlier reads await their replies. If the server applies the write and is
-	// then lost, no other server can answer those reads from the state before it, and the connection ends.
+	// then lost, the connection ends, because no other server can answer those reads from the state before the write.
 	PipelineWrites bool
 }
 
@@ -47,7 +48,7 @@ type Ledger struct {
 	move    move
 
 	stays   Reason // why the connection can no longer move; None if it can
-	passing bool   // since it cannot move, the ledger has dropped its state and only relays bytes
+	passing bool   // the connection cannot move, so the ledger has dropped its state and only relays bytes
 }
 
 // Offer returns the connect request for a client that has just connected.

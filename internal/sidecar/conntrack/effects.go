@@ -140,7 +140,8 @@ type setup struct {
 	bytes    int
 }
 
-// setupMax is more than the identities that a server allows a connection.
+// setupMax limits the number of requests in a setup. It is higher than the number of identities that a server allows
+// one connection to have.
 const setupMax = 256
 
 func (l *Ledger) addSetup(request []byte) {

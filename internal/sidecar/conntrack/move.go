@@ -11,7 +11,7 @@ import (
 
 // move is the state of the present move, and the history of earlier ones.
 type move struct {
-	searching bool                    // no server has the session yet
+	searching bool                    // no new server has taken over the session yet
 	unsent    []byte                  // the ledger's own requests
 	awaited   int                     // how many replies to those requests are outstanding
 	login     sasl.ClientConversation // nil unless the next reply belongs to the ledger's own login
@@ -25,8 +25,9 @@ const (
 	// client. When a server disconnects its client, at least (1/5 - 1/32) of the timeout is still left
 	// (rule leave-before-expiry), and a move must take less than that.
 	patienceShare = 8
-	// unstableMs is the period within which a connection may move only twice. Servers that are all short of memory may
-	// pass a client around, and it must not reach them more often than if it reconnected by itself.
+	// unstableMs is the period within which a connection may move only twice. If all servers are short of memory, each
+	// of them may drop the connection in turn. The limit keeps the balancer from then connecting to them more often
+	// than the client would if it reconnected by itself.
 	unstableMs = 1000
 )
 

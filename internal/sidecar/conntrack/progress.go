@@ -2,8 +2,8 @@ package conntrack
 
 import "hash/crc32"
 
-// progress says what the client has got. A server can be lost between two events of one transaction. The next server then sends all
-// of them again, in the same order.
+// progress says what the client has got. A server can be lost between two events of one transaction. The next server
+// then sends all events of that transaction from the beginning, in the same order.
 type progress struct {
 	position int64 // the client has all replies to writes and all events up to this zxid
 
@@ -40,8 +40,8 @@ func (p *progress) addEvent(frame []byte) novelty {
 	return repeated
 }
 
-// advance sets the position to z. It reports whether the present server's events since the old position match those
-// that the client has got.
+// advance sets the position to z. It reports whether the events that the present server has sent since the old position
+// match those that the client has got.
 func (p *progress) advance(z int64) (agrees bool) {
 	agrees = p.seen == p.passed
 	*p = progress{position: z}

@@ -129,7 +129,7 @@ func (q *requests) oldest() []byte {
 	return b[:frameBytes(b)]
 }
 
-// remove removes the oldest request, which the caller has got from the method oldest.
+// remove removes the oldest request. The argument must be the result of q.oldest().
 func (q *requests) remove(oldest []byte) {
 	if opOf(oldest).Class() != wire.ClassWrite {
 		q.reads--
@@ -153,7 +153,8 @@ func (q *requests) dropSent() {
 	q.shrink()
 }
 
-// shrink drops an empty buffer that has grown. It must not change the bytes, which the caller may still be sending.
+// shrink drops the buffer if it has grown and holds no more requests. It must not overwrite the buffer's bytes, because
+// the caller may still be sending them.
 func (q *requests) shrink() {
 	if q.len() == 0 && cap(q.buf) > bufferBytes {
 		q.buf = nil

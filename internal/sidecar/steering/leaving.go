@@ -24,8 +24,8 @@ type Wait struct {
 
 // The duration of a survey is a twelfth of the session timeout, within bounds. An idle client gives up if a ping gets
 // no reply for a third of its timeout, and a move must be over by then: a twelfth passes before the survey, a twelfth
-// during it, and the move takes at most an eighth. surveyMsMax shortens this for long timeouts, because servers
-// remember only a limited number of results.
+// during it, and the move takes at most an eighth. With a long timeout, surveyMsMax shortens both the survey and the
+// wait before it, because servers remember only a limited number of results.
 const (
 	surveyShare = 12
 	surveyMsMin = 100
@@ -36,7 +36,8 @@ const (
 // leaves a dead server within 5 s.
 const heartbeatLateMs = 3000
 
-// missesHeartbeat is false for a connection that cannot move, because only its client decides when to give up.
+// missesHeartbeat reports whether a heartbeat is overdue. It is always false for a connection that cannot move, because
+// in that case the client's own timeout decides when to give up.
 func (w Wait) missesHeartbeat() bool { return w.MayMove && w.QuietMs >= heartbeatLateMs }
 
 // SurveyMs returns how long a survey for this connection may take.
@@ -75,8 +76,8 @@ const (
 	// returnDelayMsMin gives a server that has just started time to build up the histories of events and results that a
 	// move needs, and to prove that it stays up.
 	returnDelayMsMin = 10_000
-	// returnTimeoutMsMin is the shortest session timeout with which a connection goes back. With a shorter one, a slow
-	// move would disconnect the client.
+	// returnTimeoutMsMin is the shortest session timeout with which a connection goes back. Connections with shorter
+	// timeouts stay where they are, because a slow move would disconnect their clients.
 	returnTimeoutMsMin = 10_000
 )
 

@@ -37,8 +37,8 @@ func is(system string, err error, unix syscall.Errno) bool {
 	return found && system == "windows" && slices.Contains(onWindows[unix], code)
 }
 
-// NotADirectory reports whether a path leads through a file. On Windows, ENOTDIR is also the code
-// for a missing directory, so it proves nothing there.
+// NotADirectory reports whether an error says that a path leads through a file instead of a directory. It is always
+// false on Windows, where ENOTDIR is also the code for a missing directory, and so proves nothing.
 func NotADirectory(err error) bool {
 	return errors.Is(err, syscall.ENOTDIR) && !errors.Is(err, fs.ErrNotExist)
 }

@@ -103,7 +103,8 @@ func isScarce(memory int64) bool {
 // nextCollection returns a channel that is closed during the sweep of the next garbage collection that begins.
 func nextCollection() <-chan struct{} {
 	collected := make(chan struct{})
-	// The runtime packs tiny objects without pointers into shared blocks, and their cleanups may never run. So this one is a pointer.
+	// Allocate an object that contains a pointer. The runtime packs tiny objects without pointers into shared blocks,
+	// and the cleanups of such objects may never run.
 	garbage := new(*byte)
 	runtime.AddCleanup(garbage, func(c chan struct{}) { close(c) }, collected)
 	return collected
@@ -148,8 +149,8 @@ func (d *idleDetector) check(allocated uint64, scarce bool) bool {
 	if added := allocated - d.checked; added > idleAllocatedBytes {
 		d.idle = 0
 		d.burst += added
-		// Keep the memory only after a real load. Otherwise regular small work, such as monitoring, would keep it
-		// forever.
+		// Postpone returning memory only after a real load. If small bursts counted too, regular small work, such as
+		// monitoring, would postpone it forever.
 		if d.burst >= loadAllocatedBytes {
 			d.keep = keepChecks
 		}

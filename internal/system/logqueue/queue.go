@@ -1,7 +1,7 @@
 // Package logqueue writes log lines in the background, because an event loop must not wait for a disk or a terminal.
 //
-// Contract: Write never waits for the output, and a line never waits for a later one. If too many lines are queued, the
-// older half is dropped, and a line in its place says so. Close waits only for a limited time.
+// Contract: Write never waits for the output, and a line is never held back until a later one arrives. If too many
+// lines are queued, the older half is dropped, and a line in its place says so. Close waits only for a limited time.
 //
 // zerolog's diode cannot do this job. Its reader can miss a wake-up, so a quiet server would hold back its last line.
 package logqueue

@@ -4,8 +4,8 @@ package resources
 
 import "syscall"
 
-// DiskSpace returns the size of the file system that has dir, and how much of it an ordinary user can still fill. It may wait
-// as long as the disk does.
+// DiskSpace returns how many bytes an ordinary user can still fill on the file system that has dir, and the size of
+// that file system. It has no timeout, so it may block while the disk hangs.
 func DiskSpace(dir string) (free, size int64) {
 	var s syscall.Statfs_t
 	if syscall.Statfs(dir, &s) != nil {

@@ -37,13 +37,16 @@ func Memory() MemoryLimit { return cachedMemory() }
 
 var cachedMemory = sync.OnceValue(func() MemoryLimit { return memory(os.DirFS("/"), debug.SetMemoryLimit(-1)) })
 
-// runtimeMappedBytes is what Go's runtime maps and hardly uses. Only ulimit -d counts it.
+// runtimeMappedBytes is the memory that Go's runtime maps but hardly uses. Of all the limits, only ulimit -d counts
+// that memory.
 const runtimeMappedBytes = 68 << 20
 
-// unlimitedMin is the lowest number that stands for "unlimited". cgroup v1 rounds the maximum down to whole pages.
+// unlimitedMin is the lowest number that counts as "unlimited". A comparison with math.MaxInt64 would not do, because
+// cgroup v1 reports that value rounded down to whole pages.
 const unlimitedMin = math.MaxInt64 / 2
 
-// memory is Memory with the root of the file system and the limit of Go's runtime.
+// memory computes the result of Memory. Its arguments are the root of the file system and the memory limit of Go's
+// runtime.
 func memory(root fs.FS, runtimeLimit int64) (lowest MemoryLimit) {
 	hard := int64(unlimitedMin)
 	consider := func(bytes int64, source string) {

@@ -31,7 +31,8 @@ type Store struct {
 	modified map[string]time.Time
 }
 
-// Failure answers a request instead of the store if it returns true. It may wait.
+// Failure sees each request before the store does, and may block. It returns true if it has handled the request, which
+// the store then ignores.
 type Failure func(http.ResponseWriter, *http.Request) bool
 
 // Fail sets how the store fails. With nil, it works normally again.

@@ -3,9 +3,9 @@
 // its key is in a keytab.
 //
 // A login has at least three tokens: the client's ticket, the server's offer of a security layer (none, as nothing is
-// signed or encrypted), and the client's choice. The server refuses a ticket that it has seen before. It remembers
-// tickets for the allowed clock skew, so their memory is bounded by the number of tickets that the KDC issues in that
-// time.
+// signed or encrypted), and the client's choice. The server refuses a replay, which it recognizes by the authenticator
+// that the client sends with its ticket. It remembers authenticators only for the allowed clock skew, so the memory for
+// them is bounded by the number of logins in that time.
 //
 // The library gokrb5 has had no release since 2023, so this package adds the checks of realms and key types that it
 // lacks. The fork oiweiwei/gokrb5.fork is maintained, but it is made for clients, and adds single DES. The forks of go-krb5
@@ -90,7 +90,8 @@ func (m *Mechanism) CheckKeys() error {
 	return fmt.Errorf("the key of %s in %s has %w", m.opt.Principal, m.opt.Keytab, checkKeyType(entries[0].Key.KeyType))
 }
 
-// checkKeyType returns an error unless a key is for the tokens of RFC 4121. Older ciphers have other tokens.
+// checkKeyType returns an error unless a key's encryption type is a variant of AES. This package implements only the
+// token format of RFC 4121, and older ciphers use other formats.
 func checkKeyType(kind int32) error {
 	name := strconv.Itoa(int(kind))
 	switch kind {

@@ -29,7 +29,8 @@ var (
 		"use --zoocfg with a zoo.cfg that has the members' quorum.auth keys and JAAS file", ErrLogin)
 )
 
-// Login has both sides of a server's logins. A nil Login neither reads nor writes.
+// Login holds the settings for both directions: this server's logins to others, and their logins to this server. The
+// methods of a nil Login succeed without using the connection.
 type Login struct {
 	Own      *sasl.Credentials // what this server logs in with; nil if it does not log in
 	Callers  *sasl.DigestMD5   // who may log in to this server; nil if it expects no logins

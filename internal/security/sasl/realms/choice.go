@@ -26,7 +26,7 @@ type Choice struct {
 	stored atomic.Uint32 // a Mode; logins read it, and must not wait for the disk
 
 	mu    sync.Mutex
-	heard bool // the stored mode is not merely an empty directory's default
+	heard bool // false while the stored mode may be just the default of an empty directory
 }
 
 // NewChoice returns a Choice.

@@ -18,9 +18,9 @@ type Mode uint8
 
 // The modes. If the existing servers disagree, a new server adopts the lowest mode other than Provisional.
 const (
-	// Provisional is the mode of a server that does not know its cluster's mode yet. It behaves like Unmapped. Servers
-	// that announce no mode run a release that has only Unmapped and Both, so Provisional grants no right that they
-	// deny.
+	// Provisional is the mode of a server that does not know its cluster's mode yet. It behaves like Unmapped. That is
+	// safe: a server that announces no mode is in either Unmapped or Both, the only modes of its release, so a
+	// provisional server grants no right that such a server denies.
 	Provisional Mode = iota
 	// Unmapped is for clusters of 0.7.0 and earlier. It refuses other realms. A client keeps its unmapped name, and its mapped
 	// name is only an alias, which does not make it a super user.

@@ -71,7 +71,7 @@ func (c *Client) expireRequests() {
 		return overdue
 	})
 	for _, req := range slices.Concat(c.sent.items[c.sent.head:], c.authSent.items[c.authSent.head:]) {
-		// An overdue request stays in its fifo, as in the method abandon, because its reply may still arrive.
+		// An overdue request stays in its fifo, because its reply may still arrive. Client.abandon does the same.
 		if req.phase == phaseSent && isOverdue(req) {
 			req.phase, req.timedOut = phaseAbandoned, true
 			req.done <- struct{}{}

@@ -170,11 +170,10 @@ func (c *Client) start(ctx context.Context) (_ *Client, err error) {
 	return nil, fmt.Errorf("connect to %v: %w", c.opt.Servers, err)
 }
 
-// Close ends the session and the client. The session's ephemeral znodes are
-// deleted at once. Outstanding requests finish first. If no server can be reached
-// before ctx or the session timeout ends, Close still stops the client but returns
-// an error, and the session lives on until it expires. Close returns nil only if the
-// session has ended, also when it is called again.
+// Close ends the session and the client. The session's ephemeral znodes are deleted at once. Outstanding requests
+// finish first. If no server can be reached before ctx or the session timeout ends, Close still stops the client but
+// returns an error, and the session lives on until it expires. Close returns nil only if the session has ended. That is
+// also true of repeated calls.
 //
 // With a context that has ended already, Close sends nothing, so the session keeps its znodes and locks until it
 // expires. A program's own context has usually ended at shutdown, for example by a signal. So close like this:

@@ -327,7 +327,8 @@ func (c *Client) receive(body []byte) error {
 		return fmt.Errorf("%w: reply to request %d is out of order", ErrProtocol, h.Xid)
 	}
 	if h.Xid == wire.XidSetWatches && h.Err != wire.OK {
-		// The watches are not set. Later replies would hide the changes that they have missed, so the client reconnects.
+		// The server has not set the watches, so the client reconnects. If it stayed, later replies would advance
+		// lastZxid, and no server would then report the changes that the watches have missed.
 		return fmt.Errorf("the server refused to renew the watches: %w", errortext.InWords(h.Err))
 	}
 	// Only replies advance lastZxid. Several events may share a zxid, and a

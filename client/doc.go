@@ -23,8 +23,8 @@
 //     older data than it has seen, as after a restore.
 //   - A call does not keep the byte slices it is given; the slices it returns
 //     belong to the caller.
-//   - Paths are absolute, and relative to the chroot if there is one. The client
-//     checks them before it sends them.
+//   - Paths begin with a slash. If there is a chroot, the client prepends it to them.
+//     The client checks paths before it sends them.
 //   - Errors are *OpError around a sentinel: errors.Is(err, client.ErrNoNode).
 //
 // Close ends the session and every goroutine of the client.

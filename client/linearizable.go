@@ -32,14 +32,14 @@ func (l Linearizable) read(ctx context.Context, name, path string, op wire.OpCod
 	return l.c.call(ctx, name, path, req, decode)
 }
 
-// Get is Client.Get.
+// Get is the linearizable form of Client.Get.
 func (l Linearizable) Get(ctx context.Context, path string) ([]byte, Stat, error) {
 	var res wire.DataResponse
 	err := l.read(ctx, "get", path, wire.OpGetData, res.Decode)
 	return res.Data, res.Stat, err
 }
 
-// Exists is Client.Exists.
+// Exists is the linearizable form of Client.Exists.
 func (l Linearizable) Exists(ctx context.Context, path string) (Stat, bool, error) {
 	var stat Stat
 	err := l.read(ctx, "exists", path, wire.OpExists, stat.Decode)
@@ -49,7 +49,7 @@ func (l Linearizable) Exists(ctx context.Context, path string) (Stat, bool, erro
 	return stat, err == nil, err
 }
 
-// Children is Client.Children2.
+// Children is the linearizable form of Client.Children2.
 func (l Linearizable) Children(ctx context.Context, path string) ([]string, Stat, error) {
 	var res wire.StringsResponse
 	if err := l.read(ctx, "children", path, wire.OpGetChildren2, res.DecodeStat); err != nil {
@@ -58,12 +58,13 @@ func (l Linearizable) Children(ctx context.Context, path string) ([]string, Stat
 	return sorted(res.Names), res.Stat, nil
 }
 
-// ListPage is Client.ListPage, without its fallback for servers without the extension.
+// ListPage is the linearizable form of Client.ListPage. Unlike that method, it has no fallback for servers that lack
+// the extension.
 func (l Linearizable) ListPage(ctx context.Context, path string, o PageOptions) (Page, error) {
 	return l.c.listPage(ctx, path, o, l.c.newLinearizable(wire.OpListPage))
 }
 
-// MultiRead is Client.MultiRead.
+// MultiRead is the linearizable form of Client.MultiRead.
 func (l Linearizable) MultiRead(ctx context.Context, o *Reads) ([]Result, error) {
 	return l.c.multiRead(ctx, o, l.c.newLinearizable(wire.OpMultiRead))
 }

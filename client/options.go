@@ -37,8 +37,8 @@ type Options struct {
 	// password in plain text, so use it with TLS. Servers accept any password: a wrong password only yields a different
 	// identity, whose requests get ErrNoAuth.
 	Digest *Digest
-	// TLS encrypts the connections that Dialer opens. Nil means no encryption. Unless it has a ServerName, each
-	// server's certificate must be valid for the host in Servers.
+	// TLS encrypts the connections that Dialer opens. Nil means no encryption. Unless the tls.Config sets ServerName,
+	// each server's certificate must be valid for the host in Servers.
 	TLS *tls.Config
 	// DefaultACL is the ACL of the znodes that are created without one, including those of package recipes. Nil means
 	// OpenACL. CreatorACL admits only those who log in as this client does.
@@ -69,9 +69,9 @@ type Options struct {
 	// The time starts again whenever the reply to an earlier request arrives, and with each 64 KiB of a long reply.
 	// RetryReads makes more than five attempts if they fit into this time.
 	AnswerTimeout time.Duration
-	// StepwiseParents makes CreateOptions.Parents work with ZooKeeper, except in a Multi. There the client creates the
-	// missing parents as EnsurePath does: they get DefaultACL instead of the znode's ACL, and stay if a later step
-	// fails. It changes nothing with zabkeeper.
+	// StepwiseParents makes CreateOptions.Parents work with ZooKeeper, except in a Multi. With ZooKeeper, the client
+	// then creates the missing parents as EnsurePath does: they get DefaultACL instead of the znode's ACL, and stay if
+	// a later step fails. It changes nothing with zabkeeper.
 	StepwiseParents bool
 	// Logger receives the client's warnings, which are about outages and expired sessions. If it is nil, the warnings
 	// go to slog's default logger, unless OnState is set. A warning about a mistake in the options goes to the default

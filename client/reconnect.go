@@ -119,8 +119,8 @@ func (c *Client) endIfFinal(server string, err error) bool {
 	c.watches.end(final, watchData, watchExist, watchChild, watchPersistent, watchRecursive)
 	expired := errors.Is(final, ErrSessionExpired) && !c.closing
 	c.mu.Unlock()
-	// Warn only if the program has set a Logger. The default logger is not needed, because later calls return the
-	// error.
+	// Warn only if the program has set a Logger. Unlike other warnings, this one does not go to slog's default logger,
+	// because the program learns of the expiry from its next call.
 	if expired && c.opt.Logger != nil {
 		c.warn("the ZooKeeper session expired; the client has ended", "session", formatSession(c.SessionID()))
 	}

@@ -74,8 +74,8 @@ func (c *Client) do(ctx context.Context, req *request) ([]byte, error) {
 	return body, err
 }
 
-// readAttemptsMax bounds Options.RetryReads, because a read whose reply is too long breaks every connection that it is
-// sent on.
+// readAttemptsMax is how many attempts Options.RetryReads makes, unless more fit into Options.AnswerTimeout. A limit is
+// needed, because a read whose reply is too long breaks every connection that it is sent on.
 const readAttemptsMax = 5
 
 // shouldRetry reports whether Options.RetryReads applies to a finished request. It does not apply to a request with

@@ -20,12 +20,12 @@ func unreadableError(paths *wording.Paths) error {
 }
 
 // reportIncomplete prints the result of a command that has skipped unreadable nodes, and lists those nodes. It returns
-// an error only if the command writes, because existing scripts expect to continue after a partial listing, even under
-// --strict.
+// an error only if the command is one that changes znodes, because existing scripts expect to continue after a partial
+// listing, even under --strict.
 func (sh *shell) reportIncomplete(label string, res result, hasWritten bool) error {
 	sh.failed = true
 	text := "incomplete: " + unreadableError(&sh.unreadable).Error()
-	// Package cli reports a failed write.
+	// Errors in writing to standard output are ignored here, because package cli reports them.
 	if sh.format != console.Text && !sh.bare {
 		_ = sh.format.Write(sh.out, map[string]any{"command": label, "ok": false, "error": text, "result": res.value})
 	} else {

@@ -11,7 +11,7 @@ import (
 const ownerTimeout = 500 * time.Millisecond
 
 // ownerOf returns the client of a session, or nil if it is not known or the user is not an operator. In a script it
-// always returns nil, because programs compare their output with ZooKeeper's.
+// always returns nil, because programs compare a script's output with that of ZooKeeper's shell.
 func (sh *shell) ownerOf(ctx context.Context, session int64) *top.Owner {
 	if session == 0 || sh.mode == script {
 		return nil

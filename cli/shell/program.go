@@ -21,8 +21,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// Commands returns the command 'cli', which is the whole shell, and the most common commands of the
-// shell as commands of zabkeeper itself.
+// Commands returns the commands that this package adds to zabkeeper. They are 'cli', which runs the whole shell,
+// 'export', and a top-level command for each of the shell's most common commands.
 func Commands(env *cluster.Environment) []*cobra.Command {
 	all := []*cobra.Command{shellCommand(newShell(env)), newExportCommand(env)}
 	for _, c := range commands() {

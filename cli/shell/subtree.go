@@ -96,7 +96,8 @@ func (sh *shell) addWithData(ctx context.Context, found *lineResult, paths []str
 	err := parallel.UntilError(len(paths), parallelMax, func(i int) error {
 		data, _, err := sh.client.Get(ctx, paths[i])
 		matches[i] = bytes.Contains(data, []byte(text))
-		// Skip such nodes silently. sh.walk has already reported missing permissions.
+		// Silently skip a node that is unreadable or has been deleted. sh.walk has already reported the unreadable
+		// ones.
 		if errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrNoNode) {
 			return nil
 		}

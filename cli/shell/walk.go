@@ -34,8 +34,8 @@ type lineResult struct {
 
 func (sh *shell) newLines() *lineResult { return &lineResult{sh: sh, values: []any{}} }
 
-// add prints a line as soon as it is known. It keeps the line for the result only for JSON and YAML, and at the prompt,
-// which shows long results in a pager.
+// add usually prints a line at once. In two cases it keeps the entry for the final result instead: if the output is
+// JSON or YAML, and at the prompt, which shows long results in a pager.
 func (l *lineResult) add(text string, value any) error {
 	switch {
 	case l.sh.format != console.Text:

@@ -39,7 +39,7 @@ type change struct {
 	Zxid        string `json:"zxid,omitempty"`
 	Version     *int32 `json:"version,omitempty"`
 	Data        any    `json:"data,omitempty"`
-	Overwritten bool   `json:"overwritten,omitempty"` // the data is that of a later change, which follows
+	Overwritten bool   `json:"overwritten,omitempty"` // a later change has replaced the data, so Data is not set
 	Missed      int32  `json:"missed,omitempty"`      // changes before this one that were not seen
 
 	// read is the znode as it was read after the change. If Overwritten is set, it shows a later state. It is nil if
@@ -210,7 +210,8 @@ func (w *watcher) event(ctx context.Context, e client.Event, values *readAhead) 
 		if known && (created && e.Zxid <= previous.czxid || !created && e.Zxid > 0 && e.Zxid <= previous.mzxid) {
 			return nil
 		}
-		// Servers send no events for an unreadable node, so its creation may have been missed.
+		// The watcher may get a change of a node whose creation it has not seen, because servers send no events while a
+		// node is unreadable. Such a change is shown if the node still exists.
 		stillExists := now.err == nil && (e.Zxid <= 0 || now.stat.Czxid <= e.Zxid)
 		// The node was deleted before w.resync could read it, so it was never shown.
 		if !known && !created && !stillExists && !w.isHidden(e.Path) {

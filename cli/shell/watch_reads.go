@@ -15,8 +15,8 @@ type value struct {
 	err  error
 }
 
-// readAhead reads the nodes that a watcher will ask for, parallelMax at a time. Otherwise each
-// change would cost a round trip, and a distant watcher would fall behind.
+// readAhead reads the nodes that a watcher will ask for, parallelMax at a time. Without reading ahead, each change
+// would cost a round trip, and a distant watcher would fall behind.
 type readAhead struct {
 	sh *shell
 	// planned has the paths that the watcher has not asked for yet, in order. The field 'values' has the results for

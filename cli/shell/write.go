@@ -87,8 +87,8 @@ func (sh *shell) requestBytesMax() int {
 	return cmp.Or(sh.link.frameBytesMax, max(chosen, 0), wire.FrameBytesMax)
 }
 
-// data returns a command's data: the second argument, or the content of the file that --file names. If either is "-",
-// it reads standard input.
+// data returns a command's data: the second argument, or the content of the file that --file names. If either is "-"
+// and the command was given on zabkeeper's command line, it reads standard input instead.
 func (sh *shell) data(ctx context.Context, in *input) ([]byte, error) {
 	text, ok := in.arg(1)
 	file := in.string("file")

@@ -49,7 +49,8 @@ func (l *link) addFlags(f *pflag.FlagSet) {
 }
 
 // waitLimit returns how long -waitforconnection waits. ZooKeeper's shell waits as long as its flag -timeout says, which
-// is 30 s by default.
+// is 30 s by default. ZooKeeperFlags translates that flag to --session-timeout. The flag --timeout, with two dashes, is
+// zabkeeper's own, and takes precedence.
 func (sh *shell) waitLimit(f *pflag.FlagSet) time.Duration {
 	switch {
 	case f.Changed("timeout"):

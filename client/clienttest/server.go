@@ -50,7 +50,7 @@ type Server struct {
 	grantedTimeoutMs int32 // the session timeout to grant; 0 means the one that the client requests
 }
 
-// settings apply to all transactions: they disable ACL checks, and let ACLs name the clients of any server.
+// settings apply to all transactions: they disable ACL checks, and allow the ACL scheme x509 and znodes with a TTL.
 const settings = tree.SettingSkipACL | tree.SettingX509 | tree.SettingExtendedTypes
 
 // New returns a server with an empty tree.

@@ -29,8 +29,8 @@ import (
 //	ZABKEEPER_AUTH           digest:USER:PASSWORD or sasl:USER:PASSWORD
 //
 // With ZABKEEPER_CA or ZABKEEPER_CERT, the options have a Dialer that encrypts. Do not replace it, and leave TLS nil.
-// After the files have changed, it reads them again for the next connection. If it cannot use them, it keeps the earlier
-// certificates, and warns through slog's default logger.
+// If the files that these variables name have changed, the Dialer reads them again for the next connection. If it
+// cannot use them, it keeps the earlier certificates, and warns through slog's default logger.
 //
 // Every error names its variable and wraps client.ErrOptions. None contains a password.
 func Options() (client.Options, error) {

@@ -123,8 +123,8 @@ func (b *DoubleBarrier) barrierState(ctx context.Context) (open bool, inside []s
 	return true, inside, err
 }
 
-// closeIfAbandoned closes a barrier that is open although all participants that passed it are gone. Otherwise it would let
-// the next round begin early.
+// closeIfAbandoned closes the barrier if it is still open and all participants that passed it are gone. If such a
+// barrier stayed open, the next round would begin early.
 func (b *DoubleBarrier) closeIfAbandoned(ctx context.Context) error {
 	open, inside, err := b.barrierState(ctx)
 	if err != nil || !open || len(inside) > 0 {

@@ -29,7 +29,8 @@ type Change struct {
 //
 // Guarantees: the copy follows the servers, and becomes current again after lost connections and expired sessions.
 // During an outage it keeps the last state. It may skip states that follow each other quickly, but never returns to an
-// earlier one. It shows the changes of a multi one by one. Znodes that the client may not read are missing.
+// earlier one. It shows the changes of a multi one by one. Znodes that the client may not read are missing from the
+// copy. If the top znode is one of them, Run fails.
 type Cache struct {
 	c     *client.Client
 	path  string

@@ -74,7 +74,7 @@ func isGone(err error) bool {
 	return errors.Is(err, client.ErrNoNode) || errors.Is(err, client.ErrNodeReplaced)
 }
 
-// lostClaimError is an ErrLost, whatever the reason.
+// lostClaimError matches ErrLost, whatever the reason for the loss was. It also matches that reason.
 type lostClaimError struct {
 	entry string
 	why   error

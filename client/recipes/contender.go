@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// positionInterval is how often a waiting contender counts the participants ahead of
-// it, if LockOptions.Waiting is set. It does not delay the lock: a watch reports that.
+// positionInterval is how often a waiting contender counts the participants ahead of it, if LockOptions.Waiting is set.
+// This interval does not delay getting the lock, because a watch tells the contender when its predecessor is gone.
 const positionInterval = time.Second
 
 // contender is one attempt to get to the front of a queue of ephemeral
@@ -61,8 +61,7 @@ func (q *contender) enter(ctx context.Context) error {
 		if err == nil {
 			q.name = wire.Base(path)
 			q.pathCreatedIn = request.pathCreatedIn
-			// The method leave also deletes idle paths, but it cannot do so once the session has ended. So do it here
-			// too.
+			// Delete idle paths now. The method 'leave' does that too, but cannot once the session has ended.
 			deleteIdlePaths(ctx, q.c, q.pathCreatedIn)
 			return nil
 		}

@@ -20,7 +20,7 @@ type createRequest struct {
 	dirData []byte // the data of dir, if it has to be created
 	guard   string // a znode that must exist, or ""
 
-	pathCreatedIn string // set by the method do: the existing znode below which it created parents, or ""
+	pathCreatedIn string // set by the method 'do': the existing znode below which it created parents, or ""
 }
 
 // do sends the create and returns the path of the first znode. It does not repeat a request whose outcome is unknown.

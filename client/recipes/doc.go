@@ -1,7 +1,7 @@
-// Package recipes implements common coordination primitives on top of a
-// client.Client: Lock, RWLock, Semaphore, Election, Queue, LockingQueue, Barrier,
-// DoubleBarrier, Group, Counter and Room (a chat room). Follow keeps a program's settings up to date,
-// Cache a copy of a subtree, and Register an ephemeral znode.
+// Package recipes implements common coordination primitives on top of a client.Client: Lock, RWLock, Semaphore,
+// Election, Queue, LockingQueue, Barrier, DoubleBarrier, Group, Counter and Room (a chat room). In addition, Follow
+// keeps a program's settings up to date, Cache maintains a copy of a subtree, and Register keeps an ephemeral znode in
+// place.
 //
 // The following holds for all of them:
 //

@@ -21,8 +21,8 @@ type Member struct {
 
 // Group is the list of participants that are alive. It is compatible with kazoo's Party.
 //
-// Guarantees: a member is listed from Join until Leave or until its session ends. After a
-// crash, that takes up to one session timeout. Register keeps a znode through expiries.
+// Guarantees: a member is listed from Join until Leave or until its session ends. So a member that has crashed stays
+// listed for up to one session timeout. For a znode that is created again after an expiry, use the function Register.
 type Group struct {
 	c            *client.Client
 	path         string
@@ -69,7 +69,7 @@ func (g *Group) Join(ctx context.Context) error {
 	return err
 }
 
-// Leave leaves the group. If ctx ends first, that goes on in the background.
+// Leave leaves the group. If ctx ends first, the removal of the member's znode continues in the background.
 func (g *Group) Leave(ctx context.Context) error { return g.leave(ctx).wait(ctx) }
 
 func (g *Group) leave(ctx context.Context) *cleanup {

@@ -137,12 +137,13 @@ func usedOnlyByRecipes(stat client.Stat) bool {
 	if stat.Version != 0 || stat.Aversion != 0 || stat.EphemeralOwner != 0 {
 		return false
 	}
-	// Recipes create a parent together with its first child. This znode has never had a child, so it is a copy.
+	// Recipes create a parent together with its first child. So a znode that has never had a child was not created by a
+	// recipe, although it may be a copy of one that was.
 	if stat.Cversion == 0 {
 		return false
 	}
 	// Recipes delete an idle path only as a whole. So if a znode has children, and another of its children was deleted,
-	// a program has done that. It may rely on the znode's sequence numbers.
+	// a program has deleted that child. That program may rely on the znode's sequence numbers.
 	return stat.NumChildren == 0 || stat.Cversion == stat.NumChildren
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// infixLease ends like infixLock, so a semaphore's lease is also an entry in the queue of a lock at
-// the same path. The locks of all versions and of kazoo therefore wait for it
+// infixLease ends with infixLock, so a semaphore's lease is also an entry in the queue of a lock at the same path. The
+// locks of kazoo and of all versions of this package therefore wait for the lease
 // (design note "Locks and semaphores share one queue").
 const infixLease = "-lease" + infixLock
 

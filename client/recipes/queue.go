@@ -56,7 +56,8 @@ func (q *Queue) Take(ctx context.Context) (data []byte, err error) {
 	return data, err
 }
 
-// takePage is how many entries Take lists at a time. If other participants are faster with the first ones, it tries the next.
+// takePage is how many entries Take lists at a time. It lists more than one, so that it can try the later entries if
+// other participants have taken the first ones.
 const takePage = 64
 
 func (q *Queue) take(ctx context.Context) ([]byte, error) {

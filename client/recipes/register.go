@@ -12,8 +12,9 @@ import (
 // Register keeps an ephemeral znode with this data at path, so that other programs can find a service. It creates the
 // znode again after a deletion and, with client.Options.RenewSession, after an expiry.
 //
-// While another session owns path, such as that of the program's previous run, Register waits. If a persistent znode is there, it
-// returns ErrTaken. Otherwise it returns when ctx or the client ends, with the reason, and deletes the znode.
+// While another session owns path, such as that of the program's previous run, Register waits. If a persistent znode is
+// there, it returns ErrTaken. Normally it runs until ctx or the client ends. It then deletes its znode, and returns the
+// reason for the end.
 func Register(ctx context.Context, c *client.Client, path string, data []byte) error {
 	if wire.CheckPath(path) != wire.OK || path == "/" {
 		return &client.OpError{Op: "register", Path: path, Err: client.ErrBadArguments}

@@ -68,7 +68,8 @@ func overloaded(err error) bool {
 }
 
 // cleanup removes znodes in the background, until that succeeds, is refused permanently, or the session ends. It has no
-// deadline, because a session survives an outage of any length, and its znode would then block all other participants.
+// deadline, because a session survives an outage of any length. If the cleanup gave up during an outage, the znode
+// would stay and block all other participants.
 type cleanup struct {
 	c    *client.Client
 	done chan struct{}

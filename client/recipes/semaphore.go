@@ -213,7 +213,8 @@ func (s *Semaphore) hasFree(ctx context.Context, names []string) (bool, error) {
 	return len(kazooLeases)+len(queueOf(names, infixLease)) < s.leases, err
 }
 
-// take creates a lease, provided that the participant is still the head of the queue, and waits for the locks that came before it.
+// take creates a lease, provided that the participant is still the head of the semaphore's queue. If participants of a
+// lock at the same path are ahead of the lease, it waits for them, or returns ErrTaken if 'try' is set.
 func (s *Semaphore) take(ctx context.Context, head *contender, try bool) (held *Held, err error) {
 	lease := &contender{
 		Lock:    &Lock{c: s.c, path: s.path, infixes: []string{infixLease}, blockedBy: allInfixes, options: s.o},

@@ -87,7 +87,7 @@ func (r *Restoration) report(text string) {
 //
 // The number of skipped epochs grows with the age of the state, so that a second restore of the same state gets higher
 // zxids than the first. It grows only with the square root of the age, so that zxids stay exact as floating-point
-// numbers: it is 31,000 after a day, and 560,000 after a year.
+// numbers. About 31,000 epochs are skipped for a state that is a day old, and 560,000 for one that is a year old.
 func (r *Restoration) zxidFloor(now time.Time) (zxid.Zxid, error) {
 	const (
 		skippedMin = 1000

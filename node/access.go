@@ -26,8 +26,8 @@ func (n *Node) Handler() http.Handler { return n.monitor.Handler() }
 func (n *Node) Applied() zxid.Zxid { return n.state.Applied() }
 
 // ReadLog returns the encoded records of this server's log that follow the given zxid. A record is certainly committed
-// only if an earlier call of Applied has returned its zxid or a later one. ReadLog may return nothing although there
-// are such records, if the disk is behind.
+// only if an earlier call of Applied has returned its zxid or a later one. If the disk is behind, ReadLog may return
+// nothing even though records follow the given zxid.
 func (n *Node) ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error) {
 	return n.engine.ReadLog(after, maxBytes)
 }

@@ -11,10 +11,10 @@ import (
 // This file has a server's special handling of cgroup v2 (design note "Socket buffers are fixed in cgroups").
 
 const (
-	// socketShare divides the memory to give the size of one socket buffer. It lets 400 full buffers fit into the tenth
-	// of the memory that the garbage collector leaves free.
+	// socketShare is the divisor that turns the memory limit into the size of one socket buffer. With this value, 400
+	// full buffers fit into the tenth of the memory that the garbage collector leaves free.
 	socketShare = 4096
-	// socketBytesMin holds the largest packet.
+	// socketBytesMin is the smallest buffer size. It is enough for the largest network packet.
 	socketBytesMin = 64 << 10
 	// socketBytesMax is the buffer size from which the server sets no limit: with that much memory, the kernel's own
 	// limit will do.
@@ -54,8 +54,8 @@ func (n *Node) limitSockets(memory resources.MemoryLimit) {
 // softLimitInterval is how often the tree is compared with memory.high.
 const softLimitInterval = 5 * time.Second
 
-// watchSoftLimit warns whenever the tree becomes too large for the cgroup's memory.high, which the tree's default limit
-// does not prevent. It returns when the server stops.
+// watchSoftLimit warns whenever the tree becomes too large for the cgroup's memory.high. The tree's default memory
+// limit does not keep it from growing that large. watchSoftLimit returns when the server stops.
 func (n *Node) watchSoftLimit(memory resources.MemoryLimit) {
 	fits := withoutOverhead(memory.Bytes)
 	if !n.startsAlone() {

@@ -56,7 +56,8 @@ func (s *server) send(link zab.LinkID, after zxid.Zxid) {
 	s.links.transport.SendSnapshot(link, last, file, file.size, func(error) { _ = file.discard() })
 }
 
-// tailBytesMax is the longest log that a server sends instead of the tree, because the receiver reads the whole log into memory.
+// tailBytesMax is the size of the longest log that a server sends instead of the tree. The limit exists because the
+// receiver reads the whole log into memory.
 const tailBytesMax = 64 << 20
 
 // writeTail writes the transactions that follow the given zxid. It returns false if the receiver needs the whole tree

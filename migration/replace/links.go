@@ -149,7 +149,8 @@ func (l *links) greet(h *peer.Hello) (replace bool, err error) {
 	if l.ensemble.addressesOf(h.Server) == nil {
 		return false, fmt.Errorf("server %d is not a member of the ensemble", h.Server)
 	}
-	// A server compares the tables only on connections that it has dialled, because then it knows the other one's address.
+	// Compare the node tables only on a connection that this server has dialed, because only then does it know the
+	// other server's address.
 	if e := l.ensemble; h.Dialled && h.TableHash != e.Network.TableHash && h.Cluster == [16]byte{} {
 		err = e.TableDiffers(h.Server, h.TableText)
 	}

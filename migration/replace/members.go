@@ -64,7 +64,8 @@ func (s *server) compareMembers(text string) {
 	s.core.Outdated(s.checkMembersAreCurrent() != nil)
 }
 
-// checkMembersAreCurrent returns an error if zoo.cfg is outdated. A server that waits until all ZooKeepers have stopped needs no check.
+// checkMembersAreCurrent returns an error if the members in zoo.cfg are outdated. It skips the check if Ensemble.Leader
+// is nil, because such a server takes no part in the running ensemble.
 func (s *server) checkMembersAreCurrent() error {
 	if s.ensemble.Leader == nil {
 		return nil

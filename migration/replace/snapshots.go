@@ -26,7 +26,7 @@ type saving struct {
 
 const (
 	pieceNodes = 200     // how many znodes a snapshot copies at a time, while transactions wait
-	syncEvery  = 1 << 20 // bytes between syncs of a snapshot, which delay the syncs of the log
+	syncEvery  = 1 << 20 // how many bytes of a snapshot are written between two syncs; each sync delays the log's
 )
 
 // considerSnapshot begins a snapshot if the log has grown enough since the last one. If a snapshot is in progress, it
@@ -136,7 +136,8 @@ func (s *server) logSnapshotFailure(err error) {
 	s.Log.Warn().Err(err).Msg("could not write a snapshot for ZooKeeper; its log keeps growing until the next one")
 }
 
-// abortSnapshot ends a snapshot that is being written, because the history or the stand-in ends.
+// abortSnapshot stops and discards the snapshot that is being written, if there is one. It is called before the history
+// is truncated or replaced, and when the stand-in ends.
 func (s *server) abortSnapshot() {
 	if snapshot := s.saving; snapshot != nil {
 		snapshot.stop()

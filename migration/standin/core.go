@@ -12,7 +12,7 @@ import (
 // Options do not change while a Core runs.
 type Options struct {
 	Self zxid.ServerID
-	// Members are those of the ensemble, from the node table with the hash Table.
+	// Members are the members of the ensemble. They come from the node table, and Table is the hash of that table.
 	Members []zab.Member
 	Table   uint64
 	Numbering
@@ -74,7 +74,8 @@ type Work struct {
 	// Snapshot says that the tree from the last Snapshot packet replaces the history. Earlier logs stay until that tree
 	// is on disk.
 	Snapshot bool
-	// Truncate says that the transactions after Disk.Last are removed, and snapshots that may have them.
+	// Truncate says that the transactions after Disk.Last are removed, together with any snapshot that may contain
+	// them.
 	Truncate bool
 	// Append are transactions for ZooKeeper's log.
 	Append []Transaction
@@ -214,8 +215,9 @@ func (c *Core) Missing() {
 	c.act()
 }
 
-// Failed reports that the history of another server could not be copied. The arguments describe what this server has
-// now, which may include a part of that history. Failed is also for work that was not begun because of an Obstacle.
+// Failed reports that the history of another server could not be copied, or that a piece of work was not begun because
+// of an Obstacle. The arguments describe this server's history as it is now, which may include a part of the history
+// that it was copying.
 func (c *Core) Failed(last zxid.Zxid, digest uint64) {
 	c.self.Disk.Last, c.self.Disk.Digest = last, digest
 	c.becomeLooking()
@@ -429,7 +431,7 @@ func (c *Core) lead() {
 		c.waitingSince = c.now
 	}
 	if c.self.Step == Committed {
-		// Wait for followers that lag only for a limited time. They will learn of the bootstrap from the new cluster.
+		// Wait only a limited time for the followers that lag. They will learn of the bootstrap from the new cluster.
 		if behind == 0 || c.now-c.waitingSince > c.options.Settle {
 			c.self.Role = Ended
 		}

@@ -6,7 +6,7 @@
 // on the statuses of the others. When a majority of the ensemble's voters are stand-ins, the one with the newest
 // history leads the others through four steps. Each step needs a majority, and is on disk before a server reports it:
 //
-//	Promised   it follows no leader of this epoch or an earlier one any more
+//	Promised   it no longer follows any other leader of this epoch or an earlier one
 //	Accepted   it has the leader's history, and then the leader's epoch
 //	Founded    it has the bootstrap record, and ZooKeeper's files are closed
 //	Committed  a majority has the record: the cluster exists, and each server leaves this package

@@ -147,7 +147,8 @@ func (c *Core) onEpochOffer(epoch zxid.Epoch) {
 	planned := c.plannedDisk()
 	if epoch < planned.Accepted || c.self.Role != Looking || len(c.work) > 0 {
 		c.hangUp()
-		// Postpone the next connection, so that a leader that needs this follower gives up.
+		// Postpone the next connection. If that leader has no majority without this server, it will give up in the
+		// meantime.
 		c.link.endedAt += voteTTL
 		return
 	}
@@ -165,7 +166,8 @@ func (c *Core) onEpochOffer(epoch zxid.Epoch) {
 	c.reply(Work{Disk: planned}, answer)
 }
 
-// handle handles all later packets. It returns false if this server should leave the leader.
+// handle handles the packets that follow the leader's offer of an epoch. It returns false if this server should leave
+// the leader.
 func (c *Core) handle(leader *link, packet *Packet) bool {
 	planned := c.plannedDisk()
 	answer := Packet{Kind: Acknowledge, Zxid: packet.Zxid}

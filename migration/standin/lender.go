@@ -120,7 +120,7 @@ func (c *Core) majorityReached(hasReached func(*borrower) bool) bool {
 	})
 }
 
-// lend takes each step when a majority has taken the one before.
+// lend takes each step of the loan once a majority has completed the previous step.
 func (c *Core) lend() {
 	lending, next := c.loan, c.self.Disk
 	reached := c.majorityReached(func(*borrower) bool { return true })

@@ -20,7 +20,8 @@ func (n Numbering) Theirs(id zxid.ServerID) int64 {
 	return int64(id)
 }
 
-// Ours is the inverse of Theirs. It returns 0 for numbers that no member can have. Observers vote for such a number.
+// Ours is the inverse of Theirs. It returns 0 for a number that no member can have, such as the one that observers put
+// into their votes.
 func (n Numbering) Ours(number int64) zxid.ServerID {
 	switch {
 	case number == 0:

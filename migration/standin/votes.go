@@ -26,8 +26,8 @@ const (
 )
 
 const (
-	// voteCollectionTime is how long a server collects votes before it sends its own. It avoids changing its vote,
-	// because each change makes all ZooKeepers wait longer.
+	// voteCollectionTime is how long a server collects votes before it sends its own. The wait makes it less likely
+	// that the server must change its vote, which would make all ZooKeepers wait longer.
 	voteCollectionTime clock.Millis = 100
 	// joinAfter is how long a ZooKeeper waits for better votes before it leads.
 	joinAfter clock.Millis = 200
@@ -167,7 +167,8 @@ func (c *Core) candidacy(id zxid.ServerID, s *Status) Vote {
 	return Vote{Leader: id, Epoch: int64(epoch), Zxid: int64(last)}
 }
 
-// hasLookingMajority reports whether a majority is looking for a leader. A ZooKeeper only counts if its vote matches.
+// hasLookingMajority reports whether a majority is looking for a leader. A ZooKeeper counts only if the function
+// 'matches' accepts its recent vote, and a stand-in only if it has no bootstrap record.
 func (c *Core) hasLookingMajority(matches func(Vote) bool) bool {
 	return c.quorum(func(id zxid.ServerID, s *Status) bool {
 		if s != nil {

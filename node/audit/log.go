@@ -121,8 +121,8 @@ func (l *Log) write(batch []clients.Audited, dropped int) error {
 	return w.Flush()
 }
 
-// moved reports whether the path no longer belongs to the open file, because logs are rotated by renaming
-// them.
+// moved reports whether the path no longer leads to the open file. That happens when the log is rotated, which is done
+// by renaming it.
 func (l *Log) moved() bool {
 	now, err := os.Stat(l.path)
 	if err != nil {

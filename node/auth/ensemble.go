@@ -14,8 +14,8 @@ type ensemble []string
 // anyEnsemble allows every name.
 const anyEnsemble = "*"
 
-// Identify accepts the right name or none. If the name is wrong, the connection is closed without an error
-// reply, because client libraries would treat that as final.
+// Identify accepts the right name or none. If the name is wrong, the connection is closed without a reply, because
+// client libraries would treat an error reply as final.
 func (e ensemble) Identify(name []byte, _ *Connection) ([]tree.Identity, error) {
 	if len(name) == 0 || slices.Contains(e, string(name)) || slices.Contains(e, anyEnsemble) {
 		return nil, nil

@@ -77,8 +77,8 @@ type Options struct {
 	X509      bool
 	X509Super string
 
-	// Enforce lists schemes. A client must have an identity of one of them before it may do anything else. If
-	// empty, every client is allowed.
+	// Enforce lists schemes. Until a client has an identity of one of these schemes, it may do nothing but log in. If
+	// the list is empty, every client is allowed.
 	Enforce []string
 
 	// Policy holds what can change while the server runs. If it is set, it replaces SuperDigest, SASLSuperUsers and

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// attributeNames are the attributes with names in RFC 2253. All others are written as numbers, as Java does,
-// so that ACLs made with either server match.
+// attributeNames are the attributes with names in RFC 2253. All others are written as numbers, as Java does, so that a
+// certificate matches the same ACLs in ZooKeeper and in zabkeeper.
 var attributeNames = map[string]string{
 	"2.5.4.3":                    "CN",
 	"2.5.4.6":                    "C",
@@ -70,8 +70,8 @@ func (a *attribute) text() string {
 // tagUniversal is the only string type of ASN.1 without a constant in package asn1.
 const tagUniversal = 28
 
-// stringOf returns a value as text, or false if it is not a string. Like Java, it reads two-byte characters
-// as UTF-8, because ACLs must match.
+// stringOf returns a value as text, or false if it is not a string. Like Java, it treats the bytes as UTF-8 even if the
+// string's type has two-byte characters, so that a certificate matches the same ACLs as in ZooKeeper.
 func stringOf(v *asn1.RawValue) (string, bool) {
 	if v.Class != asn1.ClassUniversal || v.IsCompound {
 		return "", false

@@ -72,7 +72,7 @@ func (c *Conn) MayNotOperate() string {
 }
 
 // MayCauseWrite reports whether a client without a session may use the tree, or is an operator. It logs no refusal,
-// because the caller also answers the clients for which it returns false.
+// because a client for which it returns false is not refused, and still gets an answer from the caller.
 func (c *Conn) MayCauseWrite() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 // long the replies to those reads will be, and holds the write back if they are too long. A read that no write follows
 // needs no lookup.
 
-// measureAndEncode looks up the lengths of the replies that the next writes wait for, and encodes each write that may
-// then be submitted. The state is locked, and mu is held.
+// measureAndEncode looks up the reply lengths that must be known before the next writes can be submitted, and encodes
+// each write that may then be submitted. The state is locked, and mu is held.
 func (c *Conn) measureAndEncode() {
 	for c.queue.NeedsLength() {
 		length := c.replyLength(c.queue.Unmeasured())

@@ -39,8 +39,8 @@ func (c *Conn) closeResumable() {
 	c.wake(flowcontrol.Closed)
 }
 
-// closeSendingSide ends the output. Input is still read for a while, so that no reset destroys the last reply.
-// mu is held.
+// closeSendingSide ends the output. Input is still read for a while, because unread input would cause a TCP reset,
+// which could destroy the last reply. mu is held.
 func (c *Conn) closeSendingSide() {
 	if c.stage == closed {
 		return

@@ -158,11 +158,12 @@ func (s *stepState) resetCost() {
 	s.clockValidUntilCost = 0
 }
 
-// clockCost is the work after which replyTime reads the clock again: some tens of microseconds.
+// clockCost is the amount of work, in the units of the field 'cost', after which replyTime reads the clock again. That
+// much work takes some tens of microseconds.
 const clockCost = 100
 
 // replyTime returns the time to record for the reply to a read. Short reads that are sent together share one reading of
-// the clock, which would otherwise take 2 % of their time.
+// the clock, because a reading for each of them would take 2 % of their time.
 func (s *stepState) replyTime(host worker.Host) time.Duration {
 	if s.cost >= s.clockValidUntilCost {
 		s.clockAt = host.Now()

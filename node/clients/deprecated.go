@@ -7,7 +7,8 @@ import (
 
 // Governs reports whether these credentials, as in an auth request, give all permissions on the root node.
 //
-// Deprecated: With an open root, any credentials do, so this must not decide whether a client is admitted. Use Govern.
+// Deprecated: If the root's ACL is open, Governs returns true for any credentials, so it must not decide whether a
+// client is admitted. Use Govern.
 func (s *Service) Governs(scheme string, credentials []byte, from *auth.Connection) (bool, error) {
 	ids, err := s.opt.Auth.Identify(scheme, credentials, from)
 	if err != nil {

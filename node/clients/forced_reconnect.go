@@ -19,7 +19,8 @@ func (c *Conn) reconnectBelow(part Part, bytes int64) {
 	c.s.reconnects.Add(c.reconnect)
 }
 
-// reconnectRefusedClients closes the connections for which memory is free again. The caller holds no lock.
+// reconnectRefusedClients closes the connections of clients that were refused something at a memory limit, if enough
+// memory is free again. The caller holds no lock.
 func (s *Service) reconnectRefusedClients() {
 	highest := s.reconnects.Take()
 	if highest == (usage.Reconnect{}) {

@@ -57,8 +57,8 @@ func (c *Conn) limitHold(now, isolated time.Duration, alone bool) {
 	timeout := time.Duration(c.terms.timeoutMs) * time.Millisecond
 	// A client waits here for at most a quarter of its timeout while it could be served elsewhere.
 	isolatedTooLong := isolated > timeout/4
-	// A majority that this server cannot reach may be counting down the session's timeout. The client needs the last
-	// third of the timeout to reconnect; its own read timeout leaves it the same third.
+	// A majority that this server cannot reach may be counting down the session's timeout. Leave the client the last
+	// third of that timeout to reconnect. That is as much as it has when its own read timeout ends the connection.
 	mayExpire := alone && c.lease.Age(now) >= timeout*2/3
 	if isolatedTooLong || mayExpire {
 		c.abortLocked()

@@ -20,7 +20,8 @@ type Throttle struct {
 	// 0 means no limit.
 	RefuseWait time.Duration
 	// Requests of more than LargeThreshold bytes are large. So are all requests of more than FrameBytesMax, which only
-	// some clients may send. LargeBytesMax limits the bytes of all large requests together. 0 means no limit.
+	// some clients may send. LargeBytesMax limits the bytes of all large requests together; if it is 0, there is no
+	// such limit.
 	LargeThreshold int
 	LargeBytesMax  int
 }
@@ -37,7 +38,7 @@ type Large struct {
 	bytes     atomic.Int64
 }
 
-// NewLarge returns the limit of a server whose frames may usually have this many bytes.
+// NewLarge returns the limit on large requests. frameBytesMax is the server's usual limit for the length of a frame.
 func NewLarge(t Throttle, frameBytesMax int) *Large {
 	return &Large{threshold: min(cmp.Or(t.LargeThreshold, frameBytesMax), frameBytesMax), bytesMax: int64(t.LargeBytesMax)}
 }

@@ -95,8 +95,9 @@ func (a *Writes) throttled() bool { return a.throttle > 0 && a.writes > a.thrott
 // Admits reports whether a connection may submit more requests. If not, w is woken when it should ask again. The
 // argument 'writing' is true if the connection has writes in flight.
 //
-// If the connection's next request is a long write, longBytes is its size. Admits counts these bytes at once. Otherwise
-// all connections that are woken together could pass before the first of them has submitted its write.
+// If the connection's next request is a long write, longBytes is its size. When Admits lets such a write pass, it
+// counts these bytes as in flight at once. If they were counted only at submission, all connections that are woken
+// together could pass before the first of them has submitted its write.
 func (a *Writes) Admits(w Waiter, writing bool, longBytes int) (ok, throttled bool) {
 	long := longBytes > 0
 	if !writing && !long && a.throttle == 0 {

@@ -74,7 +74,8 @@ func (b *Budget) Claim(bytes int, wake func()) *Claim {
 // Granted reports whether the work may begin.
 func (c *Claim) Granted() bool { return c.granted.Load() }
 
-// Shrink lowers the size of a waiting claim if that at least halves it. The claim keeps its age. Shrink reports whether it still waits.
+// Shrink lowers the size of a waiting claim to the given bytes, but only if they are at most half of its present size.
+// The claim keeps its age. Shrink reports whether the claim still waits.
 func (c *Claim) Shrink(bytes int) (waits bool) {
 	c.budget.change(func() {
 		waits = c.place != nil

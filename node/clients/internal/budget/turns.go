@@ -34,7 +34,8 @@ func (t *Turns) takeGranted() {
 // Has reports whether this step has a turn of b.
 func (t *Turns) Has(b *Budget) bool { return t.current != nil && t.current.budget == b }
 
-// Await asks for a turn of b in a later step, unless the worker is in that queue already. It returns the claim, for Shrink.
+// Await asks the budget b for a turn in a later step, unless the worker is in that budget's queue already. It returns
+// the claim, so that the caller can call Claim.Shrink.
 func (t *Turns) Await(b *Budget, bytes int) *Claim {
 	t.asked = true
 	if t.next == nil || t.next.budget != b {

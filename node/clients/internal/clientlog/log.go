@@ -92,8 +92,8 @@ type Notice struct {
 	Message string
 	Who     string // the client's identities
 	Rule    string // the path of an access rule; "" for none
-	// Needs says what the client lacks: "read" or "write", which names the rule's list that would admit it, or "admin
-	// rights".
+	// Needs says what the client lacks. It is "read" or "write" if the rule's list of that name would have to include
+	// the client, and otherwise "admin rights".
 	Needs   string
 	Command string // the four-letter word or admin command that needs admin rights
 }
@@ -103,7 +103,8 @@ type Request struct {
 	Client, Operation, Path string
 }
 
-// Notify queues a notice unless it was logged recently or too many were, and reports whether it did.
+// Notify queues a notice for the log, and reports whether it did. It leaves the notice out if the same one was logged
+// within the last Interval, or if too many different ones were logged recently.
 func (l *Log) Notify(n Notice, first Request) (logged bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

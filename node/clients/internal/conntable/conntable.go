@@ -60,7 +60,8 @@ func New[C comparable](host worker.Host, machine *serving.Machine, perHostMax, t
 	}
 }
 
-// Limit is a limit on connections that has been reached. It is empty if the server has stopped.
+// Limit is a limit on connections that has been reached. Add returns an empty Limit if it refuses a connection because
+// the server has stopped.
 type Limit struct {
 	Connections int
 	Setting     string
@@ -170,7 +171,8 @@ func (t *Table[C]) All() []C {
 // Count returns the number of connections. It takes no lock.
 func (t *Table[C]) Count() int { return int(t.size.Load()) }
 
-// NewestOfLargestHosts returns the newest connections of the addresses that have the most, up to a tenth of all.
+// NewestOfLargestHosts returns connections of the addresses that have more than half as many connections as the address
+// with the most. It returns the newest first, and at most a tenth of all connections, rounded up.
 func (t *Table[C]) NewestOfLargestHosts() []C {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -23,8 +23,8 @@ const (
 	checkEvery = time.Second
 	// LingerTimeout is how long the input of a closed connection is still read.
 	LingerTimeout = time.Second
-	// lingerMax is how long the input is read at most while the reply to a write may still be in transit. It is longer
-	// than any drain.
+	// lingerMax is the longest time for which the input of a closed connection is still read. It applies as long as the
+	// reply to a write may be in transit, and is longer than any drain.
 	lingerMax = 10 * time.Second
 )
 

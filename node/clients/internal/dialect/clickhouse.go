@@ -11,8 +11,8 @@ import (
 // SurvivesReconnect reports whether the client continues its session on a new connection.
 func (c *Client) SurvivesReconnect() bool { return !c.reader.Keeper }
 
-// Fail replaces a reply by an error. ClickHouse gets ErrBadArguments instead of ErrMarshalling, which would end its
-// session.
+// Fail replaces a reply by an error. ErrMarshalling would end the session of ClickHouse, so ClickHouse gets
+// ErrBadArguments in its place.
 func (c *Client) Fail(reply output.Reply, code wire.ErrorCode) {
 	if c.reader.Keeper && code == wire.ErrMarshalling {
 		code = wire.ErrBadArguments

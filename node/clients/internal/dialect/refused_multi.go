@@ -6,11 +6,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// ZooKeeper's C client reads the results of a multi whatever the reply's header says, and aborts
-// its process if there are none. So a well-formed multi gets a result for each step, even if it is
-// refused as a whole. The error also stays in the header, because kazoo raises an exception only
-// for that, and its own recipes ignore the results
-// (design note "Refusals suit the client libraries").
+// ZooKeeper's C client reads the results of a multi whatever the reply's header says, and aborts its process if there
+// are none. So a well-formed multi gets a result for each step, even if it is refused as a whole. The error also stays
+// in the header, because kazoo raises an exception only for an error in the header, and kazoo's recipes ignore the
+// results of the steps (design note "Refusals suit the client libraries").
 
 // CompleteRefusal completes a reply whose header has this error.
 func (c *Client) CompleteRefusal(r *pipeline.Request, reply output.Reply, code wire.ErrorCode) {

@@ -25,7 +25,8 @@ func (c *Client) MemoryLimitCode() wire.ErrorCode {
 // handle. It returns true if the client must reconnect once the tree has space again. The state is locked.
 func (c *Client) ExplainFailure(txn *tree.Transaction, res *tree.Result, t *tree.Tree) (reconnectLater bool) {
 	if res.Err == wire.ErrNoAuth && identity.ManagesMembers(txn.Op, txn.Body) {
-		// The ACL has decided only because the client is not an operator. Call Require just to log why it is not.
+		// An operator would not have been refused by the ACL. Call Require just to log why this client is not an
+		// operator.
 		_ = c.who.Require(auth.Manage)
 	}
 	if why, refused := txn.Refused(); refused && res.Err == wire.ErrMarshalling {

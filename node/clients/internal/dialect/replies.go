@@ -80,9 +80,10 @@ func (c *Client) refuseReply(r *pipeline.Request, reply output.Reply, limit int,
 // RefuseLongRead logs a read whose result exceeds the client's limit, and reports whether the connection must be
 // closed.
 //
-// It must be closed for a multiRead with several reads, which is also what happens with ZooKeeper when a reply exceeds
-// the client's own limit. Pulsar then repeats the reads one at a time, whereas it treats an error as final. zabkeeper's
-// own client and ClickHouse always get the error.
+// The connection must be closed if the request is a multiRead with several reads. A client of ZooKeeper also loses its
+// connection when a reply exceeds its own limit. After a lost connection, Pulsar repeats the reads one at a time,
+// whereas it treats an error as final. zabkeeper's own client and ClickHouse are never disconnected here, and get the
+// error instead.
 func (c *Client) RefuseLongRead(op wire.OpCode, body, path []byte) (disconnect bool) {
 	limit := int64(c.reader.BytesMax())
 	handlesError := c.reader.Native || c.reader.Keeper

@@ -12,7 +12,8 @@ import (
 const (
 	// keeperFrameBytesMax limits a multiRead of ClickHouse, which reads all entries of a table's queue at once.
 	keeperFrameBytesMax = 15 << 20
-	// setWatchesBytesMax limits a setWatches. Some clients renew all their watches in one, and could otherwise never reconnect.
+	// setWatchesBytesMax limits a setWatches. It is high because some clients renew all their watches in one request,
+	// and could never reconnect if that request were refused.
 	setWatchesBytesMax = 8 << 20
 	// mirrorFrameBytesMax limits requests that copy another cluster. That cluster may have accepted longer requests than
 	// this one does, and its transactions can be longer than the requests that caused them.

@@ -16,9 +16,9 @@ func (f *Feed) CanContinue(session uint64, z zxid.Zxid) bool {
 	return exists && began <= z && f.eventsSuffice(z) && t.HasEvents(tree.Absence{Since: z})
 }
 
-// Continue adds missed events to the output for a connection that a sidecar resumes. It interleaves a copy of the
-// receipts, which are the replies to the writes of the previous connection. Each receipt follows the events of its
-// transaction, as a reply does.
+// Continue adds missed events to the output of a connection that a sidecar resumes. It also copies the receipts into
+// the output, which are the replies to the writes of the previous connection. Like any reply, each receipt is placed
+// after the events of its transaction.
 func (f *Feed) Continue(missed *tree.MissedEvents, receipts [][]byte) {
 	c := &cursor{MissedEvents: missed, feed: f, receipts: slices.Concat(receipts...)}
 	f.out.AddSource(c, missed.Bytes()+len(c.receipts), nil)

@@ -63,8 +63,8 @@ func (h *Hub) flushEvent() {
 	}
 }
 
-// CountBatch adds a batch to the metrics, once, and must be called before any feed gets events of it. It returns how
-// many events it has counted.
+// CountBatch adds a batch to the metrics, and returns how many events it has counted. If it is called again for the
+// same batch, it counts nothing. It must be called before any feed gets events of that batch.
 func (h *Hub) CountBatch(batch *tree.EventBatch) (counted int) {
 	if h.batch == batch {
 		return 0

@@ -79,7 +79,7 @@ const (
 	Accept      Verdict = iota
 	TurnAway            // close the connection without a reply
 	AwaitLeader         // decide again after the election
-	Forward             // proxy the client to the cluster that this one is copying, hidden from clients
+	Forward             // this cluster is a hidden copy, so proxy the client to the original cluster
 )
 
 // Decide judges a connect request while the server is in this mode. It counts and logs refusals.
@@ -132,8 +132,8 @@ func (a *Admitter) seesMirror(req *wire.ConnectRequest, who *identity.Client, mo
 	if mode == state.Mirrored {
 		return true
 	}
-	// A hidden copy is only for operators. zabkeeper's own commands claim that in their connect request, and may still
-	// have to log in; see identity.Client.Check.
+	// A hidden copy is only for operators. zabkeeper's own commands claim to be operators in their connect request.
+	// They are let in here, but may still have to log in; see identity.Client.Check.
 	if req.Operator {
 		return true
 	}
@@ -143,8 +143,8 @@ func (a *Admitter) seesMirror(req *wire.ConnectRequest, who *identity.Client, mo
 }
 
 // beganHere reports whether a session began in this cluster, and not in the one that it copies. The first byte of
-// zabkeeper's session ids is 0, except for local sessions. In ZooKeeper it is the number of a server, which can be 0
-// too, so the tree is also asked.
+// zabkeeper's session ids is 0, except for local sessions. In ZooKeeper's ids, that byte is the number of a server.
+// That number can be 0 too, so beganHere also looks the session up in the tree.
 func (a *Admitter) beganHere(session uint64) bool {
 	if !tree.IsLocalSession(session) && session>>56 != 0 {
 		return false

@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// catchUpTime is how long a server that only lags may need to apply what a client has seen on another one.
+// catchUpTime is how long a server may need to apply what a client has seen on another server, if it merely lags and no
+// data was lost.
 const catchUpTime = 2 * time.Second
 
 // missingZxid is a zxid that a client has seen and this server had not applied, and when that client connected.

@@ -56,7 +56,8 @@ func (n *sessionRequests) add(address string, now time.Duration) (few bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.counts == nil || now-n.since >= sessionRequestsPeriod {
-		// Addresses that asked for many start with their allowance used up, or they would take the reserve again.
+		// An address that has asked for many sessions begins the new period with its allowance used up, so that it
+		// cannot take the reserve again.
 		next := map[string]int{}
 		for address, count := range n.counts {
 			if count > 2*sessionRequestsAllowance && now-n.since < 2*sessionRequestsPeriod {

@@ -81,8 +81,8 @@ func publicNames(ids []tree.Identity) string {
 }
 
 // ReportRead counts and logs what the guard has refused during a read, if anything. A refusal goes to the audit log
-// only if it passes the rate limit of the server's log. Otherwise reads could fill up the audit log, which would lose
-// the entries for changes.
+// only if it passes the rate limit of the server's log. Without that limit, refused reads could fill the audit log's
+// queue, and entries for changes would be dropped.
 func (c *Client) ReportRead(op wire.OpCode) {
 	if !c.reader.Guard.Refused() {
 		return

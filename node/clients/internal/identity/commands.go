@@ -130,9 +130,9 @@ func (c *Client) Viewer() Viewer {
 	}
 }
 
-// Show returns path, cut off with an ellipsis at the first name that the client could not list itself. Operators can
-// list every name. Names that the access rules hide from anonymous clients are cut off even for operators, because the
-// web page sends its words as an operator. Show locks the state.
+// Show returns path, cut off with an ellipsis at the first name that the client could not list itself. For an operator,
+// the ACLs hide no name. But names that the access rules hide from anonymous clients are cut off even for an operator,
+// because the web page sends its four-letter words as an operator. Show locks the state.
 func (v Viewer) Show(path string) string {
 	anonymous := v.authorizer.Rules().Guard(nil)
 	v.authorizer.state.RLock()

@@ -12,8 +12,8 @@ import (
 // Super are the identities of transactions that the server makes for operators.
 var Super = tree.NewIdentities([]tree.Identity{tree.Super})
 
-// Forbidden describes a write that an access rule objects to, until the write is answered. The rule is either enforced,
-// or in dry-run mode (trial = true).
+// Forbidden describes a write that an access rule objects to. It is kept until the write is answered. The rule is
+// either enforced, or in dry-run mode (trial = true).
 type Forbidden struct {
 	refusal   access.Refusal
 	op        wire.OpCode
@@ -88,7 +88,8 @@ func (c *Client) ReportLateRefusal(txn *tree.Transaction, res *tree.Result) (aud
 	return !refusal.Trial
 }
 
-// Sign gives a transaction the client's session and identities. Operators copy clusters and invite servers as the super user.
+// Sign gives a transaction the client's session and identities. If an operator copies a cluster or invites a server,
+// the transaction gets the identity of the super user instead of the operator's own.
 func (c *Client) Sign(txn *tree.Transaction) {
 	txn.Session = c.reader.Session
 	txn.Identities = c.reader.Identities

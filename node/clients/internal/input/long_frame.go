@@ -6,7 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/budget"
 )
 
-// unauthenticatedBytesMax is the budget for long frames of clients that have not logged in yet. Only a Kerberos ticket needs it.
+// unauthenticatedBytesMax is the budget for long frames of clients that have not logged in yet. The only long frame
+// that such a client needs to send is a Kerberos ticket.
 const unauthenticatedBytesMax = 256 << 10
 
 // Budgets are the memory for frames that do not fit into an ordinary buffer. A client can claim memory by sending only

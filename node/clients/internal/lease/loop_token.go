@@ -11,16 +11,17 @@ import (
 
 // LoopToken is the event loop's permission for connections to accept requests. It expires unless the loop renews it.
 type LoopToken struct {
-	// until is when the token expires. It is 0 before the first renewal, and then never expires: a loop that ends no leases issues no
-	// token, and its connections need none.
+	// until is when the token expires. It is 0 before the first renewal, and as long as it is 0, the token does not
+	// expire. That suits a loop that ends no leases: it issues no token, and its connections need none.
 	until atomic.Int64
 	// period is the longest time between two renewals.
 	period atomic.Int64
 }
 
 const (
-	// loopTokenPeriods says for how many periods a token is valid. Four periods are an eighth of the shortest session,
-	// so the token expires before any lease that had a fifth left when it was issued.
+	// loopTokenPeriods says for how many periods a token is valid. Four periods are an eighth of the shortest session
+	// timeout. So if a lease has a fifth of its time left when a token is issued, the token expires before the lease
+	// does.
 	loopTokenPeriods = 4
 	// overduePeriods is how long a loop needs after a stall to notice that its first report is overdue.
 	overduePeriods = 2
@@ -45,7 +46,8 @@ func (t *LoopToken) Renew(now, period time.Duration) {
 	t.until.Store(int64(now + loopTokenPeriods*period))
 }
 
-// OutlastsRecovery reports whether a lease lasts until a loop that has stalled knows whether it still has a leader.
+// OutlastsRecovery reports whether the lease will last for overduePeriods more. After a stall, the event loop needs
+// that long to find out whether it still has a leader.
 func (l *Lease) OutlastsRecovery(now, period time.Duration) bool {
 	return !l.Expired(now + overduePeriods*max(period, loopTokenPeriodMin))
 }

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Reports tracks the reports of active sessions by the rounds of read indexes that follow them. Only the event loop
-// uses them.
+// Reports tracks this server's reports of active sessions. Each report is followed by a round of read indexes, and is
+// known here by the number of that round. Only the event loop uses a Reports.
 type Reports struct {
 	// unconfirmed are the reports whose rounds the leader has not granted yet, oldest first.
 	unconfirmed []report
@@ -24,7 +24,8 @@ type report struct {
 	at    time.Duration
 }
 
-// reportsMax bounds a list of reports. A later round covers the earlier ones, so the newest can be replaced.
+// reportsMax bounds a list of reports. If the list is full, a new report replaces the last one in it. That is safe
+// because a later round covers the earlier ones.
 const reportsMax = 256
 
 // Add notes a report, and the round that follows it.

@@ -123,8 +123,8 @@ func (l *Table[C]) takeOver(c C, wanted *tree.Session, wake func()) Outcome {
 	return outcome
 }
 
-// move is one attempt of takeOver. If it returns an old connection, the caller must close it and try again. The new
-// connection then waits until the writes of the old one are applied.
+// move is one attempt of takeOver. If it returns the session's old connection, the caller must close that connection
+// and call move again. The new connection then waits until the writes of the old one are applied.
 func (l *Table[C]) move(c C, wanted *tree.Session, wake func()) (_ Outcome, old C) {
 	var none C
 	l.mu.Lock()

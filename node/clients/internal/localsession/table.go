@@ -56,7 +56,7 @@ type session[C Conn] struct {
 	// its reads could miss the client's own earlier writes.
 	writes int
 
-	// upgrading is set while the transaction that makes the session global is on its way. Until then the session
+	// upgrading is set while the transaction that makes the session global is on its way. During that time, the session
 	// neither expires nor moves to another connection.
 	upgrading bool
 
@@ -126,7 +126,8 @@ func (l *Table[C]) Finished(txn *tree.Transaction) {
 	}
 }
 
-// Upgrade prevents other connections from taking over a session that is becoming global, until it is removed.
+// Upgrade marks a session that is becoming global. From then until it is removed from the table, the session does not
+// expire, and no other connection can take it over.
 func (l *Table[C]) Upgrade(id uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -166,8 +167,8 @@ type Expired[C Conn] struct {
 	Timeout, Silence time.Duration
 }
 
-// Expire removes and returns the expired sessions. A pause of this server ends no session,
-// because the server could not hear its clients.
+// Expire removes and returns the expired sessions. If more than pauseMax has passed since the last call, this server
+// was paused, and could not hear its clients. That time then counts against no session.
 func (l *Table[C]) Expire(now, pauseMax time.Duration) (expired []Expired[C]) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -32,9 +32,9 @@ func (m *Memory) Bytes() int64 { return m.total.Load() }
 // Overflows reports whether the unread output exceeds the limit.
 func (m *Memory) Overflows() bool { return m.limit > 0 && m.Bytes() > m.limit }
 
-// shareMax is the most that one connection is charged to the budget, in addition to the longest reply that the budget
-// has granted it. A connection can hold more than that, because reads between two writes cannot wait. If the excess
-// were charged too, one slow client could make all others wait.
+// shareMax limits how much of one connection's output is charged to the budget: at most shareMax bytes, plus the
+// longest reply that the budget has granted to that connection. A connection can hold more than that, because reads
+// between two writes cannot wait. If the excess were charged too, one slow client could make all others wait.
 func (m *Memory) shareMax() int64 { return m.limit / 8 }
 
 func (m *Memory) add(bytes int64) {

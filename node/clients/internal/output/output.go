@@ -83,8 +83,8 @@ func (o *Output) Write(b []byte) {
 	o.buf = append(o.buf, b...)
 }
 
-// AddEvents adds the frames of events. It starts a new buffer rather than enlarge a long one. Many clients can get the same events,
-// and the event loop would have to copy all their buffers at once.
+// AddEvents adds the frames of events. It starts a new buffer rather than enlarge a long one, because enlarging copies
+// the buffer. If many clients get the same events, the event loop would have to copy all their buffers at once.
 func (o *Output) AddEvents(frames []byte) {
 	if len(o.buf)+len(frames) > BufferBytesMax {
 		o.closeBuffer()
@@ -182,8 +182,9 @@ func (o *Output) pin(p *piece, s *Shared) {
 // SourceIsNext reports whether Next must encode events.
 func (o *Output) SourceIsNext() bool { return len(o.pieces) > 0 && o.pieces[0].source != nil }
 
-// Next returns the next bytes for the socket, which a Source may leave empty. Call it only if Len is positive, and then call Accepted
-// until the socket has taken all of them.
+// Next returns the next bytes for the socket. They may be empty if they come from a Source. Call Next only if Len is
+// positive. Then call Accepted with the number of bytes that the socket has taken at once. If those were not all, call
+// AcceptedRest when it has taken the rest.
 func (o *Output) Next() []byte {
 	switch {
 	case o.SourceIsNext():

@@ -15,8 +15,9 @@ type Reply struct {
 
 const headersBytes = wire.FrameHeaderBytes + wire.ReplyHeaderBytes
 
-// appendBytesMax is the length from which no further reply is appended to a buffer. Each further reply would copy the
-// whole buffer again, and none of its memory would be freed until the client has read the last reply.
+// appendBytesMax is the length from which no further reply is appended to a buffer. Without this limit, each further
+// reply would copy the whole buffer again, and none of the buffer's memory would be freed until the client has read the
+// last reply.
 const appendBytesMax = 512 << 10
 
 // Begin begins a reply.
@@ -33,8 +34,8 @@ func (o *Output) Begin(header wire.ReplyHeader) Reply {
 // writeReplyBytes is the length of the reply to a setData, and about that of most other writes.
 const writeReplyBytes = 88
 
-// ExpectWrites doubles a full buffer if the replies to this many writes can fill it, because append would enlarge it by only a
-// quarter at a time.
+// ExpectWrites enlarges a nearly full buffer so that it has space for the replies to this many writes, but asks for at
+// most twice its length. Left to itself, append would enlarge the buffer by only a quarter at a time.
 func (o *Output) ExpectWrites(writes int) {
 	if cap(o.buf)-len(o.buf) < writeReplyBytes {
 		o.buf = slices.Grow(o.buf, min(len(o.buf), writes*writeReplyBytes))

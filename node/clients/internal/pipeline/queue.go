@@ -8,9 +8,9 @@ import "unsafe"
 // requests between two writes must be answered after the first write is applied and before the second, whatever they
 // cost.
 //
-// So a write is submitted early only under two conditions. The cost of the requests before it must be limited. And
-// these requests must be sure to be answered in time, which holds if there are none, or if the first of them is a
-// submitted write.
+// So a write is submitted early only under two conditions. First, the cost of the requests before it must be limited.
+// Second, it must be certain that these requests are answered before the write is applied. That is so if there are
+// none, or if the first of them is a submitted write.
 type Queue struct {
 	items         []Request
 	head          int

@@ -121,7 +121,8 @@ func hasCommand(c *cobra.Command, name string) bool {
 	return slices.ContainsFunc(c.Commands(), func(sub *cobra.Command) bool { return sub.Name() == name || sub.HasAlias(name) })
 }
 
-// withLostOutput returns the result of a command that ended with err after a write to its output had failed.
+// withLostOutput returns the error to report for a command whose output could not be written. The argument 'err' is the
+// command's own result, which may be nil, and writeErr is the error of the failed write.
 func withLostOutput(err, writeErr error) error {
 	failed, ok := errors.AsType[*console.ExitError](err)
 	if !ok || failed.Status == 0 {

@@ -197,8 +197,8 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	}
 }
 
-// checkListen refuses a non-loopback address with --encrypt, unless --allow-remote-clients is given. Other machines
-// could otherwise use the balancer's certificate, and would send their traffic in clear text.
+// checkListen refuses a non-loopback address with --encrypt, unless --allow-remote-clients is given. Without this
+// check, other machines could use the balancer's certificate, and would send their traffic in clear text.
 func (f *balanceFlags) checkListen(address *net.TCPAddr) error {
 	if f.remote && !f.encrypt {
 		return errors.New("--allow-remote-clients has no effect without --encrypt; remove it")

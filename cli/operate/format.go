@@ -118,7 +118,8 @@ func (f *memberFlags) askFormat(ctx context.Context) (formatReport, error) {
 	return report, nil
 }
 
-// addFullDisks adds the members that report a full disk. The leader's own list of obstacles covers only its own disk.
+// addFullDisks adds an obstacle for each member that reports a full disk. The list that the leader sends covers no disk
+// but the leader's.
 func (r *formatReport) addFullDisks(members []diagnosis.Server) {
 	isFull := func(o diagnosis.Observation) bool { return o.Code == diagnosis.DiskFull }
 	for _, s := range members {

@@ -56,8 +56,9 @@ type historyDetails struct {
 // historyReader turns the records of a log into entries, in order.
 type historyReader struct {
 	// clients has the last known client of each open session. It is used for transactions that name no client: an
-	// operator's ending of a session, and an expiry if the leader did not know the client. Without a replay the map is
-	// nil, so that each printed line is independent of where the log starts, and identical on all servers.
+	// operator's ending of a session, and an expiry if the leader did not know the client. If the command does not
+	// replay the log, the map is nil. Each printed line then depends only on its own record, so it is identical on all
+	// servers, wherever their logs start.
 	clients map[uint64]tree.Client
 }
 
@@ -100,8 +101,8 @@ func (h *historyReader) nameClient(e *historyEntry, t *tree.Transaction) {
 			c = last
 		}
 		delete(h.clients, e.session)
-	// Remember nothing in these cases. The log does not record the end of a local session, so its entry would never be
-	// removed.
+	// Do not remember the client in the following case. It includes local sessions, because the log does not record
+	// their end, so they would never be removed from h.clients.
 	case h.clients == nil || c.Address == "" || t.Settings&tree.SettingLocalSession != 0:
 	case t.Op == tree.OpAttachSession && len(c.Identities) == 0: // the client has not logged in again yet
 		h.clients[e.session] = tree.Client{Address: c.Address, Identities: h.clients[e.session].Identities}

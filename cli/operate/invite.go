@@ -60,8 +60,8 @@ super user.`,
 	return c
 }
 
-// joinAddresses returns the servers' addresses for use on another machine. It replaces loopback addresses, which would
-// not work there.
+// joinAddresses returns the servers' addresses for use on another machine. A loopback address would not work there, so
+// it is replaced if that server reports a better one.
 func joinAddresses(ctx context.Context, c *cluster.Cluster) (addresses []string) {
 	for _, address := range c.Servers {
 		if isLoopback(address) {

@@ -166,8 +166,8 @@ func explainFormerAddresses(err error, server *cluster.ServerSelf) error {
 		"first start all servers of the node table, a lost one with an empty data directory", err)
 }
 
-// awaitUpToDate polls the new server, and reports why it has not caught up yet. If the server replies at once, the
-// first report comes after 2 s, and further ones every 30 s.
+// These constants say how often awaitUpToDate polls the new server, and how often it reports why that server has not
+// caught up yet. If each poll is answered without delay, the first report comes after 2 s, and further ones every 30 s.
 const (
 	pollEvery       = 200 * time.Millisecond
 	firstReportPoll = 10
@@ -325,8 +325,8 @@ func memberLine(self *cluster.ServerSelf) (wire.EnsembleServer, error) {
 	return line, nil
 }
 
-// reachTimeout is how long reachable waits for the members. It is short, because a change often concerns a member that
-// is unresponsive.
+// reachTimeout is how long the method 'reachable' waits for the members. It is short, because a change often concerns a
+// member that is unresponsive.
 const reachTimeout = time.Second
 
 // reachable returns the addresses of those members that reply promptly. If none does, it returns the address of the
@@ -353,8 +353,9 @@ func (f *memberFlags) reachable(ctx context.Context, contact *cluster.ServerSelf
 const quorumTimeout = 5 * time.Second
 
 // reconfigure sends the change to the given members. The argument 'contact' is a server of their cluster that has
-// already replied. Behind NAT, a connection to a member's advertised address does not get operator rights. After such a
-// refusal, reconfigure therefore tries the address that the user gave for a server on this machine.
+// already replied. Behind NAT, a connection to a member's advertised address does not get operator rights. So if the
+// change is refused for lack of rights, reconfigure tries again at an address that the user gave, provided that a
+// member on this machine answers there.
 func (f *memberFlags) reconfigure(ctx context.Context, contact *cluster.ServerSelf, ensemble []wire.EnsembleServer,
 	change client.Reconfig, done func([]wire.EnsembleServer) bool) (string, error) {
 	text, err := f.reconfigureAt(ctx, f.reachable(ctx, contact, ensemble), change, done)

@@ -50,8 +50,8 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 		return fmt.Errorf("%s runs at a new address, and has no leader; if it is a copy, start the other copies instead; "+
 			"if it has moved, name only members that have not with --server", running.Address)
 	}
-	// Ask the leader first, and the new server second. If the leader counts the member's vote although the new server
-	// is still empty afterwards, the old server must still be running.
+	// Ask the leader first, and the new server second. If the leader counts the member's vote, and the new server is
+	// still empty after that, the vote can only have come from the old server, which must therefore still be running.
 	leader := f.askLeader(ctx, running)
 	successor, err := f.target.Asker().Self(ctx, address)
 	if err != nil {

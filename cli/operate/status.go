@@ -263,8 +263,8 @@ func statusDocument(servers []diagnosis.Server, verdict diagnosis.Verdict) map[s
 	return document
 }
 
-// leaderOutOfReach returns the number of a leader that one of the servers follows, but whose client address is valid
-// only on its own machine. Otherwise it returns 0.
+// leaderOutOfReach returns the number of a leader that is known only from its followers, and whose client address is
+// valid only on the leader's own machine. It returns 0 if there is no such leader.
 func leaderOutOfReach(servers []diagnosis.Server) uint32 {
 	if diagnosis.Leader(servers) != nil {
 		return 0
@@ -286,7 +286,7 @@ func leaderOutOfReach(servers []diagnosis.Server) uint32 {
 // lagWarningMs is the smallest lag, in milliseconds, that --local warns about.
 const lagWarningMs = 1000
 
-// checkLocal returns an error unless one server is ready, in the sense of /readyz.
+// checkLocal returns an error unless the single server in c is ready, in the sense of /readyz.
 func checkLocal(ctx context.Context, env *cluster.Environment, c *cluster.Cluster, timeout time.Duration) error {
 	if err := c.Probe(ctx, env.Stdout); err != nil {
 		return err
@@ -298,7 +298,7 @@ func checkLocal(ctx context.Context, env *cluster.Environment, c *cluster.Cluste
 		return console.Exit(console.StatusFailed, fmt.Errorf("the server has not handled a request within %v", timeout))
 	}
 	if err != nil {
-		return nil //nolint:nilerr // ZooKeeper does not know this word
+		return nil //nolint:nilerr // ZooKeeper does not know the word 'self'
 	}
 	var warnings strings.Builder
 	if self.LagMs >= lagWarningMs {
@@ -339,7 +339,8 @@ func statusFailure(servers []diagnosis.Server) error {
 	return console.Exit(console.StatusFailed, errors.New("no server leads; a majority must be up and reach each other"))
 }
 
-// statusServers returns the servers to begin with, and the cluster that has their encryption, login and node table.
+// statusServers returns the servers that the command asks first. It also returns a Cluster, which holds the TLS
+// settings, the login and the node table for those servers.
 func statusServers(env *cluster.Environment, args []string, nodes string) (servers []diagnosis.Server, c *cluster.Cluster, err error) {
 	if nodes != "" {
 		if len(args) > 0 {

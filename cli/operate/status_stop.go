@@ -229,8 +229,8 @@ func (check *stopCheck) askForMargin(ctx context.Context, leader *diagnosis.Serv
 // chooses one of seven servers at random.
 const rollAttemptsMax = 100
 
-// callRoll sends the four-letter word 'roll', which makes the leader test its voters' disks. It repeats the word until
-// the leader replies, because a load balancer may pass it to another server.
+// callRoll sends the four-letter word 'roll', which makes the leader test its voters' disks. A load balancer may pass
+// the word to another server, so callRoll repeats it until the leader replies, at most rollAttemptsMax times.
 func (check *stopCheck) callRoll(ctx context.Context, leader *diagnosis.Server) (*diagnosis.Self, error) {
 	for range rollAttemptsMax {
 		text, err := check.asker(check.timeout+rollCallTimeout).Word(ctx, leader.Address, "roll")

@@ -45,8 +45,9 @@ func (check *stopCheck) askOldLeaderForMargin(ctx context.Context, leader string
 	}
 }
 
-// writeRecord opens a session, which every version writes to its log. It returns the voters' weights and groups, and a
-// zxid that is at least as high as that of the new record.
+// writeRecord makes the leader write a record to its log. It does so by opening a session and sending a multi, which
+// works with every version. It returns the voters' weights and groups, and a zxid that is at least as high as that of
+// the new record.
 func (check *stopCheck) writeRecord(ctx context.Context, leader string) (votes map[uint32]quorum.Vote, record int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, check.timeout+rollCallTimeout)
 	defer cancel()

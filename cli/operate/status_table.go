@@ -95,8 +95,8 @@ func (screen statusScreen) margin(margin *wire.Margin, shown []diagnosis.Finding
 	return wrap(describeMargin(margin), screen.width)
 }
 
-// describeMargin describes the cluster's fault tolerance for people. The leader's own wording, "One more server may
-// fail", sounds like a warning to them.
+// describeMargin describes the cluster's fault tolerance to a human reader. It avoids the leader's own wording, "One
+// more server may fail", which sounds like a warning.
 func describeMargin(margin *wire.Margin) string {
 	switch {
 	case margin.Spare == 1:
@@ -174,8 +174,9 @@ func withoutColumn(rows [][]string, heading string) [][]string {
 	return rows
 }
 
-// fit aligns a table. If it is too wide for a terminal, the columns move closer together, and then those that matter least are left
-// out. Scripts always get two spaces between columns, because a cell such as "not serving" can contain one.
+// fit aligns a table. If it is too wide for a terminal, the columns move closer together, and then those that matter
+// least are left out. Scripts always get at least two spaces between columns, because a cell such as "not serving" can
+// contain a single space.
 func (screen statusScreen) fit(rows [][]string) []string {
 	droppable := []string{"EPOCH", "RTT", "VERSION", "CONNS"}
 	for {

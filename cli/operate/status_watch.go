@@ -79,7 +79,7 @@ func (w *statusWatch) run(ctx context.Context) error {
 	return nil
 }
 
-// followMembers forgets the members that the leader no longer lists at their address, and adds the new ones.
+// followMembers forgets the members that have departed (see hasDeparted), and adds the members that have joined.
 func (w *statusWatch) followMembers(ctx context.Context) {
 	var members []wire.EnsembleServer
 	if leader := diagnosis.Leader(w.servers); leader != nil && leader.Self != nil {
@@ -118,7 +118,8 @@ func (w *statusWatch) show(changes []string) error {
 		w.changes = append(w.changes, changes...)
 		w.changes = w.changes[max(0, len(w.changes)-changesShown):]
 		lines := reword(w.frame(statusScreenOf(w.env.Stdout)), w.servers)
-		// Each line is erased by itself, because tmux moves a screen that is erased as a whole into its history.
+		// Erase the lines one at a time. If the whole screen were erased at once, tmux would add it to its scrollback
+		// history.
 		_, err := io.WriteString(w.env.Stdout, cursorHome+eraseLine+strings.Join(lines, "\r\n"+eraseLine)+"\r\n"+eraseBelow)
 		return err
 	}

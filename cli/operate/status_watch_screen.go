@@ -93,8 +93,8 @@ func roleReason(s *diagnosis.Server) string {
 	return s.Problem
 }
 
-// rootCauses returns the findings without NoService if they include NoLeader, because a missing leader explains why
-// servers do not serve clients.
+// rootCauses returns the findings to show. If one of them is NoLeader, it leaves out those with the code NoService,
+// because a missing leader explains why servers do not serve clients.
 func rootCauses(all []diagnosis.Finding) []diagnosis.Finding {
 	if !slices.ContainsFunc(all, func(f diagnosis.Finding) bool { return f.Code == diagnosis.NoLeader }) {
 		return all

@@ -171,7 +171,8 @@ func (t *topCommand) print(r *top.Report) error {
 	return err
 }
 
-// watch prints reports until a signal ends it. After the first report, it prints errors and continues.
+// watch prints reports until a signal ends it. If the first request fails, it returns the error. If a later one fails,
+// it prints the error and continues.
 func (t *topCommand) watch(ctx context.Context, target *cluster.Cluster, interval time.Duration) error {
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()

@@ -168,7 +168,7 @@ func (t *tracer) fetchFromAny(ctx context.Context) ([]tracing.Batch, error) {
 	return batches, err
 }
 
-// fetch asks for the next messages. A server that fails is the last choice from then on.
+// fetch asks for the next messages. If the server that was asked fails, fetch moves it to the end of t.addresses.
 func (t *tracer) fetch(ctx context.Context) ([]tracing.Batch, error) {
 	quiet := !t.answeredAt.IsZero()
 	batches, asked, err := t.source.cluster.At(t.addresses).Trace(ctx, t.via, &t.request, quiet)

@@ -78,8 +78,9 @@ const noDigestsNote = "no digests yet on %s: a server records one at every 128th
 // refusal is part of a server's reply if its settings do not allow a four-letter word.
 const refusal = " is not executed because it is not in the whitelist"
 
-// refusalByRules begins the reply to a four-letter word that lists znodes, if the server has access rules. Such a word
-// needs admin rights, which only the word 'oper' can prove.
+// refusalByRules begins the reply with which a server that has access rules refuses a four-letter word that lists
+// znodes. Such a word needs admin rights, and the only way to prove them is to send it as an operator's command, after
+// the word 'oper'.
 const refusalByRules = "refused: this server has access rules"
 
 // ask sends a four-letter word to a server. If the server refuses it, ask sends it again as an operator's command.

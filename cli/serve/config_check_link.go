@@ -16,9 +16,9 @@ import (
 
 // checkedLaunch returns how the server of a zoo.cfg would be started. zabkeeper can be installed as a link named
 // zkServer.sh. The check assumes that this link starts the server if $ZOOBINDIR names the link's directory, or if the
-// link is in ../bin as seen from the zoo.cfg. Otherwise it assumes 'zabkeeper serve', which does not run ZooKeeper's
-// shell files, such as zkEnv.sh. It is then an error if those files require a login or a certificate that 'zabkeeper
-// serve' would not require.
+// link is in ../bin as seen from the zoo.cfg. If neither holds, it assumes 'zabkeeper serve', which does not run
+// ZooKeeper's shell files, such as zkEnv.sh. In that case checkedLaunch returns an error if those files require a login
+// or a certificate that 'zabkeeper serve' would not require.
 func checkedLaunch(ctx context.Context, zoocfg string, stderr io.Writer) (launch config.Launch, warnings config.Problems, err error) {
 	zoocfg, _ = filepath.Abs(zoocfg) // a relative path would be looked up in the installation's directory
 	bin := os.Getenv("ZOOBINDIR")
@@ -57,8 +57,8 @@ func checkedLaunch(ctx context.Context, zoocfg string, stderr io.Writer) (launch
 	return launch, warnings, nil
 }
 
-// guardedStartup is like inv.startup, but for 'config check'. It first checks who owns the data directory: if that is
-// another user, that user may also control the programs that the shell files call.
+// guardedStartup is like inv.startup, but for 'config check'. Before it runs the shell files, it checks who owns the
+// data directory. If another user owns it, that user might also control the programs that those files call.
 func (inv *invocation) guardedStartup(ctx context.Context) (startup, error) {
 	if dir, err := config.DataDirectory(inv.file); err == nil && inv.installation.HasShellFiles(inv.dir, filepath.Dir(inv.file)) {
 		if err := (&zkscripts.Sourcing{Guarded: inv.guarded}).CheckOwner(dir); err != nil {

@@ -38,7 +38,8 @@ func compareWithRunning(checked startup, running *jvm.Process) (warnings config.
 	if len(lost) > 0 {
 		return append(warnings, lost...)
 	}
-	// The check assumes that a link zkServer.sh starts the server if there is one, but a service may run 'serve'.
+	// If a link named zkServer.sh exists, the check has assumed that this link starts the server. But a service may run
+	// 'zabkeeper serve' instead, so compare the options for that case too.
 	lost, _ = lostOptions(startup{zoocfg: checked.zoocfg}, running)
 	for _, w := range lost {
 		w.What = "the running ZooKeeper and the link zkServer.sh have this Java option, but 'zabkeeper serve' would not"

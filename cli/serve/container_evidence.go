@@ -54,8 +54,9 @@ func containerSigns() (names []string) {
 func hasContainerSigns() bool { return os.Getpid() == 1 || len(containerSigns()) > 0 }
 
 // linkRunsContainer decides whether zkServer.sh, called without a file or directory, acts as a container image's entry
-// point, which takes its settings from environment variables. An existing zoo.cfg has precedence. The exception is a
-// server that an earlier version ran from the variables, and whose data is therefore in the image's directories.
+// point, which takes its settings from environment variables. An existing zoo.cfg normally takes precedence over the
+// variables. It does not if an earlier version ran the server from the variables, so that the server's data is in the
+// image's directories.
 func linkRunsContainer(command string, env *cluster.Environment) (bool, error) {
 	found, err := (&reading{invocation: &invocation{installation: zkscripts.OfLink()}}).find()
 	zoocfg := found.zoocfg

@@ -1,5 +1,6 @@
-// Package serve has the commands that run servers, and those that check settings and make certificates for them.
-// It has only commands and flags; package server does the work.
+// Package serve has the commands that run servers, and those that check settings and make certificates for them. It
+// also does the job of ZooKeeper's script zkServer.sh, and of the entry points of its container images. The server
+// itself is in the package named 'server'.
 package serve
 
 import (

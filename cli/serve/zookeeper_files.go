@@ -53,9 +53,10 @@ func (r *reading) hasSettings(dir string) bool {
 	return exists(s.zoocfg)
 }
 
-// checkWorkingDirectory returns an error if a server would start without its data. Earlier versions preferred
-// conf/zoo.cfg in the working directory to the given zoo.cfg, so the data may be in the dataDir of that file. A working
-// directory with its own bin/zkServer.sh is a separate installation, and is not checked.
+// checkWorkingDirectory returns an error if a server would start without its data. If the working directory had a
+// conf/zoo.cfg, earlier versions used that file instead of the one in the argument 'zoocfg'. So the data may be in the
+// dataDir that conf/zoo.cfg names. A working directory with its own bin/zkServer.sh is a separate installation, and is
+// not checked.
 func checkWorkingDirectory(zoocfg, file string) error {
 	inWorkingDir := filepath.Join("conf", cmp.Or(file, "zoo.cfg"))
 	if file != "" && filepath.Base(file) != file {
@@ -125,8 +126,8 @@ func (r *reading) followZooCfg(s startup, dir, named string) (startup, error) {
 		return s.warn("ZOOCFG names %s, but an earlier version has ignored that, and has the server's data where zoo.cfg says; using %s",
 			named, defaultFile), nil
 	}
-	// Setting ZOOCFG in the environment is the usual way to run a second server, which starts without data beside a
-	// running one.
+	// Setting ZOOCFG in the environment is the usual way to run a second server beside a running one. Such a second
+	// server has no data at first, so follow ZOOCFG here.
 	s.zoocfg = named
 	ambiguity := fmt.Sprintf("ZOOCFG names %s, whose server has no data yet, but that of %s has; versions up to 0.4.0 ignored ZOOCFG", named, defaultFile)
 	if data, _ := config.DataDirectory(defaultFile); r.starts() && runningServer(filepath.Join(data, "lock")) == nil {

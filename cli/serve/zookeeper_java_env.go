@@ -93,7 +93,8 @@ func checkProtectionKept(strict, other startup) error {
 var errRequiresCertificate = errors.New("an option requires a certificate")
 
 // waivesCertificates reports whether the settings in 'strict' require a certificate from clients or other servers, and
-// those in 'other' do not. If the option is absent from 'other', a certificate is required, which is the default.
+// those in 'other' do not. If 'other' lacks the option clientAuth, it counts as requiring a certificate, because that
+// is the default.
 func waivesCertificates(other, strict map[string]string) bool {
 	for _, key := range []string{"-Dzookeeper.ssl.clientAuth", "-Dzookeeper.ssl.quorum.clientAuth"} {
 		if strings.EqualFold(strict[key], "need") && other[key] != "" && !strings.EqualFold(other[key], "need") {

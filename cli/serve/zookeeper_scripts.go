@@ -67,8 +67,8 @@ func runLink(c *cobra.Command, dir string, args []string, env *cluster.Environme
 	return runServerScript(c.Context(), inv, env)
 }
 
-// runServerScript does what zkServer.sh does. Mistakes in the settings prevent it from starting a server, but not from
-// stopping one.
+// runServerScript does what zkServer.sh does. If the settings have a mistake, it refuses to start a server, but it
+// still stops a running one.
 func runServerScript(ctx context.Context, inv *invocation, env *cluster.Environment) error {
 	s, err := inv.startup(ctx)
 	for _, w := range s.warnings {
@@ -77,7 +77,7 @@ func runServerScript(ctx context.Context, inv *invocation, env *cluster.Environm
 	if err == nil && inv.dir == "" && inv.starts() {
 		err = checkWorkingDirectory(s.zoocfg, inv.file)
 	}
-	// 'status' goes on if this user may not read java.env, as ZooKeeper's script does.
+	// As in ZooKeeper's script, the command 'status' continues even if this user has no permission to read java.env.
 	if inv.command == "status" && errors.Is(err, fs.ErrPermission) {
 		err = nil
 	}
@@ -140,8 +140,8 @@ func (s *serverScript) pidFile() (string, error) {
 	if err == nil {
 		file = cmp.Or(file, filepath.Join(data, "zookeeper_server.pid"))
 	}
-	// Up to 0.3.0, 'start' ignored a ZOOPIDFILE that the shell files set. So use that variable only if the file found
-	// above names no running server.
+	// Up to 0.3.0, the command 'start' ignored a ZOOPIDFILE that the shell files set, so a server that it started has
+	// its process ID in the file found above. Use the shell files' value only if that file names no running server.
 	if runningServer(file) == nil {
 		file = cmp.Or(s.variable("ZOOPIDFILE"), file)
 	}
@@ -152,8 +152,9 @@ func (s *serverScript) pidFile() (string, error) {
 }
 
 // logDirectory returns the directory in which 'zkServer.sh start' puts the server's output. Every zkEnv.sh sets a
-// default for it. But earlier releases did not run that file, so their users expect the output in dataDir. The result
-// of running the shell files is therefore used only if parsing the operator's own files is not enough.
+// default for that directory, ZOO_LOG_DIR. But earlier releases did not run zkEnv.sh, so their users expect the output
+// in dataDir. logDirectory therefore looks for the variable by parsing the operator's own files. It uses the value from
+// running the shell files only if parsing fails, or leads to a different zoo.cfg.
 func (s *serverScript) logDirectory(data string) string {
 	read, _ := (&reading{invocation: s.invocation}).find() // even with an error, the result names the most likely files
 	logs, err := read.launch.Variable(read.zoocfg, "ZOO_LOG_DIR")

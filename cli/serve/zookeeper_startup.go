@@ -34,8 +34,8 @@ func (s startup) warn(format string, args ...any) startup {
 // flags returns the flags of 'serve --zoocfg'.
 func (s startup) flags() Flags { return Flags{ZooCfg: s.zoocfg, Launch: s.launch, OneByOne: true} }
 
-// settings returns the Java options that have an effect. If bash has run the shell files, it skips options that it cannot
-// evaluate, and leaves it to the server to report them.
+// settings returns the Java options that have an effect. If the variables come from running the shell files in bash,
+// this method skips the options that it cannot evaluate. The server reports those later.
 func (s startup) settings() (map[string]string, error) {
 	l := s.launch
 	l.Lenient = l.Sourced
@@ -179,8 +179,8 @@ func chooseReading(read, sourced startup, earlier string) (startup, error) {
 		"remove %s once the server has started, and restart it", list, filepath.Join(dir, server.ReadingFile)), nil
 }
 
-// differences names the settings in which two startups differ. The first one must be valid. It shows no values, because
-// they may be passwords.
+// differences names the settings in which two startups differ. The first startup must be valid. The result has no
+// values of settings, because they may be passwords.
 func differences(a, b startup) (names []string) {
 	if !sameFile(a.zoocfg, b.zoocfg) {
 		names = append(names, "using "+b.zoocfg)

@@ -49,8 +49,8 @@ func (s *serverScript) status(ctx context.Context) error {
 	return err
 }
 
-// clientTLS returns settings with the certificate in CLIENT_JVMFLAGS, if there is one. They do not verify the server,
-// which is on this machine, and gets no secrets.
+// clientTLS returns TLS settings, with the client certificate that CLIENT_JVMFLAGS names if it names one. The settings
+// do not verify the server's certificate, because the server is on this machine and is sent no secrets.
 func (s *serverScript) clientTLS() (*tls.Config, error) {
 	c, err := config.LoadZooClient(cmp.Or(s.launch.Variables["ZOOCFGDIR"], filepath.Dir(s.zoocfg)), "")
 	if err != nil {

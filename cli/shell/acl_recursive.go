@@ -13,7 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
-// aclAttemptsMax limits how often setAcl -R sends one change whose replies are lost.
+// aclAttemptsMax limits how often setAcl -R sends the request for one node if the reply is lost each time.
 const aclAttemptsMax = 10
 
 // aclChange is one run of setAcl -R. It works from the top down: a parent gets its new ACL before its list of children
@@ -64,8 +64,9 @@ func (c *aclChange) run(ctx context.Context) (client.Stat, error) {
 		console.Plural(c.changed, "node"), strings.Join(gaps, ", and "))
 }
 
-// changeNode sets the ACL of one node. It lists the children first, because the new ACL may forbid that. It lists them
-// again afterwards if they have changed in the meantime, or if the old ACL forbade the listing.
+// changeNode sets the ACL of one node. It lists the children before it sets the ACL, because the new ACL may forbid
+// listing them. It lists them again afterwards if they have changed in the meantime, or if the old ACL forbade the
+// listing.
 func (c *aclChange) changeNode(ctx context.Context, path string) (o aclOutcome, _ error) {
 	zk := c.sh.client
 	var listed client.Stat

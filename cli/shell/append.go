@@ -42,11 +42,12 @@ func runAppend(ctx context.Context, sh *shell, in *input) (result, error) {
 				return result{}, nil
 			case connectionLost:
 				status, err = sh.checkAppend(ctx, path, want, stat)
-				// Only the read that checks the outcome was not sent. The write was sent, so its outcome is unknown.
+				// Here, ErrNotSent refers to the read in checkAppend. The write itself was sent, so its outcome is
+				// unknown.
 				if errors.Is(err, client.ErrNotSent) {
 					err = client.ErrConnectionLoss
-					// A refused read says nothing about the write, so the outcome is still unknown.
 				} else if err != nil && !isUnanswered(err) {
+					// A refused read says nothing about the write, so the outcome is still unknown.
 					err = fmt.Errorf("%w, and then: %w", client.ErrConnectionLoss, err)
 				}
 			case errors.Is(err, client.ErrBadVersion):

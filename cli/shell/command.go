@@ -29,7 +29,7 @@ type command struct {
 	restOfLine       bool // the last argument is the rest of the line, with its spaces and quotation marks
 	offline          bool // works without a session
 	mutates          bool // writes, so it must not be repeated if its outcome is unknown
-	strictPath       bool // refuses an empty name in its path; older commands must still accept one
+	strictPath       bool // refuses a path with an empty component; older commands must still accept such a path
 	noTimeout        bool // --timeout limits each reply, but not the whole command
 	cleansUp         bool // the first signal only cancels its context, so that it can clean up
 	topLevel         bool // also a command of zabkeeper itself

@@ -47,8 +47,8 @@ type Options struct {
 	// 0 means a majority.
 	Expected int
 	// ProbeInterval is the time between two probes of a server; 0 means 500 ms. With KeepConnections, the interval is
-	// far longer unless a client is waiting. ProbeTimeout is how long a nearby server may take to reply; 0 means 1 s.
-	// Slow servers get up to eight times as long.
+	// far longer unless a client is waiting. ProbeTimeout is how long a nearby server may take to reply; 0 means 1 s. A
+	// slow server gets up to eight times ProbeTimeout.
 	ProbeInterval, ProbeTimeout time.Duration
 	// HandshakeTimeout is how long a client may take to send its first frame; 0 means 10 s.
 	HandshakeTimeout time.Duration

@@ -5,15 +5,15 @@
 // reconnects goes to the server that its session was on, if that server is healthy and
 // not drained. After the handshake the router only copies bytes.
 //
-// A server is healthy if it says so: it answers the four-letter word srvr with its role
-// or, if srvr is not allowed, isro with rw. A successful TCP connect proves nothing,
-// because a server without a leader accepts connections too. If a server answers conf
-// with a different number than the table has for it, the router refuses it: it is not
-// the server that the table means. If conf is not allowed, the router trusts the table.
+// A server is healthy if it says so, by answering the four-letter word 'srvr' with its role. If that word is not
+// allowed, the server must answer the word 'isro' with "rw". A successful TCP connect proves nothing, because a server
+// without a leader accepts connections too. If a server's reply to the word 'self' or 'conf' has a different number
+// than the node table has for it, the router refuses that server: it is not the one that the table means. If the server
+// reports no number, the router trusts the table.
 //
-// All clients are in one cluster. The router closes the connections of a server that turns out to belong to another
-// one, and all connections when it changes its cluster. ZooKeeper servers report no cluster ID, so the router trusts
-// them.
+// All clients are in one cluster. If a server turns out to belong to another cluster, the router closes that server's
+// connections. If the router itself switches to another cluster, it closes all connections. ZooKeeper servers report no
+// cluster ID, so the router trusts them.
 //
 // A server that is not healthy gets no new clients, but keeps its connections. The router closes a connection only if a
 // request on that connection stays unanswered (package steering). The client then resumes its session on another
@@ -25,10 +25,10 @@
 //
 // Servers recognize operators by their address, but all clients behind a router have the router's address. So the
 // router refuses operators' commands, and marks its connections for all servers that are not known to be ZooKeepers.
-// The exception is the command top. It is forwarded over a marked connection, on which the server accepts it only from
-// the super user.
+// The only operators' command that it does not refuse is 'top'. That command is forwarded over a marked connection, on
+// which the server accepts it only from the super user.
 //
 // Goroutines: one accepts, two relay each connection, one probes each server, one runs surveys (probes of all servers
-// at once); Balancer.mu guards everything they share. Connections are bounded by Options.ClientsMax, and so are the
-// sessions that package routes remembers.
+// at once); Balancer.mu guards everything they share. Options.ClientsMax limits the connections, and package routes has
+// its own limit on the sessions that it remembers.
 package balancer

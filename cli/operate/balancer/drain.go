@@ -14,11 +14,10 @@ const (
 	drainInterval    = 20 * time.Millisecond
 )
 
-// Drain moves all clients away from a server. The server gets no new clients, and Drain
-// closes each connection while it is idle, so that the client resumes its session on
-// another server. Drain returns when the server has no connections left, or ctx ends. The
-// server stays drained until Undrain. Drain does not refuse to drain the last healthy
-// server: the operator knows best.
+// Drain moves all clients away from a server. The server gets no new clients, and Drain closes each connection while it
+// is idle, so that the client resumes its session on another server. After drainBusyTimeout, it closes busy connections
+// too. Drain returns when the server has no connections left, or ctx ends. The server stays drained until Undrain.
+// Drain does not refuse to drain the last healthy server: the operator knows best.
 func (b *Balancer) Drain(ctx context.Context, id uint32) error {
 	b.mu.Lock()
 	s := b.find(id)

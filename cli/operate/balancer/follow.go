@@ -49,9 +49,9 @@ func (o *Options) Discover(ctx context.Context, addresses []string) error {
 			}
 			return nil
 		}
-		// Fall back to the four-letter word conf, which ZooKeeper answers, but not after a refused connection or a
-		// timeout. A server that has only just opened its port may belong to a copy of a cluster, and its reply to conf
-		// would name the original's servers.
+		// Fall back to the four-letter word 'conf', which ZooKeeper answers. Do not fall back after a refused
+		// connection or a timeout: the server may have opened its port just afterward, and may belong to a copy of a
+		// cluster. Its reply to 'conf' would then name the original's servers.
 		if err != nil && !errors.Is(err, errTimeout) && !errno.Is(err, syscall.ECONNREFUSED) {
 			var text string
 			if text, err = o.sendWord(ctx, a, "conf", discoverTimeout); err == nil {

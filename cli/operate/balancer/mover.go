@@ -56,9 +56,9 @@ func (b *Balancer) serveMovable(r *relay, s *backend, l *conntrack.Ledger) {
 		returned := c.settle(r, s)
 		why, err := c.relayReplies(r, s)
 		b.release(r, s)
-		// The connection has returned to its first server, which refused its login because it has restarted with
-		// different passwords. The return was voluntary, so do not disconnect the client: make the previous server its
-		// home, and move again.
+		// The connection has returned to its first server, but that server has restarted with different passwords, and
+		// has refused the login. The return was voluntary, so do not disconnect the client: make the previous server
+		// its home, and move again.
 		if returned && why == conntrack.LoginRefused {
 			c.home = previous
 			why = conntrack.None
@@ -220,7 +220,8 @@ func (c *mover) sendAgain() {
 	r.send(unsent, time.Now())
 }
 
-// send writes to the server. If that fails, the reading side notices it, too.
+// send writes to the server. It ignores a write error, because the goroutine that reads from the server notices the
+// broken connection too.
 func (r *relay) send(b []byte, now time.Time) {
 	if len(b) > 0 {
 		r.lastActive.Store(now.UnixNano())
@@ -271,8 +272,8 @@ func (c *mover) relayReplies(r *relay, s *backend) (conntrack.Reason, error) {
 			c.b.noteStay(r, stays)
 			c.b.mu.Unlock()
 		}
-		// Return to the first server only after a short batch of replies, because the move cannot begin until the
-		// client has read them.
+		// Start the return to the first server only if this batch of replies is short, because the move cannot begin
+		// until the client has read the batch.
 		if recalled && len(replies) <= requestBufferBytes {
 			c.returnIfAtRest()
 		}

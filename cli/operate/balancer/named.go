@@ -13,8 +13,8 @@ type namedCluster struct {
 	given []string
 	id    string // the cluster ID; "" until a member reports it
 	// leftID is the ID of a cluster that the balancer has abandoned for a new one, although no given address has
-	// confirmed the new one yet. It is "" if there is none. The abandoned cluster may only have been down, so the
-	// balancer returns to it if it reappears at a given address.
+	// confirmed the new one yet. It is "" if there is no such abandoned cluster. The abandoned cluster may only have
+	// been down, so the balancer returns to it if it reappears at a given address.
 	leftID  string
 	members []Server // as advertised; an address may be empty
 	// detours maps each member that cannot be reached at its advertised address to the given address that does reach
@@ -142,11 +142,11 @@ func (b *Balancer) takenAddresses() (addresses []string) {
 	return addresses
 }
 
-// servesCluster reports whether a server serves clients, and names its members.
+// servesCluster reports whether the reply comes from a server that both serves clients and lists its cluster's members.
 func (a *selfReply) servesCluster() bool { return a.status.Serving && len(a.members) > 0 }
 
-// isOutnumbered reports whether no server of the known cluster serves clients, and more of its servers have been
-// replaced than are still running. The caller holds b.mu.
+// isOutnumbered reports whether two things hold for the known cluster: none of its servers serves clients, and more of
+// them have been replaced than are still running. The caller holds b.mu.
 func (b *Balancer) isOutnumbered() bool {
 	surplus := 0
 	for _, s := range b.backends {

@@ -6,7 +6,8 @@ import (
 	"fmt"
 )
 
-// This file keeps all clients in one cluster. Otherwise, two clients could hold the same lock.
+// This file keeps all clients in one cluster. If clients were spread over two clusters, two of them could hold the same
+// lock.
 
 var errClusterChanged = errors.New("not probed since the balancer has changed its cluster")
 

@@ -35,7 +35,8 @@ func (b *Balancer) probeLoop(s *backend) {
 	}
 }
 
-// pause waits, and reports whether the server must still be probed.
+// pause waits for the duration d, or for a signal on the channel 'wake'. It returns false if probing must end, because
+// the server has left the cluster or the balancer is closed.
 func (b *Balancer) pause(s *backend, d time.Duration, wake <-chan struct{}) (goesOn bool) {
 	select {
 	case <-time.After(d):

@@ -46,7 +46,7 @@ func (b *Balancer) surveyLoop() {
 	}
 }
 
-// planSurvey reports whether a connection needs a survey, and how long that may take.
+// planSurvey reports whether any connection needs a survey, and returns the time limit for that survey.
 func (b *Balancer) planSurvey() (limit time.Duration, needed bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

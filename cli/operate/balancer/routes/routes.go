@@ -16,8 +16,8 @@ type Server struct {
 func (s *Server) takesClients() bool { return s.Serving && !s.Drained }
 
 const (
-	// sessionsMax limits how many sessions are remembered. Beyond it, clients are routed
-	// like new ones, and may reconnect to a different server.
+	// sessionsMax limits how many sessions are remembered. A client whose session did not fit is routed like a new
+	// client, so it may get a different server when it reconnects.
 	sessionsMax = 1 << 17
 	// sweepEveryMs is how often expired sessions are removed.
 	sweepEveryMs = 5000

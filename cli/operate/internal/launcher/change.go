@@ -14,8 +14,8 @@ import (
 const (
 	noChange       = "none"            // no server was last started with a different table
 	rollingRestart = "rolling-restart" // rows were only added, or only removed
-	// fullRestart restarts all servers together. If one server moved to a new address alone, it would take itself for a
-	// copy of the cluster, or find its new port in use.
+	// fullRestart restarts all servers together. If a server restarted at a new address before the others did, it would
+	// conclude that it belongs to a copy of the cluster, or find its new port still in use.
 	fullRestart = "full-restart"
 	newCluster  = "new-cluster" // the existing cluster cannot be reconfigured to match the table
 )
@@ -163,8 +163,8 @@ func (s *subject) leavesDataBehind(ctx context.Context, v voter) bool {
 	return v.hasData && row != nil && row.Host != v.host && !s.isLocal(ctx, row)
 }
 
-// checkDepartures refuses a table that moves a voter to another machine while its data is here. A mistyped address
-// could otherwise cost a running cluster a voter.
+// checkDepartures refuses a table that moves a voter to another machine while the voter's data is here. Without this
+// check, a running cluster could lose a voter because of a mistyped address.
 func (s *subject) checkDepartures(ctx context.Context, voters []voter) error {
 	for _, v := range voters {
 		if s.leavesDataBehind(ctx, v) {

@@ -121,15 +121,16 @@ func (s *subject) isIndirect(ctx context.Context, row *config.Row) bool {
 	return s.isNamed(row) && (!isHere(ctx, row.Host) || isOwnName(ctx, row.Host))
 }
 
-// isHere reports whether this machine has the address of a host, which is "" for a standalone server. Listening would
-// prove nothing, because ip_nonlocal_bind allows it at any address.
+// isHere reports whether this machine has the address of a host. The empty host, which a standalone server has, counts
+// as this machine. Trying to listen at the address would prove nothing, because Linux's setting ip_nonlocal_bind allows
+// listening at any address.
 func isHere(ctx context.Context, host string) bool {
 	return host == "" || cluster.IsHere(ctx, net.JoinHostPort(host, "0")) || isRoutedHere(ctx, host)
 }
 
-// isRoutedHere reports whether a local route gives this machine an IPv4 address that no interface has. It connects a
-// UDP socket from that address, which works only if the address is local, even with ip_nonlocal_bind. No packet is
-// sent.
+// isRoutedHere reports whether an IPv4 address of the host belongs to this machine. It also finds an address that no
+// interface has, but that a local route gives to this machine. It connects a UDP socket from that address, which works
+// only if the address is local, even with ip_nonlocal_bind. No packet is sent.
 func isRoutedHere(ctx context.Context, host string) bool {
 	addresses, _ := resolver.Lookup(ctx, host) // a name without an address is not here
 	return slices.ContainsFunc(addresses, func(a netip.Addr) bool {

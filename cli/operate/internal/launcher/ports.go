@@ -17,8 +17,8 @@ import (
 // releaseTime is how long checkPorts waits for a port. After 'rm -rf run', the earlier servers take about a second to end.
 const releaseTime = 3 * time.Second
 
-// checkPorts fails unless the chosen servers can listen. Otherwise the scripts could mistake another program on those
-// ports for the servers.
+// checkPorts fails unless the chosen servers can listen. Without this check, the scripts could mistake another program
+// on those ports for the servers.
 func (s *subject) checkPorts(ctx context.Context) ([]string, error) {
 	own := s.ownPorts()
 	for _, row := range s.chosen {
@@ -96,7 +96,8 @@ func (s *subject) checkAdminPort(ctx context.Context, row config.Row) {
 	}
 }
 
-// ownPorts returns the ports of the running servers, which the scripts stop before another server needs those ports.
+// ownPorts returns the ports of the running servers. Those ports count as free, because the scripts stop a running
+// server before another one needs its ports.
 func (s *subject) ownPorts() (ports []uint16) {
 	for _, number := range s.running {
 		table, _ := s.startedWith(fmt.Sprint(number))

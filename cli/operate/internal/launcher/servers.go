@@ -56,7 +56,7 @@ func (s *subject) surveyChosen(ctx context.Context) ([]diagnosis.Server, error) 
 	return s.survey(ctx, s.direct(ctx, s.chosen))
 }
 
-// chosenWithout returns the chosen servers that lack a property.
+// chosenWithout returns the numbers of the chosen servers for which the function 'property' returns false.
 func (s *subject) chosenWithout(property func(number uint32) bool) []string {
 	return numbersOf(slices.DeleteFunc(slices.Clone(s.chosen), func(row config.Row) bool { return property(row.ID) }))
 }

@@ -66,8 +66,9 @@ func (l Layout) list(servers []uint32) string {
 const mergeDistance = 8
 
 // merge adds a message to an earlier line that has the same content, and the same sender or receiver. Otherwise it
-// appends a new line. A message never moves above a message to its own sender, which may have caused it. Nor does it
-// move above an earlier message with the same sender and receiver.
+// appends a new line. The search goes backward, and stops at a message that the sender of m has received, because that
+// message may have caused m. It also stops at a message with the same sender and receiver as m, so that those two stay
+// in order.
 func merge(lines []line, m *tracing.Message) []line {
 	from, to := []uint32{m.From}, []uint32{m.To}
 	next := line{from, to, content{zxid.Zxid(m.Zxid), m.Name, operationsText(m)}}

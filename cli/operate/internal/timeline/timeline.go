@@ -72,7 +72,8 @@ func (t *Timeline) noteLosses(batches []tracing.Batch) {
 	}
 }
 
-// release returns the held messages up to the given time. It drops the second record of each message.
+// release returns the held messages up to the given time. A message is recorded by both its sender and its receiver, so
+// release drops whichever of the two records comes second.
 func (t *Timeline) release(until int64) (messages []tracing.Message) {
 	slices.SortStableFunc(t.held, func(a, b tracing.Message) int { return cmp.Compare(a.TimeNs, b.TimeNs) })
 	n := 0

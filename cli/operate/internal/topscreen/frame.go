@@ -131,7 +131,7 @@ func (m *model) body(columns, available int) (f frame) {
 	return f
 }
 
-// noRows explains an empty table. A sorted report omits the rows that have 0 in that column.
+// noRows explains an empty table. A report that is sorted by a column omits the rows that have 0 in that column.
 func (m *model) noRows() line {
 	if m.reportQuery.Sort == "" {
 		return lineOf(faint, "  none")

@@ -15,7 +15,7 @@ type Options struct {
 	In, Out  *os.File // terminals; In is nil if there is no keyboard
 	Colours  bool
 	Query    top.Query
-	Interval time.Duration // between reports, unless the servers ask for more
+	Interval time.Duration // between reports, unless the servers ask for a longer pause
 	Ask      func(context.Context, top.Query) (*top.Report, error)
 }
 
@@ -29,7 +29,8 @@ type answer struct {
 	err    error
 }
 
-// Run shows reports until a key or a signal ends it. It returns the error of the first request, but continues after later errors.
+// Run shows reports until a key or a signal ends it. If the very first request fails, Run returns that error. If a
+// later request fails, it continues.
 func Run(ctx context.Context, o Options) error {
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
 	defer cancel()
@@ -93,7 +94,7 @@ func (s *screen) press(k key, visible []listedRow) {
 	s.terminal.enter()
 }
 
-// askIfDue starts a request if the report is old, or if the user wants another one.
+// askIfDue starts a request if the report is old, or if the user has changed the query.
 func (s *screen) askIfDue(ctx context.Context) {
 	if s.pending != nil {
 		return

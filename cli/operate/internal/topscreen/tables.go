@@ -77,8 +77,8 @@ var subtrees = &table{
 // hasLeft reports whether a row has only the recent traffic of a session that is gone.
 func hasLeft(r *top.Row) bool { return r.Session != "" && r.Sessions == 0 }
 
-// clientName returns a client's address and identities. Unless the argument 'whole' is true, it omits the port and the
-// schemes to save space.
+// clientName returns a client's address and identities. If the argument 'whole' is false, it saves space by omitting
+// the port and the identities' schemes.
 func clientName(r *top.Row, whole bool) string {
 	address := cmp.Or(r.Address, "unknown")
 	if whole {

@@ -29,7 +29,7 @@ type terminal struct {
 	in, out *os.File // in is nil without a keyboard
 	colours bool
 	cooked  *term.State // to restore; nil if the mode is unchanged
-	shown   string      // the text that the method paint wrote last
+	shown   string      // the text that the method 'paint' wrote last
 }
 
 func (t *terminal) enter() {

@@ -18,7 +18,8 @@ type Process struct {
 	ID        int
 	User      int
 	Directory string // the working directory; "" if it is unknown
-	// Options has the variables that would give another JVM the same options, including those on the command line.
+	// Options has the environment variables that would give another JVM the same options as this process. That includes
+	// the options on this process's command line.
 	Options map[string]string
 }
 

@@ -8,8 +8,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
-// Except for Dial, the functions in this file have no Cluster to take a dialer from, so they connect with
-// client.DefaultDialer. Commands use the methods of Cluster instead.
+// The deprecated functions in this file have no Cluster to take a dialer from, so they connect with
+// client.DefaultDialer. The exception is Dial, which finds its Cluster through the flags. Commands use the methods of
+// Cluster instead.
 
 // shareDialer makes dial the default dialer of the whole process, unless f.Isolated is set.
 func (f *Flags) shareDialer(dial client.Dialer) {

@@ -48,8 +48,8 @@ type Cluster struct {
 	warnings            io.Writer // may be nil
 }
 
-// Old returns the ZooKeeper ensemble at the given address, which a migration copies into c. The result uses the TLS
-// settings of c, but not its login.
+// Old returns the ZooKeeper ensemble at the given address. That ensemble is the source of a migration whose target is
+// c. The result uses the TLS settings of c, but not its login.
 func (c *Cluster) Old(ctx context.Context, address string) (*Cluster, error) {
 	servers, chroot, err := parse(address)
 	if err != nil {
@@ -273,8 +273,9 @@ func isHopeless(err error) bool {
 // Reason returns in a few words why a connection could not be made.
 func Reason(err error) string { return remote.Reason(err) }
 
-// Reason is like the function Reason, but for a server that has hung up or stayed silent. It first checks whether the
-// port accepts only TLS, because such a port treats a plaintext connection in one of these two ways.
+// Reason is like the package's function of the same name, but is meant for a server that has hung up or stayed silent.
+// A port that accepts only TLS does one or the other with a plaintext connection, so this method first checks for such
+// a port.
 func (c *Cluster) Reason(ctx context.Context, server string, err error) string {
 	ctx, cancel := context.WithTimeout(ctx, AskTime)
 	defer cancel()

@@ -13,8 +13,9 @@ import (
 
 var errPlainLogin = errors.New("the connection is not encrypted, so the login is not sent")
 
-// sessionDialer returns the dialer for a session. The caller may supply its own in o.Dialer. If c requires TLS and has
-// a login, that dialer is wrapped to refuse plaintext connections, so that the login is never sent in clear text.
+// sessionDialer returns the dialer for a session. That is c.Dialer, unless the caller supplies its own in o.Dialer. If
+// c requires TLS and has a login, and o.TLS is not set, the caller's dialer is wrapped to refuse plaintext connections,
+// so that the login is never sent in clear text.
 func (c *Cluster) sessionDialer(o client.Options) client.Dialer {
 	if o.Dialer == nil {
 		return c.Dialer

@@ -238,8 +238,10 @@ func (f *Flags) secure(c *Cluster, p profile, defaultTLS *certificates.Options) 
 	return nil
 }
 
-// FindTable returns the cluster of a node table, with the login and the encryption that Find would use. The environment may be meant
-// for another cluster, so a mistake in it only causes a warning, and the command goes on without a login and without encryption.
+// FindTable returns the cluster of a node table, with the login and the encryption that Find would use. The environment
+// variables may be meant for another cluster. So a mistake in their login or certificates only causes a warning, and
+// the command goes on without a login and without encryption. The mistake is still an error if the command line has
+// --auth, --tls, --ca, --cert or --cluster.
 func (f *Flags) FindTable(file string, warnings io.Writer) (*Cluster, error) {
 	table, err := config.LoadTable(file)
 	if err != nil {
@@ -273,9 +275,10 @@ func (f *Flags) asksForTLS() bool { return f.tls || f.ca != "" || f.cert != "" |
 // InheritsTLS reports whether connections are encrypted only because the environment has asked for it.
 func (f *Flags) InheritsTLS() bool { return f.Encrypted() && !f.asksForTLS() }
 
-// DropInheritedTLS turns TLS off if only the environment has asked for it, and reports whether it did. The variables
-// may be meant for other ports than those in a node table. From then on, Find also leaves out the login, so that no
-// password is sent in clear text. Clusters that Find has already returned keep their TLS settings and their login.
+// DropInheritedTLS turns TLS off if only environment variables have asked for it, and reports whether it did. It is for
+// commands that connect to the ports in a node table, because those variables may be meant for other ports. From then
+// on, Find also leaves out the login, so that no password is sent in clear text. Clusters that Find has already
+// returned keep their TLS settings and their login.
 func (f *Flags) DropInheritedTLS() bool {
 	if !f.InheritsTLS() {
 		return false

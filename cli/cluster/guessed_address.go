@@ -14,8 +14,8 @@ type autodetectNotice struct {
 }
 
 // NameGuess prints to w, once, which server Find has autodetected or will autodetect. Commands call it before they
-// change anything. A script may be meant for a test server that is down, and would otherwise write to this machine's
-// real server unnoticed.
+// change anything. Without this notice, a script that is meant for a test server could, while that server is down,
+// write to this machine's real server unnoticed.
 func (f *Flags) NameGuess(w io.Writer) {
 	f.notice.out = w
 	f.notice.printOnce()

@@ -79,9 +79,9 @@ func acceptsSoon(address string) bool {
 // chooseOwnServer returns this machine's server. The argument 'listening' holds the addresses at which programs listen
 // on the default port.
 //
-// A server at localhost has priority, because scripts rely on that default. Next comes the server in the settings file,
-// which names it even while it is down. Last, if exactly one address listens on the default port, that address is
-// chosen, so that users who cannot read the settings still find a running server.
+// A server at localhost has priority, because scripts rely on that default. Next comes the server that the settings
+// file describes, even if that server is down. Last, if exactly one address listens on the default port, that address
+// is chosen, so that users who cannot read the settings still find a running server.
 func chooseOwnServer(settings string, listening []netip.Addr) ownServer {
 	localhost := ownServer{address: defaultAddress}
 	installed, isInstalled := readOwnServer(settings)
@@ -91,7 +91,8 @@ func chooseOwnServer(settings string, listening []netip.Addr) ownServer {
 		}
 		return localhost
 	}
-	// Default settings prove nothing, because they are also installed on machines that only run client commands.
+	// A settings file with the default values does not show that this machine has a server, because it is also
+	// installed on machines that only run client commands.
 	isDefault := installed.address == localhost.address && installed.tls == nil
 	if isInstalled && !isDefault {
 		return installed

@@ -76,8 +76,8 @@ func askServers(ctx context.Context, asker remote.Asker, servers []ServerStatus)
 // probeTimeout is less than the time that container engines allow for a health check.
 const probeTimeout = 5 * time.Second
 
-// Probe prints the role of the first server, or returns an error unless it serves clients. A wildcard address
-// stands for loopback.
+// Probe prints the role of the first server in c.Servers. It returns an error instead if that server is down or reports
+// that it is not serving. If the address is a wildcard such as 0.0.0.0, Probe connects to localhost.
 func (c *Cluster) Probe(ctx context.Context, out io.Writer) error {
 	address := c.Servers[0]
 	if host, port, err := net.SplitHostPort(address); err == nil {

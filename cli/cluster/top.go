@@ -100,7 +100,8 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 	// Usually every server but the local one refuses the check. Quiet tells them not to log these refusals.
 	check := top.Request{Op: top.OpCheck, Login: r.Login, Quiet: true}
 	if r.Op == top.OpTrace {
-		// With this operation, a server that is too old to support tracing already refuses the check.
+		// Use OpTrace for the check itself, so that a server that is too old to support tracing fails the check and is
+		// not chosen.
 		check.Op = top.OpTrace
 	}
 	results := c.checkInTurn(ctx, check, max(AskTime, r.Timeout()))

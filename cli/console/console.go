@@ -62,7 +62,7 @@ func Terminal(stream any) (*os.File, bool) {
 	return f, ok && term.IsTerminal(int(f.Fd()))
 }
 
-// InputWaits reports whether a file or pipe has bytes to read. It does not wait, and does not consume them.
+// InputWaits reports whether a file or pipe has unread bytes. It neither blocks nor consumes the bytes.
 func InputWaits(in io.Reader) bool {
 	f, terminal := Terminal(in)
 	return f != nil && !terminal && unreadBytes(f) > 0

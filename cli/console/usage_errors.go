@@ -110,5 +110,6 @@ func Failed(err error) error {
 // PlainWords returns the text of err, with an explanation for operating system errors that tell users too little.
 func PlainWords(err error) string { return wording.Explain(err) }
 
-// ListenOnAll names the setting that a server needs if others reach it at an address that its machine does not have.
+// ListenOnAll names the setting that a server needs if the address at which others reach it is not one of its machine's
+// own addresses.
 const ListenOnAll = wording.ListenOnAll

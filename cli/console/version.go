@@ -9,7 +9,8 @@ import (
 // number is the version of this source. The Makefile reads it from this line.
 const number = "0.14.0"
 
-// release overrides the constant 'number' in a package or a preview build. The linker sets it.
+// release is the version of an installation package or a preview build, and overrides the constant 'number'. The linker
+// sets it.
 var release string
 
 // SourceVersion returns the version of this source, which no build can override.

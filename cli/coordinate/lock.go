@@ -248,8 +248,8 @@ func (l *lockedCommand) acquire(ctx context.Context) (*client.Client, *recipes.H
 	ctx, stopWaiting := l.waitContext(ctx)
 	c, held, err := l.queue(ctx)
 	stopWaiting()
-	// If a signal arrived just as the lock was granted, give the lock up. Otherwise the signal would be lost, because
-	// no command is running yet that could receive it.
+	// If a signal arrived just as the lock was granted, give the lock up. If this process kept the lock and went on,
+	// the signal would be lost, because no command is running yet that could receive it.
 	if err == nil && l.stopSignal != nil {
 		cluster.Close(c)
 		return nil, nil, context.Canceled
@@ -299,7 +299,8 @@ func (l *lockedCommand) dial(ctx context.Context) (*client.Client, error) {
 }
 
 func (l *lockedCommand) acquireWith(ctx context.Context, c *client.Client) (*recipes.Held, error) {
-	// A command that cannot be found only causes a warning, because the lock's current holder may be installing it.
+	// If the command cannot be found, only print a warning, because the lock's current holder may be installing that
+	// command.
 	checkCommand := sync.OnceFunc(func() {
 		if _, err := exec.LookPath(l.args[0]); err != nil {
 			l.notify("warning: %s cannot be run at present; check its name", l.args[0])

@@ -120,8 +120,8 @@ func (l *lockedCommand) start(held *recipes.Held, args []string) (*exec.Cmd, *jo
 	cmd.Stdin = l.env.Stdin
 	cmd.Stdout = console.Direct(l.env.Stdout)
 	cmd.Stderr = l.env.Stderr
-	// The delay matters only for streams that are not files. A daemon that the command has started would keep them
-	// open, and Wait would never return.
+	// The delay matters only for streams that are not files. Without it, Wait would never return if the command has
+	// started a daemon that keeps those streams open.
 	cmd.WaitDelay = time.Second
 	fencing := fencingVariable + "=" + strconv.FormatInt(held.Token(), 10)
 	cmd.Env = append(os.Environ(), fencing)

@@ -137,7 +137,8 @@ func (s *simulation) replay(env *cluster.Environment, mode sim.Mode, keepOnly bo
 	return nil
 }
 
-// keepFlag formats a list of faults for --keep. For an empty list it returns -1, which is the number of no fault.
+// keepFlag formats a list of faults for --keep. For an empty list it returns -1, which keeps nothing, because no fault
+// has that number.
 func keepFlag(list []int) string {
 	if len(list) == 0 {
 		return "-1"
@@ -228,7 +229,7 @@ func (s *simulation) run(seed uint64, mode sim.Mode) sim.Result {
 }
 
 // reachRunsMin is the smallest number of runs for which the report lists the rare situations reached. With fewer runs,
-// a situation that was not reached means nothing.
+// it may be mere chance that a situation was not reached.
 const reachRunsMin = 1000
 
 func (t *tally) report(env *cluster.Environment, from uint64, modes []sim.Mode) error {

@@ -86,8 +86,8 @@ func reportPlain(env *cluster.Environment, c *cluster.Cluster) {
 	_, _ = fmt.Fprintf(env.Stderr, "%s has no TLS; connecting to it without encryption and without a login\n", c)
 }
 
-// ensemble asks a ZooKeeper ensemble for the ports where its servers accept followers, unless --leaders names them. It
-// returns an observer that is set up to connect to those ports.
+// ensemble finds the ports on which a ZooKeeper ensemble's servers accept followers. It takes them from --leaders, or
+// else asks the ensemble. It returns an observer that is set up to connect to those ports.
 func (f *quorumFlags) ensemble(ctx context.Context, old *cluster.Cluster) (*learner.Learner, error) {
 	if f.leaders != "" {
 		observer := &learner.Learner{Leaders: strings.Split(f.leaders, ",")}

@@ -82,8 +82,8 @@ func (im serverImport) run(c *cobra.Command, args []string) error {
 	return nil
 }
 
-// connect logs in at the source. If that connection is lost later, the function 'abort' is called, because reads could
-// otherwise wait forever.
+// connect logs in at the source. If that connection is lost later, the function 'abort' is called, so that reads do not
+// wait forever.
 func (im serverImport) connect(ctx context.Context, from *cluster.Cluster, abort func(error)) (*client.Client, error) {
 	if len(im.logins) > 0 {
 		from = &cluster.Cluster{Servers: from.Servers, Dialer: from.Dialer} // without the login of --auth

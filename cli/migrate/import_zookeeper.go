@@ -30,8 +30,8 @@ type zooKeeperFiles struct {
 // warnings returns a warning for each sign that the files lack writes. The argument 'last' is the zxid of their last
 // transaction.
 func (z zooKeeperFiles) warnings(last int64) (all []string) {
-	// If the log directory is missing, loading succeeds only from ZooKeeper's first snapshot, which is empty. With any
-	// later snapshot, the missing log is reported as an error.
+	// A missing log directory normally makes loading fail. The exception is a data directory with only ZooKeeper's
+	// first snapshot, which is empty: it loads without an error, so that case needs a warning.
 	if last == 0 {
 		all = append(all, "these files have no transaction, so the tree is empty; if dataLogDir is another directory, name it with --logs")
 	}

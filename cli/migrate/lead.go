@@ -80,8 +80,8 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 				<-ctx.Done()
 				return nil
 			}
-			// The first interrupt aborts the switch, and lets the cluster serve again if it has already stopped. A
-			// second interrupt kills this process.
+			// The first interrupt aborts the switch. If the cluster has already stopped serving clients, it then serves
+			// them again. A second interrupt kills this process.
 			context.AfterFunc(ctx, cancel)
 			return handOver(ctx, env, source, leader)
 		},

@@ -14,8 +14,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// guardPorts returns a wrapper for listeners that keeps unknown hosts away from the ports for ZooKeeper servers. It checks
-// certificates if there are any, and otherwise addresses.
+// guardPorts returns a function that wraps the listeners to which ZooKeeper servers connect, so that unknown hosts are
+// refused. If the flags name certificates, a host must present a trusted one. If they do not, the host's address is
+// checked.
 func (f *quorumFlags) guardPorts(env *cluster.Environment, ensemble []wire.EnsembleServer,
 	accepted []string) (func(net.Listener) net.Listener, error) {
 	certs, err := f.loadCertificates()

@@ -74,7 +74,8 @@ line, with its path, data, version, time and session.`,
 			copier := migration.NewCopier(ctx, cluster.DialOperator(to))
 			copier.Readable = !hide
 			if hide {
-				copier.Forward, _, _ = client.ParseConnectString(args[0]) // findOld has checked it
+				// findOld has checked the address, unless --leaders is given.
+				copier.Forward, _, _ = client.ParseConnectString(args[0])
 			}
 			defer copier.Close()
 			endProgress := console.ShowProgress(env.Stderr, func() string { return copyProgress(observer, copier) })

@@ -120,8 +120,8 @@ is 1 unless a backup is that current, so that you can alert on it.`,
 }
 
 // checkAge returns an error unless a backup is recent enough, measured either from the start of the listing or from
-// now. Time spent waiting for a slow store, or for a slow reader of the output, must not count toward the backup's age,
-// because a continuous backup keeps advancing after it was listed.
+// now. The first measurement is needed because a continuous backup keeps advancing after it was listed, so time spent
+// waiting for a slow store, or for a slow reader of the output, must not count toward its age.
 func checkAge(list []backup.Kept, listedAt time.Time, ageMax time.Duration) error {
 	if backup.CheckAge(list, listedAt, ageMax) == nil {
 		return nil

@@ -28,7 +28,7 @@ type archiver struct {
 	adding  chan addResult // nil unless the next backup is being written
 	pruning sync.WaitGroup
 	pruneMu sync.Mutex // held while old backups are being deleted
-	// pruneAt is the zxid that the current archive must have stored in the folder before older backups are deleted, so
+	// pruneAt is a zxid. Older backups are deleted only once the folder has the current archive up to that zxid, so
 	// that the newest state is never lost. It is 0 if no deletion is pending.
 	pruneAt    zxid.Zxid
 	dueNow     bool      // the next backup has been scheduled early, after a failure
@@ -60,7 +60,7 @@ const (
 	failingTimeMax = time.Minute
 )
 
-// errArchiveIncomplete makes the command fail even after a signal. A signal otherwise counts as a normal end.
+// errArchiveIncomplete makes the command fail even if a signal has ended it, which normally counts as a success.
 var errArchiveIncomplete = errors.New("the last transactions may be missing")
 
 // archive follows the cluster and archives its transactions, until ctx or the follower ends.
@@ -155,8 +155,9 @@ func (a *archiver) run(ctx, graceCtx context.Context) error {
 }
 
 // add starts a new backup, to which transactions can be appended. It first waits until a quorum has confirmed that the
-// follower is up to date. It fails if the folder cannot be listed. Otherwise, during an outage of the store, both the
-// old and the new archive would have to buffer, and later send, everything that the cluster writes.
+// follower is up to date. It fails if the folder cannot be listed, so that no new backup starts during an outage of the
+// store. If one did, both the old and the new archive would have to buffer, and later send, everything that the cluster
+// writes.
 func (a *archiver) add(ctx, graceCtx context.Context) addResult {
 	list, err := a.list(ctx)
 	if err != nil {
@@ -257,8 +258,8 @@ func (a *archiver) abandon(target *archive, end zxid.Zxid, why error) {
 	backupPrinter(a.env)(fmt.Sprintf("%v; a new backup begins", why))
 }
 
-// report prints, at most once a minute, that transactions cannot be archived on this machine. It also prints when
-// archiving has resumed.
+// report prints that a problem on this machine keeps transactions from being archived. It does so at most once a
+// minute. It also prints when archiving has resumed.
 func (a *archiver) report(target *archive, err error) {
 	switch {
 	case err != nil && time.Since(a.reportedAt) > time.Minute:

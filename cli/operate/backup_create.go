@@ -156,8 +156,8 @@ func (m *backupMaker) repeat(ctx context.Context, period time.Duration, work fun
 		// new credentials.
 		case m.continuous && errors.Is(err, backup.ErrRefused):
 			return console.Exit(console.StatusFailed, err)
-		// A signal has interrupted the backup. The error may name what the backup was waiting for instead of the
-		// signal, so it does not count as a failure.
+		// A signal has interrupted the backup. That is no failure, even though the error may name what the backup was
+		// waiting for, and not the signal.
 		case ctx.Err() != nil:
 			backupPrinter(m.env)(fmt.Sprintf("stopped during a backup: %v", err))
 			return nil

@@ -33,8 +33,8 @@ const (
 	listEvery = time.Minute
 	// listTimeout limits a listing of the folder. It is shorter than Prometheus's default scrape timeout.
 	listTimeout = 8 * time.Second
-	// usualLag is how long the newest backup may be overdue before older backups are examined too. The Prometheus alert
-	// allows more than usualLag plus listEvery.
+	// usualLag is how long the newest backup in a store may be overdue before older backups are examined too. The
+	// Prometheus alert fires only at a lag that is longer than usualLag plus listEvery.
 	usualLag = 2 * time.Minute
 )
 

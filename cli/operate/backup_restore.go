@@ -225,9 +225,10 @@ func (r *restorer) noteNames(ctx context.Context, address string) {
 	}
 }
 
-// checkNotPresent guards against restoring the present. It warns if the given state is the newest one in the target
-// cluster's own continuous backup, because that state already contains the mistake that the user wants to undo. For a
-// restore of a subtree, it returns an error instead if the backup is certainly still running.
+// checkNotPresent guards against a restore of the state that the cluster has right now. It warns if the given state is
+// the newest one in the target cluster's own continuous backup, because that state already contains the mistake that
+// the user wants to undo. For a restore of a subtree, it returns an error instead if the backup is certainly still
+// running.
 func (r *restorer) checkNotPresent(ctx context.Context, state backup.Loaded, server string) error {
 	archived := state.ArchivedCluster()
 	if archived == "" {

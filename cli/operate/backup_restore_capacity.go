@@ -42,9 +42,9 @@ func spareMemory() {
 	gctune.Limit(resources.Memory().Bytes)
 }
 
-// readUntilShort calls the function 'read', but gives up when free memory runs low, before the OOM killer ends a server
-// on the same machine. It cannot check in advance, because the size of a tree is known only after it has been read. The
-// reading cannot be canceled, so the process must exit after errMemoryShort.
+// readUntilShort calls the function 'read', but gives up when free memory runs low, so that the OOM killer does not end
+// a server on the same machine. It cannot check in advance, because the size of a tree is known only after it has been
+// read. The reading cannot be canceled, so the process must exit after errMemoryShort.
 func readUntilShort(isShort func() bool, read func() (backup.Loaded, error)) (backup.Loaded, error) {
 	var state backup.Loaded
 	done := make(chan error, 1)
@@ -67,9 +67,9 @@ func readUntilShort(isShort func() bool, read func() (backup.Loaded, error)) (ba
 	}
 }
 
-// checkCapacity refuses a tree that is too large for a server, before the restore deletes anything. Servers accept a
-// copy of any size, and would run out of memory. Servers that do not reply, or do not report their limit, are not
-// checked.
+// checkCapacity refuses a tree that is too large for a server, before the restore deletes anything. The check is needed
+// because a server accepts a copied tree of any size, even one that makes it run out of memory. Servers that do not
+// reply, or do not report their limit, are not checked.
 func checkCapacity(ctx context.Context, members []*remote.Self, treeBytes int64) error {
 	local := 0
 	for _, self := range members {

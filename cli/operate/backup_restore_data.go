@@ -13,8 +13,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// checkDataFlags refuses arguments that cannot be combined with --data, and flags that need --data if it is missing.
-// Otherwise a mistake could restore into a running cluster.
+// checkDataFlags checks the command line with regard to --data. With --data, it refuses the arguments and flags that
+// conflict with it. Without --data, it refuses the flags that need it. These checks keep a mistake from restoring into
+// a running cluster.
 func (r *restorer) checkDataFlags(given func(name string) bool, args []string) error {
 	switch {
 	case !given("data") && (given("config") || given("zoocfg") || given("id")):

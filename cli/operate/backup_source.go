@@ -51,8 +51,8 @@ func (m *backupMaker) load(ctx context.Context) (state backup.Loaded, err error)
 	if err = errors.Join(err, follower.Close()); err != nil {
 		return state, err
 	}
-	// Free the follower's tree now. Otherwise it would stay in memory until the tree that is loaded next is almost
-	// complete.
+	// Free the follower's tree now. The garbage collector on its own would keep it in memory until the next tree is
+	// almost completely loaded.
 	debug.FreeOSMemory()
 	if state, err = backup.LoadCommitted(data); err == nil && state.Zxid < proof.Zxid {
 		err = fmt.Errorf("the follower's files end at %s, before %s; try again", state.Zxid, proof.Zxid)

@@ -1,14 +1,14 @@
 // Package job starts a command so that it can be ended together with all that it has started.
 //
-// Contract: a job is the command's process group, or a job object on Windows. It also ends if this process is killed. On Linux, Signal
-// also finds descendants in groups of their own, such as timeout(1), if their parents still run. A program that leaves the session, as a
-// daemon does, is not part of the job.
+// Contract: a job is the command's process group, or a job object on Windows. The job also ends if this process is
+// killed. On Linux, Signal also finds descendants that have moved to a process group of their own, as timeout(1) does,
+// provided that their parents still run. A program that leaves the session, as a daemon does, is not part of the job.
 //
 // If this process has a terminal, the command starts in this process's group, because otherwise it could not use the
 // terminal. On Linux, the job then consists of the command's descendants, and of any process group that the command
-// starts itself. On other Unix systems, the job is only the command. This process adopts the job's orphans, so it must
-// start no other program while the job runs. If this process is killed, a watchdog finds the job's processes by
-// Options.Mark instead.
+// starts itself. This process then also adopts the job's orphans, so it must start no other program while the job runs.
+// If this process is killed, a watchdog recognizes the job's processes by Options.Mark. On other Unix systems, a job
+// with a terminal is only the command.
 package job
 
 // Options say how a job is started.

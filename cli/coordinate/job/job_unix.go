@@ -22,7 +22,8 @@ type Job struct {
 	watchdog   *shellhelper.Shell
 	witness    shellhelper.Witness // only on a terminal
 
-	// group and session are this process's group and session when the command started. It may have left them since.
+	// group and session are the process group and the session that this process was in when the command started. This
+	// process may have left them since.
 	group   int
 	session int
 

@@ -54,8 +54,9 @@ func (j *Job) processes() (pids []int, listed bool) {
 			}
 		}
 	}
-	// Drop the processes of other sessions (daemons) only now, after the search for descendants. The holder process of
-	// a nested 'zabkeeper lock' is in another session, but its command is part of this job.
+	// Drop the processes of other sessions (daemons) only now, after the search for descendants. The search must pass
+	// through such processes: the holder process of a nested 'zabkeeper lock' is in another session, but its child, the
+	// nested command, is part of this job.
 	pids = slices.DeleteFunc(pids, func(pid int) bool {
 		_, inSession := started[pid]
 		return !inSession
@@ -71,7 +72,8 @@ func (j *Job) processes() (pids []int, listed bool) {
 // only its main thread has ended.
 func hasEnded(stat *procfs.ProcStat) bool { return stat.State == "Z" && stat.NumThreads <= 1 }
 
-// includes reports whether a process belongs to the job even if its parent does not.
+// includes reports whether a process belongs to the job in its own right, that is, regardless of whether its parent
+// does.
 func (j *Job) includes(p procfs.Proc, stat *procfs.ProcStat) bool {
 	if since, known := j.startTimes[p.PID]; known && since == stat.Starttime {
 		return true

@@ -18,9 +18,9 @@ read -r _
 	// killGroup kills the command's process group. On a terminal, that group exists only if the command has created it.
 	killGroup = `[ -z "$command" ] || kill -s KILL -- "-$command"
 `
-	// killMarked kills the job's processes in this process's own group. That group also contains the caller and the
-	// rest of its pipeline, so only processes with Options.Mark in their environment are killed. The later rounds find
-	// processes that were started during the first.
+	// killMarked kills the job's processes in this process's own group. That group may also contain the script that
+	// started this process, and the other programs of its pipeline, so only processes with Options.Mark in their
+	// environment are killed. The later rounds find processes that were started during the first.
 	killMarked = `mark=$1 group=$2
 for round in 1 2 3; do
 	for file in $(grep -lsxzF -e "$mark" /proc/[0-9]*/environ); do

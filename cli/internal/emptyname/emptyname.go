@@ -1,8 +1,8 @@
 // Package emptyname detects the traces of an unset shell variable in a command line: an empty cluster name, or a path
 // with an empty component. A command that overlooks them would write to the wrong cluster or znode.
 //
-// Earlier releases accept such command lines. For that reason, a command that writes only prints a warning, unless
-// $ZABKEEPER_STRICT_NAMES asks for a refusal. A command that only reads neither warns nor refuses.
+// Earlier releases accept such command lines. For that reason, a command that writes prints a warning and goes on,
+// unless $ZABKEEPER_STRICT_NAMES asks for a refusal. A read-only command does not warn, and does not refuse.
 package emptyname
 
 import (

@@ -2,9 +2,10 @@
 // of the command does not read, that is empty, that a later repetition overrides, that is consumed as another flag's
 // value, or that is meant for another program.
 //
-// Contract. Released command lines keep their effect, so the checks change no flag, and only print warnings. The
-// exception is a --dry-run that would be ignored: that is an error. No warning quotes a flag's value, which may be a
-// password. A command that reads a flag only in some of its forms says so with Declare, where it defines the flags.
+// Contract. A command line that worked in an earlier release must keep its effect, so the checks change no flag, and
+// only print warnings. The exception is a --dry-run that would be ignored: that is an error. No warning quotes a flag's
+// value, which may be a password. A command that reads a flag only in some of its forms says so by calling Declare next
+// to the definitions of its flags.
 package flagcheck
 
 import (

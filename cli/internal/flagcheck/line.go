@@ -126,7 +126,8 @@ func (l *Line) Has(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return l.Value(name) != "" })
 }
 
-// follows reports whether the line has both flags, and the one that the argument 'later' names comes last.
+// follows reports whether the line has both flags, and the flag named by 'later' comes after the last use of the flag
+// named by 'earlier'.
 func (l *Line) follows(later, earlier string) bool {
 	for _, u := range slices.Backward(l.uses) {
 		if u.flag.Name == later || u.flag.Name == earlier {

@@ -116,8 +116,8 @@ func MayBeEmpty(flags string) Rule { return Rule{kind: allowsEmpty, flags: strin
 // does not check.
 func WarnsOfEmpty(flags string) Rule { return Rule{kind: warnsOfEmpty, flags: strings.Fields(flags)} }
 
-// Inherits lists the connection flags that a command obeys if they come before its name, although it does not define
-// them itself.
+// Inherits lists connection flags that a command does not define itself, but obeys if they come before the command's
+// name on the command line.
 func Inherits(flags string) Rule { return Rule{kind: inheritsFlags, flags: strings.Fields(flags)} }
 
 // RunsProgram is for a command whose arguments are a path and another program's command line. Unless "--" separates the

@@ -1,4 +1,5 @@
-// Package reflow breaks help texts into lines of at most Width characters, because a terminal would break them in mid-word.
+// Package reflow breaks help texts into lines of at most Width characters, because a terminal would break longer lines
+// in the middle of a word.
 //
 // Contract. Lines without an indent form paragraphs. An indented line is a row of a table if it has a gap of two
 // spaces, and otherwise a command. Text that fits is left unchanged, and a wrapped command can still be pasted into a

@@ -1,8 +1,8 @@
 // Package service makes a command that runs for months independent of the reader of its log.
 //
-// Contract: after Begin, a broken pipe no longer ends the process, and a stalled reader of the standard error delays
-// only the command's end, for a limited time. Child processes are not affected. The command itself must wrap its
-// standard output in a logqueue.Queue.
+// Contract: after Begin, a broken pipe no longer ends the process, and a stalled reader of the standard error does not
+// hold up the command's work. Such a reader can only delay the command's exit, and only for a limited time. Child
+// processes are not affected. The command itself must wrap its standard output in a logqueue.Queue.
 package service
 
 import (

@@ -32,7 +32,7 @@ type connection struct {
 	session  int64
 	password [wire.PasswordBytes]byte
 
-	// The remaining fields are used by the methods call and pipeline.
+	// The remaining fields are used by the methods 'call' and 'pipeline'.
 	replyTimeout time.Duration // how long to wait for a reply
 	zxid         int64         // the highest zxid seen in a reply
 	out          []byte
@@ -121,10 +121,11 @@ func (c *connection) call(op wire.OpCode, record rawclient.Record) (body []byte,
 	return body, err
 }
 
-// pipelineDepth is how many requests pipeline keeps in flight.
+// pipelineDepth is the largest number of requests that the method 'pipeline' sends before it waits for their replies.
 const pipelineDepth = 256
 
-// pipeline sends n requests, pipelined, and calls onReply with every reply in order. It skips replies to pings and events.
+// pipeline sends n requests, pipelined, and calls onReply with every reply in order. It skips watch events and the
+// replies to pings.
 func (c *connection) pipeline(n int, op wire.OpCode, request func(i int) rawclient.Record,
 	onReply func(i int, code wire.ErrorCode, body []byte) error) error {
 	sent := 0

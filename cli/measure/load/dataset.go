@@ -30,8 +30,8 @@ type dataset struct {
 
 var openACL = wire.NewACLs(wire.WorldAnyone(wire.PermAll))
 
-// prepare creates the run's node and the nodes that the workload needs below it. It
-// returns the dataset even with an error, so that the caller can remove it.
+// prepare creates the run's node and the nodes that the workload needs below it. It returns the dataset even if it
+// fails, so that the caller can remove the nodes that were created.
 func prepare(ctx context.Context, o *Options) (data *dataset, err error) {
 	data = &dataset{o: o, value: value(o.ValueBytes)}
 	c, err := dialAny(ctx, o)

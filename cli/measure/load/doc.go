@@ -9,8 +9,9 @@
 // sent during it, not just for one.
 //
 // A run works below a new sequential node and removes it before Run returns, even if the run fails or is canceled. The
-// node is left behind only if the process is killed, or if the workload is Fill, which exists to leave nodes behind.
+// node is left behind only if the process is killed, if the removal fails, or after a successful run of the workload
+// Fill, which exists to leave nodes behind.
 //
-// Every connection has one goroutine that writes and one that reads. Neither allocates
-// memory per operation.
+// In both kinds of loop, every connection has one goroutine that writes and one that reads. Neither allocates memory
+// per operation.
 package load

@@ -189,7 +189,8 @@ func (o *Options) schedule(i int, begin, end int64) schedule {
 	return s
 }
 
-// run runs the worker's writer or reader. If one fails, it hangs up, so that the other ends too.
+// run runs the worker's writing or reading loop. If that loop fails, it closes the connection, so that the other loop
+// ends too.
 func (w *worker) run(loop func() error, failed chan<- error) {
 	if err := loop(); err != nil && w.failed.CompareAndSwap(false, true) {
 		w.c.drop()

@@ -108,8 +108,8 @@ func (l *stores) loop(ctx context.Context, res *Result) error {
 	if err := l.putAll(ctx, o.InFlight); err != nil {
 		return err
 	}
-	// The senders wait until all of them have been started. Otherwise thousands of them would keep this goroutine from
-	// starting the rest, and from reading the servers' usage when the measured time begins.
+	// The senders wait until all of them have been started. If each began at once, thousands of busy senders would keep
+	// this goroutine from starting the rest, and from reading the servers' usage when the measured time begins.
 	start := make(chan struct{})
 	var measured window
 	rec := newRecorder()

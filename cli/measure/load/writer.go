@@ -26,7 +26,8 @@ func (w *writer) path(n uint32) []byte {
 	return fmt.Appendf(nil, "%s/%010d", w.data.parentPath(w.index), n)
 }
 
-// write creates node n. After any error except a refusal it drops the connection.
+// write creates node n. It drops the connection after an error, unless that error is the server's refusal of the
+// request.
 func (w *writer) write(ctx context.Context, n uint32) error {
 	if w.c == nil {
 		if err := w.reconnect(ctx); err != nil {

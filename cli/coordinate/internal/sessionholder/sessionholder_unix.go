@@ -57,7 +57,7 @@ func (h *Holder) Relay(to chan<- os.Signal) {
 	}()
 }
 
-// Forward passes a signal on to a job, unless the terminal has sent it to the job's command, too.
+// Forward passes a signal on to a job, unless the job's command has already received the same signal from the terminal.
 func (h *Holder) Forward(s os.Signal, j *job.Job, command *os.Process) {
 	r, isRelayed := s.(relayed)
 	if !isRelayed {
@@ -74,8 +74,8 @@ func (h *Holder) Forward(s os.Signal, j *job.Job, command *os.Process) {
 // then on. The protection begins before that call: the command may use the terminal at once, and if its process group
 // is in the background, the kernel then stops the whole group.
 func (h *Holder) Shield(start func()) {
-	// A process that runs on a terminal without a supervisor keeps its stop signals, because the shell expects it to
-	// stop.
+	// If this process runs on a terminal without a supervisor, job control must still be able to stop it, because the
+	// shell expects that.
 	if h != nil || !IsNeeded() {
 		dropStopSignals()
 	}
@@ -93,10 +93,10 @@ func (h *Holder) AskForSuccessor() {
 // Resume continues a job that is suspended, so that it can act on a signal.
 func Resume(j *job.Job) { j.Signal(syscall.SIGCONT) }
 
-// dropStopSignals catches and discards the job control signals. It catches them instead of ignoring them, because the
-// command would inherit an ignored signal. A signal that is already ignored is left alone, so that the command inherits
-// it as the user intended. Only Linux's /proc shows which signals are ignored, so without /proc the function changes
-// nothing.
+// dropStopSignals catches and discards the job control signals. It catches them instead of ignoring them, because a
+// command that this process starts would then ignore them too. A signal that is already ignored is left alone, so that
+// the command also ignores it, as the user intended. Only Linux's /proc shows which signals are ignored, so without
+// /proc the function changes nothing.
 func dropStopSignals() {
 	status, _ := os.ReadFile("/proc/self/status") // empty if it cannot be read
 	found := regexp.MustCompile(`SigIgn:\s*(\w+)`).FindSubmatch(status)

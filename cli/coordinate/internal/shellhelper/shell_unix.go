@@ -15,7 +15,8 @@ type Shell struct {
 	input io.WriteCloser
 }
 
-// Start starts a script, in the process group of this process or in a new one.
+// Start starts a script. It runs in a new process group if ownGroup is true, and otherwise in the group of this
+// process.
 func Start(ownGroup bool, script string, args ...string) *Shell {
 	cmd := exec.Command("/bin/sh", append([]string{"-c", script, "sh"}, args...)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: ownGroup}

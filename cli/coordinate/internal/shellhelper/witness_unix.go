@@ -8,8 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Witness is a helper process in this process's group that only SIGINT ends. Go does not report who sent a signal, but
-// Ctrl-C goes to the whole group, so the witness receives it too. The zero value has seen nothing.
+// Witness is a helper process that shows whether a SIGINT came from Ctrl-C, since Go does not report who sent a signal.
+// The witness runs in this process's group, and ignores HUP, QUIT and TERM. Ctrl-C goes to the whole group, so it ends
+// the witness, whereas a SIGINT sent only to this process does not. The zero value never reports a signal.
 type Witness struct{ *Shell }
 
 // StartWitness starts a Witness. The caller must stop it.

@@ -55,8 +55,9 @@ func (r *Reader) readNode(ctx context.Context, path string) (znode, error) {
 	if err != nil || z.Mode == client.ModeEphemeral {
 		return n, err
 	}
-	// Fail early if the znode was written during this import; checkUnchanged would find that too, but later. Zxids
-	// above the server's own do not count, because restored data can contain them.
+	// Fail early if the znode was written during this import; checkUnchanged would find that too, but later. A zxid
+	// that is higher than the server's latest one does not show such a write, because restored data can contain zxids
+	// that high.
 	if written := max(stat.Mzxid, stat.Pzxid); written > r.began && written <= r.client.LastZxid() && !r.summary.Keeper {
 		return n, ErrChanged
 	}
@@ -106,16 +107,18 @@ func (r *Reader) checkComplete(path string, z *subtree.Znode) error {
 
 // keeperCounter returns the number of a znode's next sequential child in ClickHouse Keeper.
 //
-// In ZooKeeper, the sequence counter counts creates, while cversion counts both creates and deletes. Keeper's converter
-// initializes both values to ZooKeeper's sequence counter, so deriving the counter from cversion with ZooKeeper's
-// formula could reuse numbers. But every create raises both values, so Keeper's cversion is never too low.
+// In ZooKeeper, the sequence counter counts creates, while cversion counts both creates and deletes. When Keeper
+// converts ZooKeeper's data, it sets both its counter and cversion to ZooKeeper's sequence counter. ZooKeeper's formula
+// for deriving the counter from cversion could therefore give a number that was already used. So this function uses
+// cversion itself, which is never below the counter, because every create raises both.
 func keeperCounter(stat client.Stat) int64 {
 	return max(int64(uint32(stat.Cversion)), int64(stat.NumChildren))
 }
 
-// hasWrapped reports whether a child's sequence number has reached the parent's counter, the argument 'next', only
-// because cversion has overflowed. Other names also end in digits, such as timestamps and IDs. To rule those out, the
-// highest number must be below the counter after it is reduced modulo 2^31.
+// hasWrapped reports whether the parent's counter, the argument 'next', has fallen to or below a child's sequence
+// number because cversion has overflowed. Names that are not sequential can also end in large numbers, such as
+// timestamps and IDs. To rule those out, the highest number must have at most 11 digits, and its remainder modulo 2^31
+// must be below the counter.
 func hasWrapped(next int64, children []string) bool {
 	const period, numberMax = 1 << 31, 1e11
 	var highest int64

@@ -254,7 +254,8 @@ func (d *Directory) Read(found *Found, to zookeeper.Receiver) error {
 // Replay passes all transactions that follow the given zxid to a Receiver.
 func (d *Directory) Replay(after int64, to zookeeper.Receiver) (Found, error) {
 	var found Found
-	return found, d.replay(after, to, &found)
+	err := d.replay(after, to, &found)
+	return found, err
 }
 
 func (d *Directory) replay(after int64, to zookeeper.Receiver, found *Found) error {

@@ -48,14 +48,9 @@ func (*tornError) Error() string { return "the log ends inside a transaction" }
 
 func (l *logReader) run(each func(zxid int64, entry []byte) error) error {
 	var header [headerBytes]byte
-	if n, err := io.ReadFull(l.r, header[:]); err != nil {
-		if n == 0 || allZero(header[:n]) {
-			return nil // created, but never written to
-		}
-		return &tornError{}
-	}
-	if allZero(header[:]) {
-		return nil
+	whole, err := l.readHeader(header[:])
+	if !whole || allZero(header[:]) {
+		return err // without an error, the log was created, but never written to
 	}
 	if err := checkHeader(header[:], magicLog); err != nil {
 		return err
@@ -76,6 +71,21 @@ func (l *logReader) run(each func(zxid int64, entry []byte) error) error {
 	}
 }
 
+// readHeader fills the header of the log or of an entry. If the log ends before that, it returns false, with a
+// tornError unless only zeros were left. A failed read is no end of the log, because transactions may follow.
+func (l *logReader) readHeader(header []byte) (whole bool, err error) {
+	n, err := io.ReadFull(l.r, header)
+	switch {
+	case err == nil:
+		return true, nil
+	case !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF):
+		return false, err
+	case allZero(header[:n]):
+		return false, nil
+	}
+	return false, &tornError{}
+}
+
 // nextWithRetries reads an entry again if it seems damaged. If ZooKeeper is still running, the read buffer may hold the
 // zeros that were there before ZooKeeper wrote this entry and later ones.
 func (l *logReader) nextWithRetries() (more bool, err error) {
@@ -92,13 +102,8 @@ func (l *logReader) nextWithRetries() (more bool, err error) {
 // next reads an entry. After the last one, the file is filled with zeros.
 func (l *logReader) next() (more bool, err error) {
 	var header [entryHeaderBytes]byte
-	switch n, err := io.ReadFull(l.r, header[:]); {
-	case n == 0 && errors.Is(err, io.EOF):
-		return false, nil
-	case err != nil && allZero(header[:n]):
-		return false, nil
-	case err != nil:
-		return false, &tornError{}
+	if whole, err := l.readHeader(header[:]); !whole {
+		return false, err
 	}
 	sum, size := binary.BigEndian.Uint64(header[:]), binary.BigEndian.Uint32(header[8:])
 	if size == 0 && sum == 0 {

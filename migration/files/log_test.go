@@ -2,10 +2,13 @@ package files
 
 import (
 	"bytes"
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/iotest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -41,5 +44,19 @@ func TestLogGrowsWhileItIsRead(t *testing.T) {
 	require.Positive(t, want)
 	for partOfEntry := range 2 * entryHeaderBytes {
 		require.Equal(t, want, count(headerBytes+len(block)+partOfEntry))
+	}
+}
+
+// A failed read must never pass for the end of the log, or for a transaction that a crash has cut off.
+func TestFailedReadIsAnError(t *testing.T) {
+	sample, err := os.ReadFile("testdata/3.9.6/log.1f")
+	require.NoError(t, err)
+	sample = bytes.TrimRight(sample, "\x00")
+	errDisk := errors.New("input/output error")
+
+	for readable := range len(sample) {
+		log := io.MultiReader(bytes.NewReader(sample[:readable]), iotest.ErrReader(errDisk))
+		err := ReadTail(log, func(int64, []byte) {})
+		require.ErrorIs(t, err, errDisk, "the read failed after %d bytes", readable)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -51,6 +52,14 @@ func TestPrintedAddressesAreListed(t *testing.T) {
 	// Alerts have the addresses of their codes, as TestAlertsSayWhatStatusSays checks.
 	for _, entry := range diagnosis.Catalogue {
 		check("the code "+string(entry.Code), entry.Guide())
+	}
+	templates, err := filepath.Glob(root + "/packaging/kubernetes/chart/templates/*")
+	require.NoError(t, err)
+	require.NotEmpty(t, templates)
+	for _, name := range templates {
+		text, err := os.ReadFile(name)
+		require.NoError(t, err)
+		check(name, string(text))
 	}
 	for _, s := range sources() {
 		top, _, _ := strings.Cut(s.dir, "/")

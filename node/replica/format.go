@@ -10,8 +10,8 @@ import (
 )
 
 // This file turns data format 3 on (design note "Only an operator turns a new format on"). The leader first checks that
-// every server can read that format. The check protects only the cluster's availability. The data is safe without it,
-// because an earlier release stops at the first record of format 3.
+// every server can read that format. The check protects only the cluster's availability. The data would be safe even
+// without the check, because a server of an earlier release stops at the first record of format 3.
 
 func asksForFormat(reconfig *tree.Transaction) bool {
 	var req wire.ReconfigRequest

@@ -17,8 +17,8 @@ const (
 	transferReason = "an operator chose another leader"
 )
 
-// CallElection starts an election. A server without a leader stands for election; otherwise the leader steps down. No
-// acknowledged write is lost. It returns false if this server cannot reach its leader.
+// CallElection starts an election. If this server has no leader, it stands for election. If there is a leader, that
+// leader steps down. No acknowledged write is lost. CallElection returns false if this server cannot reach its leader.
 func (r *Replica) CallElection() bool {
 	switch r.core.Role() {
 	case zab.Looking:
@@ -35,8 +35,8 @@ func (r *Replica) CallElection() bool {
 }
 
 // electionCall is an election that was requested, but for which the leader has not stepped down yet. A candidate's rank
-// counts only the records on its disk, so the leader first lets the latest writes reach every disk. There usually is
-// such a write, because the client that called the election has just opened its session (rule highest-rank-first).
+// counts only the records on its disk, so the leader first lets the latest writes reach every disk. Usually a write is
+// still in flight, because the client that called the election has just opened its session (rule highest-rank-first).
 type electionCall struct {
 	last     zxid.Zxid    // the leader's last record at the time of the call
 	deadline clock.Millis // 0 if no election is called

@@ -69,8 +69,8 @@ func (r *Replica) Submit(txn []byte) {
 		r.propose(txn)
 		return
 	}
-	// Send the waiting transactions first if this one is long. It needs a new buffer, into which they would otherwise
-	// have to be copied.
+	// Send the waiting transactions first if this one is long, or would make their message too large. A long
+	// transaction needs a new buffer, and any transactions that still waited would have to be copied into it.
 	if len(txn) > forwardChunkBytes || len(r.forward)+len(txn) > forwardBytesMax {
 		r.sendForward()
 	}

@@ -25,8 +25,9 @@ type takeback struct {
 	since clock.Millis // when the steps last changed, or were last proposed
 }
 
-// takebackAfter is how long the leader waits before it undoes an unfinished step. A command that is still running needs
-// less: 'zabkeeper lead' gives up earlier, and a command that copies another cluster begins to clear the tree at once.
+// takebackAfter is how long the leader waits before it undoes an unfinished step. A command that is still running does
+// not leave a step unfinished for so long: 'zabkeeper lead' gives up earlier, and a command that copies another cluster
+// begins to clear the tree at once.
 const takebackAfter clock.Millis = 15_000
 
 // takeBack puts this cluster in charge again after an interrupted command. It does so only if the command had merely

@@ -10,7 +10,7 @@ import "github.com/zabkeeper/zabkeeper/tree"
 // log, in the leader's queue, or nowhere. So the server first sends a barrier, a transaction that changes nothing. A
 // transaction that was not applied before the barrier never will be, for these reasons:
 //
-//   - The same leader orders what came on the old link before what comes on the new one.
+//   - If the leader has not changed, it orders what came on the old link before what comes on the new one.
 //   - An earlier leader's records precede the barrier, or are lost for good when it is committed.
 //   - An earlier leader that learns of a later one drops its queue (rule renewal-adopts-nothing).
 type outbox struct {
@@ -24,8 +24,8 @@ type outbox struct {
 	sentIndex []sentTransaction
 	next      int
 
-	// interrupted is set from the start of an interruption until the fate of framed[head:sent] is known. Nothing is sent in
-	// that time.
+	// interrupted is set from the start of an interruption until the fate of framed[head:sent] is known. Only the
+	// barrier is sent in that time.
 	interrupted bool
 	// barrier is the request number of the barrier that was sent since the last interruption; 0 for none.
 	barrier uint64
@@ -52,9 +52,9 @@ const outboxKeptBytesMax = 4 << 20
 
 // Waiters are the clients whose transactions a Replica keeps until they are applied.
 type Waiters interface {
-	// Awaited reports whether a client still waits for txn. The replica asks only about transactions that no leader can
-	// commit, and drops txn if the result is false. Awaited must then also return false for all later transactions of
-	// that connection.
+	// Awaited reports whether a client still waits for txn. The replica asks only about transactions that it has not
+	// sent yet, or that are known to be lost, so no leader can have them. It drops txn if the result is false. Awaited
+	// must then also return false for all later transactions of that connection.
 	Awaited(txn *tree.Transaction) bool
 	// Abandon closes the connection of a transaction whose fate cannot be known.
 	Abandon(txn *tree.Transaction)

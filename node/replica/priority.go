@@ -72,8 +72,8 @@ func (r *Replica) maybeTransferByPriority(m *election.Message) {
 	r.core.HandOver(m.From, fmt.Sprintf("server %d has a higher priority", m.From))
 }
 
-// forgetPreferred drops the entries of servers that no longer get this server's heartbeats, because they have left the
-// cluster.
+// forgetPreferred drops the entries of servers that have left the cluster, and so no longer get this server's
+// heartbeats.
 func (r *Replica) forgetPreferred() {
 	maps.DeleteFunc(r.preferred, func(id zxid.ServerID, _ *preferred) bool { return !slices.Contains(r.local.Peers, id) })
 }

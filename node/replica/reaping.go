@@ -86,7 +86,8 @@ func (r *Replica) findIdle() {
 
 // reapTransaction returns the transaction that removes an idle znode.
 func reapTransaction(path string) []byte {
-	// A guest's znode needs an ordinary delete, because it is a persistent node, as earlier versions created it.
+	// A guest's znode needs an ordinary delete, because it is a persistent node. Earlier versions created it in that
+	// form.
 	if strings.HasPrefix(path, roster.GuestPrefix) {
 		request := wire.PathVersionRequest{Path: []byte(path), Version: -1}
 		return asSuperUser(tree.OpDelete, request.Append(nil))

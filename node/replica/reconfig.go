@@ -16,8 +16,8 @@ import (
 // Reconfig says which changes of the membership clients may make.
 type Reconfig struct {
 	Enabled bool
-	// Address is this server's address if it has no node table, and otherwise empty. It enters the log only when other
-	// members are added.
+	// Address is this server's address if it has no node table, and otherwise empty. The address is written to the log
+	// only when other members are added.
 	Address string
 	// VotersMin is the number of voters that must remain, at least 1.
 	VotersMin int

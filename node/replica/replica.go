@@ -165,8 +165,8 @@ func (r *Replica) Election() *election.Core { return r.election }
 func (r *Replica) State() *State { return r.state }
 
 // Decided returns the newest record that is both applied and durable on this server. The log may be marked as committed
-// only up to that record. If the disk lags, it may still have later records that the leader has replaced, and a restart
-// would apply them.
+// only up to that record. Beyond that record, a lagging disk may still hold old records that the leader has since
+// replaced. If they were marked as committed, a restart would apply them.
 func (r *Replica) Decided() zxid.Zxid { return min(r.state.Zxid, r.core.Durable()) }
 
 // Tick advances time. now is monotonic. wallMs is the wall clock in milliseconds since the Unix epoch; it is

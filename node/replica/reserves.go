@@ -15,8 +15,8 @@ import (
 // These constants say how far each kind of write may take the tree beyond its limit, in units of 1/64 of the limit.
 // They differ so that a leak of one kind leaves space for the kinds listed after it.
 const (
-	// Up to this size, ephemeral znodes do not count against a session's share, so that a client with many of them can
-	// create them again.
+	// As long as the tree is within this many units beyond its limit, ephemeral znodes do not count against a session's
+	// share, so that a client with many of them can create them again.
 	unitsForAnyEphemerals = 2
 	unitsForSmall         = 4
 	unitsForContainers    = 5

@@ -93,8 +93,8 @@ func (r *Replica) judgeGrowth(txn []byte, growthMax int64) (growth int64, v verd
 	if limit == 0 || used+growthMax <= limit/2 { // the rough estimate is good enough while the tree is at most half full
 		return growthMax, admit
 	}
-	// Wait until that multi is applied. Until then, the tree still shows the znodes that the multi deletes, although
-	// the multi has already used their space.
+	// If a multi was admitted because it frees as much as it adds, wait until it is applied. Until then, the tree still
+	// shows the znodes that the multi deletes, although the multi has already used their space.
 	if screening.neutralMultiAfter != 0 && !r.appliedBeyond(screening.neutralMultiAfter) {
 		return 0, postpone
 	}
@@ -114,7 +114,7 @@ func (r *Replica) judgeGrowth(txn []byte, growthMax int64) (growth int64, v verd
 	if v == admit || v == postpone {
 		return growth, v
 	}
-	// A multi may free as much as it adds. A transaction of format 3 may add nothing either, because a
+	// A multi may free as much as it adds. A transaction of format 3 may also turn out to add nothing, because a
 	// createIfNotExists may find that its znode exists.
 	mayBeNeutral := decoded.Op == tree.OpMulti || decoded.Format3
 	if !mayBeNeutral || r.state.Tree.Enlarges(&decoded) {

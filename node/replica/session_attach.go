@@ -12,7 +12,7 @@ import (
 // give up and continue its session on another server. So the leader refuses an attach if the follower had not yet
 // applied the session's latest attach (rule no-attach-for-a-client-that-left). The follower asks again if its client is
 // still waiting. Followers up to 0.4.0 send 0 for followerApplied. The leader never refuses their attaches, because
-// they would tell the client that its session has expired.
+// such a follower would react to the refusal by telling the client that its session has expired.
 func (r *Replica) refuseStaleAttach(encoded []byte, followerApplied zxid.Zxid) []byte {
 	if followerApplied == 0 {
 		return encoded
@@ -25,8 +25,8 @@ func (r *Replica) refuseStaleAttach(encoded []byte, followerApplied zxid.Zxid) [
 	return tree.Refuse(encoded, tree.RefusedOvertaken)
 }
 
-// noteAttach keeps a session from expiring until a transaction that attaches it is applied. Its client is not silent,
-// but waits for the reply.
+// noteAttach checks whether a transaction attaches a session. If so, it keeps the session from expiring until that
+// transaction is applied, because the client is only waiting for the reply and must not count as silent.
 func (r *Replica) noteAttach(encoded []byte) {
 	if session, ok := r.attachedBy(encoded); ok {
 		r.noteActive(session)

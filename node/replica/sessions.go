@@ -67,8 +67,8 @@ func (r *Replica) expire() {
 }
 
 // considerExpiry starts session expiry on a leader as soon as it has applied the record that begins its epoch, even if
-// later records are still unapplied. When a cluster that was a copy of another cluster takes charge, it restarts the
-// timeouts of all sessions.
+// later records are still unapplied. When a cluster that was a copy of another cluster takes charge, considerExpiry
+// restarts the timeouts of all sessions.
 func (r *Replica) considerExpiry() {
 	wasCopy := r.wasCopy
 	r.wasCopy = !r.state.Tree.Mirror().InCharge()

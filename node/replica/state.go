@@ -117,8 +117,9 @@ func (s *State) apply(r *record.Record, sink tree.EventSink) (*tree.Transaction,
 	return nil, nil
 }
 
-// haltAfter takes the state back to the record before an unknown transaction, which has not changed the tree. Otherwise a snapshot could
-// claim to contain that transaction.
+// haltAfter takes the state back to record z, the last one before an unknown transaction. The unknown transaction has
+// not changed the tree, so only the position needs to go back. Without this step, a snapshot could claim to contain
+// that transaction.
 func (s *State) haltAfter(z zxid.Zxid, chain uint64, why error) {
 	s.unknown = fmt.Errorf("record %s: %w", s.Zxid, why)
 	s.Zxid = z

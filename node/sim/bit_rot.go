@@ -28,7 +28,7 @@ func (w *World) flipBits(s *server, r *rand.Rand) {
 	if size == 0 {
 		return
 	}
-	flips := 1 // a log can always tell damage in one place from a torn write
+	flips := 1 // only one flip in a log, because damage in a single place can always be told from a torn write
 	if strings.HasPrefix(name, "/data/snap/") {
 		flips += r.IntN(3)
 	}

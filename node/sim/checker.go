@@ -24,7 +24,7 @@ type checker struct {
 	proposals     map[zxid.Zxid]request       // the records with requests of clients and operators
 	requests      map[request]zxid.Zxid       // the requests that are committed
 	archive       map[zab.Incarnation]entries // the logs of lost data directories
-	lastCommitted map[zxid.Epoch]entry        // by epoch: the last record that its leader has committed before any other server
+	lastCommitted map[zxid.Epoch]entry        // by epoch: the last record that its leader was the first to commit
 	lastApplied   map[zxid.Epoch]zxid.Zxid    // the last record of the epoch that any server applied
 	expiries      map[zxid.Zxid]uint64        // the records in which a leader expires a session
 

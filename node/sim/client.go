@@ -48,8 +48,8 @@ type client struct {
 	clientModel
 }
 
-// user decides which requests a client sends. The client calls the method begin at the start of each connection, and
-// the method next for each further action.
+// user decides which requests a client sends. The client calls begin() at the start of each connection, and next() for
+// each further action.
 type user interface {
 	begin()
 	next()
@@ -390,8 +390,8 @@ func (c *client) onReply(r *wire.Reader) {
 	}
 }
 
-// throttled handles a request that the server has refused, because it had waited too long. Like the Java client, this
-// client does not notice if the refused request was the renewal of a watch.
+// throttled handles a request that had waited too long, and that the server has therefore refused. Like the Java
+// client, this client does not notice if the refused request was the renewal of a watch.
 func (c *client) throttled(req *call) {
 	switch req.kind {
 	case "lock", "release":

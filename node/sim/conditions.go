@@ -111,9 +111,9 @@ func (c *conditions) roundTripUs() (longest int64) {
 	return longest
 }
 
-// tooSlowFor reports whether a session with this timeout may lose its connection without a fault. The timeout must be
-// at least fifteen round trips. On a link with low bandwidth, the reports that keep the session alive also wait behind
-// large values.
+// tooSlowFor reports whether a session with this timeout may lose its connection without a fault. That is the case if
+// the timeout is shorter than fifteen round trips. On a link with low bandwidth, each round trip includes the time to
+// transmit one large value, because the reports that keep the session alive wait behind such values.
 func (c *conditions) tooSlowFor(timeoutUs int64) bool {
 	delay := c.roundTripUs()
 	for _, mbit := range c.mbit {

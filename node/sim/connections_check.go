@@ -11,7 +11,7 @@ type droppedConn struct {
 	sock    *socket
 	session int64
 	moved   zxid.Zxid // when the session moved to another connection; 0 if it has not
-	overdue bool      // the server should already have closed it at the previous check
+	overdue bool      // at the previous check, it was already due to be closed by the server
 	lastOut int64     // the value of sock.lastOut at the previous check
 }
 

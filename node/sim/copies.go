@@ -130,8 +130,8 @@ func (s *server) checkAccepted(other *server) {
 }
 
 // maybeStartClone runs a copy of a member with that member's own settings, in some runs (rule the-address-decides). The
-// cluster is quiet, so the copy lacks nothing. All servers must be connected to the original. Otherwise the clone would
-// look like the original after a move to another machine.
+// cluster is quiet, so the copy lacks nothing. All servers must be connected to the original. A server that is not
+// connected to it could not tell the clone from an original that has moved to another machine.
 func (w *World) maybeStartClone(r *rand.Rand) {
 	original := w.servers[r.IntN(len(w.servers))]
 	if r.IntN(3) > 0 || len(w.copies) > 0 || w.newestMembers().Member(original.id) == nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// terminate stops a server as SIGTERM does, so that it drains its clients first. Half of the time it picks the leader,
-// and sometimes all servers at once.
+// terminate stops a server as SIGTERM does, so that it drains its clients first. Half of the time it stops the leader
+// instead of s, and sometimes it stops all servers at once.
 func (w *World) terminate(s *server, r *rand.Rand) {
 	chosen := []*server{s}
 	switch r.IntN(6) {
@@ -39,7 +39,8 @@ func (w *World) terminate(s *server, r *rand.Rand) {
 	}
 }
 
-// delayReplies delays the replies to some clients of a server, for longer than a closed connection usually lingers.
+// delayReplies delays the replies to some clients of a server by up to 1.6 s, which is longer than a closed connection
+// usually lingers.
 func (s *server) delayReplies(r *rand.Rand) {
 	for _, sock := range s.sockets {
 		if r.IntN(3) == 0 {

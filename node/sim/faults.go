@@ -117,7 +117,8 @@ func (w *World) atLeader(do func(s *server)) {
 	}
 }
 
-// heal ends all ongoing faults: partitions, message loss, stalls, slow, frozen and full disks, and a lack of file descriptors.
+// heal ends these ongoing faults: partitions, message loss, stalls, slow, frozen and full disks, and a lack of file
+// descriptors.
 func (w *World) heal() {
 	w.network.heal()
 	w.network.lossPct, w.network.delayMax = 0, 1000

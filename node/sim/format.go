@@ -78,7 +78,8 @@ func (ch *checker) hasFormat3(z zxid.Zxid) bool {
 	return slices.ContainsFunc(ch.w.format.records, func(e entry) bool { return e.zxid <= z && ch.order.holds(e) })
 }
 
-// checkFormatOfRecord checks that a leader proposes nothing at which a member would stop, or which an earlier release would misread.
+// checkFormatOfRecord checks that a leader proposes no record that would make a member stop because it cannot read the
+// format, and none that an earlier release would misread.
 func (ch *checker) checkFormatOfRecord(leader *server, r record.Record, txn *tree.Transaction) {
 	w := ch.w
 	for step := range txn.Steps {

@@ -16,7 +16,8 @@ import (
 // This file has the faults that target these writes.
 
 // isOldRelease reports whether this server behaves like release 0.3.0. Such a server disconnects its clients when it
-// loses its leader. When it leads, it violates a later rule (rule renewal-adopts-nothing).
+// loses its leader. When it leads, it violates a rule that was introduced after that release
+// (rule renewal-adopts-nothing).
 func (s *server) isOldRelease() bool { return s.w.params.oldServers>>(s.id-1)&1 != 0 }
 
 func (h recordingClients) Hold() {
@@ -71,7 +72,7 @@ func (ch *checker) noteBarriers(s *server, sent []zab.Outbound) {
 }
 
 // renewDuringOtherLeader makes the leader renew its epoch slowly, so that writes queue up. In the meantime the others
-// follow another leader, and they return before the first leader notices that they were gone.
+// follow another leader, and then return to the first leader before it notices that they were gone.
 func (w *World) renewDuringOtherLeader(successor *server, _ *rand.Rand) {
 	w.atLeader(func(first *server) {
 		if successor == first || !successor.up || !successor.core().Eligible() {
@@ -81,8 +82,8 @@ func (w *World) renewDuringOtherLeader(successor *server, _ *rand.Rand) {
 			for _, s := range w.servers {
 				if s != first && w.faulty {
 					s.operate(func(r *replica.Replica) {
-						// Tell the election that the first leader refuses connections. Otherwise it would prefer that
-						// leader.
+						// Tell the election that the first leader refuses connections. Without that report, the
+						// election would prefer the first leader.
 						r.Election().Refused(first.id)
 						forceRole(r.Core(), s.id, leader.id)
 					})

@@ -32,7 +32,7 @@ func (ch *checker) introduced(to *server, intro introduction) {
 	ch.introductions = append(ch.introductions, intro)
 }
 
-// introductionUsMax is longer than any fault can keep a server from handling a new link.
+// introductionUsMax exceeds the longest time for which a fault can keep a server from handling a new link.
 const introductionUsMax = 30_000_000
 
 // forgetIntroductions forgets the links that s has closed, or will never use as a leader.

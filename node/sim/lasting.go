@@ -114,7 +114,8 @@ func (w *World) ledByHealthy(s *server) bool {
 	return w.mode != Lasting || leader != 0 && !w.servers[leader-1].broken
 }
 
-// bulkWriter is a user who writes up to three large values at once, and leaves the narrowest link idle most of the time.
+// bulkWriter is a user who writes up to three large values at once, and then pauses for so long that even the slowest
+// link is idle most of the time.
 type bulkWriter struct {
 	c      *client
 	nextAt int64 // the time of its next writes

@@ -58,7 +58,8 @@ func (s *server) historyBytes() int64 {
 
 const (
 	listenerTimeoutMs = 18_000
-	// replayStallUsMax is long enough for a small history to drop what a replay has yet to send.
+	// replayStallUsMax is the longest time for which a listener stops reading. It is long enough for a small history to
+	// drop events that a replay has yet to send.
 	replayStallUsMax = 700_000
 )
 
@@ -314,7 +315,8 @@ func (l *listener) checkEvent(s *stream, z zxid.Zxid, got *wire.WatcherEvent) {
 	s.furthest = max(s.furthest, s.next)
 }
 
-// next rarely sends anything, so that the listener's zxid lags behind its events.
+// next sends a request only rarely. Only replies advance the last zxid that the client has seen, so that zxid lags
+// behind the events that the listener has got.
 func (l *listener) next() {
 	if !l.c.w.faulty {
 		return

@@ -10,8 +10,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// Operators and their scripts delete and empty files under a running server. It still has everything in memory, so it must write
-// them again, at the latest when it stops (rules replace-what-is-damaged, write-only-to-named-files).
+// Operators and their scripts delete or truncate files while a server runs. The server still has everything in memory,
+// so it must write those files again, at the latest when it stops
+// (rules replace-what-is-damaged, write-only-to-named-files).
 
 // loseFiles deletes, empties or shortens up to three files of a running server. Sometimes the server is stopped soon after.
 func (w *World) loseFiles(s *server, r *rand.Rand) {
@@ -114,7 +115,8 @@ func (w *World) stopCleanly(s *server, r *rand.Rand) {
 	w.restartLater(s, r.Int64N(1_000_000))
 }
 
-// checkRepaired checks that a server that has noticed a lost file could restart, as soon as it reports no more damage.
+// checkRepaired waits until a server has noticed a lost file and then reports no more damage. At that point it checks
+// that the server could restart.
 func (ch *checker) checkRepaired(s *server) {
 	if !s.fileDamage.singleFileLoss || s.fileDamage.run != s.run {
 		return

@@ -46,7 +46,8 @@ func (ch *checker) checkSend(s *server, l *simLink, m *zab.Message) {
 	}
 }
 
-// checkForward checks that a server never repeats a request that it gave to a leader of an old release, which may still order it.
+// checkForward checks that a server never repeats a request that it gave to a leader of an old release, because that
+// leader may still order the first copy.
 func (ch *checker) checkForward(s *server, l *simLink, m *zab.Message) {
 	if ch.w.params.oldServers == 0 {
 		return

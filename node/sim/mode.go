@@ -111,8 +111,8 @@ func (w *World) randomTiming() timing {
 	return t
 }
 
-// randomThrottle lets the servers of some random runs refuse requests that have waited long. The clients of a migration, and those of
-// mode Lasting, do not repeat such requests.
+// randomThrottle lets the servers of some random runs refuse requests that have waited long. It leaves out runs with a
+// migration and runs in mode Lasting, because their clients do not repeat a refused request.
 func (w *World) randomThrottle() clients.Throttle {
 	if w.params.migrates || w.mode == Lasting || w.randomStream(61).IntN(4) > 0 {
 		return clients.Throttle{}

@@ -58,8 +58,8 @@ func (w *World) shutDown(s *server) {
 	w.network.crashed(s)
 }
 
-// maybeMoveServer moves a random member in some runs. It requires that all servers run with the same node table, and
-// that the members match it.
+// maybeMoveServer moves a random member in some runs. Call it only when all servers run with the same node table, and
+// the members match that table.
 func (w *World) maybeMoveServer(r *rand.Rand) {
 	if w.err != nil || w.params.rewritesTables || r.IntN(2) == 0 {
 		return
@@ -71,8 +71,8 @@ func (w *World) maybeMoveServer(r *rand.Rand) {
 	}
 }
 
-// moveServer moves a member with its data directory, as docs/operate/members.md says. It must serve before the others restart, and
-// the members must get its address after that.
+// moveServer moves a member with its data directory, as docs/operate/members.md says. The moved server must serve
+// before the other servers restart. After they have restarted, the list of members must show its new address.
 func (w *World) moveServer(moved *server, hasAnyHost bool, r *rand.Rand) {
 	w.trace("server %d moves", moved.id)
 	w.shutDown(moved)

@@ -50,7 +50,7 @@ type simLink struct {
 	bRun         uint64
 	lastToA      int64 // when the last message to a arrives, to keep the order
 	lastToB      int64
-	pingToA      int64 // like lastToA, for pings, pongs and the hello, which overtake all other messages
+	pingToA      int64 // like lastToA, but counts only the hello, pings and pongs; see messageOrder
 	pingToB      int64
 	busyToA      int64 // until when earlier bytes occupy the link
 	busyToB      int64
@@ -181,7 +181,7 @@ func (n *network) closeLate(id zab.LinkID, lateA, lateB int64) {
 }
 
 // finish ends a connection that s has closed. The other end normally still gets what was sent before. While faults
-// happen, a quarter of the connections lose it instead.
+// happen, a quarter of the connections lose those messages instead.
 func (n *network) finish(s *server, id zab.LinkID) {
 	l := n.links[id]
 	if l == nil || l.closed || l.blackholed || n.w.faulty && id%4 == 0 {

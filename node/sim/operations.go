@@ -80,8 +80,8 @@ func (c *client) paths() []string {
 
 var openACL = wire.NewACLs(wire.WorldAnyone(31))
 
-// begin reads the client's own znode. From then on, no request of an earlier connection may change
-// it.
+// begin starts a connection: it renews the watches, and reads the client's own znode. After that read, no request of an
+// earlier connection may change the znode.
 func (c *client) begin() {
 	c.renewWatches()
 	if c.w.migrator != nil && uint64(c.session) == originalSession(c.n) {
@@ -105,7 +105,8 @@ func (c *client) watchCounter() {
 	}}, wire.OpAddWatch, body)
 }
 
-// checkSharedWatch checks that a persistent watch has reported each change of the counter once, before the client sees it.
+// checkSharedWatch checks that a persistent watch has reported each change of the counter exactly once, and has done so
+// before the client reads the changed counter.
 func (c *client) checkSharedWatch(version int32) {
 	f := &c.counterWatch
 	if f.known && f.version != version {

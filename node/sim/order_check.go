@@ -35,9 +35,9 @@ func (ch *checker) checkOrderedOnce(z zxid.Zxid) {
 }
 
 // checkClosedBeforeExpiry checks a committed record. If it ends a session, its client's server must have closed the
-// connection by now (rule leave-before-expiry). The check skips a server whose event loop or connection is stalled,
-// because it cannot close the connection, and a client that has stopped. It also skips runs with a migration, which
-// ends sessions too.
+// connection by now (rule leave-before-expiry). The check skips clients that have stopped. It skips a server whose
+// event loop or connection is stalled, because that server cannot close the connection. It also skips runs with a
+// migration, because a migration ends sessions too.
 func (ch *checker) checkClosedBeforeExpiry(z zxid.Zxid) {
 	session, ok := ch.expiries[z]
 	if !ok || ch.w.migrator != nil {

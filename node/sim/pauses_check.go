@@ -45,7 +45,7 @@ func (ch *checker) checkPausesEnd() {
 }
 
 // checkPausedAreReported checks, after a server has collected its active sessions, that it has included the sessions
-// whose connections it has paused.
+// whose connections it has paused, if that kind of pause keeps a session alive.
 func (ch *checker) checkPausedAreReported(s *server) {
 	if !s.serving() {
 		return

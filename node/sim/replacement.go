@@ -11,8 +11,8 @@ import (
 
 // replaceMachine loses a voter, and replaces it as docs/operate/members.md says: an empty server starts at a new
 // address, and either the row is edited in all node tables, or 'node replace' runs. The new server must get the vote
-// without a restart of any other server (rule lost-row-needs-no-restart). replaceMachine requires that all servers run
-// with the same node table, and that the members match it.
+// without a restart of any other server (rule lost-row-needs-no-restart). Call replaceMachine only when all servers run
+// with the same node table, and the members match that table.
 func (w *World) replaceMachine(r *rand.Rand) {
 	if w.err != nil || w.params.rewritesTables || w.params.oldServers != 0 {
 		return

@@ -43,7 +43,7 @@ type server struct {
 	secrets     *rand.Rand
 	incarnation byte
 	table       table // its node table
-	rewritten   table // the table that the next start reads, if the file has changed since this start
+	rewritten   table // the table that the next start reads, if the file has changed since the last start
 	reread      table // the changed table, if the running process has read it
 	joins       bool  // started with --join
 	token       replica.Token
@@ -291,8 +291,8 @@ func (s *server) diskOptions() disk.Options {
 	}
 }
 
-// onStartFailure handles a server that does not start. That is a violation, unless the run has damaged its disk or made it
-// fail.
+// onStartFailure handles a server that does not start. That is a violation, unless the server is a copy, or the run has
+// damaged its disk or made the disk fail.
 func (s *server) onStartFailure(err error) {
 	s.run++
 	s.w.trace("server %d does not start: %v", s.id, err)

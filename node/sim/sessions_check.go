@@ -158,8 +158,8 @@ func (ch *checker) checkSilentSessionsExpire() {
 	})
 }
 
-// checkAttach checks a transaction that a leader proposes. It must not continue the session of a client that had left before
-// its server read the request.
+// checkAttach checks a transaction that a leader proposes. The transaction must not attach a session to a connection
+// that the client had already left when its server read the connect request.
 func (ch *checker) checkAttach(txn *tree.Transaction) {
 	if txn.Op == tree.OpAttachSession && ch.abandoned[request{txn.Origin, tree.RequestConnection(txn.Request)}] {
 		ch.w.fail("server %d attaches session %x to a connection that its client had given up (no-attach-for-a-client-that-left)",

@@ -127,7 +127,8 @@ func (sock *socket) endsLate() bool {
 	return sock.isStalled() || sock.repliesDelayed
 }
 
-// checkExpiry checks that a sidecar does not hide the loss of its server until the session expires.
+// checkExpiry is called when the client's session has expired. It checks that the sidecar is not still hiding the loss
+// of its server from the client.
 func (sc *sidecar) checkExpiry() {
 	c := sc.c
 	if sc.searches() && !sc.lostLate {
@@ -241,9 +242,9 @@ func (w *World) takeAway(s *server, r *rand.Rand) {
 	w.network.crashed(s)
 }
 
-// requireLeavingInTime cuts a client with a sidecar and its server off from a healthy cluster. The sidecar must
-// disconnect the client before the session expires. This needs a healthy cluster: during other faults the session would
-// rarely expire on time, so a sidecar that waits too long would go unnoticed.
+// requireLeavingInTime picks a client that has a sidecar, and cuts both the client and its server off from a healthy
+// cluster. The sidecar must disconnect the client before the session expires. This needs a healthy cluster: during
+// other faults the session would rarely expire on time, so a sidecar that waits too long would go unnoticed.
 func (w *World) requireLeavingInTime(r *rand.Rand) {
 	c := w.clientToCutOff(r)
 	if c == nil || w.err != nil || w.mode == Liveness || !w.quorumWithout(map[*server]bool{c.conn.s: true}) {

@@ -71,7 +71,7 @@ func (w *World) startSidecars() {
 func (w *World) bytesUntilBreak() int { return 1 + w.sidecarRand.IntN(w.params.sidecars.breakBytes) }
 
 // mayBreak reports whether the simulator may break the sidecar's connection now. It spares a client that is cut off,
-// which should stay connected for as long as its server allows.
+// because that client should stay connected for as long as its server allows.
 func (sc *sidecar) mayBreak() bool { return sc.c.w.faulty && !sc.c.isCutOff() }
 
 // replyBytesUntilBreak decides how many of the server's next bytes arrive, and whether the connection breaks after

@@ -216,8 +216,9 @@ func (sock *socket) stopReading(us int64) {
 	sock.c.w.sched.after(us, func() { sock.freeReceiveBuffer(space) })
 }
 
-// shut closes the server's socket. If the client has sent anything that the server has not read, or sends anything later, the
-// system resets the connection, and drops what it has not delivered. Simulated clients may always be about to send.
+// shut closes the server's socket. If the client has sent anything that the server has not read, or sends anything
+// later, the system resets the connection, and drops what it has not delivered. A simulated client could send at any
+// moment, so shut always drops the undelivered bytes.
 func (sock *socket) shut() {
 	sock.closed = true
 	sock.reset = sock.undelivered > 0

@@ -98,7 +98,8 @@ func (t *tenant) meetQuota() {
 	}})
 }
 
-// useContainer creates a container and a child, and deletes the child. No server may remove the container before that.
+// useContainer creates a container and a child, and deletes the child. No server may remove the container before the
+// child is deleted.
 func (t *tenant) useContainer() {
 	path := fmt.Sprintf("/container-%d-%d", t.c.n, t.c.xid)
 	container := wire.CreateRequest{Path: []byte(path), ACL: openACL, Flags: wire.FlagContainer}

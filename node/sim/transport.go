@@ -162,7 +162,7 @@ func (t *transport) acceptsFrom(from *server, address string) bool {
 	}
 	t.connected[from.id] = now
 	// If this server dials a different machine from the one that has just connected, switch to the next address, so
-	// that it sends to the machine from which it receives.
+	// that this server sends to the same machine from which it receives.
 	if dials, reached := t.route(from.id); reached != nil && reached != from {
 		reached.transport.forget(t.s)
 		t.tryNext(from.id, dials)

@@ -9,15 +9,15 @@ import (
 // refuse.
 type Forbidden struct {
 	Index int32 // the index of the refused step, if the write is a multi
-	// MayExist is set if the write creates just this znode, and the client is allowed to know whether it exists. If it
-	// exists, the client must get NodeExists, because libraries create each parent of their subtree and tolerate no
-	// other error.
+	// MayExist is set if the write is a single create, and the client is allowed to know whether the znode exists. If
+	// the znode does exist, the client must get NodeExists instead of the refusal, because libraries create each parent
+	// of their subtree and tolerate no other error.
 	MayExist bool
 }
 
 // CheckAccess checks a client's well-formed write against the access rules, and returns the first step that the guard
-// refuses, or nil. The guard records the refusal, including whether it came only from a dry-run rule. In that case
-// Index is not set. The guard must not hold an earlier refusal. Apply itself never consults a guard.
+// refuses, or nil. The guard records the refusal, including whether it came only from a dry-run rule. If it came only
+// from such a rule, Index is not set. The guard must not hold an earlier refusal. Apply itself never consults a guard.
 func CheckAccess(guard *access.Guard, code wire.OpCode, body []byte) *Forbidden {
 	// The steps are decoded here into a local variable, because Transaction.Steps would allocate one on the heap.
 	var step Step

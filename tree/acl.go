@@ -91,7 +91,8 @@ func compareGrant(g grant, scheme, id string) int {
 	return cmp.Or(strings.Compare(g.scheme, scheme), strings.Compare(g.id, id))
 }
 
-// intern interns a normalized list and adds a reference to it.
+// intern returns the table's entry for a normalized list, and increments its reference count. It adds the entry if the
+// list is new.
 func (t *aclTable) intern(raw []byte) *acl {
 	a := t.byRaw[string(raw)]
 	if a == nil {

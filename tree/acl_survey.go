@@ -8,8 +8,8 @@ import (
 
 var placeholderACL = string(zookeeper.PlaceholderACL().Bytes())
 
-// LockedNodes yields the znodes that have zookeeper.PlaceholderACL, so that only the super user can use them. It visits the tree
-// only if there are any.
+// LockedNodes yields the znodes that have zookeeper.PlaceholderACL. Only the super user can use such znodes.
+// LockedNodes walks the tree only if there are any.
 func (t *Tree) LockedNodes(yield func(path string) bool) {
 	a := t.acls.byRaw[placeholderACL]
 	if a == nil {
@@ -34,6 +34,7 @@ func (t *Tree) Networks(yield func(netip.Prefix) bool) {
 	}
 }
 
-// DroppedNetworks reports whether an ACL with networks has been released since this tree was loaded, so that Networks
-// may have yielded more earlier. It is not part of the replicated state.
+// DroppedNetworks reports whether an ACL that names networks has been released since this tree was loaded. If so,
+// earlier calls of Networks may have yielded networks that it no longer yields. This flag is not part of the replicated
+// state.
 func (t *Tree) DroppedNetworks() bool { return t.acls.droppedNetworks }

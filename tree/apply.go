@@ -387,7 +387,7 @@ func (t *Tree) reap(c *change, path []byte) wire.ErrorCode {
 }
 
 // setConfig writes the list of members into /zookeeper/config, and sets that znode's version to -1. A standalone server
-// has an empty list, which leaves the znode unchanged.
+// has an empty list. If the znode is already empty, such a list leaves it unchanged.
 func (t *Tree) setConfig(c *change, text []byte, res *Result) wire.ErrorCode {
 	n := t.nodes.find(pathConfig)
 	if n == nil || c.session != 0 {

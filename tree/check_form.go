@@ -113,7 +113,8 @@ func CheckMulti(body []byte) (MultiShape, wire.ErrorCode) { return checkMulti(bo
 
 // checkMulti checks that every operation decodes, is allowed in a multi, and has valid flags. Everything else is
 // checked when the operation is applied, because it depends on the operations before it. If fromClient is set,
-// checkMulti may lower the limits of recursive deletions in body; a transaction from the log must not be changed.
+// checkMulti may lower the limits of recursive deletions in body. So fromClient must be false for a transaction from
+// the log, which must not be changed.
 func checkMulti(body []byte, fromClient bool) (MultiShape, wire.ErrorCode) {
 	shape := MultiShape{WellFormed: true}
 	var s Step

@@ -41,8 +41,9 @@ func (s *nodeStore) checkFragmentation(number uint32) {
 	}
 }
 
-// isFragmented reports whether a block should be repacked. It tolerates more waste than the 25% that repack leaves free
-// for changes, so that the cost of copying stays proportional to the changes.
+// isFragmented reports whether a block should be repacked. The method 'repack' leaves 25% free for changes, and
+// isFragmented tolerates more waste than that. So a block is repacked again only after many changes, and the cost of
+// copying stays proportional to the changes.
 func (s *nodeStore) isFragmented(number uint32) bool {
 	b := s.blocks[number]
 	space := &s.blockSpaces[number]

@@ -9,8 +9,9 @@ import (
 // the connection had at req.RelativeZxid; req.Data also includes the watches that "exists" requests have set. The
 // result is a cursor on all events for these watches since then. The tree must still have those events.
 //
-// A one-shot watch that has fired since is not set again. A data watch on a missing znode is always set, because only
-// the cursor can tell whether the znode existed in between. ContinueWatches needs the same locks as MissedEvents.
+// A one-shot watch that has fired since then is not set again. The exception is a data watch on a missing znode. It is
+// always set, because only the cursor can tell whether the znode existed in between. ContinueWatches needs the same
+// locks as MissedEvents.
 func (t *Tree) ContinueWatches(w *WatchRegistry, id WatcherID, req *wire.SetWatches) *MissedEvents {
 	since := zxid.Zxid(req.RelativeZxid)
 	m := t.newCursor(req, Absence{Since: since})

@@ -6,9 +6,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// EraseAuthIDs returns the body of a write that has passed CheckForm, with an empty ID in each ACL entry of the scheme
-// auth. Apply ignores that ID, but many programs put USER:PASSWORD there, and the log would store it. It never changes
-// body.
+// EraseAuthIDs returns the body of a write in which the ID of each ACL entry with the scheme auth has been emptied.
+// Apply ignores that ID, but many programs put USER:PASSWORD there, and the log would store it. The write must have
+// passed CheckForm. EraseAuthIDs never changes the argument 'body'; it makes a copy if necessary.
 func EraseAuthIDs(op wire.OpCode, body []byte) []byte {
 	switch {
 	case op == wire.OpMulti && mayHaveAuthEntry(body):

@@ -8,8 +8,9 @@ import (
 // WatcherID identifies one client connection of this server. Ids are below 1<<61 and are never reused.
 type WatcherID uint64
 
-// EventSink receives events in the order in which clients must see them. It must drop an event that is not
-// Readable with the watcher's identities, and queue the others before any reply that shows the same state.
+// EventSink receives events in the order in which clients must see them. It must drop an event that is not Readable
+// with the watcher's identities. It must queue every other event before any reply that shows the change that the event
+// reports.
 type EventSink interface {
 	WatchEvent(w WatcherID, ev *Event)
 }
@@ -87,8 +88,9 @@ func (t *Tree) addDataEvent(c *change, n *znode, path []byte) {
 	}
 }
 
-// fire notifies watchers of a transaction's steps in order. For each step it fires the data watches,
-// for a delete the child watches on the node itself, and then the child watches on the parent.
+// fire notifies watchers of a transaction's steps in order. For each step, it fires the data watches on the node. If
+// the step is a delete, it also fires the child watches on the node. If the step is a create or a delete, it then fires
+// the child watches on the parent.
 func (r *WatchRegistry) fire(z zxid.Zxid, settings Settings, steps []pendingEvent, sink EventSink) {
 	delivered := 0
 	for i := range steps {

@@ -8,9 +8,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// One transaction can have 100,000 events, and each can have thousands of watchers. So Apply delivers only the first
-// directEventsMax one by one. It encodes the others once, as an EventBatch, and gives each watcher a cursor on that. The work
-// is then the sum of events and watches, not their product.
+// One transaction can have 100,000 events, and each can have thousands of watchers. So Apply delivers events one by one
+// only until it has made directEventsMax deliveries, where each watcher of an event counts as one. It encodes the
+// events of the remaining steps once, as an EventBatch, and gives each watcher a cursor on that. The work is then the
+// sum of events and watches, not their product.
 const directEventsMax = 2000
 
 // BatchSink is an EventSink that takes many events at once. It must send them after the events that it already has for the

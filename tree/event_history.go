@@ -113,8 +113,9 @@ type eventHistory struct {
 	clock historyClock
 }
 
-// KeepEvents makes the tree remember the events of later transactions, for MissedEvents. It drops the oldest to stay within bytesMax,
-// plus one chunk of about 64 KiB. A new or restored tree keeps none.
+// KeepEvents makes the tree remember the events of later transactions, for MissedEvents. The tree drops the oldest
+// events, so that the rest take at most bytesMax plus one chunk of about 64 KiB. A new or restored tree keeps no events
+// until KeepEvents is called.
 func (t *Tree) KeepEvents(bytesMax int64) {
 	t.history.bytesMax = bytesMax
 	t.history.chunkBytes = min(eventChunkBytesMax, bytesMax/eventChunksMin)

@@ -43,8 +43,9 @@ func (t *Tree) AppendChanges(dst []byte, z zxid.Zxid, txn *Transaction, res *Res
 	case OpCreateSession:
 		return zookeeper.AppendCreateSession(dst, &entry, res.Session.TimeoutMs)
 	case OpMirror:
-		// Send a marker in the form of a new session. A ZooKeeper server reports to its leader that it has applied a
-		// transaction only if that transaction creates a session. See migration/learner.Leader.
+		// If the step has touched no znode, send a marker in the form of a new session. The marker has this form
+		// because the creation of a session is the only transaction that a ZooKeeper server reports to its leader as
+		// applied. See migration/learner.Leader.
 		if len(t.touchedPaths) == 0 {
 			entry.Session = uint64(z)
 			return zookeeper.AppendCreateSession(dst, &entry, markerTimeoutMs)

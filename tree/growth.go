@@ -112,7 +112,7 @@ func (g *Growth) kindOf(s *Step, n *znode, session uint64) *int64 {
 //
 // Many clients create a znode only to make sure that it exists, and expect the error NodeExists. So creating an
 // existing znode does not in itself count as growth. But an earlier transaction may delete the znode before this one is
-// applied, so the step's data does count as far as it is longer than the znode's present data.
+// applied. So if the step's data is longer than the znode's present data, the difference does count.
 func creationGrowth(s *Step, n *znode) int64 {
 	if n != nil && !s.Flags.Sequential() {
 		return dataGrowth(s, n)

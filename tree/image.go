@@ -91,8 +91,9 @@ func (t *Tree) preserveInImage(n *znode) {
 	}
 }
 
-// imagePieceBytes is the size at which a piece of an image ends. Without this limit, a few large nodes could double the
-// memory of the tree, and take even more while their buffer grows.
+// imagePieceBytes is the size at which a piece of an image ends. Without this limit, one piece could hold all of a tree
+// that consists of a few large nodes. That would double the tree's memory, and take even more while the piece's buffer
+// grows.
 const imagePieceBytes = 1 << 20
 
 // preserveSessionInImage is preserveInImage for a session.

@@ -80,8 +80,8 @@ func (t *Tree) removeRecursive(c *change, s *Step, res *OpResult) wire.ErrorCode
 	}
 }
 
-// tryRemove is a delete that fails only if the path is invalid or the client lacks permission. In other cases it is
-// skipped.
+// tryRemove is a delete that fails only if the path is invalid or the client lacks permission. If the znode is missing,
+// has another version or has children, the step is skipped and counts as a success.
 func (t *Tree) tryRemove(c *change, s *Step, res *OpResult) wire.ErrorCode {
 	switch code := t.delete(c, s); code {
 	case wire.ErrNoNode, wire.ErrBadVersion, wire.ErrNotEmpty:

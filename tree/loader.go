@@ -9,8 +9,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Loader builds a tree from the content of a ZooKeeper's files. It implements zookeeper.Receiver. Unlike a copy of
-// another cluster (OpMirror), the tree belongs to the same cluster as before, so it keeps the ACL of /zookeeper/config.
+// Loader builds a tree from the content of a ZooKeeper's files. It implements zookeeper.Receiver. The tree belongs to
+// the same cluster as those files, so it takes the ACL of /zookeeper/config from them. A copy of another cluster
+// (OpMirror) does not take that ACL.
 type Loader struct{ tree *Tree }
 
 // NewLoader returns a Loader with an empty tree.
@@ -80,8 +81,9 @@ func (l *Loader) Transaction(z int64, entry []byte) error {
 }
 
 // restoreACLs gives the znodes that txn creates their real ACLs, if they still have the placeholder for an ACL that the
-// snapshot lacked. Tree.replay must not do this itself, because it also runs when another cluster is copied, and there
-// its outcome is part of the data format. During such a copy, the sender repairs the ACLs with zookeeper.LostACLs.
+// snapshot lacked. Tree.replay must not do this itself, because Tree.replay also runs when another cluster is copied.
+// There its outcome is part of the data format, and must not change. During such a copy, the sender repairs the ACLs
+// with zookeeper.LostACLs.
 func (t *Tree) restoreACLs(txn *zookeeper.Transaction) {
 	for step := range txn.Changes {
 		placeholder := t.acls.byRaw[placeholderACL]

@@ -135,7 +135,8 @@ func (t *Tree) mirrorStep(c *change, body []byte, res *Result) wire.ErrorCode {
 	return wire.OK
 }
 
-// beginCopy marks the tree as an unfinished copy of another cluster. Clients cannot see it.
+// beginCopy marks the tree as an unfinished copy of another cluster. Clients cannot see the tree while it has that
+// mark.
 func (t *Tree) beginCopy(c *change, req *wire.MirrorRequest) wire.ErrorCode {
 	m := &t.mirror
 	if m.phase == wire.MirrorNone && t.lastLeaf() != nil && !req.Replace {

@@ -94,8 +94,8 @@ func (t *Tree) copyNodes(_ *change, req *wire.MirrorRequest) wire.ErrorCode {
 	return wire.OK
 }
 
-// clearCopy removes nodes from the end of the tree, and then the original's sessions, until the transaction
-// reaches its cost limit.
+// clearCopy removes nodes, children before their parents, and then the original's sessions. It stops early if the
+// transaction reaches its cost limit.
 func (t *Tree) clearCopy(c *change, _ *wire.MirrorRequest) wire.ErrorCode {
 	for leaf := t.lastLeaf(); leaf != nil && !c.exhausted(); leaf = t.lastLeaf() {
 		t.remove(c, leaf)
@@ -157,8 +157,8 @@ func (t *Tree) ownerOf(id uint64) *session {
 	return t.adoptSession(id, provisionalTimeoutMs, zookeeper.SessionPassword(id))
 }
 
-// restoreNode adds a znode with the original's version, times and zxids. It overwrites the system nodes, which
-// already exist, except /zookeeper/config.
+// restoreNode adds a znode with the original's version, times and zxids. The system nodes already exist, so it
+// overwrites them. It skips /zookeeper/config and the znodes below it.
 func (t *Tree) restoreNode(source *wire.MirrorNode) wire.ErrorCode {
 	n, parent := t.nodes.findBytes(source.Path), t.parentOf(source.Path)
 	isNew := n == nil

@@ -2,7 +2,7 @@ package tree
 
 // This file finds the sessions that are affected when a tree is replaced. Only replies depend on it, never the state.
 
-// outdatedMax is how many sessions one step of a restore ends.
+// outdatedMax is the largest number of sessions that are ended for one step of a restore.
 const outdatedMax = 1000
 
 // outdatedSessions returns up to outdatedMax sessions that began before the unfinished copy did. It leaves out the

@@ -190,9 +190,9 @@ func (m *MissedEvents) next() (chunk *eventChunk, e *pastEvent, path string) {
 	return chunk, e, path
 }
 
-// stepVanished fires an "exists" watch if the next event created the watched znode. The server keeps the watch, because
-// it would need the lock of the state to remove it. That does no harm, because clients ignore an event for which they
-// have no watcher.
+// stepVanished fires an "exists" watch if the next event created the watched znode. The watch stays in the
+// WatchRegistry, because the cursor runs without the lock that is needed to remove it. That does no harm, because
+// clients ignore an event for which they have no watcher.
 func (m *MissedEvents) stepVanished(send func(*Event)) {
 	chunk, e, path := m.next()
 	if wire.EventType(e.kind) == wire.EventNodeCreated && m.vanished[path] {

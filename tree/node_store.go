@@ -109,8 +109,8 @@ func (s *nodeStore) allocate() *znode {
 	return n
 }
 
-// add adds a block to the store. The argument 'used' says how many slots, from the first one on, already hold nodes. It
-// adds the block's number to the ids of those nodes.
+// add adds a block to the store. The argument 'used' says how many slots, from the first one on, already hold nodes.
+// The ids of those nodes hold only their slots so far, and are completed with the block's number.
 func (s *nodeStore) add(b *nodeBlock, used int) {
 	number := uint32(len(s.blocks))
 	if n := len(s.releasedBlocks); n > 0 {

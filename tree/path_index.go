@@ -10,9 +10,9 @@ import (
 // has to wait while a million entries are moved.
 const indexShards = 256
 
-// pathIndex finds nodes by path. An entry is 8 bytes, plus about 25% for free slots; it needs no more because the names
-// are stored in the nodes. The hash seed is random, so clients cannot choose paths that collide. For the same reason,
-// nothing may depend on the order of the entries.
+// pathIndex finds nodes by path. An entry takes 8 bytes, plus about 25% for free slots. It needs no more, because the
+// names are stored in the nodes. The hash seed is random, so clients cannot choose paths that collide. The random seed
+// also makes the order of the entries differ between servers, so nothing may depend on that order.
 type pathIndex struct {
 	nodeStore
 	seed   maphash.Seed

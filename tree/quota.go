@@ -209,8 +209,8 @@ type QuotaSum struct {
 	Count, CountMax, Bytes, BytesMax int64
 }
 
-// Bounds for Quotas, because clients choose how many quotas there are and how long their limits are. ZooKeeper's tools
-// write limits of less than 100 bytes.
+// These constants bound the work of Tree.Quotas. That is necessary because clients choose how many quotas there are,
+// and how long the text with each quota's limits is. ZooKeeper's tools write texts of less than 100 bytes.
 const (
 	quotasPerStep   = 1000
 	limitsBytesRead = 256

@@ -208,8 +208,8 @@ func (c *Cluster) Drop(s *Server) {
 	c.Servers = slices.DeleteFunc(c.Servers, func(o *Server) bool { return o == s })
 }
 
-// Twin starts a second process with the number of an existing server and its own directory, as an
-// operator may do by mistake.
+// Twin starts a second process with the same number as an existing server, as an operator may do by mistake. The new
+// process has a separate directory and separate ports.
 func (c *Cluster) Twin(server *Server) *Server {
 	c.t.Helper()
 	ports := FreePorts(c.t, 3)

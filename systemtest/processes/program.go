@@ -122,7 +122,8 @@ func Must(t testing.TB, args ...string) {
 // goOnly is set by 'make test', which must do the same on every machine: it uses neither root nor other programs.
 var goOnly = os.Getenv("ZABKEEPER_TESTS") == "go"
 
-// Lacking returns what a test lacks: root, or one of these programs. It is empty if nothing is missing.
+// Lacking returns what a test lacks: "root", or the name of one of these programs. It returns "" if nothing is missing.
+// Under 'make test', it always returns "root" (see goOnly).
 func Lacking(programs ...string) string {
 	if goOnly || os.Geteuid() != 0 {
 		return "root"
@@ -143,8 +144,8 @@ func Abandoned(name, prefix string) bool {
 	return ours && err == nil && errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
 }
 
-// Need skips the test if a program or library is not installed. 'make test-all' installs them all, so there the
-// test fails instead.
+// Need skips the test if a program or library is not installed. 'make test-all' installs them all, so under that target
+// a missing one fails the test instead. Under 'make test', Need always skips the test (see goOnly).
 func Need(t testing.TB, what string, installed bool) {
 	t.Helper()
 	switch {

@@ -14,8 +14,8 @@ import (
 
 // A server with a zoo.cfg can run zabkeeper or ZooKeeper, one after the other on the same files.
 
-// WriteZooCfg writes a zoo.cfg into Dir, from which the server starts from now on. It also creates the data
-// directory, which the text should name as dataDir.
+// WriteZooCfg writes a zoo.cfg into Dir. From now on, the server starts with that file. WriteZooCfg also creates the
+// data directory, which the text should name as dataDir.
 func (s *Server) WriteZooCfg(text string) error {
 	s.ZooCfg = filepath.Join(s.Dir, "zoo.cfg")
 	return errors.Join(os.MkdirAll(s.Data, 0o755), writeFile(s.ZooCfg, text))

@@ -70,8 +70,8 @@ func createBenchNode(ctx context.Context, c *client.Client) error {
 
 var roles = []string{"leader", "follower"}
 
-// timeWrites measures the median time of a write at the leader and at a follower, and stores both in the result. It
-// makes one write at a time. The arguments 'kind' and 'ms' only serve to build the IDs of the rows.
+// timeWrites measures the median time of a write at the leader and at a follower, and stores both in the argument
+// 'result'. It makes one write at a time. The arguments 'kind' and 'ms' only serve to build the IDs of the rows.
 func (c *clients) timeWrites(ctx context.Context, result values, kind string, ms int, d time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, d+clientsTimeout)
 	defer cancel()

@@ -20,8 +20,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// crowdTimeout limits a round with a crowd, which is thousands of clients that act at the same moment. It is also their
-// session timeout, because they send no pings.
+// crowdTimeout limits the length of a round that uses a crowd. A crowd is thousands of clients that act at the same
+// moment. They send no pings, so crowdTimeout is also their session timeout.
 const crowdTimeout = 3 * time.Minute
 
 // crowdSettings are the settings that a crowd needs. With ZooKeeper's default backlog of 50, most clients would have to

@@ -5,16 +5,17 @@
 //	benchmarks/*.svg         the medians as bar charts
 //	benchmarks.md            the table, between two markers; the rest of the page is kept
 //
-// A measure is an experiment that produces values for one or more rows of the table. A measure with a setup runs in
-// rounds on ensembles that stay up: plain, idle, distant, with slow disks, large values or TLS, or for crowds (thousands of clients that
-// act at the same moment). A peer is one of the three systems. The peers take turns, so that disturbances affect all of them.
-// Other measures start their own ensembles, for one peer after the other. If a measure fails on a peer, the failure is recorded
-// and the comparison continues. Measures that do not run again keep their results from latest.json, with their commit, if the
-// machine is the same. With --keep they also stay if it is not, and the page names their machine.
+// A peer is one of the three systems. A measure is an experiment that produces values for one or more rows of the
+// table. A measure with a setup runs in rounds on ensembles that stay up: plain, idle, distant, with slow disks, large
+// values or TLS, or for crowds (thousands of clients that act at the same moment). The peers take turns, so that
+// disturbances affect all of them. A measure without a setup starts its own ensembles, for one peer after the other. If
+// a measure fails on a peer, the failure is recorded and the comparison continues. Measures that do not run again keep
+// their results from latest.json, with their commit, if those results are from the same machine. With --keep, results
+// from another machine are kept too, and the page names that machine.
 //
 // zabkeeper and ZooKeeper read the same zoo.cfg, and both sync a write on a majority before they acknowledge it.
-// ZooKeeper's warm-up is ten times as long as that of the others. The warm-up uses TLS or large values if the measures
-// do.
+// ZooKeeper's warm-up is ten times as long as zabkeeper's, and floor gets none. The warm-up uses TLS or large values if
+// the measures do.
 //
 // The imitations of programs are in the folder programs, and use ZooKeeper's Java client. --only programs selects all of them.
 // Distance and slow disks come from the packages below systemtest/faults; distance needs root.

@@ -60,8 +60,8 @@ func (l *lab) kinds() map[string]*kind {
 	}
 }
 
-// writeZooCfg writes a zoo.cfg for zabkeeper and ZooKeeper. It has the defaults, except that the number
-// of connections from one host is not limited.
+// writeZooCfg writes a zoo.cfg for zabkeeper and ZooKeeper. Apart from the ensemble's options, it keeps the usual
+// values of the settings that affect the figures, except that the number of connections from one host is not limited.
 func writeZooCfg(e *ensemble, s *processes.Server) error {
 	text := fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=%s\nclientPort=%d\n"+
 		"clientPortAddress=%s\n"+

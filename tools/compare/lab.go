@@ -190,7 +190,7 @@ func (l *lab) recordOtherCPU(g *generator) {
 	l.otherCPUShares = append(l.otherCPUShares, max(0, (busyTime()-g.machineCPUBefore-own).Seconds()/total))
 }
 
-// cpuOf returns the CPU time of all processes that still run.
+// cpuOf returns the total CPU time of the given processes. A process that has ended counts as 0.
 func cpuOf(pids []int) (sum time.Duration) {
 	for _, pid := range pids {
 		u, _ := process.Read(pid)

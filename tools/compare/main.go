@@ -68,8 +68,8 @@ func runMain(ctx context.Context, args []string, out io.Writer) error {
 	if plan.page {
 		return publish(plan.out, earlier, notes)
 	}
-	// Write results at once, so that hours of measuring survive if the run is aborted. It can
-	// then be continued with --only.
+	// Write the results as they come in, so that hours of measuring survive if the run is aborted. The run can then be
+	// continued with --only.
 	return compare(ctx, plan, out, func(r report) error {
 		if plan.keep {
 			earlier.moveTo(&r.Machine)

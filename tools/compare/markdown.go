@@ -218,8 +218,9 @@ func writeCommit(b *strings.Builder, commit string, runs []run) {
 		version, earlierMachine = entry.Version, cmp.Or(earlierMachine, entry.Machine)
 		caveat = cmp.Or(caveat, entry.Caveat)
 		day, seconds = max(day, entry.At), max(seconds, entry.Seconds)
-		// Count only measures with a setup, because the others kill servers, whose CPU time is then unknown. Measures
-		// that do not use 'zabkeeper bench' do not record this share at all.
+		// The share of the CPUs that other processes used is taken only from measures with a setup. Some of the
+		// remaining measures kill servers, whose CPU time is then unknown. Measures that do not use 'zabkeeper bench'
+		// do not record this share at all.
 		if m, _ := measureOf(entry.Measure); m.setup != nil && entry.Others > 0 {
 			others = max(others, entry.Others)
 		}

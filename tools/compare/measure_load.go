@@ -13,8 +13,9 @@ import (
 // warmup is how long the load runs before every measurement.
 const warmup = "500ms"
 
-// jvmWarmup is how much load three JVMs on two cores need before their figures are meaningful. After half that time,
-// ZooKeeper still gets 25 % faster. The other systems are warmed up for a tenth as long.
+// jvmWarmup is how long three JVMs on two cores must be under load before their figures are meaningful. Half that time
+// is not enough, because ZooKeeper becomes another 25 % faster after it. The warm-up of zabkeeper is a tenth as long,
+// and floor gets none.
 const jvmWarmup = 40 * time.Second
 
 // underLoad returns a function for measure.take, which puts load on the ensemble that stays up between rounds. The

@@ -82,8 +82,8 @@ func (p program) command(ctx context.Context, l *lab, e *ensemble) (*exec.Cmd, e
 		return nil, err
 	}
 	method, _, _ := strings.Cut(p.id, "-")
-	// The optimizing compiler would take CPU time from the servers for longer than a run lasts. The empty hosts file
-	// avoids waits for DNS.
+	// The JVM's optimizing compiler is turned off, because it would still be compiling at the end of a run, and would
+	// take CPU time from the servers. The empty hosts file avoids waits for DNS.
 	args := []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djdk.net.hosts.file=/dev/null", "-cp", classPath, "Driver", method}
 	for _, s := range e.servers {
 		if s != leader {
@@ -110,7 +110,8 @@ func (p program) take(ctx context.Context, l *lab, peer string, add func(values)
 	}
 	lines := bufio.NewReader(output)
 	var v values
-	// The first load includes the preparation. The second warms up the client, and ZooKeeper's code for these requests.
+	// Only the third pass is reported. The first includes the preparation. The second warms up both the client and
+	// ZooKeeper's code for these requests.
 	for _, length := range []time.Duration{0, l.plan.duration, l.plan.duration} {
 		if v, err = p.repeat(l.loaded[peer].pids(), []int{cmd.Process.Pid}, length, input, lines); err != nil {
 			break

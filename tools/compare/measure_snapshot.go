@@ -33,7 +33,8 @@ type timedWrite struct {
 	took time.Duration
 }
 
-// takeSnapshot writes to servers with a million znodes at a fixed rate. A round lasts until one of them has written a snapshot.
+// takeSnapshot writes at a fixed rate to servers that have a million znodes. A round lasts until one of the servers has
+// written a snapshot.
 func takeSnapshot(ctx context.Context, l *lab, peer string, add func(values)) error {
 	return l.withEnsemble(ctx, peer, options{extraSettings: snapCount}, func(e *ensemble) error {
 		if err := l.warm(ctx, e); err != nil {
@@ -93,9 +94,9 @@ func (l *lab) snapshots(ctx context.Context, e *ensemble, add func(values)) erro
 	})
 }
 
-// expectSnapshot returns when no snapshot is being written, and the next is due within snapCount writes. To get there,
-// it restarts zabkeeper: with such a large tree, zabkeeper waits for more than 250,000 writes before each snapshot
-// except the first one after a start.
+// expectSnapshot returns when no snapshot is being written, and the next is due within snapCount writes. For that, it
+// must restart zabkeeper, because snapCount only decides when zabkeeper takes its first snapshot after a start. With
+// such a large tree, zabkeeper waits for more than 250,000 writes before each later one.
 func expectSnapshot(ctx context.Context, e *ensemble) error {
 	if e.kind.name == zabkeeper {
 		e.stop()

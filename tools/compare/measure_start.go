@@ -80,9 +80,9 @@ const (
 	// fillConnections is low, so that servers are not overwhelmed when a garbage collector or a
 	// snapshot stops them for a moment. How fast they create the nodes does not matter.
 	fillConnections = "4"
-	// fillPiece is how many nodes are created at a time, and fillAttempts how often that is
-	// tried. A lost connection is logged but does not fail the measure, because creating the
-	// nodes is only preparation.
+	// fillPiece is how many nodes one load creates, and fillAttempts is the most times that such a load is tried. A
+	// failed attempt, for example after a lost connection, is logged. It fails the measure only if it is the last one,
+	// because creating the nodes is only preparation.
 	fillPiece    = 100_000
 	fillAttempts = 3
 )

@@ -16,8 +16,8 @@ type setup struct {
 	options options
 	// warmWith has the arguments of the second half of the warm-up, so that the JVM compiles the code that is measured.
 	warmWith []string
-	// idles is set if the servers idle after the warm-up, for half of its length. By then they have finished compiling,
-	// collecting garbage and measuring their round trips.
+	// idles is set if the servers stay idle after the warm-up, for half as long as ZooKeeper's warm-up lasts. By then
+	// they have finished compiling, collecting garbage and measuring their round trips.
 	idles bool
 }
 

@@ -1,6 +1,7 @@
 // Program conditions finds the conditions of a package that none of its tests guards. It negates each condition, and
 // drops each term of && and ||, one at a time. Each such change is a mutant, and the program prints the mutants with
-// which the package's tests still pass. Further folders add the tests of other packages.
+// which the package's tests still pass. The first FOLDER names the package. If more folders are given, the tests of
+// their packages are run too.
 //
 //	conditions [-files REGEXP] [-run REGEXP] [-time DURATION] FOLDER [FOLDER...]
 //

@@ -4,7 +4,8 @@
 //
 //	floor MEMBER CLIENT-ADDRESS LEADER-ADDRESS LOG
 //
-// Member 1 leads and accepts two followers at LEADER-ADDRESS. All programs are ended by signals.
+// Member 1 leads and accepts two followers at LEADER-ADDRESS. There is no request that stops a member; end it with a
+// signal.
 package main
 
 import (

@@ -18,8 +18,9 @@ type cClient struct {
 	java string // the path of the real java, not of the script that replaces it
 }
 
-// cServer stands in for ZooKeeper's zkServer.sh, as far as the tests with three servers need it. It computes the client
-// port as those tests do, because ZooKeeper moves clientPort to another file.
+// cServer stands in for ZooKeeper's zkServer.sh, as far as the tests with three servers need it. It cannot read
+// clientPort from the configuration file, because ZooKeeper moves that setting to another file. So it computes the port
+// in the same way as those tests do.
 const cServer = `#!/bin/bash
 case $1 in
 start) "$JAVA" -cp "$CLASSPATH" $SERVER_JVMFLAGS org.apache.zookeeper.server.quorum.QuorumPeerMain "$2" &>"$2.log" & echo $! >"$2.pid" ;;

@@ -90,8 +90,9 @@ func (w *workspace) write(name, text string) error {
 	return os.WriteFile(file, []byte(text), 0o755)
 }
 
-// link creates a symbolic link below the directory. If the link is named zkServer.sh, zabkeeper understands the command
-// line of ZooKeeper's script.
+// link creates a symbolic link below the workspace's directory. The suites use it to give zabkeeper the name
+// zkServer.sh, because when zabkeeper is started under that name, it understands the command line of ZooKeeper's
+// script.
 func (w *workspace) link(target, name string) error {
 	file := filepath.Join(w.dir, name)
 	return errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.RemoveAll(file), os.Symlink(target, file))
@@ -111,9 +112,9 @@ JVMFLAGS=$flags exec "$ZABKEEPER" serve --zoocfg "$last"
 
 func (w *workspace) writeJava() error { return w.write("java/java", javaWrapper) }
 
-// javaEnvironment returns the environment in which the tests start zabkeeper through javaWrapper, or nil for ZooKeeper,
-// which uses the real java. It clears the setting "operators", because some tests expect that clients on the server's
-// machine must log in too.
+// javaEnvironment returns the environment in which the tests start zabkeeper through javaWrapper. For ZooKeeper, which
+// uses the real java, it returns nil. The environment clears zabkeeper's setting "operators", because some tests expect
+// that even clients on the server's machine must log in.
 func (w *workspace) javaEnvironment(server string) []string {
 	if server == zookeeper {
 		return nil
@@ -148,7 +149,7 @@ func (w *workspace) runAll(ctx context.Context, s suite, groups []string, concur
 	return results
 }
 
-// repeat runs a failed test up to twice alone, and then up to twice against ZooKeeper.
+// repeat runs a failed test alone, up to twice. If the test still fails, repeat runs it up to twice against ZooKeeper.
 func (w *workspace) repeat(ctx context.Context, s suite, r *result) {
 	passes := func(server string) bool {
 		for range 2 {

@@ -19,7 +19,8 @@ import (
 // timeout is how long a Watcher's session lasts, and how long it waits for an event.
 const timeout = time.Minute
 
-// Watcher is a client that asks for every event exactly once. The test decides when it is connected, and to which server.
+// Watcher is a client that asks the servers to replay the events that it has missed, so that it gets every event
+// exactly once. The test decides when it is connected, and to which server.
 type Watcher struct {
 	*client.Client
 	t      *testing.T

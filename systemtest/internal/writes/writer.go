@@ -41,8 +41,8 @@ type Writer struct {
 	err          error
 }
 
-// Start writes until Stop or the end of the test, with a pause after each write. The paths begin with prefix, whose parent
-// must exist.
+// Start returns a Writer that writes until Stop is called or the test ends, with a pause after each write. The paths
+// begin with prefix, whose parent must exist.
 func Start(t testing.TB, session creator, prefix string, pause time.Duration) *Writer {
 	ctx, cancel := context.WithCancel(t.Context())
 	w := &Writer{t: t, prefix: prefix, cancel: cancel}

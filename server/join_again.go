@@ -31,8 +31,8 @@ type joinedBefore struct {
 	others []string    // the client addresses in that table
 }
 
-// withEarlierDirectory returns the plan of the stopped server that the same command has started before. It returns p if
-// there is no such server.
+// withEarlierDirectory looks for a stopped server that an earlier run of the same command has started, and returns a
+// plan that uses that server's directory. It returns p if there is no such server.
 func (p *Plan) withEarlierDirectory(ctx context.Context) (*Plan, error) {
 	f := p.Flags
 	stopped := f.stoppedServers()
@@ -160,8 +160,8 @@ func likeliest(stopped []joinedBefore, contact *remote.Self) []joinedBefore {
 		}
 		if slices.ContainsFunc(contact.Ensemble(), j.is) {
 			members = append(members, j)
-			// A guest without data does not count: it was either abandoned, or another process is just starting it.
 		} else if j.hasData() {
+			// Only a guest with data counts. One without data was abandoned, or another process is just starting it.
 			guests = append(guests, j)
 		}
 	}

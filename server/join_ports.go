@@ -73,7 +73,7 @@ func (h *heldPorts) lend(o *node.Options) {
 	}
 }
 
-// release closes the ports, unless the node has done so.
+// release closes the ports. It does no harm if the node has already closed them.
 func (h *heldPorts) release() {
 	for _, l := range h.peers {
 		_ = l.Close()

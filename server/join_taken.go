@@ -23,9 +23,9 @@ func (f Flags) hasLostNumber(ctx context.Context, cluster remote.Cluster, leader
 	if holder != nil && runs {
 		return true
 	}
-	// Nothing shows that another server runs with the number. A stopped member with a different address may be this
-	// same server, after a change of its server line. So the tokens decide: a member needs no new invitation, and a
-	// start with a new one is meant as a new server.
+	// Nothing shows that another server runs with the number. If a stopped member has the number, but a different
+	// address, it may be this same server after a change of its server line. So the tokens decide. A member needs no
+	// new invitation, so an operator who gives a token other than the stored one means to start a new server.
 	given := invitationOf(f.givenToken())
 	stored := invitationOf(readToken(joinedToken.find(j.dir)))
 	if given == "" || given == stored {

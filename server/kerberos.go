@@ -28,9 +28,9 @@ func newKerberos(s *config.SASL, choice *realms.Choice) (*kerberos.Mechanism, er
 	})
 }
 
-// checkAuthToLocal returns an error if the rules that map principals to names are invalid, so that the server would
-// ignore them. A server that was upgraded from a release without such rules has always ignored them, so it gets only
-// the loader's warning.
+// checkAuthToLocal returns an error if the rules that map principals to names are invalid, because the server would
+// ignore such rules. The exception is a server that was upgraded from a release that did not support the rules. It has
+// always ignored them, so it gets only the warning from loading the settings.
 func checkAuthToLocal(s *config.SASL) error {
 	if _, err := authtolocal.Parse(s.AuthToLocal); err != nil && !s.EarlierLogins {
 		return config.Problems{{Value: "security.auth_to_local", What: err.Error(), Fix: "correct the rule"}}

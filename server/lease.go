@@ -75,8 +75,8 @@ func (l *lease) invite(ctx context.Context, cluster remote.Cluster, token replic
 	if err != nil {
 		return nil, err
 	}
-	// Create the invitation in this session, and treat an existing one as a failure. That one belongs to the earlier
-	// session, and would disappear with it.
+	// Create the invitation in this session. If it already exists, that counts as a failure, because the existing
+	// invitation belongs to the previous session, and will disappear when that session ends.
 	if err := createLeaseInvitation(ctx, session, token); err != nil {
 		remote.Close(session)
 		return nil, err
@@ -132,8 +132,9 @@ func explainDenial(err error) error {
 // leaseDialTimeout is short, so that the session has time to try other servers.
 const leaseDialTimeout = 2 * time.Second
 
-// dial rotates through the members and the address that the user gave, so that the invitation outlives any one server. Only
-// an operator can create the invitation, but any server can continue its session.
+// dial rotates through the members' addresses and the address that the user gave, so that the invitation's session
+// survives the failure of any one server. Creating the invitation needs a server that accepts this user as an operator,
+// but any server can continue the session afterwards.
 func (l *lease) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	follower := l.follower.Load()
 	if follower == nil {

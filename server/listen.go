@@ -13,17 +13,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
-// ports are the HTTP ports. They stay open through both phases of a server: while it stands in for a ZooKeeper, and
-// when its node runs. The client ports stay open too, but are not here: the first phase opens them itself, so that
-// clients do not wait at a server that is still reading its data.
+// ports holds the HTTP ports. They stay open through both phases of a server: while it stands in for a ZooKeeper, and
+// when its node runs. The client ports also stay open from one phase to the next, but this type does not hold them. The
+// first phase opens them itself, so that clients do not wait at a server that is still reading its data.
 type ports struct {
 	metrics, admin httpPort
 	cancel         context.CancelFunc
 }
 
-// listen opens the HTTP ports. Requests wait there until httpPort.serve sets a handler. listen ignores errors, and
-// serve reports them later. If a port is in use, the steps in between usually find a better explanation, such as a
-// locked directory or a ZooKeeper that still runs.
+// listen opens the HTTP ports. Requests wait there until httpPort.serve sets a handler. If a port cannot be opened,
+// listen ignores the error, and httpPort.serve tries again and reports it. The steps that run between the two calls
+// usually find a better explanation for a port that is in use, such as a locked directory or a ZooKeeper that still
+// runs.
 func (p *Plan) listen(o *node.Options) *ports {
 	ctx, cancel := context.WithCancel(context.Background())
 	all := &ports{cancel: cancel,

@@ -38,8 +38,8 @@ func checkSameEncryption(ctx context.Context, o *node.Options) error {
 	return nil
 }
 
-// encryptsAlike reports whether a port accepts this server's kind of connection, plain or TLS. Call it before
-// speaksTLS, because the other server logs the handshake of speaksTLS as a TLS failure.
+// encryptsAlike reports whether a port accepts this server's kind of connection, plain or TLS. Call speaksTLS only if
+// encryptsAlike has returned false, because the other server logs the handshake of speaksTLS as a TLS failure.
 func encryptsAlike(ctx context.Context, o *node.Options, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, remote.AskTime)
 	defer cancel()

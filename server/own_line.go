@@ -25,9 +25,10 @@ const ownLineFile = "listens-at"
 
 func listenAddresses(r *config.Row) string { return r.LeaderAddress() + " " + r.ServerAddress() + "\n" }
 
-// readOwnLine remembers the addresses that zoo.cfg has for this server, and whether an earlier run has found that they
-// only say where it listens. If an operator has edited the addresses since that run, the server counts as moved to a
-// new address.
+// readOwnLine remembers the addresses that zoo.cfg has for this server. It also remembers whether an earlier run has
+// found that the server only listens at those addresses, and that the other servers dial different ones. If an operator
+// has edited the addresses since that run, the finding no longer applies, and the server counts as moved to a new
+// address.
 func (p *Plan) readOwnLine() {
 	if own := p.own(); own != nil {
 		p.ownLineAddresses = listenAddresses(own)

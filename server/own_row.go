@@ -19,7 +19,8 @@ import (
 
 var errNoOwnRow = errors.New("--id is missing")
 
-// ownNumber returns this server's number in a node table. Without a server 0, --id 0 is the same as no --id.
+// ownNumber returns this server's number in a node table. If the table has no server with the number 0, --id 0 is the
+// same as no --id.
 func (f Flags) ownNumber(c *config.Config, t *config.Table) (uint32, error) {
 	if f.ID == 0 && f.IDSet && t.HasZero() {
 		return wire.NumberOfZero, nil

@@ -71,7 +71,8 @@ type clusterView struct {
 	margin *wire.Margin // the leader's report of which servers may stop; nil if no leader has answered
 }
 
-// askCluster asks this server and its leader for their status. The given dialer uses TLS, and may be nil.
+// askCluster asks this server and its leader for their status. The argument 'encrypted' is a dialer that uses TLS, and
+// may be nil.
 func askCluster(ctx context.Context, n *node.Node, encrypted client.Dialer) (view clusterView) {
 	members, _ := wire.ParseEnsemble(n.Members()) // cannot fail, because the node itself has formatted the list
 	self, err := remote.Asker{Dial: n.DialInternal, Timeout: remote.AskTime}.Self(ctx, thisProcess)

@@ -43,7 +43,7 @@ func (p *Plan) probeEligibility(ctx context.Context, to *config.Row, own *tls.Co
 	if ownAddress == "" {
 		encrypted, ownAddress = plain, p.clientAddress()
 	}
-	// Both servers have the same client address, as with 127.0.0.1:12181 in each server line, so that address is valid
+	// If both servers have the same client address, as with 127.0.0.1:12181 in each server line, that address is valid
 	// only on each server's own machine.
 	if to.ClientPort != 0 && plain == ownPlain && c.TLS.Address != "" {
 		result.plain = fmt.Errorf("server %d accepts clients without TLS only on its own machine", to.ID)
@@ -78,8 +78,8 @@ func isHostPrincipal(principal, ownHost, otherHost string) bool {
 	return instance != "" && instance != "localhost" && ownHost != otherHost
 }
 
-// dialOther connects to another server. ownAddress is where this server listens for the same kind of clients. dialOther
-// returns an error if address leads there, because a proxy must not connect to itself.
+// dialOther connects to another server at the given address. It returns an error if the connection turns out to lead to
+// ownAddress, where this server listens for the same kind of clients, because a proxy must not connect to itself.
 func dialOther(ctx context.Context, address, ownAddress string) (net.Conn, error) {
 	conn, err := resolver.DialWithin(ctx, forwardTimeout, address)
 	if op, ok := errors.AsType[*net.OpError](err); ok {

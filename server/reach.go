@@ -25,8 +25,8 @@ func (p *Plan) Reach() (address string, encryption *certificates.Options, err er
 }
 
 // needsOwnHost reports whether a client would refuse the server's certificate at localhost, and so must use the host in
-// the server's row. In all other cases localhost is better: behind NAT, the machine may be unable to reach that host,
-// or get no admin rights through it.
+// the server's row. In all other cases localhost is better: behind NAT, the machine may be unable to reach the host in
+// the row, and a client that does reach it may get no admin rights.
 func (p *Plan) needsOwnHost() bool {
 	own := p.own()
 	if own == nil || isWildcard(own.Host) || !p.Config.TLS.Required {

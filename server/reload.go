@@ -29,7 +29,7 @@ type reloadRequests struct {
 	callers reload.Callers
 }
 
-// open begins to collect requests. Until then, SIGHUP ends the process.
+// open begins to collect requests. Before open is called, SIGHUP ends the process.
 func (q *reloadRequests) open() {
 	q.hangup = make(chan os.Signal, 1)
 	signal.Notify(q.hangup, syscall.SIGHUP)
@@ -163,8 +163,8 @@ func (r *reloader) reloadSettings() reload.Result {
 	return result
 }
 
-// applyPolicy puts the users, passwords and access rules in force, or else adds them to the backlog. The reload fails if a revoked
-// one stays in force.
+// applyPolicy puts the users, passwords and access rules in force. If that needs a restart, it adds them to the backlog
+// instead. It marks the reload as failed if a user, password or rule that the new settings revoke stays in force.
 func (r *reloader) applyPolicy(c *config.Config, next *policy.Policy, result *reload.Result, left *backlog) {
 	inForce := r.plan.policy.Load()
 	changed := changedPolicyKeys(r.logins, c, inForce, next)

@@ -57,8 +57,8 @@ func backlogOf(started, next *Plan) *backlog {
 	return left
 }
 
-// changesServerPasswords reports whether the new settings change or remove a password with which other servers can
-// still log in. Either argument may be nil.
+// changesServerPasswords reports whether the new settings change or remove a password with which other servers log in
+// to this one. The running server would still accept the old password. Either argument may be nil.
 func changesServerPasswords(started, next *peerlogin.Login) bool {
 	if started == nil || next == nil || started.Callers == nil || next.Callers == nil {
 		return false
@@ -66,7 +66,9 @@ func changesServerPasswords(started, next *peerlogin.Login) bool {
 	return next.Callers.Revokes(started.Callers)
 }
 
-// changesRowSettings reports whether a table changes something that Table.Changes does not compare with the members.
+// changesRowSettings reports whether the next table changes the weight or group of any server, or this server's client
+// port or priority. These need their own check, because Table.Changes ignores them when it compares a table with the
+// members.
 func changesRowSettings(started, next *config.Table, own uint32) bool {
 	return slices.ContainsFunc(started.Rows, func(a config.Row) bool {
 		b := next.Row(a.ID)

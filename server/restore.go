@@ -71,9 +71,9 @@ func (p *Plan) warnOfOtherDirectory() {
 	}
 }
 
-// Restore makes the plan's data directory the first one of a new cluster (design note "A restore without a server").
-// The function 'fill' must write the tree, through sessions that it opens with the function that it receives. No server
-// can start from the directory until a call of Restore has succeeded.
+// Restore fills the plan's data directory so that its server becomes the first server of a new cluster
+// (design note "A restore without a server"). The function 'fill' must write the tree, through sessions that it opens
+// with its argument 'dial'. No server can start from the directory until a call of Restore has succeeded.
 func (p *Plan) Restore(fill func(dial func(context.Context) (*client.Client, error)) error) error {
 	data := p.Config.Data
 	chown := p.futureOwner()
@@ -125,7 +125,8 @@ func (p *Plan) markRestoring() (io.Closer, error) {
 	if err := (vfs.OS{}).MkdirAll(mark); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	// A failure is harmless. If the parent cannot be synced, this process has not just created it.
+	// Sync the parent, in case the data directory is new. A failure is ignored: a parent that cannot be synced is not
+	// one that this process has just created.
 	_ = vfs.OS{}.SyncDir(filepath.Dir(data))
 	if err := (vfs.OS{}).SyncDir(data); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)

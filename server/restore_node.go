@@ -39,8 +39,8 @@ func openUnreachable(id zxid.ServerID, dir string) (*node.Node, error) {
 	})
 }
 
-// dialUnreachable opens an operator's session with that server. It waits until the server serves clients, and fails if
-// the server stops first.
+// dialUnreachable opens an operator's session with a server from openUnreachable. It waits until the server serves
+// clients, and fails if the server stops first.
 func dialUnreachable(ctx context.Context, n *node.Node) (*client.Client, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

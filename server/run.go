@@ -41,9 +41,9 @@ func (e *Error) Unwrap() error { return e.Cause }
 
 func misconfigured(err error) error { return &Error{Cause: err, Misconfigured: true} }
 
-// misconfiguredOrEarly is for a failure that may be temporary: while machines boot, an address, a mount or another server
-// may still be missing. Under systemd it does not count as wrong settings, because systemd would then never restart the
-// server.
+// misconfiguredOrEarly wraps a failure that may be temporary: while machines boot, an address, a mount or another
+// server may still be missing. It marks the failure as a mistake in the settings, except under systemd, which would
+// never restart a server that has exited for that reason.
 func misconfiguredOrEarly(err error) error {
 	return &Error{Cause: err, Misconfigured: os.Getenv("NOTIFY_SOCKET") == ""}
 }
@@ -52,8 +52,8 @@ func misconfiguredOrEarly(err error) error {
 // one through a parent process that forwards it, and one to the process group.
 const duplicateSignalWindow = 200 * time.Millisecond
 
-// Serve runs a server until it fails, or until ctx or a signal ends it. Its log goes to stdout, which may be a terminal, unless the
-// settings name a file.
+// Serve runs a server until it fails, or until ctx or a signal ends it. Its log goes to stdout, unless the settings
+// name a log file. The argument 'terminal' says whether stdout is a terminal.
 func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error {
 	f.held = new(heldPorts)
 	defer f.held.release()
@@ -289,7 +289,8 @@ func openAuditLog(o *node.Options, c *config.Config) (started, ended func(), err
 		log.Add(audit.Own("serverStart", clients.Success))
 	})
 	o.Audit = func(e *clients.Audited) {
-		// Write the entry for the start first, because a client's request may arrive before the caller has done so.
+		// Write the entry for the server's start first, because a client's request may arrive before the caller of
+		// openAuditLog has called started().
 		started()
 		log.Add(e)
 	}

@@ -13,8 +13,8 @@ import (
 // few seconds misses one or two.
 const watchdogReports = 6
 
-// reportToSystemd reports that the server is up, and then regularly its role while its event
-// loop responds. It does nothing if systemd has not started this process.
+// reportToSystemd tells systemd that the server is up. After that, it regularly reports the server's role and resets
+// the watchdog, but only when the event loop responds. It does nothing if systemd has not started this process.
 func reportToSystemd(n *node.Node) {
 	if ready, _ := daemon.SdNotify(false, "READY=1\nSTATUS="+n.Role()); !ready {
 		return

@@ -166,8 +166,8 @@ func (s *statefulSet) alignMembers(n *node.Node, table *config.Table) error {
 }
 
 // membersFor returns the reconfiguration that makes the members match the desired number of replicas. It removes the
-// members with higher numbers, and adds each missing pod once that pod is up to date. With zero replicas it changes
-// nothing, because the cluster is only paused.
+// members whose server numbers exceed that number, and adds each missing pod once that pod is up to date. With zero
+// replicas it changes nothing, because the cluster is only paused.
 func membersFor(self *wire.ServerStatus, replicas int) (change client.Reconfig) {
 	version, err := strconv.ParseInt(self.Config, 16, 64)
 	change.IfConfig = version

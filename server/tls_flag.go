@@ -26,7 +26,8 @@ func (f Flags) useTLS(c *config.Config, t *config.Table) {
 		return
 	}
 	s := &c.ServerTLS
-	// In the first step of enabling TLS, a server only accepts it, because the other servers cannot accept it yet.
+	// In the first step of enabling TLS, a server accepts TLS connections but does not dial with TLS, because the other
+	// servers may not accept it yet.
 	firstStep := s.Unified && !s.Enabled
 	s.Enabled = hasPortsForServers(t) && !firstStep
 	if f.namesSecret() {
@@ -43,7 +44,8 @@ func (f Flags) useTLS(c *config.Config, t *config.Table) {
 	c.TLS.Unified, c.X509.Enabled = true, true
 }
 
-// hasPortsForServers is false for a server without a node table, which only programs on its own machine can follow.
+// hasPortsForServers returns false for a server that runs without a node table. Only programs on the same machine can
+// follow such a server. It returns true if t is nil, which means that the table is not known yet.
 func hasPortsForServers(t *config.Table) bool {
 	return t == nil || len(t.Rows) > 1 || t.Rows[0].ServerPort != 0
 }

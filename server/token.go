@@ -74,8 +74,8 @@ func createInvitation(ctx context.Context, c remote.Cluster, session *client.Cli
 // numberPath is the prefix of the paths of the znodes that reserve server numbers for invited servers.
 const numberPath = tree.PathInvitations + "number-"
 
-// reserveNumber reserves a number for the server with an invitation, because servers that join at the same time
-// would choose the same one.
+// reserveNumber reserves a server number for the given invitation. Without a reservation, servers that join at the same
+// time would choose the same number.
 func reserveNumber(ctx context.Context, c remote.Cluster, session *client.Client, invitation string, o client.CreateOptions) error {
 	self, err := askerOf(c).Self(ctx, session.Server())
 	if err != nil {
@@ -89,7 +89,7 @@ func reserveNumber(ctx context.Context, c remote.Cluster, session *client.Client
 	}
 }
 
-// reservedNumber returns the number that is reserved for the server with an invitation, or 0.
+// reservedNumber returns the server number that is reserved for the given invitation, or 0 if it finds none.
 func reservedNumber(ctx context.Context, session *client.Client, invitation string) uint32 {
 	dir, prefix := path.Split(numberPath)
 	names, _ := session.Children(ctx, path.Clean(dir)) // if this fails, the server chooses a number

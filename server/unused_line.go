@@ -21,9 +21,9 @@ import (
 // unusedLineFile is in the data directory of a standalone server that has never listened at the host in its server line.
 const unusedLineFile = "unused-line"
 
-// skipUnusableLine removes the only server line of a standalone server from the plan if its host is not this machine,
-// and then returns a warning. A server that has already run with its line keeps it: other servers may have joined
-// since, and the address may just not be up yet.
+// skipUnusableLine removes the only server line of a standalone server from the plan if the line's host is not this
+// machine, and then returns a warning. A server that has already run with its line keeps it: other servers may have
+// joined since, and the machine may only lack the address for the moment.
 func (p *Plan) skipUnusableLine(ctx context.Context) *config.Problem {
 	c := p.Config
 	if p.ZooCfg == "" || len(p.Table.Rows) != 1 || c.VotersMin < 2 {

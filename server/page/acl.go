@@ -10,7 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// writeACL replaces the ACL of a node if it still has the given version. The body is a list of entries as readNode returns them.
+// writeACL replaces the ACL of a node if the ACL still has the given version. The request's body is a list of entries,
+// in the form in which readNode returns them.
 func writeACL(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	var entries []string
 	if err := json.NewDecoder(http.MaxBytesReader(nil, r.Body, dataMax)).Decode(&entries); err != nil || len(entries) == 0 {

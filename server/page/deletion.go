@@ -64,7 +64,7 @@ func (d *deletion) add(path string, stat *client.Stat) error {
 	return nil
 }
 
-// addChildren adds the children of a znode that the user may read.
+// addChildren adds all children of a znode to the deletion. It adds none if the user may not read that znode.
 func (d *deletion) addChildren(ctx context.Context, c *client.Client, parent nodeToDelete) error {
 	if parent.stat == nil || parent.stat.NumChildren == 0 {
 		return nil

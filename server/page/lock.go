@@ -109,8 +109,8 @@ func isContender(c child) bool {
 	return (c.Stat == nil || c.Stat.Owner != "") && contenderName.MatchString(c.Name)
 }
 
-// queueOf returns the contenders among names, in the order of their numbers. A participant that also queues for Curator has
-// several znodes with one ID, and counts once.
+// queueOf returns the contenders among the given names, in the order of their sequence numbers. A participant from
+// package recipes has several znodes with the same ID if it also queues in Curator's format. It counts only once.
 func queueOf(names []string) []contender {
 	var queue []contender
 	for _, name := range names {

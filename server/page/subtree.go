@@ -49,7 +49,7 @@ func exportSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 }
 
 // importSubtree responds with the changes that an import would make, and their digest. When the browser repeats the
-// request with that digest, it makes exactly those changes, in one transaction.
+// request with that digest, importSubtree makes exactly those changes, in one transaction.
 func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (_ any, err error) {
 	query := r.URL.Query()
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, dataMax))

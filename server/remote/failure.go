@@ -23,9 +23,9 @@ var (
 	errHungUp  = errors.New("it closes the connection without an answer, as a server at its limit of connections does")
 )
 
-// srvr sends the word srvr, the only four-letter word that every server answers. A TLS port waits for a fifth byte, so
-// it looks the same as a frozen server. Therefore, halfway through the timeout, srvr checks whether the port requires
-// TLS.
+// srvr sends the word 'srvr', the only four-letter word that every server answers. A TLS port waits for a fifth byte,
+// so it looks the same as a frozen server. Therefore, if there is no reply halfway through the timeout, this method
+// checks whether the port requires TLS.
 func (a Asker) srvr(ctx context.Context, address string) (string, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	checked := make(chan struct{})

@@ -7,7 +7,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 )
 
-// selfOf returns a server's reply to the word self. s.Self must not be nil.
+// selfOf returns a server's reply to the four-letter word 'self'. The field s.Self must not be nil.
 func selfOf(s *diagnosis.Server) *Self { return &Self{s.Self.ServerStatus, s.Address} }
 
 // judgeAdvertised checks which server has answered at each address that the contacted server's cluster advertises. It

@@ -85,7 +85,8 @@ func Close(c *client.Client) {
 // OperatorFrameBytesMax is high, so that only the servers limit the length of requests.
 const OperatorFrameBytesMax = 1 << 30
 
-// NotOperator adds advice on how to get admin rights to an error that refuses an operator's request.
+// NotOperator takes the error with which a server has refused an operator's request, and adds advice on how to get
+// admin rights.
 func NotOperator(refusal error) error {
 	return fmt.Errorf("%w: run this on a server's machine as root or as the server's user and not through a tunnel, log in as the super user with --auth, or add this machine's address to operators", refusal)
 }

@@ -53,8 +53,9 @@ func (a Asker) Server(ctx context.Context, address string) diagnosis.Server {
 	return s
 }
 
-// preferSelf takes the role from the reply to the word 'self' if the reply to 'srvr' contradicts it. A server before
-// 0.10.0 needs two requests for these words, and a load balancer may pass them to different servers.
+// preferSelf takes the role from the reply to the word 'self' if the reply to 'srvr' contradicts it. That can happen
+// with servers older than 0.10.0: they need a separate request for each word, and a load balancer may pass the two
+// requests to different servers.
 func preferSelf(s *diagnosis.Server) {
 	own := role.Role(s.Self.Mode)
 	if own.Leads() && s.Role.Follows() || own.Follows() && s.Role.Leads() {

@@ -30,8 +30,8 @@
 // skipped, with the reason. Names of namespaces, mounts and cgroups contain the id of the process that made them, so
 // runs do not disturb each other; each run also removes what an aborted one left.
 //
-// Without root, a proxy in front of every port cuts the links. Behind it, a server listens at the settings server_address and
-// leader_address instead of those in the node table.
+// Without root, a proxy in front of each port for other servers cuts the links. The node table then has the proxies'
+// addresses, and each server listens at the addresses in its settings server_address and leader_address.
 //
 // An unexpected election does not fail a scenario if a server logged that the machine had given it no CPU time for a
 // while.

@@ -100,9 +100,9 @@ func (d *Image) mount() {
 	processes.Must(d.t, "mount", "-o", "loop", d.file, d.Dir)
 }
 
-// unmount unmounts the image and removes the mount point, which also detaches the copies of the mount in other mount
-// namespaces. While such a copy exists, the next mount would get the same file system back, even one that CutPower has
-// shut down.
+// unmount unmounts the image and removes the mount point. Removing the mount point also detaches the copies of the
+// mount in other mount namespaces. If such a copy remained, the next mount would get the same file system back, even
+// one that CutPower has shut down.
 func (d *Image) unmount() {
 	d.t.Helper()
 	unmount(d.t, d.Dir)

@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Slow delays the syncs of the programs that it starts. It is meant for measurements. SlowSyncs is unsuitable for
-// those, because it also makes every other system call many times slower, even with strace's --seccomp-bpf. Slow needs
-// Linux 5.19, but not root.
+// Slow delays the syncs of the programs that it starts. It is meant for performance measurements. The function
+// SlowSyncs is unsuitable for measurements, because it also makes every other system call many times slower, even with
+// strace's --seccomp-bpf. The type Slow needs Linux 5.19, but not root.
 type Slow struct {
 	delay    atomic.Int64
 	starts   chan func() // run on the thread that has the seccomp filter, which its children inherit

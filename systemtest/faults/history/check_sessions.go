@@ -2,8 +2,8 @@ package history
 
 import "time"
 
-// checkSessions checks, in synced reads, that ephemeral nodes exist while their session lives, and are deleted before
-// the client learns that the session has ended.
+// checkSessions uses the synced reads to check that an ephemeral node exists as long as its session lives, unless a
+// client deletes it. It also checks that the node is gone by the time its client learns that the session has ended.
 func checkSessions(r *record) error {
 	ended := map[int64]*operation{} // by session: when the client learned of the end
 	alive := map[int64]*operation{} // by session: the last request that succeeded

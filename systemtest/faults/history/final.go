@@ -16,7 +16,8 @@ const (
 
 var errFinal = errors.New("the server does not answer")
 
-// readFinal reads the final state from one server. It returns the journal of an additional client.
+// readFinal reads the final state from one server. It returns these reads as a journal, as if one more client of the
+// load had made them.
 func (h *History) readFinal(client, position int, address string) ([]*operation, error) {
 	l := &Load{options: Options{Session: h.sessionTimeout, Dial: h.dial}, addresses: []string{address}, start: h.begun}
 	ctx, cancel := context.WithTimeout(context.Background(), finalTimeMax)

@@ -74,7 +74,7 @@ func Start(addresses []string, options Options) *Load {
 // now returns the time since the start.
 func (l *Load) now() time.Duration { return time.Since(l.start) }
 
-// pause waits. It returns false if the load stops first.
+// pause waits for the duration d. It returns false if the load stops first.
 func (l *Load) pause(d time.Duration) (goOn bool) {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -102,8 +102,8 @@ func longestValidPrefix(info porcupine.LinearizationInfo) []*operation {
 	return best
 }
 
-// contextOpsMax is how many valid operations an error shows before a violation. With the concurrent operations, the
-// error shows up to three times as many.
+// contextOpsMax is how many valid operations an error shows before the one that violates the model. The error also
+// shows concurrent operations, up to a total of three times contextOpsMax.
 const contextOpsMax = 5
 
 // explain returns an error with the first operation that fits nowhere, the last ones that fit, and those that ran at

@@ -31,7 +31,8 @@ var childrenRules = rules{
 	},
 }
 
-// childBit returns the bit for a child, whose name is k and a number.
+// childBit returns the bit that stands for a child in childSet.present. A child's name is the letter 'k' followed by
+// the number of its bit.
 func childBit(name string) (uint64, bool) {
 	number, ok := strings.CutPrefix(name, "k")
 	i, err := strconv.ParseUint(number, 10, 6)

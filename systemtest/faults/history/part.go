@@ -75,9 +75,10 @@ func (p *parts) fresh(m model) *part {
 	return n
 }
 
-// pick returns one of the current parts of a model. Until the client calls release, the part carries the extra weight
-// of one unknown outcome, in case the client's operation ends that way. Otherwise, any number of clients could have
-// requests in flight on one part when the network fails, and the part would become too expensive to check.
+// pick returns one of the current parts of a model. Until the client calls release(), the part carries the extra weight
+// of one unknown outcome, in case the client's operation ends that way. Without that extra weight, any number of
+// clients could have requests in flight on one part when the network fails, and the part would become too expensive to
+// check.
 func (p *parts) pick(m model, choice int) *part {
 	p.mu.Lock()
 	defer p.mu.Unlock()

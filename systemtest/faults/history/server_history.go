@@ -32,8 +32,9 @@ type step struct {
 
 // CheckAgainst compares the record with a server's log. The lines are the output of "zabkeeper history -o json", taken
 // after the server has logged everything. Every acknowledged write must be there once, with the zxid of its reply, and
-// a write of unknown outcome at most once. There must be no other writes. The order must respect real time. Unlike
-// Check, CheckAgainst also tests that for writes whose replies had no zxid. Writes before the first line are ignored.
+// a write of unknown outcome at most once. There must be no other writes to the load's znodes. The order must respect
+// real time. Unlike Check, CheckAgainst can also test the order of writes whose replies had no zxid, except for
+// deletions. Writes before the first line are ignored.
 func (h *History) CheckAgainst(lines []string) error {
 	a := &matcher{history: h, at: map[int64]*entry{}, count: map[string]int{}, requests: map[string]int{},
 		last: map[string]*entry{}}

@@ -149,7 +149,8 @@ func (w *worker) maybeDisconnect() bool {
 	return false
 }
 
-// prepare creates the znodes of a part, and reports whether they exist.
+// prepare creates the znodes that a part needs before its first operation, such as a parent, and reports whether they
+// exist.
 func (w *worker) prepare(p *part) bool {
 	if p.ready.Load() {
 		return true

@@ -45,8 +45,8 @@ func (w *wire) transmit(link Link, now time.Time, bytes int) (due time.Time, arr
 	return w.lastArrival, true
 }
 
-// Shape sets the properties of the links between all servers. The links to clients keep having no delay, loss or limit.
-// The network must have been created as delayable.
+// Shape sets the properties of the links between all servers. The links to clients never have any delay, loss or limit.
+// The network must have been created with the argument 'delayable' set to true.
 func (s *Namespaces) Shape(link func(from, to int) Link) {
 	for from := 1; from <= s.servers; from++ {
 		for to := 1; to <= s.servers; to++ {

@@ -141,7 +141,8 @@ func (p *Proxies) serve(proxied *link, address string) {
 	backward.Wait()
 }
 
-// copy forwards one direction. While the direction is cut, the target does not even learn that the connection ended.
+// copy forwards one direction of a connection, from src to dst. While that direction is cut, the receiving server does
+// not even learn that the sender has closed the connection.
 func (p *Proxies) copy(proxied *link, dst, src net.Conn, direction Cut) {
 	b := make([]byte, copyBytes)
 	for {
